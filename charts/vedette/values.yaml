@@ -1,10 +1,11 @@
-# `group`: one master with replicas, behind proxies, for any client. `cluster`: shards of three, for clients of Redis Cluster.
+# `group`: one master with replicas, behind proxies, for any client. `cluster`: shards of three, for clients of Redis Cluster,
+# and behind proxies for any client.
 # A release keeps its mode.
 mode: group
 
 # The copies of the data in a group. With three one may fail, and with five two.
 members: 3
-# The proxies of a group.
+# The proxies of a group or of a cluster.
 proxies: 2
 # The shards of a cluster.
 shards: 3

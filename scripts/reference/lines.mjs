@@ -72,6 +72,10 @@ export const LINES = {
       'no effect',
       'proxy: the server was lost [while it ran the command](clients.md#a-command-that-stalls-the-master); a transaction gets `EXECABORT`',
     ],
+    PARTIAL: [
+      'in part',
+      'proxy of a cluster: a command for [several slots or nodes](proxy.md#what-is-not-atomic) has failed at some',
+    ],
     READONLY: ['no', 'proxy: a write at the replica port'],
     DENIED: ['no', 'proxy: [protected mode](proxy.md#security)'],
     NOSESSION: ['unknown', 'the master does not know a session; only the proxy gets this'],

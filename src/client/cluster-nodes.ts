@@ -14,6 +14,8 @@ export interface NodeView {
   readonly address: HostAndPort | null;
   /** Zero when it is missing. */
   readonly busPort: number;
+  /** `cluster-announce-hostname`; absent if the node has none. */
+  readonly hostname?: string;
   /** myself, master, slave, fail?, fail, handshake, noaddr, nofailover, noflags */
   readonly flags: ReadonlySet<string>;
   /** Null for a master; `-` for a replica whose master is unknown. */
@@ -54,11 +56,13 @@ export function parseNodeLine(line: string): NodeView | null {
   const address = parseNodeAddress(addressText);
   if (address === null) return null;
   const { host, port, busPort } = address;
+  const hostname = addressText.split(',')[1] ?? '';
   const flags = new Set(flagText.split(','));
   return {
     id,
     address: host !== '' && port > 0 && port <= 65535 ? { host, port } : null,
     busPort,
+    ...(hostname === '' ? {} : { hostname }),
     flags,
     masterId: flags.has('slave') ? masterId! : null,
     configEpoch: Number(configEpoch),

@@ -80,6 +80,8 @@ export interface ClusterOptions extends CommonOptions, FailoverOptions {
   readonly replicas?: number;
   /** A node is suspected after this time without a reply. Default: 1000. */
   readonly nodeTimeoutMs?: number;
+  /** Starts a proxy on a free port, so that clients take the cluster for one server (docs/proxy.md). Default: false. */
+  readonly proxy?: boolean;
 }
 
 /** Lines, or a function that returns the lines for the number of a member. */
@@ -131,6 +133,7 @@ export const CLUSTER_OPTIONS: OptionReaders<ClusterOptions> = {
   masters: wholeNumber(1),
   replicas: wholeNumber(0),
   nodeTimeoutMs: wholeNumber(1),
+  proxy: yesOrNo,
   fast: yesOrNo,
   durable: yesOrNo,
   ...COMMON_OPTIONS,

@@ -130,7 +130,11 @@ export async function startProxyOn(platform: Platform, options: ProxyOptions): P
   const { clock, timers, random, hash } = platform;
   const proxy = new Proxy(
     { clock, timers, random, hash, network: withTls(platform, serverTls).network },
-    { ...basics, listenTls: listenSettings === null ? undefined : () => listenSettings },
+    {
+      ...basics,
+      usesHostNames: (serverTls ?? false) !== false,
+      listenTls: listenSettings === null ? undefined : () => listenSettings,
+    },
     loggerFor(platform, log),
     withTls(platform, sentinelTls ?? serverTls).network,
   );

@@ -117,6 +117,7 @@ export async function startCluster(given: ClusterOptions = {}): Promise<StartedC
       isDurable,
       isFast: options.fast ?? false,
       ...(nodeTimeoutMs === undefined ? {} : { nodeTimeoutMs }),
+      ...(options.proxy === true ? { proxyPort: 0 } : {}),
     });
     if (options.processes === true) environment.observe(topology);
     return new StartedCluster(environment, topology);

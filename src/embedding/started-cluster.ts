@@ -16,6 +16,7 @@ import {
   type NodeRedisClusterOptions,
 } from './connection-details.js';
 import type { TopologyEnvironment } from './topology-environment.js';
+import { ProxyAddress } from './proxy-address.js';
 import { lagOf } from './replica-lag.js';
 import { StartedTopology } from './started-topology.js';
 import type { TopologyMember } from './topology-member.js';
@@ -24,6 +25,8 @@ import type { TopologyMember } from './topology-member.js';
 export class StartedCluster extends StartedTopology {
   /** All nodes. The initial masters come first. */
   readonly nodes: readonly TopologyMember[];
+  /** One address for the whole cluster; null without the option `proxy`. */
+  readonly proxy: ProxyAddress | null;
   /** The last known owner of each initial master's first slot. */
   private readonly owners = new Map<number, Member>();
 
@@ -34,6 +37,7 @@ export class StartedCluster extends StartedTopology {
   ) {
     super(environment, inner);
     this.nodes = inner.nodes.map((node) => this.handleOf(node));
+    this.proxy = inner.proxy === null ? null : new ProxyAddress(inner.proxy.address, this.access);
     this.forgetOwners();
   }
 

@@ -136,6 +136,11 @@ export class Proxy {
     for (const client of this.clients) client.noteStall(server, stall);
   }
 
+  /** The address at which the proxy reaches a node of its cluster. */
+  addressOfNode(id: string): HostAndPort | undefined {
+    return this.servers instanceof ShardMap ? this.servers.nodes.get(id)?.address : undefined;
+  }
+
   /** Closes the connections of all clients at once. */
   disconnectClients(): void {
     for (const client of this.clients) client.destroy();

@@ -55,6 +55,7 @@ export class ScriptStore {
   clear(): void {
     this.loaded.clear();
     this.evaluated.clear();
+    this.found.clear();
     this.totalBytes = 0;
   }
 

@@ -10,9 +10,16 @@ export const SHARD_SIZE = 3;
 const LEAST_CLUSTER_SIZE = 3 * SHARD_SIZE;
 
 /** The distances are large, so that members on one machine can have neighbouring ports. */
-const PORT_OFFSETS = { clients: 0, http: 2000, peers: 3000, server: 10_000, sentinel: 20_000 } as const;
+const PORT_OFFSETS = {
+  clients: 0,
+  proxy: 1000,
+  http: 2000,
+  peers: 3000,
+  server: 10_000,
+  sentinel: 20_000,
+} as const;
 
-/** In a cluster the server has the port for clients, and its bus has the port `server`. */
+/** In a cluster the server has the port for clients, and its bus has the port `server`. Only there the proxy has the port `proxy`. */
 export type PortKind = keyof typeof PORT_OFFSETS;
 
 export interface MemberList {
@@ -69,7 +76,8 @@ function problemOf(list: MemberList): string | null {
     return `a cluster needs ${LEAST_CLUSTER_SIZE} members or more, for three shards of three; the list has ${names.length}`;
   const owners = new Map<string, MemberName>();
   for (const name of names) {
-    for (const kind of Object.keys(PORT_OFFSETS) as PortKind[]) {
+    // A member works without the port `proxy`.
+    for (const kind of (Object.keys(PORT_OFFSETS) as PortKind[]).filter((each) => each !== 'proxy')) {
       const address = formatAddress(addressOf(name, kind));
       const other = owners.get(address);
       if (other !== undefined)

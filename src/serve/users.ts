@@ -20,6 +20,7 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
   },
   node: {
     replica: '+ping +psync +replconf +role +cluster +client|info +client|kill +client|setname +@write ~*',
+    proxy: '+ping +role +info +script|load +client|unblock +client|list +cluster|nodes',
     member: '+info +config|set +acl|setuser +cluster',
   },
   sentinel: {

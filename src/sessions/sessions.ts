@@ -31,6 +31,7 @@ import { sessionCommand } from './session-command.js';
 import { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
 import { applySharedMark, isSharedMark } from './shared-mark.js';
+import { SpentSession } from './spent-session.js';
 import { handleOf, hasPartedBefore, ID_LENGTHS, type Token } from './token.js';
 
 /** What has become of a session's commands. */
@@ -142,8 +143,14 @@ export class Sessions implements RecorderOwner {
     this.masterSinceMs = this.server.steadyNowMs;
     for (const client of [...this.recorders.keys()]) {
       if (client.isReplying) client.closeAfterReply = true;
+      else if (client.fence !== null && client.heldBytes === 0) this.spend(client);
       else client.close();
     }
+  }
+
+  private spend(client: Client): void {
+    this.detach(client);
+    client.session = new SpentSession(client);
   }
 
   /** The replicas still have the sessions that have just ended. */

@@ -135,6 +135,7 @@ function settingsOf(flags: ProxyFlags, logins: Logins<Password>, command: Comman
     sentinels: flags.sentinel,
     name: flags.name,
     cluster: flags.cluster,
+    usesHostNames: flags.tls === true,
     splitCommands: flags.splitCommands === 'yes',
     host: flags.bind,
     port: flags.port,

@@ -128,7 +128,9 @@ export class SentinelTopology extends Topology {
   override async start(): Promise<void> {
     await super.start();
     const { proxyPort } = this.options;
-    if (proxyPort !== undefined) this.proxy = await startTopologyProxy(this.platform, this, proxyPort);
+    const servers = { sentinels: this.sentinelAddresses, name: this.masterName };
+    if (proxyPort !== undefined)
+      this.proxy = await startTopologyProxy(this.platform, this, servers, proxyPort);
   }
 
   override async close(): Promise<void> {

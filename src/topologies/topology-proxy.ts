@@ -1,22 +1,18 @@
-/** The proxy in front of a sentinel topology. It runs in this process, so faults of the members do not hit it. */
+/** The proxy in front of a topology. It runs in this process, so faults of the members do not hit it. */
 import type { HostAndPort } from '../client/address.js';
 import { createLogger } from '../log/logger.js';
 import type { Platform } from '../platform/platform.js';
 import { Proxy } from '../proxy/proxy.js';
+import type { ProxySettings } from '../proxy/settings.js';
 import { HOST, type Topology } from './topology.js';
 
 export interface TopologyProxy {
   readonly address: HostAndPort;
-  /** How often the master behind it has changed. */
+  /** How often a master behind it has changed. */
   readonly failovers: number;
   readonly clients: number;
   /** Closes its port and its connections at once. */
   close(): Promise<void>;
-}
-
-interface Group extends Pick<Topology, 'forClients' | 'password' | 'tls'> {
-  readonly masterName: string;
-  readonly sentinelAddresses: readonly HostAndPort[];
 }
 
 /**
@@ -25,7 +21,8 @@ interface Group extends Pick<Topology, 'forClients' | 'password' | 'tls'> {
  */
 export async function startTopologyProxy(
   platform: Platform,
-  group: Group,
+  group: Pick<Topology, 'forClients' | 'password' | 'tls'>,
+  servers: Pick<ProxySettings, 'sentinels' | 'name' | 'cluster'>,
   port: number,
 ): Promise<TopologyProxy> {
   const { clock, timers, random, hash } = platform;
@@ -33,8 +30,7 @@ export async function startTopologyProxy(
   const proxy = new Proxy(
     { clock, timers, random, hash, network: group.forClients().network },
     {
-      sentinels: group.sentinelAddresses,
-      name: group.masterName,
+      ...servers,
       host: HOST,
       port,
       shutdownTimeoutMs: 0,

@@ -323,7 +323,9 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', LIMIT, () => {
     await members.untilReady(10, 11, 12);
     await changeList(twelve);
     const rebalance = commandOf('rebalance', members, 1);
-    expect(await members.run(...rebalance)).toMatchObject({ status: 0 });
+    await whileCounting(clientAt(members, 2, { port: members.port + 1000 }), async () =>
+      expect(await members.run(...rebalance)).toMatchObject({ status: 0 }),
+    );
     expect(await shardCount()).toBe('4');
     expect(
       await members.run(...rebalance, '--members', nine.map((number) => members.nameOf(number)).join()),

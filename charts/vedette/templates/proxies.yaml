@@ -1,4 +1,4 @@
-{{- if eq .Values.mode "group" }}
+{{- $isCluster := eq .Values.mode "cluster" }}
 {{- $name := printf "%s-proxy" (include "vedette.name" .) }}
 {{- $selector := printf "%s\napp.kubernetes.io/component: proxy" (include "vedette.selector" .) }}
 {{- /* Loopback is included, for `kubectl port-forward`. */}}
@@ -33,6 +33,10 @@ spec:
         - name: vedette
           {{- include "vedette.container" . | nindent 10 }}
           command: [vedette, serve, --proxy-only]
+          {{- if $isCluster }}
+          {{- /* The first three shards always stay, so a change of `shards` restarts no proxy and disconnects no client. */}}
+          args: [--cluster, {{ slice (include "vedette.members" . | splitList ",") 0 9 | join "," | printf "--members=%s" | quote }}]
+          {{- end }}
           env: {{- include "vedette.env" (list . $env) | nindent 12 }}
           ports:
             - { name: redis, containerPort: 6379 }
@@ -46,4 +50,19 @@ spec:
       volumes: {{- include "vedette.secretsVolume" . | nindent 8 }}
 ---
 {{ include "vedette.budget" (list . $name $selector) }}
+{{- if $isCluster }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "vedette.labels" . | nindent 4 }}
+    app.kubernetes.io/component: proxies
+    vedette/name: {{ include "vedette.name" . }}
+spec:
+  selector: {{- $selector | nindent 4 }}
+  ports:
+    - { name: redis, port: 6379, targetPort: redis }
+    - { name: http, port: 8379, targetPort: http }
 {{- end }}

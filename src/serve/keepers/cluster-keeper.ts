@@ -1,5 +1,6 @@
 /** Keeps the node of a member of a cluster: in touch with the others, and in its shard of the layout (decisions/layout.ts). */
 import type { NodeView } from '../../client/cluster-nodes.js';
+import type { Proxy } from '../../proxy/proxy.js';
 import { firstSlots, labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
 import { lostCopiesNote, STALL_MS } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
@@ -8,6 +9,7 @@ import { headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
 import { addressOf, type MemberName } from '../member-list.js';
 import { serverLines } from '../parts/configuration.js';
 import type { Part } from '../parts/part.js';
+import { startGroupProxy } from '../parts/proxy.js';
 import { serverPart, type OwnServer } from '../parts/views.js';
 import type { Layout, Report, Shard } from '../report.js';
 import { keepAcknowledgements } from './acknowledgements.js';
@@ -21,7 +23,7 @@ const PATIENCE_MS = 2000;
 const SETTLED_MS = 10_000;
 
 export class ClusterKeeper implements Keeper {
-  readonly proxy = null;
+  readonly proxy: Proxy;
   readonly witness = null;
   readonly server: Part<OwnServer>;
   private readonly lasting: Lasting<'acknowledgements' | 'out' | 'stalled' | 'uneven' | 'ghosts' | 'leaving'>;
@@ -30,6 +32,10 @@ export class ClusterKeeper implements Keeper {
 
   constructor(private readonly context: KeeperContext) {
     this.server = serverPart(context, context.settings, context.users);
+    const { machine, settings, users, log } = context;
+    // Clients of Redis Cluster do not need the proxy, so a port that is taken does not stop the member.
+    const onFailure = ({ message }: Error): void => log.warning(`This member has no proxy. ${message}`);
+    this.proxy = startGroupProxy(machine, settings, settings.self, users, onFailure, 'proxy');
     this.lasting = new Lasting(context.machine.platform.clock);
     this.readFolder();
   }
@@ -111,7 +117,7 @@ export class ClusterKeeper implements Keeper {
   }
 
   stop(callback: () => void): void {
-    this.server.stop(callback);
+    this.server.stop(() => this.proxy.stop(callback));
   }
 
   private readFolder(): void {

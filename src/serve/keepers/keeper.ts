@@ -29,7 +29,7 @@ export interface Condition {
 export interface Keeper {
   /** Null for a witness. */
   readonly server: Part<OwnServer> | null;
-  /** Null for a witness and in a cluster. */
+  /** Null for a witness. */
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;
   describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'>;

@@ -80,6 +80,8 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     'repl-diskless-sync-delay 0',
     'save ""',
     ...stallLines(settings),
+    // A shard without a master must not stop the others.
+    ...(role.kind === 'node' ? ['cluster-require-full-coverage no'] : []),
     ...commonLines(settings),
     ...(config.path === null ? [] : [`include ${word(config.path)}`]),
     ...listeningLines(settings, role.kind === 'node' ? 'clients' : 'server'),

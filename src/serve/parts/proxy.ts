@@ -2,7 +2,7 @@
 import { Proxy } from '../../proxy/proxy.js';
 import { listeningOnAll } from '../addresses/listening.js';
 import { ServeError } from '../errors.js';
-import { addressOf, dataMembers, type MemberName } from '../member-list.js';
+import { addressOf, dataMembers, type MemberName, type PortKind } from '../member-list.js';
 import { UNLIMITED_PROCESS } from '../process-limits.js';
 import type { Report } from '../report.js';
 import type { AccessSettings, Machine } from '../settings.js';
@@ -12,13 +12,14 @@ import { MASTER_NAME } from './configuration.js';
 /** When all members stop together, the commands in flight get no master any more. */
 const SHUTDOWN_TIMEOUT_MS = 3000;
 
-/** @param self gives the port; its sentinel is asked first if it is a member */
+/** @param self gives the port of this kind; it is asked first if it is a member */
 export function startGroupProxy(
   machine: Machine,
   { list, bindHost, otherBindHosts, listenTls, limits = UNLIMITED_PROCESS }: AccessSettings,
   self: MemberName,
   users: Users,
   onFailure: (error: ServeError) => void,
+  portKind: PortKind = 'clients',
 ): Proxy {
   const { username, password } = users.loginOf('proxy');
   const names = list.names.toSorted((a, b) => Number(b === self) - Number(a === self));
@@ -29,8 +30,10 @@ export function startGroupProxy(
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
       durableServers: servers.length > 1 ? servers : [],
       name: MASTER_NAME,
+      cluster: list.isCluster ? names.map((name) => addressOf(name, 'clients')) : undefined,
+      usesHostNames: listenTls !== null,
       host: bindHost,
-      port: addressOf(self, 'clients').port,
+      port: addressOf(self, portKind).port,
       masterUsername: username,
       masterPassword: password,
       sentinelUsername: username,
@@ -53,7 +56,9 @@ export function startGroupProxy(
 
 /** A server that is stuck cannot tell the proxies which command it is running, so its member does. */
 export function tellStalls(proxy: Proxy | null, reports: readonly Report[]): void {
-  for (const { name, stall } of reports) {
-    if (stall?.outcome === 'running') proxy?.noteStall(addressOf(name, 'server'), stall);
+  for (const { name, stall, list, server } of reports) {
+    if (stall?.outcome !== 'running') continue;
+    const address = list.isCluster ? proxy?.addressOfNode(server?.node?.id ?? '') : addressOf(name, 'server');
+    if (address !== undefined) proxy?.noteStall(address, stall);
   }
 }

@@ -28,7 +28,7 @@ export type ElectionDelay = (typeof ELECTION_DELAYS)[number];
 
 /**
  * - `early`: a dead master is suspected before its timeout, and a cluster has fast elections.
- * - `proxied`: the clients know only a proxy. Vedette's sentinels are early too.
+ * - `proxied`: the clients know only a proxy. Vedette's sentinels and clusters are early too.
  */
 export type Variant = 'early' | 'proxied';
 
@@ -78,7 +78,13 @@ const EARLY_KINDS: readonly Kind[] = [
   { mode: 'sentinel', electionDelay: null, variant: 'early' },
   { mode: 'cluster', electionDelay: 'fast', variant: 'early' },
 ];
-const PROXIED_KIND: Kind = { mode: 'sentinel', electionDelay: null, variant: 'proxied' };
+
+function proxiedKinds({ name }: NamedEngine): Kind[] {
+  return [
+    { mode: 'sentinel', electionDelay: null, variant: 'proxied' },
+    { mode: 'cluster', electionDelay: name === 'vedette' ? 'fast' : 'standard', variant: 'proxied' },
+  ];
+}
 
 export function columnsOf({
   engines,
@@ -93,7 +99,7 @@ export function columnsOf({
       { mode: 'sentinel', electionDelay: null },
       ...delays.map((electionDelay) => ({ mode: 'cluster' as const, electionDelay })),
       ...(engine.name === 'vedette' && variants.includes('early') ? EARLY_KINDS : []),
-      ...(variants.includes('proxied') ? [PROXIED_KIND] : []),
+      ...(variants.includes('proxied') ? proxiedKinds(engine) : []),
     ];
     return kinds.flatMap((kind) => durabilities.map((durability) => ({ ...kind, engine, durability })));
   });

@@ -11,6 +11,7 @@ import { LabError } from '../../topologies/errors.js';
 import type { FaultNetwork } from '../../topologies/fault-network.js';
 import type { Member } from '../../topologies/member.js';
 import { startSentinelTopology, type SentinelTopology } from '../../topologies/sentinel-topology.js';
+import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import { repeatEngine, type Topology } from '../../topologies/topology.js';
 import { ClusterClient } from './cluster-client.js';
 import { keyOf } from './operations.js';
@@ -58,11 +59,11 @@ export async function startSubject(
     isDurable: durability === 'durable',
     isFast: variant !== undefined,
     hasTls,
+    ...(variant === 'proxied' ? { proxyPort: 0 } : {}),
     ...(network === undefined ? {} : { network }),
   };
   if (mode === 'sentinel') {
-    const proxy = variant === 'proxied' ? { proxyPort: 0 } : {};
-    const options = { ...common, ...proxy, servers: engines, sentinels: engines, downAfterMs };
+    const options = { ...common, servers: engines, sentinels: engines, downAfterMs };
     return new SentinelSubject(await startSentinelTopology(platform, options));
   }
   // A durable master needs a replica also after a failover. Both modes are compared with the same number of servers.
@@ -94,14 +95,7 @@ class SentinelSubject implements Subject {
 
   async openClients(platform: ClientPlatform, count: number): Promise<ClientGroup> {
     const { proxy } = this.topology;
-    if (proxy !== null) {
-      const machine = this.topology.forClients(platform);
-      const clients = Array.from(
-        { length: count },
-        () => new ProxyClient(machine, proxy, serverName(this.master)),
-      );
-      return { clients, close: () => clients.forEach((client) => client.close()) };
-    }
+    if (proxy !== null) return proxyClients(this.topology.forClients(platform), proxy, this.master, count);
     const discovery = new MasterDiscovery(this.topology.forClients(platform), {
       sentinels: this.topology.sentinelAddresses,
       name: this.topology.masterName,
@@ -155,6 +149,8 @@ class ClusterSubject implements Subject {
   async openClients(platform: ClientPlatform, count: number): Promise<ClientGroup> {
     const nodes = this.topology.nodes.map(({ announced }) => announced);
     const machine = this.topology.forClients(platform);
+    const { proxy } = this.topology;
+    if (proxy !== null) return proxyClients(machine, proxy, this.master, count);
     const clients = Array.from({ length: count }, () => new ClusterClient(machine, nodes));
     await Promise.all(clients.map((client) => client.open()));
     return { clients, close: () => clients.forEach((client) => client.close()) };
@@ -167,6 +163,16 @@ class ClusterSubject implements Subject {
   waitReady(limitMs: number): Promise<void> {
     return this.topology.waitReady(limitMs);
   }
+}
+
+function proxyClients(
+  machine: ClientPlatform,
+  proxy: TopologyProxy,
+  master: Member,
+  count: number,
+): ClientGroup {
+  const clients = Array.from({ length: count }, () => new ProxyClient(machine, proxy, serverName(master)));
+  return { clients, close: () => clients.forEach((client) => client.close()) };
 }
 
 /** The member's address, as clients name it in outcomes. */

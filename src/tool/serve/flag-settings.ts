@@ -53,8 +53,7 @@ function refuse(problem: string): never {
 export function listOf(flags: ServeFlags): MemberList {
   const namesIn = (text = ''): MemberName[] =>
     text.split(/[\s,]+/).flatMap((word) => (word === '' ? [] : [parseMemberName(word, flags.port)]));
-  if (flags.proxyOnly === true && (flags.members === undefined || flags.cluster === true))
-    refuse('--proxy-only needs --members, and does not work with --cluster');
+  if (flags.proxyOnly === true && flags.members === undefined) refuse('--proxy-only needs --members');
   if (flags.shard !== undefined && flags.cluster !== true) refuse('--shard needs --cluster');
   return checkedList(namesIn(flags.members ?? '127.0.0.1'), namesIn(flags.witness), flags.cluster === true);
 }

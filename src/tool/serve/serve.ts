@@ -141,12 +141,15 @@ async function checkPorts(
 
 function announce(log: Logger, access: AccessSettings, self: MemberName, flags: ServeFlags): void {
   const uses = {
-    clients: 'clients',
+    clients: access.list.isCluster && flags.proxyOnly !== true ? 'clients of Redis Cluster' : 'clients',
+    proxy: 'other clients',
     sentinel: 'Sentinel clients',
     http: 'the page',
     peers: 'members',
     server: 'members',
   };
-  const ports = portsOf(access, self, flags).map((kind) => `${addressOf(self, kind).port} for ${uses[kind]}`);
+  const kinds = portsOf(access, self, flags);
+  if (access.list.isCluster && flags.proxyOnly !== true) kinds.splice(1, 0, 'proxy');
+  const ports = kinds.map((kind) => `${addressOf(self, kind).port} for ${uses[kind]}`);
   log.notice(`Listening on ${bindHostsOf(access).join(' and ')}: ${ports.join(', ')}.`);
 }

@@ -1,9 +1,9 @@
-/** The options `--proxy` and `--proxy-port` of `vedette up sentinel`. */
+/** The options `--proxy` and `--proxy-port` of `vedette up`. */
 import type { Platform } from '../../platform/platform.js';
 import { isPortFree } from '../../topologies/ports/ports.js';
 import type { SentinelTopologySettings } from '../../topologies/sentinel-topology.js';
 import { HOST } from '../../topologies/topology.js';
-import type { UpSentinelFlags } from './up-sentinel-plan.js';
+import type { UpFlags } from './up-command.js';
 
 /**
  * The setting of the topology.
@@ -11,7 +11,7 @@ import type { UpSentinelFlags } from './up-sentinel-plan.js';
  */
 export async function proxyFrom(
   platform: Platform,
-  { proxy, proxyPort, demo }: UpSentinelFlags,
+  { proxy, proxyPort, demo }: UpFlags,
   firstServerPort: number,
 ): Promise<Pick<SentinelTopologySettings, 'proxyPort'>> {
   if (proxy !== true && demo !== true && proxyPort === undefined) return {};

@@ -9,6 +9,7 @@ import type { KeptDirectory } from './kept-directory.js';
 import { readKeptCluster } from '../../topologies/kept-members.js';
 import { makeLogFromSnapshot } from './kept-snapshots.js';
 import { outgoingPortsWarning, portsNear, withAdviceOnPorts } from './port-advice.js';
+import { proxyFrom } from './proxy-option.js';
 import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
 import { demonstrateCluster } from './up-cluster.js';
 import type { Plan, UpFlags } from './up-command.js';
@@ -57,6 +58,7 @@ export function planCluster(
         masters: repeatEngine(flags.engine, masterCount),
         replicas: repeatEngine(flags.engine, replicaCount),
         ...failover,
+        ...(await proxyFrom(platform, flags, nodes[0]!.port)),
         hasTls: flags.tls ?? nodes.some(({ hasTls }) => hasTls),
         ...(isGiven(command, 'nodeTimeout') ? { nodeTimeoutMs: flags.nodeTimeout } : {}),
       });
@@ -92,6 +94,7 @@ function planNew(platform: Platform, flags: UpClusterFlags, directory: KeptDirec
           nodeTimeoutMs: flags.nodeTimeout,
           hasTls: flags.tls ?? false,
           ...failover,
+          ...(await proxyFrom(platform, flags, port)),
         });
       }),
   };

@@ -1,4 +1,5 @@
 /** Shows a cluster in `vedette up cluster`: the masters, which share the slots, and their replicas. */
+import { formatAddress } from '../../client/address.js';
 import { LocalObserver } from '../../monitoring/live/local-observer.js';
 import type { Platform } from '../../platform/platform.js';
 import { viewOf } from '../../topologies/cluster/cluster-readiness.js';
@@ -9,6 +10,7 @@ import {
 } from '../../topologies/cluster/cluster-topology.js';
 import { addressesOf, type Demonstration } from './demonstration.js';
 import type { Member } from '../../topologies/member.js';
+import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Screen } from '../screen.js';
 import { typedCommand } from '../typed-command.js';
 import { introduceTls, tlsFlagsFor } from './tls-notes.js';
@@ -21,7 +23,6 @@ export async function demonstrateCluster(
 }
 
 class ClusterDemonstration implements Demonstration {
-  readonly proxy = null;
   readonly observer: LocalObserver;
 
   constructor(
@@ -29,6 +30,10 @@ class ClusterDemonstration implements Demonstration {
     readonly topology: ClusterTopology,
   ) {
     this.observer = new LocalObserver(platform, topology);
+  }
+
+  get proxy(): TopologyProxy | null {
+    return this.topology.proxy;
   }
 
   get firstMaster(): Member {
@@ -41,13 +46,15 @@ class ClusterDemonstration implements Demonstration {
       VEDETTE_NODES: addressesOf(this.topology.nodes).join(','),
       VEDETTE_HOST: address.host,
       VEDETTE_PORT: String(address.port),
+      ...(this.proxy === null ? {} : { VEDETTE_PROXY: formatAddress(this.proxy.address) }),
       VEDETTE_DIRECTORY: this.topology.directory,
     };
   }
 
   readyFields(): object {
     const { firstMasters, firstReplicas } = this.topology;
-    return { masters: addressesOf(firstMasters), replicas: addressesOf(firstReplicas) };
+    const proxy = this.proxy === null ? {} : { proxy: formatAddress(this.proxy.address) };
+    return { masters: addressesOf(firstMasters), replicas: addressesOf(firstReplicas), ...proxy };
   }
 
   introduce(screen: Screen): void {
@@ -55,11 +62,14 @@ class ClusterDemonstration implements Demonstration {
     const { host, port } = firstMasters[0]!.announced;
     screen.field('masters', addressesOf(firstMasters).join(' '));
     if (firstReplicas.length > 0) screen.field('replicas', addressesOf(firstReplicas).join(' '));
+    if (this.proxy !== null)
+      screen.field('proxy', formatAddress(this.proxy.address), '(looks like one server)');
     screen.field('files', directory);
     introduceTls(screen, this.topology);
     screen.line();
     const flags = tlsFlagsFor(this.topology);
-    screen.indented(`${typedCommand(this.platform, 'vedette-cli')} -c -p ${port}${flags}`);
+    const target = this.proxy === null ? `-c -p ${port}` : `-p ${this.proxy.address.port}`;
+    screen.indented(`${typedCommand(this.platform, 'vedette-cli')} ${target}${flags}`);
     if (flags === '') screen.indented(`new Redis.Cluster([{ host: '${host}', port: ${port} }])`);
   }
 

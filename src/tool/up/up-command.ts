@@ -25,6 +25,8 @@ export interface UpFlags {
   readonly durable?: true;
   readonly fast?: true;
   readonly demo?: true;
+  readonly proxy?: true;
+  readonly proxyPort?: number;
   readonly tls?: true;
   readonly watch?: true;
   readonly watchPort?: number;
@@ -35,6 +37,8 @@ type Typed<Flags extends UpFlags> = Omit<Flags, 'engine'> & {
   readonly engine: EngineName;
   readonly stockBin?: string;
 };
+
+const PROXY_PORT_HELP = "the proxy's port; implies --proxy (default: the one below --port, or a free one)";
 
 /** The topology to start: its description, and the function that starts it. */
 export interface Plan {
@@ -64,11 +68,7 @@ export function addUpCommands(
       )
       .option('--down-after <ms>', 'time without a reply after which the master is down', countFrom(1), 1000)
       .option('--proxy', 'also start a proxy: one address that always reaches the master')
-      .option(
-        '--proxy-port <port>',
-        "the proxy's port; implies --proxy (default: the one below --port, or a free one)",
-        portNumber,
-      )
+      .option('--proxy-port <port>', PROXY_PORT_HELP, portNumber)
       .option('--demo', '--proxy with a running counter; also --fast and --durable where they are possible'),
   ).action(async (typed: Typed<UpSentinelFlags>, command: Command) => {
     const flags = { ...typed, engine: engineOf(platform, typed) };
@@ -93,7 +93,9 @@ export function addUpCommands(
         'time without a reply after which a node is suspected',
         countFrom(1),
         1000,
-      ),
+      )
+      .option('--proxy', 'also start a proxy: one address for the whole cluster')
+      .option('--proxy-port <port>', PROXY_PORT_HELP, portNumber),
   ).action(async (typed: Typed<UpClusterFlags>, command: Command) => {
     const flags = { ...typed, engine: engineOf(platform, typed) };
     const makePlan = (directory: KeptDirectory | null): Plan =>

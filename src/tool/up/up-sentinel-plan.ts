@@ -19,8 +19,6 @@ export interface UpSentinelFlags extends UpFlags {
   readonly sentinels: number;
   readonly sentinelPort?: number;
   readonly downAfter: number;
-  readonly proxy?: true;
-  readonly proxyPort?: number;
 }
 
 export function planSentinel(

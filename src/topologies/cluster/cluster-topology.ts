@@ -22,6 +22,7 @@ import {
   type FindPorts,
   type TopologySettings,
 } from '../topology.js';
+import { startTopologyProxy, type TopologyProxy } from '../topology-proxy.js';
 import { defaultLimitMs, waitUntil } from '../wait.js';
 
 export interface ClusterTopologySettings extends TopologySettings {
@@ -33,9 +34,11 @@ export interface ClusterTopologySettings extends TopologySettings {
   readonly firstPort?: number;
   /** `cluster-node-timeout`. Default: 1000. */
   readonly nodeTimeoutMs?: number;
+  /** Starts a proxy in front of the cluster, at this port; 0 is any free port. Default: no proxy. */
+  readonly proxyPort?: number;
   /**
    * The state that an earlier run left in `directory`. The cluster continues with its ports, roles, data and
-   * configuration. There must be as many engines as nodes. Of the other options only `nodeTimeoutMs`, `isDurable`, `isFast` and `hasTls` apply then.
+   * configuration. There must be as many engines as nodes. Of the other options only `nodeTimeoutMs`, `isDurable`, `isFast`, `proxyPort` and `hasTls` apply then.
    */
   readonly kept?: KeptCluster;
 }
@@ -70,6 +73,8 @@ export class ClusterTopology extends Topology {
   readonly nodeTimeoutMs: number;
   /** The initial masters come first, unless the cluster continues an earlier run. */
   readonly nodes: readonly Member[];
+  /** Null without `proxyPort`. It goes on when the nodes start anew. */
+  proxy: TopologyProxy | null = null;
   private mastersAtStart: readonly Member[];
 
   /** @internal use {@link startClusterTopology} */
@@ -95,6 +100,19 @@ export class ClusterTopology extends Topology {
 
   get firstReplicas(): readonly Member[] {
     return this.nodes.filter((node) => !this.mastersAtStart.includes(node));
+  }
+
+  override async start(): Promise<void> {
+    await super.start();
+    const { proxyPort } = this.options;
+    const cluster = this.nodes.map(({ announced }) => announced);
+    if (proxyPort !== undefined)
+      this.proxy = await startTopologyProxy(this.platform, this, { cluster }, proxyPort);
+  }
+
+  override async close(): Promise<void> {
+    await this.proxy?.close();
+    await super.close();
   }
 
   /** Resolves when all nodes are up and agree, every slot is served, and all replicas are in sync. */

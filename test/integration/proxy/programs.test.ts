@@ -109,10 +109,10 @@ test('a proxy outlives SIGHUP and a rotation of its password, and its health rou
   expect(await metrics()).toContain('vedette_proxy_has_master 0');
 });
 
-test('--cluster says that clusters are not supported', async () => {
-  await expect(run('vedette', 'proxy', '--cluster', '127.0.0.1:7000')).rejects.toThrow(
-    'does not support clusters',
-  );
+test('--cluster takes no option of a group', async () => {
+  await expect(
+    run('vedette', 'proxy', '--cluster', '127.0.0.1:7000', '--replica-port', 6381),
+  ).rejects.toThrow('cannot be used with');
 });
 
 describe('in front of Redis', () => {

@@ -17,6 +17,8 @@ const POLL_MS = 100;
 /** The successor of a master that has ended comes soon, so the rounds are quicker for a time. */
 const HURRIED_POLL_MS = 15;
 const HURRY_MS = 1000;
+/** Another cluster replaces the known one, for example after a setup anew, when no known node has answered for this long. */
+const REPLACEMENT_MS = 3000;
 
 /** A node in the latest view. */
 export interface ClusterNode {
@@ -39,7 +41,8 @@ export class ShardMap {
 
   private shards: Shard[] = [];
   private shardCount = 0;
-  private readonly claims = new SlotMap();
+  private claims = new SlotMap();
+  private answeredAtMs = 0;
   private lastAnswer = '';
   private readonly poll: NodePoll;
   private readonly toReachable: (announced: HostAndPort) => HostAndPort;
@@ -130,6 +133,7 @@ export class ShardMap {
 
   private get addresses(): HostAndPort[] {
     const known = [...this.nodes.values()].map(({ address }) => address);
+    if (this.available.length > 0 && known.length > 0) return known;
     return [...known, ...this.seeds.filter((seed) => !known.some((each) => sameAddress(each, seed)))];
   }
 
@@ -193,6 +197,7 @@ export class ShardMap {
     // A node that was reset, or has not joined yet, knows nothing of the cluster.
     const isAlone = members.length === 1 && myself?.slots.length === 0;
     this.problem = 'The slot has no owner.';
+    if (isAlone || !this.isOwnCluster(members)) return;
     const answer = members
       .map(({ id, address, masterId, configEpoch, flags, slots }) =>
         [id, address?.host, address?.port, masterId, configEpoch, flags.has('fail'), ...slots].join(),
@@ -200,7 +205,7 @@ export class ShardMap {
       .sort()
       .join('\n');
     let hasChanged = false;
-    if (answer !== this.lastAnswer && !isAlone) {
+    if (answer !== this.lastAnswer) {
       this.lastAnswer = answer;
       this.noteNodes(source, members);
       this.claims.take(members, source);
@@ -214,11 +219,21 @@ export class ShardMap {
     this.review(hasChanged);
   }
 
+  private isOwnCluster(views: readonly NodeView[]): boolean {
+    const isKnown = this.nodes.size === 0 || views.some(({ id }) => this.nodes.has(id));
+    if (!isKnown && this.nowMs - this.answeredAtMs < REPLACEMENT_MS) return false;
+    if (!isKnown) this.claims = new SlotMap();
+    this.answeredAtMs = this.nowMs;
+    return true;
+  }
+
   private noteNodes(source: HostAndPort, views: readonly NodeView[]): void {
     const nodes = new Map<string, ClusterNode>();
     for (const view of views) {
       const own = view.flags.has('myself') ? source : null;
-      const address = view.address === null ? own : this.toReachable(view.address);
+      const host =
+        (this.context.settings.usesHostNames === true ? view.hostname : null) ?? view.address?.host ?? '';
+      const address = view.address === null ? own : this.toReachable({ ...view.address, host });
       if (address !== null) nodes.set(view.id, { view, address });
     }
     this.nodes = nodes;

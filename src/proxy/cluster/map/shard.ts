@@ -5,7 +5,8 @@ import type { ProxyContext } from '../../context.js';
 import type { Route } from '../../servers/route.js';
 import { WatchedServer, type ServerWatcher } from '../../servers/watched-server.js';
 
-const POLL_INTERVAL_MS = 100;
+/** Each proxy asks each master. The end of a master, and a change of its role, close the connection and need no poll. */
+const POLL_INTERVAL_MS = 250;
 /** A former master is watched this long, so that blocked commands can be interrupted there. */
 const ASIDE_MS = 2000;
 /** A master without slots gets no successor. It may only have lost a connection, so it has this long to tell what it has run. */

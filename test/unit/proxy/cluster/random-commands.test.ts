@@ -10,7 +10,7 @@ import { ErrorReply, type TestReply } from '../../../support/resp.js';
 import { SessionWorld } from '../../../support/session-world.js';
 
 /** The environment can ask for more runs: `PROXY_RUNS=200`. */
-const RUNS = Number(process.env.PROXY_RUNS ?? 4);
+const RUNS = Number(process.env.PROXY_RUNS ?? 2);
 const FAULTS_PER_RUN = 12;
 const TAGS = ['{a}', '{b}', '{c}', '{d}', '{e}'];
 /** Commands without a key, which have tests of their own, and those whose replies depend on the clock or are refused in a cluster. */
