@@ -1,4 +1,5 @@
 /** The commands that go to all shards, and the ways to join their replies. */
+import { minOf } from '../../../platform/arrays.js';
 import { Effect, effectOf, Kind } from '../../commands/kinds.js';
 import { elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
 import { ANY_SHARD } from '../order/part.js';
@@ -174,7 +175,7 @@ const TABLE: readonly (readonly [string, Handler])[] = [
   ['script|load slowlog|reset memory|purge', atAvailable(first)],
   ['script|exists', atAvailable(knownScripts)],
   ['script|kill function|kill', kill],
-  ['lastsave', atAvailable((replies) => integer(Math.min(...replies.map(integerIn))))],
+  ['lastsave', atAvailable((replies) => integer(minOf(replies.map(integerIn))))],
   ['info', atAvailable((replies) => withText(replies[0], joinInfo(replies.map(textIn))))],
   ['slowlog|get', atAvailable(newestEntries)],
   ['slowlog|len pubsub|numpat', atAvailable(sum)],

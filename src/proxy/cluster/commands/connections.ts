@@ -1,4 +1,5 @@
 /** The commands that name connections by their ids (visible-ids.ts), and ROLE. */
+import { maxOf } from '../../../platform/arrays.js';
 import { isWord } from '../../../resp/ascii.js';
 import { elementsOf, isErrorReply } from '../../framing/reply-scanner.js';
 import { ANY_SHARD } from '../order/part.js';
@@ -81,7 +82,7 @@ function joinKills(answers: Answer[], { args }: Job): Buffer {
 }
 
 function largest(answers: Answer[]): Buffer {
-  return integer(Math.max(...answers.map(({ reply }) => integerIn(reply))));
+  return integer(maxOf(answers.map(({ reply }) => integerIn(reply))));
 }
 
 export const CONNECTIONS: ReadonlyMap<string, Handler> = new Map([

@@ -1,4 +1,5 @@
 /** Splits MGET, MSET, DEL and their like by slot, and joins the replies. Each piece runs once; the whole is not atomic. */
+import { pushAll } from '../../../platform/arrays.js';
 import { keySlot } from '../../../resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
@@ -45,7 +46,7 @@ function piecesOf(args: readonly string[], step: number): Piece[] {
     const slot = keySlot(args[at]);
     const piece = pieces.get(slot) ?? { slot, args: [args[0]], places: [] };
     pieces.set(slot, piece);
-    piece.args.push(...args.slice(at, at + step));
+    pushAll(piece.args, args.slice(at, at + step));
     piece.places.push((at - 1) / step);
   }
   return [...pieces.values()];

@@ -7,6 +7,7 @@ import type { NodeView } from '../../../client/cluster-nodes.js';
 import { reasonOf } from '../../../client/errors.js';
 import { ReplyError } from '../../../client/reply.js';
 import { SlotMap, slotsText, type SlotOwner } from '../../../client/slot-map.js';
+import { isError } from '../../../platform/is-error.js';
 import type { Timer } from '../../../platform/platform.js';
 import { SLOT_COUNT } from '../../../resp/key-slot.js';
 import type { ProxyContext } from '../../context.js';
@@ -60,7 +61,7 @@ export class ShardMap {
     this.mark = context.platform.random.hex(16);
     this.toReachable = addressTranslation(context.settings.addressMap);
     this.poll = new NodePoll(context, (address, answer) =>
-      answer instanceof Error ? this.onFailure(address, answer) : this.onViews(address, answer),
+      isError(answer) ? this.onFailure(address, answer) : this.onViews(address, answer),
     );
   }
 
