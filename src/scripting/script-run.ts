@@ -54,6 +54,8 @@ export class ScriptRun implements ScriptSlots {
   private readonly startedMonotonicMs: number;
   private protocol: ProtocolVersion = 2;
   private work = 0;
+  /** The lowest value of {@link countedBytes}. It falls when the garbage of earlier scripts is found. */
+  private baseBytes = Infinity;
 
   constructor(readonly parts: ScriptRunParts) {
     const { platform } = parts.client.server;
@@ -80,6 +82,8 @@ export class ScriptRun implements ScriptSlots {
     client.server.dispatcher.suppressPropagation();
     engine.scriptClient.begin(this);
     engine.machine.start(target, args);
+    client.server.memory.process.requester = this;
+    this.noteRequest(0);
     const thresholdMs = client.server.config.values['busy-reply-threshold'];
     while (!this.advance()) {
       client.server.stalls.check();
@@ -95,7 +99,19 @@ export class ScriptRun implements ScriptSlots {
   /** redis.call: returns the reply, which may be an error. */
   call(values: readonly LuaValue[], from: number, count: number): LuaValue {
     this.client.server.stalls.check();
+    this.noteRequest(0);
     return this.parts.engine.scriptClient.call(this, values, from, count);
+  }
+
+  /** The system may end a process that grows, and then nobody could tell which script was the reason. */
+  noteRequest(bytes: number): void {
+    const { countedBytes } = this;
+    this.baseBytes = Math.min(this.baseBytes, countedBytes);
+    this.client.server.stalls.noteScriptMemory(countedBytes - this.baseBytes + bytes);
+  }
+
+  private get countedBytes(): number {
+    return this.parts.engine.machine.heap.shownBytes + this.client.server.memory.process.takenBytes;
   }
 
   /** redis.acl_check_cmd: whether the user may run the command, or null for an unknown command. */
@@ -131,7 +147,10 @@ export class ScriptRun implements ScriptSlots {
     const { client, engine } = this.parts;
     this.work += WORK_PER_CLOCK_READ;
     try {
-      if (!engine.machine.run(WORK_PER_CLOCK_READ)) return false;
+      if (!engine.machine.run(WORK_PER_CLOCK_READ)) {
+        this.noteRequest(0);
+        return false;
+      }
     } catch (error) {
       this.end();
       if (!(error instanceof LuaError)) throw error;
@@ -162,6 +181,7 @@ export class ScriptRun implements ScriptSlots {
   private end(): void {
     const { client, engine, onEnd } = this.parts;
     client.server.propagation.audience = 'all';
+    client.server.memory.process.requester = null;
     engine.scriptClient.end();
     onEnd(this);
   }

@@ -7,6 +7,7 @@ import { Admitter } from '../../src/serve/copies/admitter.js';
 import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
 import { Peers, type Contacts, type PeersOwner } from '../../src/serve/peers/peers.js';
+import { StallWatch } from '../../src/server/dispatch/stall-watch.js';
 import type { ServedPlan } from '../../src/simulator/plan/plan.js';
 import { at } from '../../src/simulator/scenarios/scenarios.js';
 import { namedScenario, servedScenario } from '../../src/simulator/scenarios/served-scenarios.js';
@@ -54,6 +55,16 @@ export const serveMutations: readonly Mutation[] = [
     }),
     seeds: 1,
     rules: ['copies-apart'],
+  },
+  {
+    name: 'a server does not name a script that takes much memory',
+    apply: () => patch(StallWatch, 'noteScriptMemory', () => () => undefined),
+    plan: (seed) => ({
+      ...servedScenario(seed, []),
+      trials: [at(0, 0, { kind: 'procedure', name: 'script that takes all memory' })],
+    }),
+    seeds: 1,
+    rules: ['own-client'],
   },
   {
     name: 'a recovering copy is taken for whole',

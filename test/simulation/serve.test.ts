@@ -63,6 +63,16 @@ describe('no rule is broken by the procedures', () => {
       'three',
       ['copied folders', 'cloned machine', 'list of one', 'damaged log', 'damaged vote', 'full disk'],
     ],
+    [
+      'three',
+      [
+        'endless script',
+        'endless command',
+        'script that takes all memory',
+        'fatal command',
+        'all connections',
+      ],
+    ],
     ['five', ['other size']],
     ['witness', ['rolling restart', 'replacement']],
     ['cluster', ['replacement']],

@@ -1,14 +1,22 @@
 /** After each mistake at members of `vedette serve`, the status names the cause, and its verdict comes true. */
 import { describe, expect, test } from 'vitest';
+import { CLIENT_MISTAKES, type ClientMistakeName } from '../../src/simulator/serve/client-mistakes.js';
 import { MISTAKES, type MistakeName } from '../../src/simulator/serve/mistakes.js';
 import { call, formed } from '../support/served-calls.js';
-import { servedContradictions, statusAt } from './verdict/served-experiment.js';
+import { clientContradictions, servedContradictions, statusAt } from './verdict/served-experiment.js';
 
 describe.each(['master', 'replica'] as const)('at the %s', (at) => {
   test.each(Object.keys(MISTAKES) as MistakeName[])(
     'the status and the outcome agree after: %s',
     async (name) => {
       expect(await servedContradictions(name, at)).toEqual([]);
+    },
+  );
+
+  test.each(Object.keys(CLIENT_MISTAKES) as ClientMistakeName[])(
+    'the status and the outcome agree after a client: %s',
+    async (name) => {
+      expect(await clientContradictions(name, at)).toEqual([]);
     },
   );
 });

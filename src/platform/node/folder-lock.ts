@@ -3,12 +3,14 @@
  * a copy of the folder does not have it.
  *
  * Node has no flock(2). On Linux the program `flock` locks a descriptor of this process, and the lock outlives that program. macOS and
- * Windows lock a file when it is opened.
+ * Windows lock a file when it is opened. Without these a socket is the lock. It is only the second choice, because some programs
+ * cannot copy a folder with a socket, and because it does not reach other machines.
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isSystemError } from '../system-errors.js';
+import { hasOtherListener, listenBeside } from './socket-lock.js';
 
 /** `unsupported`: neither the system nor the file system gives a lock. */
 export type LockOutcome = 'locked' | 'taken' | 'unsupported';
@@ -25,9 +27,13 @@ export function lockFolder(path: string): LockOutcome {
   const ofFolder = process.platform === 'win32' ? 'unsupported' : lock(dirname(path), O_RDONLY);
   if (ofFolder === 'taken') return 'taken';
   const ofFile = lock(path, O_RDWR | O_CREAT);
-  if (ofFile !== 'taken')
-    return typeof ofFile === 'number' || typeof ofFolder === 'number' ? 'locked' : 'unsupported';
-  if (typeof ofFolder === 'number') closeSync(ofFolder);
+  const descriptors = [ofFolder, ofFile].filter((outcome) => typeof outcome === 'number');
+  const needsSocket = descriptors.length === 0 && ofFile !== 'taken' && process.platform !== 'win32';
+  const socket = needsSocket ? listenBeside(path) : null;
+  if (ofFile !== 'taken' && !hasOtherListener(path, socket))
+    return descriptors.length > 0 || socket !== null ? 'locked' : 'unsupported';
+  for (const descriptor of descriptors) closeSync(descriptor);
+  socket?.release();
   return 'taken';
 }
 

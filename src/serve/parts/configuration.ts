@@ -1,5 +1,10 @@
 /** The configuration files of a member's server and sentinel. Pure. */
-import { isNumericAddress, isWildcard } from '../../platform/numeric-address.js';
+import {
+  addressFamily,
+  isLoopbackHost,
+  isNumericAddress,
+  isWildcard,
+} from '../../platform/numeric-address.js';
 import { asWord, bytesFromText } from '../../resp/ascii.js';
 import { bindHostsOf } from '../addresses/listening.js';
 import {
@@ -144,7 +149,7 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
   const { host } = addressOf(settings.self, 'clients');
   const announcedIp = isNumericAddress(host)
     ? host
-    : isWildcard(settings.bindHost)
+    : isWildcard(settings.bindHost) || mayBeBehindNat(settings)
       ? null
       : settings.bindHost;
   return [
@@ -232,9 +237,27 @@ export function savedMaster(saved: readonly (readonly string[])[]): MemberName |
   return host === undefined ? null : nameAt({ host, port: Number(port) }, 'server');
 }
 
+/**
+ * A node that is listed by a name cannot know whether the others reach its one IPv4 address. So it connects from that address
+ * and announces none. The others then see the address itself, or that of its NAT.
+ */
+function mayBeBehindNat(settings: MemberSettings): boolean {
+  const [host, ...others] = bindHostsOf(settings);
+  const isOneAddress =
+    others.length === 0 && addressFamily(host) === 4 && !isWildcard(host) && !isLoopbackHost(host);
+  return (
+    settings.list.isCluster && isOneAddress && !isNumericAddress(addressOf(settings.self, 'clients').host)
+  );
+}
+
 /** The lines that `--config` may override. */
-function commonLines({ logLevel, tlsFiles }: MemberSettings): string[] {
-  return [`loglevel ${logLevel}`, ...(tlsFiles === null ? [] : ['tls-auth-clients no'])];
+function commonLines(settings: MemberSettings): string[] {
+  const { logLevel, tlsFiles, bindHost } = settings;
+  return [
+    `loglevel ${logLevel}`,
+    ...(tlsFiles === null ? [] : ['tls-auth-clients no']),
+    ...(mayBeBehindNat(settings) ? [`bind-source-addr ${bindHost}`] : []),
+  ];
 }
 
 function listeningLines(settings: MemberSettings, kind: PortKind): string[] {

@@ -10,6 +10,8 @@ import type { RunningProcess } from '../settings.js';
 
 /** The work of a replaced master is of no use. It gets this time all the same, because a restart has to load all data. */
 const REPLACED_MS = 5000;
+/** The others cannot replace a master while they lack a majority. Its clients wait meanwhile, and a restart ends that. */
+const UNREPLACED_MS = 15_000;
 /** Any other server may have no stand-in, and its client may still get the result. */
 const LONGEST_STALL_MS = 60_000;
 /** A stall stays in the report for this time. */
@@ -72,7 +74,8 @@ export class ServerWatch {
     const isReplaced =
       this.wasMaster && mates.some(({ server }) => server?.isLeading === true && server.counts);
     this.replacedAtMs = isReplaced ? Math.min(this.replacedAtMs, nowMs) : Infinity;
-    if (nowMs - this.replacedAtMs < REPLACED_MS && nowMs - this.noticedAtMs < LONGEST_STALL_MS) return;
+    const limitMs = this.wasMaster && mates.length > 0 ? UNREPLACED_MS : LONGEST_STALL_MS;
+    if (nowMs - this.replacedAtMs < REPLACED_MS && nowMs - this.noticedAtMs < limitMs) return;
     const { process } = this;
     this.process = null;
     this.settle('killed');

@@ -316,6 +316,7 @@ export class Dispatcher {
    * @param replyStart the pending bytes of the client's output before the reply
    */
   handleException(client: Client, command: Command, error: unknown, replyStart: number): void {
+    if (isFatal(error)) this.server.stalls.noteDanger();
     if (client.isTrusted || client.isScript || isFatal(error)) throw error;
     const { log } = this.server;
     const text = memoryErrorOf(error);

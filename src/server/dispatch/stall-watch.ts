@@ -1,8 +1,9 @@
 /**
  * Tells others which command is running, because a server that is stuck or has crashed cannot be asked.
  *
- * A proxy gets notices on its link, past all replies that are buffered or held: `@+name` before a command that was in flight
- * when another master was lost, `@-` when such commands have ended quickly, and `@!name` when a command has turned out slow.
+ * A proxy gets notices on its link, past all replies that are buffered or held: `@+name` for a command that may end the
+ * process, `@-` when such commands have ended quickly, and `@!name` when any other command has turned out slow. A command may end
+ * the process if it was in flight when another master was lost, has broken an invariant, or is a script that takes much memory.
  * With `watchdog-period` a file names the command, too.
  */
 import { STALL_FILE } from '../../failover/stalled-command.js';
@@ -14,6 +15,8 @@ import type { Server } from '../server.js';
 import type { Command } from './command.js';
 
 const SLOW_MS = 250;
+/** The guard of the process's memory keeps more than this free, so a script that takes less does not exhaust it. */
+const GREEDY_BYTES = 16 * 1024 * 1024;
 /** As in Redis. */
 const LEAST_PERIOD_MS = 200;
 
@@ -29,6 +32,8 @@ export class StallWatch {
   private name = '';
   /** When the command becomes slow; Infinity if no proxy has to be told. */
   private slowAtMs = Infinity;
+  /** The proxy was told that the command may end the process. */
+  private isDangerous = false;
   /** The last notice for the input that is being executed. */
   private announced: { readonly client: Client; readonly name: string; readonly isSlow: boolean } | null =
     null;
@@ -62,9 +67,11 @@ export class StallWatch {
     this.client = client;
     this.name = (command.parent ?? command).name;
     this.slowAtMs = isProxied ? this.server.platform.clock.monotonicMs() + SLOW_MS : Infinity;
+    this.isDangerous = false;
     watchdog?.enter(command.fullName, (client.label ??= `${client.id} ${describeOrigin(client)}`));
     if (client.suspectCommands > 0 && !SETUP_COMMANDS.has(this.name)) {
       client.suspectCommands--;
+      this.isDangerous = true;
       this.announce(client, false);
     }
     return true;
@@ -79,6 +86,19 @@ export class StallWatch {
   noteSlow(): void {
     if (this.client !== null && this.slowAtMs !== Infinity) this.announce(this.client, true);
     this.slowAtMs = Infinity;
+  }
+
+  /** @param bytes the memory that the running script has taken, or is about to take */
+  noteScriptMemory(bytes: number): void {
+    if (bytes >= GREEDY_BYTES) this.noteDanger();
+  }
+
+  /** The command may end the process at any moment. */
+  noteDanger(): void {
+    const { client } = this;
+    if (client === null || client.proxiedAddress === null || this.isDangerous) return;
+    this.isDangerous = true;
+    this.announce(client, true);
   }
 
   /** The command has ended, unless it is suspended. */
@@ -102,7 +122,7 @@ export class StallWatch {
     const { announced, name } = this;
     if (!isSlow && announced?.client === client && (announced.isSlow || announced.name === name)) return;
     this.announced = { client, name, isSlow };
-    send(client, `${isSlow ? '!' : '+'}${name}`);
+    send(client, `${this.isDangerous ? '+' : '!'}${name}`);
   }
 }
 

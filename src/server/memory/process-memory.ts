@@ -36,6 +36,8 @@ export class ProcessMemory {
   /** No command that needs memory may run. */
   isFull = false;
   limitBytes = Infinity;
+  /** A running script hears of the bytes that its commands are about to take. */
+  requester: { noteRequest(bytes: number): void } | null = null;
   /** The memory that the process may still take, at the last reading. */
   private freeBytes = Infinity;
   /** The server's own count at the last reading. */
@@ -101,6 +103,7 @@ export class ProcessMemory {
 
   /** Whether the process stays within the final shares of its limits with so many more bytes outside of the heap. */
   hasRoom(bytes: number): boolean {
+    this.requester?.noteRequest(bytes);
     return this.takenBytes + bytes <= this.safeUpTo || this.findRoom(bytes);
   }
 

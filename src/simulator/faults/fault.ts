@@ -3,6 +3,7 @@ import type { DiskOperation } from '../../platform/virtual/index.js';
 import type { PartKind } from '../../serve/settings.js';
 import type { SlotMove } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
+import type { ClientMistakeName } from '../serve/client-mistakes.js';
 import type { MistakeName } from '../serve/mistakes.js';
 import type { SettingChange } from './settings.js';
 import type { AddressSharer } from './shared-address.js';
@@ -33,7 +34,7 @@ export type OutageCause = 'SIGTERM' | 'kill' | 'power-loss' | 'torn';
 export const FOR_GOOD = Infinity;
 
 export const PROCEDURES = ['rolling restart', 'replacement', 'other size', 'new password'] as const;
-export type Procedure = (typeof PROCEDURES)[number] | MistakeName;
+export type Procedure = (typeof PROCEDURES)[number] | MistakeName | ClientMistakeName;
 
 /** Ends a fault. */
 export type Undo = () => void;

@@ -4,6 +4,7 @@ import type { Procedure } from '../faults/fault.js';
 import { between, oneOf } from '../plan/draw.js';
 import { SHARD_SIZE } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
+import { CLIENT_MISTAKES, isClientMistake, type ClientMistakeName } from './client-mistakes.js';
 import type { MemberRoster } from './member-roster.js';
 import { MISTAKES, type MistakeName } from './mistakes.js';
 import { ServedClient } from './served-client.js';
@@ -47,7 +48,7 @@ export class Procedures {
       case 'new password':
         return this.rotatePassword();
       default:
-        return this.makeMistake(procedure);
+        return isClientMistake(procedure) ? this.makeClientMistake(procedure) : this.makeMistake(procedure);
     }
   }
 
@@ -166,6 +167,32 @@ export class Procedures {
     client.stop();
     const error = client.errors.at(0);
     if (error !== undefined) scene.violate('no-errors', `after the ${name} at ${victim}: ${error}`);
+    return error === undefined;
+  }
+
+  /** `own-client`: the careless client gets an error after few failovers. `no-errors`: the other clients get their replies. */
+  private makeClientMistake(name: ClientMistakeName): boolean {
+    const { world, random, roster, scene } = this;
+    const host = oneOf(random, random.chance(0.5) ? world.masters : roster.members);
+    const client = new ServedClient(world, `beside the ${name} at ${world.nowMs}`, () => roster.members);
+    client.password = roster.password;
+    if (!this.expect('liveness', () => client.acknowledged.size > 0, 'a new client cannot write'))
+      return false;
+    world.advance(between(random, 0, 1000));
+    const { isOver, findBreach, mend } = CLIENT_MISTAKES[name](world, host);
+    if (!this.expect('own-client', isOver, `the ${name} at ${host} has no end`)) return false;
+    const breach = findBreach();
+    if (breach !== null) scene.violate('own-client', `the ${name} at ${host}: ${breach}`);
+    mend();
+    const written = client.acknowledged.size;
+    const isInOrder = (each: string): boolean =>
+      world.isReady(each) && world.machine(each).member?.report.stall?.outcome !== 'running';
+    world.advance(MISTAKE_MS);
+    const hasRecovered = (): boolean => roster.members.every(isInOrder) && client.acknowledged.size > written;
+    if (!this.expect('liveness', hasRecovered, `a member is not ready after the ${name}`)) return false;
+    client.stop();
+    const error = client.errors.at(0);
+    if (error !== undefined) scene.violate('no-errors', `beside the ${name} at ${host}: ${error}`);
     return error === undefined;
   }
 

@@ -38,6 +38,8 @@ export interface ServedOptions {
   readonly isCluster?: boolean;
   /** The machine's name in the list, if it is not its host name. */
   readonly self?: string;
+  /** Whether `--bind` names the machine's address. Otherwise the member listens on all. */
+  readonly bindsOwnAddress?: boolean;
   readonly zone?: string;
   readonly shardLabel?: string;
   readonly clock?: ClockPlan;
@@ -266,6 +268,7 @@ export class ServedWorld {
     process.host.disk.put(CONFIG_PATH, `${(options.directives ?? []).join('\n')}\n`);
     return {
       ...accessOf(options, () => machine.passwords),
+      ...(options.bindsOwnAddress === true ? { bindHost: process.host.address } : {}),
       self: parseMemberName(options.self ?? host),
       machineAddresses: [process.host.address],
       directory: DIRECTORY,

@@ -103,7 +103,7 @@ async function lockOwnFolder(
     const outcome = lockFolder(join(directory, LOCK_FILE));
     if (outcome === 'unsupported')
       log.warning(
-        `${directory} cannot be locked, so a second process could damage its files. Linux needs the program flock for that.`,
+        `${directory} cannot be locked, so a second process could damage its files. A lock needs the program flock, or a file system that takes sockets.`,
       );
     if (outcome !== 'taken') return;
     if (clock.monotonicMs() > endMs) {

@@ -7,7 +7,7 @@ import type { Status } from '../../../src/monitoring/model/status.js';
 import { Survey } from '../../../src/monitoring/reading/survey.js';
 import { PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { targetOfMembers } from '../../../src/tool/serve/member-target.js';
-import { makeHarmful } from '../../support/harmful-commands.js';
+import { makeHarmful } from '../../../src/simulator/faults/harmful-commands.js';
 
 const HOSTS = ['a', 'b', 'c'];
 const WRITE_LIMIT_MS = 3000;

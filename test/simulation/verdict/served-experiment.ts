@@ -4,10 +4,11 @@ import { assess } from '../../../src/monitoring/model/assess.js';
 import type { Status } from '../../../src/monitoring/model/status.js';
 import { Survey } from '../../../src/monitoring/reading/survey.js';
 import type { Report } from '../../../src/serve/report.js';
+import { CLIENT_MISTAKES, type ClientMistakeName } from '../../../src/simulator/serve/client-mistakes.js';
 import { MISTAKES, type MistakeName } from '../../../src/simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { targetOfMembers } from '../../../src/tool/serve/member-target.js';
-import { call, connect, formed, THREE } from '../../support/served-calls.js';
+import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 /** Longer than a repair takes, and than a clone is taken for a restarted member. */
 const SETTLING_MS = 7000;
@@ -56,6 +57,31 @@ export async function servedContradictions(name: MistakeName, at: 'master' | 're
   if ((health === 'healthy') !== hasFailedOver)
     found.push(`${health}, but the failover ${hasFailedOver ? 'worked' : 'failed'}`);
   return found;
+}
+
+/** The same for a careless client, which uses the member of the master or another one. */
+export async function clientContradictions(
+  name: ClientMistakeName,
+  at: 'master' | 'replica',
+): Promise<string[]> {
+  const world = formed();
+  call(world, 'a', 'INCR', 'n');
+  world.advance(1200);
+  const { cause, isOver, findBreach } = CLIENT_MISTAKES[name](world, at === 'master' ? 'a' : 'c');
+  const found = [world.until(isOver, LIMIT_MS) ? (findBreach() ?? []) : 'the mistake has no end'].flat();
+  world.advance(cause === null ? SETTLING_MS : 1500);
+  const { health, findings } = await statusAt(world, 'b');
+  const reasons = findings.map(({ reason }) => reason).join('\n');
+  if (cause !== null && !reasons.includes(cause)) found.push(`the status does not name ${cause}: ${reasons}`);
+  if (reasons.includes('firewall')) found.push('the status blames a firewall');
+  const tookWrite = call(world, 'b', 'INCR', 'n') === 2;
+  if ((health === 'down') === tookWrite)
+    found.push(`${health}, but the write ${tookWrite ? 'worked' : 'failed'}`);
+  if (health !== 'healthy') return found;
+  const [master] = world.masters;
+  world.losePower(master);
+  const survivor = THREE.members.find((host) => host !== master)!;
+  return call(world, survivor, 'INCR', 'n') === 3 ? found : [...found, 'healthy, but the failover failed'];
 }
 
 /** As `vedette status HOST`. */

@@ -7,13 +7,14 @@ import { blameFor, isBlamed } from '../../../src/proxy/in-flight/blame.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
 import { encodeCommand } from '../../../src/resp/command-writer.js';
 import { MASTER_NAME, SENTINEL_PORT } from '../../../src/simulator/world/simulated-sentinels.js';
-import { makeHarmful } from '../../support/harmful-commands.js';
+import { makeHarmful } from '../../../src/simulator/faults/harmful-commands.js';
 import { SentinelWorld } from '../../support/sentinel-world.js';
 
 const SERVERS = ['server-1', 'server-2', 'server-3', 'server-4', 'server-5'];
 const PROXIES = ['proxy-1', 'proxy-2'];
 const PORT = 6380;
 const LONG = "for i = 1, 600 do redis.call('KEYS', 'slow:100') end";
+const FATAL = "redis.call('KEYS', 'fatal')";
 const WRITING = `redis.call('INCR', 'half'); ${LONG}`;
 
 type Words = readonly string[];
@@ -89,6 +90,24 @@ test.each<[string, Words[], Reply[], number]>([
       ['GET', 'first'],
     ],
     ['1', 'STALLED', '1'],
+    2,
+  ],
+  [
+    'a script that is killed for its memory',
+    [['EVAL', `local t = string.rep('x', 2e7) ${FATAL}`, '0']],
+    ['STALLED'],
+    1,
+  ],
+  [
+    'a script that is killed for its writes',
+    [['EVAL', `redis.call('SETRANGE', 'half', 2e7, 'x') ${FATAL}`, '0']],
+    ['STALLED'],
+    1,
+  ],
+  [
+    'a script that is slow, and then fatal',
+    [['EVAL', `redis.call('KEYS', 'slow:300') ${FATAL}`, '0']],
+    ['STALLED'],
     2,
   ],
   ['a fatal read', [['KEYS', 'fatal']], ['STALLED'], 2],

@@ -5,7 +5,7 @@ import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { processLimits } from '../../../src/serve/process-limits.js';
 import { ServedClient } from '../../../src/simulator/serve/served-client.js';
 import { PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
-import { makeHarmful } from '../../support/harmful-commands.js';
+import { makeHarmful } from '../../../src/simulator/faults/harmful-commands.js';
 
 const THREE = ['a', 'b', 'c'];
 const LIMIT_MS = 20_000;
@@ -70,6 +70,20 @@ describe('a command that stalls the master', () => {
       expect(others.flatMap(({ errors }) => errors)).toEqual([]);
     },
   );
+
+  test('ends with a restart if the others are too few to replace the master', () => {
+    const world = formed();
+    const [replica, away] = THREE.filter((host) => !world.masters.includes(host));
+    world.kill(away);
+    const other = new ServedClient(world, 'list', () => [replica]);
+    world.advance(4000);
+    expect(connect(world, replica).ask('EVAL', "redis.call('KEYS', 'slow:600000')", '0')).toMatch(
+      /^STALLED /,
+    );
+    const written = other.acknowledged.size;
+    expect(world.until(() => other.acknowledged.size > written, 5000)).toBe(true);
+    expect(other.errors).toEqual([]);
+  });
 
   test('gets its result from a single member, unless it takes over a minute', () => {
     const world = formed([], ['a']);

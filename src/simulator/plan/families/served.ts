@@ -1,6 +1,7 @@
 /** The families of the plans for `vedette serve`. */
 import type { SeededRandom } from '../../../platform/virtual/index.js';
 import { FOR_GOOD, MASTER, PROCEDURES, type Fault, type FaultDetail } from '../../faults/fault.js';
+import { CLIENT_MISTAKES, type ClientMistakeName } from '../../serve/client-mistakes.js';
 import { MISTAKES, type MistakeName } from '../../serve/mistakes.js';
 import { between, oneOf, shuffled } from '../draw.js';
 import { drawMachine } from '../draw-served-plan.js';
@@ -184,6 +185,17 @@ const mistakes: Family<ServedPlan> = {
   },
 };
 
+const carelessClients: Family<ServedPlan> = {
+  name: 'careless-clients',
+  share: 0.1,
+  add(plan, random) {
+    // A lost master leaves the other shapes without a spare copy, and a cluster has no proxy.
+    if (plan.topology.shape !== 'three' && plan.topology.shape !== 'five') return plan;
+    const name = oneOf(random, Object.keys(CLIENT_MISTAKES) as ClientMistakeName[]);
+    return { ...plan, trials: [{ kind: 'procedure', name, atMs: 0, forMs: 0 }, ...(plan.trials ?? [])] };
+  },
+};
+
 export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   sequences,
   lastingFaults,
@@ -195,4 +207,5 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   proxy,
   procedures,
   mistakes,
+  carelessClients,
 ];

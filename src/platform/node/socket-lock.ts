@@ -1,0 +1,101 @@
+/**
+ * A lock that needs only Node. Each process listens on a socket of its own in the folder, and then tries the sockets of the
+ * others. So of two processes the later one always finds the earlier one. The kernel closes a socket when its process ends,
+ * and a copy of its file leads to no process. It works between containers, but not between machines.
+ */
+import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { chmodSync, closeSync, openSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { basename, dirname, join } from 'node:path';
+import { isSystemError } from '../system-errors.js';
+
+/** The lowest limit of all systems for the path of a socket. */
+const MOST_PATH_BYTES = 103;
+/** The rights of the folder decide who may try the socket. */
+const SOCKET_MODE = 0o666;
+/** Prints the sockets that nobody listens on. It is a process, because Node cannot connect synchronously. */
+const PROBE = `for (const name of process.argv.slice(1)) {
+  const link = require('node:net').connect({ path: name }, () => link.destroy());
+  link.on('error', ({ code }) => ['ECONNREFUSED', 'ENOENT'].includes(code) && console.log(name));
+}`;
+
+export interface OwnSocket {
+  readonly name: string;
+  release(): void;
+}
+
+/** Listens beside a lock file until this process ends. Returns null if the folder takes no socket. */
+export function listenBeside(lockPath: string): OwnSocket | null {
+  const folder = dirname(lockPath);
+  const name = `${basename(lockPath)}.${randomBytes(6).toString('hex')}`;
+  const [path, earlyName] = [join(folder, name), `.${name}`];
+  // A failure shows in `listening`. A visitor that cannot be accepted has seen the lock all the same.
+  const server = createServer((visitor) => visitor.destroy()).on('error', () => undefined);
+  let descriptor: number | null = null;
+  try {
+    const early = join(folder, earlyName);
+    if (Buffer.byteLength(early) > MOST_PATH_BYTES) descriptor = openSync(folder, 'r');
+    server.listen({
+      path: descriptor === null ? early : `/proc/self/fd/${descriptor}/${earlyName}`,
+      exclusive: true,
+    });
+    if (!server.listening) return null;
+    chmodSync(early, SOCKET_MODE);
+    // Between bind and listen a socket looks dead, so it gets its name only now.
+    renameSync(early, path);
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    server.close();
+    return null;
+  } finally {
+    if (descriptor !== null) closeSync(descriptor);
+  }
+  const remove = (): void => removeIfPossible(path);
+  server.unref();
+  process.on('exit', remove);
+  const release = (): void => {
+    process.off('exit', remove);
+    remove();
+    server.close();
+  };
+  return { name, release };
+}
+
+/** Whether another process listens beside the lock file. Removes the sockets of processes that have ended. */
+export function hasOtherListener(lockPath: string, own: OwnSocket | null): boolean {
+  const folder = dirname(lockPath);
+  const names = socketsIn(folder).filter(
+    (name) => name.startsWith(`${basename(lockPath)}.`) && name !== own?.name,
+  );
+  if (names.length === 0) return false;
+  const { status, stdout } = spawnSync(process.execPath, ['-e', PROBE, ...names], {
+    cwd: folder,
+    env: { ...process.env, NODE_OPTIONS: '' },
+    encoding: 'utf8',
+  });
+  const dead = status === 0 ? names.filter((name) => stdout.split('\n').includes(name)) : [];
+  for (const name of dead) removeIfPossible(join(folder, name));
+  return dead.length < names.length;
+}
+
+/** None in a folder that cannot be read. Its user finds that out, and tells it. */
+function socketsIn(folder: string): string[] {
+  try {
+    return readdirSync(folder, { withFileTypes: true }).flatMap((entry) =>
+      entry.isSocket() ? entry.name : [],
+    );
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    return [];
+  }
+}
+
+/** A dead socket locks nothing, so it may stay on a disk that has become read-only. */
+function removeIfPossible(path: string): void {
+  try {
+    rmSync(path, { force: true });
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+  }
+}
