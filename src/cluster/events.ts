@@ -17,13 +17,11 @@ import { describeRefusal } from '../failover/replica-ranking.js';
 import type { LineLevel } from '../log/levels.js';
 import type { Logger } from '../log/logger.js';
 import type { Clock } from '../platform/platform.js';
+import { FAILOVER_CHANNEL } from '../resp/observers.js';
 import type { PubSub } from '../server/pubsub.js';
 import { sentinelMessages } from './sentinel-messages.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { KnownNode } from './view/node.js';
-
-/** The channel of failover messages (not in Redis). */
-export const FAILOVER_CHANNEL = '__vedette__:failover';
 
 export interface ClusterEvents {
   failover: (event: FailoverEvent) => void;

@@ -113,6 +113,7 @@ function answerRewrite({ reply }: Client, problem: string | null): void {
 function resetStatistics(client: Client): void {
   const { server } = client;
   const { keyspace, persistenceStatus } = server;
+  server.clients.applications.beforeReset();
   server.statistics.reset();
   server.commands.resetStatistics();
   keyspace.hits = 0;

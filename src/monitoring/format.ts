@@ -28,6 +28,17 @@ export function listed(items: readonly string[], most = 3): string {
   return items.length > most ? `${shown} and ${items.length - most} more` : shown;
 }
 
+/** `a`, `a and b`, `a, b and c`, `a, b, c and 4 more`. */
+export function enumerated(items: readonly string[]): string {
+  if (items.length < 2 || items.length > 4) return listed(items);
+  return `${items.slice(0, -1).join(', ')} and ${items.at(-1)}`;
+}
+
+/** Replaces each address in a text that has a name. */
+export function withNames(text: string, names: ReadonlyMap<string, string>): string {
+  return text.replace(/(?:\[[^\]\s]+\]|[\w.-]+):\d+/g, (address) => names.get(address) ?? address);
+}
+
 function shortNumber(value: number): string {
   return String(value < 10 ? Math.round(value * 10) / 10 : Math.round(value));
 }

@@ -3,7 +3,14 @@ import { STEPS } from '../failover/steps.js';
 import { formatDuration } from '../monitoring/format.js';
 import { joinedSteps, titleOf, type Failover } from '../monitoring/history/failovers.js';
 
-export function Failovers({ failovers }: { failovers: readonly Failover[] }) {
+/** @param named calls the members in a text by their names */
+export function Failovers({
+  failovers,
+  named,
+}: {
+  failovers: readonly Failover[];
+  named: (text: string) => string;
+}) {
   return (
     <>
       <h2>Failovers</h2>
@@ -15,7 +22,7 @@ export function Failovers({ failovers }: { failovers: readonly Failover[] }) {
           open={index === 0}
         >
           <summary>
-            <b>{titleOf(failover)}</b>{' '}
+            <b>{named(titleOf(failover))}</b>{' '}
             <span class="quiet">{new Date(failover.startMs).toLocaleString()}</span>
             <div class="phases">
               {failover.phases.map(({ phase, ms }) => (
@@ -34,17 +41,17 @@ export function Failovers({ failovers }: { failovers: readonly Failover[] }) {
                 <span>+{timeMs - failover.startMs} ms</span>
                 {STEPS[event].hasSubject ? (
                   <span>
-                    {text.replace(/^[a-z]+ /, (word) => word[0].toUpperCase() + word.slice(1))}{' '}
+                    {named(text.replace(/^[a-z]+ /, (word) => word[0].toUpperCase() + word.slice(1)))}{' '}
                     {observer !== failover.master && (
                       <span class="quiet">
-                        seen by {observer}
+                        seen by {named(observer)}
                         {others > 0 && ` and ${others} more`}
                       </span>
                     )}
                   </span>
                 ) : (
                   <span>
-                    {observer} {text}{' '}
+                    {named(observer)} {named(text)}{' '}
                     {others > 0 && (
                       <span class="quiet">
                         and so {others === 1 ? 'does' : 'do'} {others} more

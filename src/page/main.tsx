@@ -2,12 +2,14 @@
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { backupText } from '../monitoring/model/backup.js';
-import { listed } from '../monitoring/format.js';
+import { withNames } from '../monitoring/format.js';
+import { headlineOf, titleOf } from '../monitoring/headline.js';
 import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
 import type { LabState } from '../monitoring/web/messages.js';
 import { Failovers } from './failovers.js';
 import { Load, Rates } from './rates.js';
+import { ServedMembers } from './served-members.js';
 import { Topology } from './topology.js';
 
 const LABELS = { healthy: 'Healthy', 'at-risk': 'At risk', down: 'Down', advice: 'Advice' };
@@ -26,7 +28,7 @@ function Page() {
     on('failovers', setFailovers);
     on('lab', setLab);
     on<Status>('status', (latest) => {
-      const y = latest.members.reduce(
+      const y = (latest.served ?? latest.members).reduce(
         (sum, { role, commandsPerSecond }) => sum + (role === 'master' ? (commandsPerSecond ?? 0) : 0),
         0,
       );
@@ -43,6 +45,11 @@ function Page() {
       .then(async (response) => setProblem(response.ok ? '' : await response.text()))
       .catch((error: Error) => setProblem(error.message));
   if (status === null) return <p>{problem || 'Connecting …'}</p>;
+  const utcOffsetMs = -new Date(status.timeMs).getTimezoneOffset() * 60_000;
+  const { served } = status;
+  const names = new Map(
+    served?.flatMap(({ name, addresses }) => addresses.map((address) => [address, name])),
+  );
   return (
     <>
       {problem !== '' && (
@@ -51,11 +58,15 @@ function Page() {
         </p>
       )}
       <h1 class={`card ${status.health}`} aria-live="polite">
-        <span class="tone">{LABELS[status.health]}.</span> {status.summary}
+        <span class="tone">{LABELS[status.health]}.</span> {headlineOf(status, utcOffsetMs).join(' ')}
       </h1>
       <main>
         <div>
-          <Topology status={status} lab={lab} act={act} />
+          {served === undefined ? (
+            <Topology status={status} lab={lab} act={act} />
+          ) : (
+            <ServedMembers status={status} members={served} />
+          )}
         </div>
         <aside>
           {status.backup !== undefined && (
@@ -65,23 +76,22 @@ function Page() {
             </>
           )}
           <h2>Findings</h2>
-          {status.findings.length === 0 && <p class="quiet">None.</p>}
-          {status.findings.map(({ severity, title, members, reason, commands: mend }) => (
-            <section class={`card ${severity}`}>
+          {status.causes.length === 0 && <p class="quiet">None.</p>}
+          {status.causes.map((cause) => (
+            <section class={`card ${cause.severity}`}>
               <h3>
-                <span class="tone">{LABELS[severity]}:</span> {title}
+                <span class="tone">{LABELS[cause.severity]}:</span>{' '}
+                {titleOf(cause, status.timeMs, utcOffsetMs)}
               </h3>
-              <p>
-                {reason} <span class="quiet">{listed(members)}</span>
-              </p>
-              <pre>{mend.join('\n')}</pre>
+              <p>{[cause.reason, ...cause.advice].join(' ')}</p>
+              {cause.commands.length > 0 && <pre>{cause.commands.join('\n')}</pre>}
             </section>
           ))}
-          <Failovers failovers={failovers} />
+          <Failovers failovers={failovers} named={(text) => withNames(text, names)} />
         </aside>
         <div>
           {lab !== null && <Load lab={lab} act={act} />}
-          <h2>Commands a second at the masters</h2>
+          <h2>Commands a second {served === undefined ? 'at the masters' : 'from applications'}</h2>
           <div class="card">
             <Rates lines={[{ label: 'commands', color: '#2f81d6', points: commands }]} />
           </div>

@@ -82,7 +82,7 @@ export function Topology({ status, lab, act }: { status: Status; lab: LabState |
                 {verdict.text}
               </details>
             ) : (
-              <p>{verdict.text}</p>
+              verdict.health === 'healthy' && <p>{verdict.text}</p>
             )}
           </section>
         ))}
@@ -97,7 +97,12 @@ export function Topology({ status, lab, act }: { status: Status; lab: LabState |
   );
 }
 
-function figuresOf({ lagBytes, clients, memoryBytes, commandsPerSecond }: MemberStatus): string {
+export function figuresOf({
+  lagBytes,
+  clients,
+  memoryBytes,
+  commandsPerSecond,
+}: Pick<MemberStatus, 'lagBytes' | 'clients' | 'memoryBytes' | 'commandsPerSecond'>): string {
   const figures = [
     lagBytes !== null && `lag ${formatBytes(lagBytes)}`,
     clients !== null && `clients ${clients}`,

@@ -39,6 +39,12 @@ export function nameAt({ host, port }: HostAndPort, kind: PortKind): MemberName 
   return formatAddress({ host, port: port - PORT_OFFSETS[kind] }) as MemberName;
 }
 
+/** The name as a list may have it: without the usual port. */
+export function shortName(name: MemberName): string {
+  const suffix = `:${CLIENT_PORT}`;
+  return name.endsWith(suffix) ? name.slice(0, -suffix.length) : name;
+}
+
 export function isMemberName(value: unknown): value is MemberName {
   const port = typeof value === 'string' ? (parseAddress(value)?.port ?? 0) : 0;
   return port > 0 && port + PORT_OFFSETS.sentinel <= 65_535 && /^[\w.:%[\]-]+$/.test(String(value));

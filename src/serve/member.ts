@@ -20,6 +20,7 @@ import { firstLayout } from './decisions/layout.js';
 import { Outlook } from './decisions/outlook.js';
 import { ServeError } from './errors.js';
 import { Folder } from './folder.js';
+import { GroupLog } from './group-log.js';
 import { ClusterKeeper } from './keepers/cluster-keeper.js';
 import { GroupKeeper } from './keepers/group-keeper.js';
 import type { Condition, Keeper, KeeperContext } from './keepers/keeper.js';
@@ -31,7 +32,7 @@ import { tellStalls } from './parts/proxy.js';
 import { ServerWatch } from './parts/server-watch.js';
 import { Passwords } from './passwords.js';
 import { PeerPort } from './peers/peer-port.js';
-import { Peers } from './peers/peers.js';
+import { PEER_TIMEOUT_MS, Peers } from './peers/peers.js';
 import type { Order, PeerAnswer, PeerRequest } from './peers/protocol.js';
 import { UNLIMITED_PROCESS } from './process-limits.js';
 import { Repair } from './repair/repair.js';
@@ -58,13 +59,14 @@ export class Member {
   private readonly runId: string;
   private readonly passwords: Passwords;
   private readonly notes: Notes;
+  private readonly groupLog: GroupLog;
   private readonly peers: Peers;
   private readonly port: PeerPort;
   private readonly serverWatch: ServerWatch;
   private readonly admitter: Admitter;
   private readonly repair: Repair;
   private readonly addresses: KnownAddresses;
-  private readonly lasting: Lasting<'unready'>;
+  private readonly lasting: Lasting<'unready' | 'cut off'>;
   private listener: Listener | null = null;
   private timer: Timer | null = null;
   private ending: Timer | null = null;
@@ -97,6 +99,7 @@ export class Member {
     this.runId = platform.random.hex(40);
     this.passwords = new Passwords(platform, settings);
     this.notes = new Notes(platform.clock, this.log);
+    this.groupLog = new GroupLog(platform.clock, this.log, settings.downAfterMs);
     this.lasting = new Lasting(platform.clock);
     this.serverWatch = new ServerWatch(platform, settings.directory, this.log);
     const { portConnections } = settings.limits ?? UNLIMITED_PROCESS;
@@ -347,7 +350,8 @@ export class Member {
     const condition = keeper.look(outlook);
     repair.look(outlook, keeper.server, keeper.hasAllParts);
     this.tell([...condition.notes, ...admitter.notes, ...disagreements(outlook)]);
-    this.judgeReadiness(condition, keeper.hasAllParts && !repair.hasFailingDisk);
+    this.groupLog.look(outlook, keeper.proxy?.counters.pausedMs ?? 0);
+    this.judgeReadiness(outlook, condition, keeper.hasAllParts && !repair.hasFailingDisk);
     if (!folder.state.wasListed && outlook.agreementOn(settings.list) !== null)
       folder.save({ wasListed: true }, () => undefined);
     if (condition.mayRetire && folder.state.wasListed && folder.pending === null)
@@ -394,9 +398,19 @@ export class Member {
     return new ServeError('BAD_FOLDER', text);
   }
 
-  private judgeReadiness({ works, isAcknowledged }: Condition, hasAllParts: boolean): void {
-    const isLate = this.lasting.hasHeld('unready', !works, this.settings.downAfterMs + READY_GRACE_MS);
-    this.setReady(this.isReady ? hasAllParts && !isLate : hasAllParts && works && isAcknowledged);
+  private judgeReadiness(outlook: Outlook, { works, isAcknowledged }: Condition, hasAllParts: boolean): void {
+    const { downAfterMs, list } = this.settings;
+    const isLate = this.lasting.hasHeld('unready', !works, downAfterMs + READY_GRACE_MS);
+    // No failover helps a member without a majority. One of two members has none whenever the other restarts.
+    const isInMinority = !works && !outlook.hasMajority && list.names.length > 2;
+    const isCutOff = this.lasting.hasHeld(
+      'cut off',
+      isInMinority,
+      Math.max(0, downAfterMs - PEER_TIMEOUT_MS),
+    );
+    this.setReady(
+      this.isReady ? hasAllParts && !isLate && !isCutOff : hasAllParts && works && isAcknowledged,
+    );
   }
 
   private setReady(isReady: boolean): void {

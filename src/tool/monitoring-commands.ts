@@ -25,7 +25,7 @@ export function addMonitoringCommands(
   addTargetOptions(
     program.command('status').description('tell whether a failover would work now, and what to mend'),
   )
-    .option('--all', 'leave out no member and no command')
+    .option('--all', 'leave out no server, sentinel, verdict or command')
     .option('--json', 'print one JSON object')
     .addHelpText('after', '\nExit status: 0 healthy, 1 a failover would not work now, 2 down')
     .action(async (_member: unknown, flags: PrintFlags, command: Command) => {

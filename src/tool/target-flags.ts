@@ -3,6 +3,7 @@ import { Option, type Command } from 'commander';
 import { LoginSource, type LoginFlags } from '../cli/logins.js';
 import type { HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
+import type { LoginWords } from '../monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../monitoring/reading/survey.js';
 import type { Platform } from '../platform/platform.js';
 import { ServeError } from '../serve/errors.js';
@@ -37,7 +38,7 @@ export interface Access {
 
 export function addTargetOptions(command: Command): Command {
   command
-    .argument('[member]', 'a member of `vedette serve`, as HOST or HOST:PORT')
+    .argument('[member]', 'a member of `vedette serve`, as HOST or HOST:PORT; or several, with commas')
     .option('--sentinel <host:port>', 'a sentinel; may be repeated', addressesWithPort(SENTINEL_PORT))
     .addOption(
       new Option('--cluster <host:port>', 'a node of a cluster; may be repeated')
@@ -59,28 +60,30 @@ export async function accessFrom(
   command: Command,
   absentMember: 'fail' | 'show' = 'fail',
 ): Promise<Access> {
-  const cli = [...typedCommand(platform, 'vedette-cli').split(/(?<=^npx) /), ...cliOptions(flags)];
+  const cli = [...typedWords(platform, 'vedette-cli'), ...tlsOptions(flags, 'key')];
+  const logins = loginWords(flags);
   const seeds = flags.cluster ?? flags.sentinel;
   const member = command.args.at(0);
   if (member !== undefined && seeds === undefined) {
     const { MemberAccess } = await import('./serve/member-access.js');
     const access = new MemberAccess(platform, flags);
-    const name = parseMemberName(member);
+    const { firstReports } = await import('./serve/first-reports.js');
+    const names = member.split(',').map((each) => parseMemberName(each));
+    const words = { program: typedWords(platform, 'vedette'), options: orderOptions(flags) };
+    const common = { timeoutMs: flags.timeout, logins };
     let reports: Report[];
     try {
-      reports = await access.askAll(name);
+      reports = await firstReports(access, names, flags.timeout);
     } catch (error) {
       if (absentMember === 'fail' || !(error instanceof ServeError) || error.code !== 'NO_ANSWER')
         throw error;
-      // The member's sentinel may still answer, and lead to the others.
-      const list = { names: [name], witnesses: [], isCluster: false };
-      const target = { ...targetOfMembers(list, access.credentials), timeoutMs: flags.timeout };
+      // The sentinels may answer although no member does.
+      const list = { names, witnesses: [], isCluster: false };
+      const target = { ...targetOfMembers(list, access.credentials), ...common };
       return { machine: access.machine, target, cli, absence: error.message };
     }
-    const target = {
-      ...targetOfMembers(reports[0].list, access.credentials, access.keptCurrent(reports)),
-      timeoutMs: flags.timeout,
-    };
+    const current = access.keptCurrent(reports);
+    const target = { ...targetOfMembers(reports[0].list, access.credentials, current, words), ...common };
     return { machine: access.machine, target, cli, reports };
   }
   if (seeds === undefined || member !== undefined)
@@ -94,13 +97,42 @@ export async function accessFrom(
     serverCredentials: credentialsFromText(server.username, server.password),
     sentinelCredentials: credentialsFromText(sentinel.username, sentinel.password),
     timeoutMs: flags.timeout,
+    logins,
   };
   return { machine: platformFor(platform, flags, log), target, cli };
 }
 
-function cliOptions({ tls, cacert, cacertdir, cert, certKey, sni, insecure }: TlsFlags): string[] {
+function typedWords(platform: Platform, program: string): string[] {
+  return typedCommand(platform, program).split(/(?<=^npx) /);
+}
+
+/** A password from the command line is not printed, so vedette-cli asks for it. It reads the variable for servers by itself. */
+function loginWords(flags: LoginFlags): LoginWords {
+  const wordsOf = (user?: string, password?: string, file?: string): string[] => [
+    ...(user === undefined ? [] : ['--user', user]),
+    ...(file !== undefined ? ['--password-file', file] : password === undefined ? [] : ['--askpass']),
+  ];
+  const { user, password, passwordFile, sentinelUser, sentinelPassword, sentinelPasswordFile } = flags;
+  const server = wordsOf(user, password, passwordFile);
+  const sentinel = wordsOf(sentinelUser, sentinelPassword, sentinelPasswordFile);
+  return { server, sentinel: sentinel.length === 0 ? server : sentinel };
+}
+
+function orderOptions(flags: TargetFlags): string[] {
+  const { passwordFile } = flags;
+  return [
+    ...tlsOptions(flags, 'cert-key'),
+    ...(passwordFile === undefined ? [] : ['--password-file', passwordFile]),
+  ];
+}
+
+/** @param keyOption the programs have different names for it */
+function tlsOptions(
+  { tls, cacert, cacertdir, cert, certKey, sni, insecure }: TlsFlags,
+  keyOption: string,
+): string[] {
   if (tls !== true) return [];
-  const valued = Object.entries({ cacert, cacertdir, cert, key: certKey, sni });
+  const valued = Object.entries({ cacert, cacertdir, cert, [keyOption]: certKey, sni });
   const words = valued.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
   return ['--tls', ...words, ...(insecure ? ['--insecure'] : [])];
 }

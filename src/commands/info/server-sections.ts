@@ -94,6 +94,10 @@ export function clientsSection(server: Server): InfoSection {
       info.field('total_watched_keys', server.watching.keyCount);
       info.field('total_blocking_keys', server.blocking.waitedKeyCount);
       info.field('total_blocking_keys_on_nokey', server.blocking.waitedForDeletionCount);
+      const applications = server.clients.applications.count();
+      if (applications === null) return;
+      info.field('application_clients', applications.clients);
+      info.field('application_commands', applications.commands);
     },
   };
 }

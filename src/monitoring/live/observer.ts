@@ -5,6 +5,7 @@ import type { ClientPlatform } from '../../client/connection.js';
 import type { Credentials } from '../../client/credentials.js';
 import { FailoverSubscriptions } from '../../client/failover-subscriptions.js';
 import type { Platform } from '../../platform/platform.js';
+import { FAILOVER_CHANNEL } from '../../resp/observers.js';
 import { printable } from '../reading/member-text.js';
 import type { Mode } from '../reading/reading.js';
 import {
@@ -18,8 +19,6 @@ import {
   type Sign,
 } from './signs.js';
 
-/** Vedette's nodes publish the events of a failover here. Stock nodes do not. */
-const NODE_CHANNEL = '__vedette__:failover';
 const SUBSCRIBING_LIMIT_MS = 10_000;
 const RETRY_DELAY_MS = 200;
 
@@ -54,7 +53,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
       get credentials() {
         return { ...observed.credentials, isOptional: true as const };
       },
-      channels: observed.mode === 'sentinel' ? SENTINEL_CHANNELS : [NODE_CHANNEL],
+      channels: observed.mode === 'sentinel' ? SENTINEL_CHANNELS : [FAILOVER_CHANNEL],
       count: Infinity,
       timeoutMs: SUBSCRIBING_LIMIT_MS,
       // The user of `vedette watch` needs no right to PING.
@@ -102,7 +101,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
 
   private hear(voter: string, channel: string, payload: string): void {
     this.emit('heard', voter, true);
-    if (channel !== NODE_CHANNEL) return this.report(voter, signOfMessage(channel, payload));
+    if (channel !== FAILOVER_CHANNEL) return this.report(voter, signOfMessage(channel, payload));
     this.publishing.add(voter);
     const [event, id = ''] = payload.split(' ');
     if (event === '+pfail') this.report(voter, this.signOfNode(voter, 'pfail', id));

@@ -3,37 +3,70 @@ import { counted, listed } from '../format.js';
 import type { Readings } from '../reading/reading.js';
 import { backupStatus } from './backup.js';
 import { clusterTopology } from './cluster-topology.js';
-import { findingsIn } from './findings/findings.js';
+import { causesIn } from './causes/causes.js';
+import { outlookOf } from './causes/outlook.js';
+import { findingsFrom, observationsIn } from './findings/findings.js';
 import { Shell } from './findings/shell.js';
 import { membersOf } from './members.js';
 import { sentinelTopology } from './sentinel-topology.js';
+import { ServedMembers } from './served-members.js';
 import type { Finding, GroupStatus, Health, Status } from './status.js';
+import type { Topology } from './topology.js';
 import { judge } from './verdict.js';
 
 /** @param cli the words that begin a command of vedette-cli for these members, with their options for TLS */
 export function assess(readings: Readings, cli: readonly string[]): Status {
   const { mode, timeMs } = readings;
-  const topology = mode === 'sentinel' ? sentinelTopology(readings) : clusterTopology(readings);
+  const topology = topologyOf(readings);
   const judged = topology.groups.map((group) => ({ ...group, ...judge(group, mode, timeMs) }));
-  const findings = findingsIn({
-    readings,
-    topology,
-    groups: judged,
-    shell: new Shell(cli, mode, readings.served),
-  });
+  const served = servedIn(readings, topology);
+  const shell = new Shell(cli, mode, readings.served, readings.logins);
+  const scene = { readings, topology, groups: judged, shell, served };
+  const observations = observationsIn(scene);
+  const findings = findingsFrom(observations);
   const groups = judged.map(({ name, master, replicas, limits, votes, verdict }) => ({
     name,
     master: master.address,
     replicas: replicas.map(({ address }) => address),
     isDurable: limits.membersOnly,
     voters: votes,
+    forecast: served?.named(verdict.text) ?? verdict.text,
     verdict,
   }));
   const gravest = findings[0]?.severity ?? 'advice';
   const health = gravest === 'advice' ? 'healthy' : gravest;
   const summary = summaryOf(health, groups, findings);
   const backup = backupStatus(readings.backups ?? [], timeMs);
-  return { mode, timeMs, health, summary, members: membersOf(topology), groups, findings, backup };
+  const members = membersOf(topology);
+  const causes = causesIn(scene, observations);
+  const outlook = outlookOf(scene, health, causes);
+  return {
+    mode,
+    timeMs,
+    health,
+    summary,
+    members,
+    groups,
+    findings,
+    causes,
+    outlook,
+    served: served?.rows(members),
+    backup,
+  };
+}
+
+/** Returns a function that calls the members of `vedette serve` in a text by their names. */
+export function namerOf(readings: Readings): (text: string) => string {
+  const served = servedIn(readings, topologyOf(readings));
+  return (text) => served?.named(text) ?? text;
+}
+
+function topologyOf(readings: Readings): Topology {
+  return readings.mode === 'sentinel' ? sentinelTopology(readings) : clusterTopology(readings);
+}
+
+function servedIn({ served, mode }: Readings, topology: Topology): ServedMembers | null {
+  return served?.roster === undefined ? null : new ServedMembers(served.roster(), topology, mode);
 }
 
 function summaryOf(health: Health, groups: readonly GroupStatus[], findings: readonly Finding[]): string {

@@ -1,6 +1,7 @@
 /** Puts the views of all nodes of a cluster together. Pure. */
 import { formatAddress } from '../../client/address.js';
 import { rangesOf, type NodeView } from '../../client/cluster-nodes.js';
+import { maxOf } from '../../platform/arrays.js';
 import { SLOT_COUNT } from '../../resp/key-slot.js';
 import { listed } from '../format.js';
 import type { Answer, ClusterView, Readings } from '../reading/reading.js';
@@ -26,6 +27,8 @@ const FAILOVER_MS = { fast: 100, vedette: 1000, stock: 1700 };
 /** Gossip passes on the times of replies from other clocks, and nodes accept those that are so far ahead. */
 const CLOCK_ERROR_MS = 500;
 const DURABLE_PATIENCE_MS = 1000;
+/** A node that has never heard another one reports a time in 1970. */
+const LONGEST_SILENCE_MS = 10 * 365 * 24 * 60 * 60 * 1000;
 const NO_OWNER = -1;
 
 interface Node extends Server {
@@ -58,7 +61,7 @@ export function clusterTopology(readings: Readings): Topology {
   return { groups, sentinels: [], spares, uncovered: nodes.length === 0 ? [] : uncovered };
 }
 
-function nodesIn({ byAddress }: Readings): Node[] {
+function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings): Node[] {
   const answering = answersById(byAddress.values());
   // The newest views come first.
   const answers = [...answering.values()].map(({ answer }) => answer).sort((a, b) => b.atMs - a.atMs);
@@ -94,6 +97,7 @@ function nodesIn({ byAddress }: Readings): Node[] {
       problem?.kind === 'silent'
         ? views.some(({ heardMs }) => (heardMs.get(id) ?? 0) > problem.sinceMs + CLOCK_ERROR_MS)
         : !hasEnded && isLinked(id, answers, problem?.sinceMs ?? 0);
+    const heardMs = maxOf(views.map((view) => view.heardMs.get(id) ?? -Infinity)) + clockShiftMs;
     return {
       address,
       id,
@@ -103,6 +107,8 @@ function nodesIn({ byAddress }: Readings): Node[] {
       problem,
       isAlive: answer !== null || isSignOfLife(problem) || (mayRun && isVouchedFor),
       isSuspected: suspecting >= majorityOf(views.length - Number(answer !== null)),
+      lastHeardMs: heardMs > timeMs - LONGEST_SILENCE_MS ? Math.round(heardMs) : null,
+      hostname: line.hostname,
       epoch: line.configEpoch,
       disagreement: null,
       info: answer?.info ?? new Map(),

@@ -3,7 +3,8 @@ import { formatDuration, listed } from '../format.js';
 import { numberIn } from '../reading/member-text.js';
 import { certificateEnds } from './certificates.js';
 import { followersOf, linkCheck, type Doubt, type Election } from './election.js';
-import type { Shell } from './findings/shell.js';
+import { blame, blameFaulty, type Blame } from './findings/rule.js';
+import { NEW_CERTIFICATE, PASSWORD, type Shell, type Step } from './findings/shell.js';
 import type { FindingCode } from './status.js';
 import { settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
 import { keyCount, lacksReplicas, replicasNeededBy, unfitnessOf } from './writes.js';
@@ -14,7 +15,8 @@ export interface Risk {
   /** A clause that can follow "But". */
   readonly text: string;
   readonly members: readonly Peer[];
-  readonly mend: (shell: Shell) => string[];
+  readonly mend: (shell: Shell) => Step[];
+  readonly causedBy?: readonly Blame[];
 }
 
 export function* risksOf(election: Election, group: Group): Iterable<Risk> {
@@ -27,6 +29,7 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
       text: `most sentinels do not reach ${winner.address} or cannot log in there, and would hold the new master to be down`,
       members: [winner],
       mend: (shell) => group.voters.map((sentinel) => shell.at(sentinel, 'SENTINEL', 'REPLICAS', group.name)),
+      causedBy: [blame(winner)],
     };
   }
   const { master } = group;
@@ -38,10 +41,16 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
       text: 'the master reports that the durable group would not survive one more failure',
       members: [master],
       mend: (shell) => [shell.at(master, 'INFO', 'replication')],
+      causedBy: [
+        ...blameFaulty(group.voters.filter(({ isAlive }) => !isAlive)),
+        ...group.replicas
+          .filter(({ isAlive, isLinked }) => !isAlive || isLinked !== true)
+          .map((replica) => blame(replica, 'broken-replication')),
+      ],
     };
   }
   for (const { text, member } of election.delays) {
-    const mend = (shell: Shell): string[] => [shell.at(member, 'INFO')];
+    const mend = (shell: Shell): Step[] => [shell.at(member, 'INFO')];
     yield {
       code: 'no-successor',
       title: 'The first attempt of a failover may fail',
@@ -62,7 +71,8 @@ export function* expiredCertificates(servers: readonly Server[], timeMs: number)
       title: 'Clients cannot connect with TLS',
       text: `the certificate of ${server.address} has expired, so new TLS connections to it fail`,
       members: [server],
-      mend: (shell) => [shell.set(server, 'tls-cert-file', 'NEW_FILE')],
+      mend: (shell) => [shell.set(server, 'tls-cert-file', NEW_CERTIFICATE)],
+      causedBy: [{ address: server.address, codes: ['certificate'] }],
     };
   }
 }
@@ -70,7 +80,7 @@ export function* expiredCertificates(servers: readonly Server[], timeMs: number)
 function* risksAt(
   winner: Candidate,
   followers: readonly Candidate[],
-  { master, limits }: Group,
+  { master, replicas, limits }: Group,
 ): Iterable<Risk> {
   const members = [winner];
   const loss = limits.membersOnly ? null : lossAt(winner, master);
@@ -82,6 +92,7 @@ function* risksAt(
       text: loss,
       members,
       mend: (shell) => [shell.at(winner, 'INFO', 'replication')],
+      causedBy: [blame(winner, 'broken-replication')],
     };
   }
   const unfitness = unfitnessOf(winner, master, followers.length);
@@ -94,6 +105,10 @@ function* risksAt(
       text,
       members,
       mend: (shell) => [mend ? shell.set(winner, mend[0], mend[1]) : shell.at(winner, 'INFO')],
+      causedBy:
+        followers.length < replicasNeededBy(winner) && replicas.some(({ isAlive }) => !isAlive)
+          ? blameFaulty(replicas)
+          : [mend ? { ...blame(winner, 'settings-differ'), setting: mend[0] } : blame(winner)],
     };
   }
   const users = lockedOutAt(winner, master);
@@ -106,9 +121,16 @@ function* risksAt(
     mend: (shell) =>
       users.map((user) =>
         user === 'default'
-          ? shell.set(winner, 'requirepass', settingOf(master, 'requirepass') === '' ? '' : 'PASSWORD')
-          : shell.change(winner, 'ACL', 'SETUSER', user, 'on', '>PASSWORD', 'RULES'),
+          ? shell.set(winner, 'requirepass', settingOf(master, 'requirepass') === '' ? '' : PASSWORD)
+          : shell.inWords(
+              `Give ${winner.address} the user ${user} as the master has it.`,
+              shell.change(winner, 'ACL', 'SETUSER', user, 'on', '>PASSWORD', 'RULES'),
+            ),
       ),
+    causedBy:
+      users.join() === 'default'
+        ? [{ address: winner.address, codes: ['passwords-differ'], setting: 'requirepass' }]
+        : [],
   };
 }
 

@@ -64,7 +64,7 @@ export function sentinelTopology(readings: Readings): Topology {
 }
 
 /** The sentinels that answer, and those that the answering ones know. */
-function sentinelsIn({ byAddress, names, seeds }: Readings): Peer[] {
+function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[] {
   const readings = [...byAddress.values()].filter(({ kind }) => kind === 'sentinel');
   const answering = answersById(readings);
   const viewsOf = ({ masters }: Answer) => masters.filter(({ name }) => names.includes(name));
@@ -95,6 +95,7 @@ function sentinelsIn({ byAddress, names, seeds }: Readings): Peer[] {
         isSignOfLife(reading?.problem) ||
         (!isReplaced && isVouchedFor(known, reading?.problem ?? null)),
       isSuspected: isSuspectedByMost(known),
+      lastHeardMs: lastHeardIn(known, clockShiftMs),
       epoch: epochs.length === 0 ? null : maxOf(epochs),
       disagreement: null,
     };
@@ -116,6 +117,15 @@ function isVouchedFor(opinions: readonly Opinion[], problem: Peer['problem']): b
     const heardMs = atMs - (numberIn(fields, 'last-ok-ping-reply') ?? Infinity);
     return problem?.kind !== 'silent' || heardMs > problem.sinceMs;
   });
+}
+
+/** A sentinel that has started later counts from its own start, so the earliest time is the best one. */
+function lastHeardIn(opinions: readonly Opinion[], clockShiftMs: number): number | null {
+  const times = opinions.flatMap(({ fields, atMs }) => {
+    const silentMs = numberIn(fields, 'last-ok-ping-reply');
+    return silentMs === null ? [] : [Math.round(atMs - silentMs + clockShiftMs)];
+  });
+  return times.sort((a, b) => a - b).at(0) ?? null;
 }
 
 function isSuspectedByMost(opinions: readonly Opinion[]): boolean {
@@ -212,7 +222,11 @@ function detectionMs(witnesses: readonly Witness[], quorum: number): number {
   return times.sort((a, b) => a - b)[Math.min(Math.max(quorum, 1), times.length) - 1];
 }
 
-function serverOf({ byAddress }: Readings, address: string, opinions: readonly Opinion[]): Server {
+function serverOf(
+  { byAddress, clockShiftMs }: Readings,
+  address: string,
+  opinions: readonly Opinion[],
+): Server {
   const { answer = null, lastAnswer = null, problem = null } = byAddress.get(address) ?? {};
   const known = (opinions.find(({ fields }) => isReached(fields)) ?? opinions.at(0))?.fields ?? new Map();
   return {
@@ -223,6 +237,7 @@ function serverOf({ byAddress }: Readings, address: string, opinions: readonly O
     problem,
     isAlive: answer !== null || isSignOfLife(problem) || isVouchedFor(opinions, problem),
     isSuspected: isSuspectedByMost(opinions),
+    lastHeardMs: lastHeardIn(opinions, clockShiftMs),
     epoch: null,
     disagreement: null,
     info: answer?.info ?? infoFrom(known),

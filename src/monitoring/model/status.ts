@@ -16,6 +16,12 @@ export interface Status {
   readonly groups: readonly GroupStatus[];
   /** The gravest first. */
   readonly findings: readonly Finding[];
+  /** The findings as people get them: one for each cause, the gravest first. */
+  readonly causes: readonly Cause[];
+  /** What clients get now, and what a further failure would do, in one sentence. */
+  readonly outlook: string;
+  /** Only for `vedette serve`: its members, which run the servers and sentinels of `members`. */
+  readonly served?: readonly ServedMemberStatus[];
   /** Only for members of `vedette serve` with `--backup`. */
   readonly backup?: BackupStatus;
 }
@@ -62,6 +68,26 @@ export interface MemberStatus {
   readonly disagreement: string | null;
 }
 
+export interface ServedMemberStatus {
+  /** As in the list of members. */
+  readonly name: string;
+  /** Null if no part tells it. */
+  readonly role: 'master' | 'replica' | 'witness' | 'spare' | null;
+  readonly group: string | null;
+  /** `hanging`: its parts answer, and its own process does not. `idle`: it runs no parts. */
+  readonly state: MemberState | 'hanging' | 'stopping' | 'idle' | 'not ready';
+  /** Empty unless the states of its parts differ. */
+  readonly parts: readonly { readonly part: 'server' | 'sentinel'; readonly state: MemberState }[];
+  /** Those of its server and its sentinel. */
+  readonly addresses: readonly string[];
+  readonly version: string | null;
+  readonly lagBytes: number | null;
+  readonly memoryBytes: number | null;
+  /** The applications at its server. Those of all proxies count at the master. */
+  readonly clients: number | null;
+  readonly commandsPerSecond: number | null;
+}
+
 /** A master with its replicas. */
 export interface GroupStatus {
   /** The master's name at the sentinels. In a cluster the first range of slots, and `+2` for two more ranges. */
@@ -71,6 +97,8 @@ export interface GroupStatus {
   readonly isDurable: boolean;
   /** The sentinels, or the masters of a cluster. `working` counts those that would vote after the master's death. */
   readonly voters: { readonly known: number; readonly working: number; readonly needed: number };
+  /** The text of the verdict, with the names of members in place of the addresses of their parts. */
+  readonly forecast: string;
   readonly verdict: Verdict;
 }
 
@@ -136,6 +164,8 @@ export const FINDING_CODES = [
 
 export type FindingCode = (typeof FINDING_CODES)[number];
 
+export const SEVERITIES = ['down', 'at-risk', 'advice'] as const;
+
 export interface Finding {
   readonly code: FindingCode;
   /** The health that it causes. Advice does not change the health. */
@@ -145,5 +175,24 @@ export interface Finding {
   readonly members: readonly string[];
   readonly reason: string;
   /** Shell commands that mend it. Words in capitals stand for values that only the operator knows. */
+  readonly commands: readonly string[];
+}
+
+/** One thing that is wrong, with all findings that follow from it. Its texts call members of `vedette serve` by their names. */
+export interface Cause {
+  /** The gravest of those findings. */
+  readonly severity: Finding['severity'];
+  /** Those of its findings. A note of a member has none. */
+  readonly codes: readonly FindingCode[];
+  readonly title: string;
+  /** Whether members are down. Then the title names them. */
+  readonly isAbsence: boolean;
+  /** The wall-clock time at which it has begun, if that is known. */
+  readonly sinceMs: number | null;
+  readonly members: readonly string[];
+  readonly reason: string;
+  /** The steps that have no command, as sentences. */
+  readonly advice: readonly string[];
+  /** Shell commands that can be pasted as they are. */
   readonly commands: readonly string[];
 }

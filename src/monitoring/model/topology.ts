@@ -17,6 +17,10 @@ export interface Peer {
   readonly isAlive: boolean;
   /** Most voters do not reach it. */
   readonly isSuspected: boolean;
+  /** The wall-clock time at which the voters have last heard from it; null if they do not tell. */
+  readonly lastHeardMs: number | null;
+  /** The host name that a node of a cluster announces beside its address. */
+  readonly hostname?: string;
   readonly epoch: number | null;
   readonly disagreement: string | null;
 }

@@ -8,6 +8,7 @@ import { counted, formatBytes, formatDuration, listed } from '../format.js';
 import type { Mode } from '../reading/reading.js';
 import { clusterElection } from './cluster-election.js';
 import type { Doubt, Elect, Election } from './election.js';
+import { blameFaulty } from './findings/rule.js';
 import { lagOf } from './replica-facts.js';
 import { doubtsAboutSuccessor, expiredCertificates, risksOf, type Risk } from './risks.js';
 import { sentinelElection } from './sentinel-election.js';
@@ -108,6 +109,7 @@ function hostLossOf(group: Group, mode: Mode): HostLoss | null {
     text: `if the host ${host} failed, ${cause}`,
     members: [master, ...members],
     mend: (shell) => [lacksVotes ? shell.addVoter(voters) : shell.addReplica(master)],
+    causedBy: blameFaulty(others.filter(({ isAlive }) => !isAlive)),
   };
   return { winners, doubts, risk };
 }

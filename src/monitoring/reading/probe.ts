@@ -19,6 +19,7 @@ export interface ProbeOptions {
   readonly credentials: Credentials;
   /** A sentinel checks only this master; null: all. */
   readonly masterName: string | null;
+  readonly clientName?: string;
   /** Limit for each reply. */
   readonly timeoutMs: number;
   /** Called when the member closes a connection on which it has answered. */
@@ -62,7 +63,7 @@ export class Probe {
 
   /** Opens a further connection, which the caller closes. */
   open(): ClientConnection {
-    const { address, timeoutMs, credentials } = this.options;
+    const { address, timeoutMs, credentials, clientName } = this.options;
     const connection = new ClientConnection(this.platform, {
       address: partsOf(address),
       connectTimeoutMs: timeoutMs,
@@ -70,10 +71,11 @@ export class Probe {
     });
     const { username, password } = credentials;
     // The next command shows a wrong password. A member that needs none refuses AUTH, and can be read all the same.
-    if (password === undefined) return connection;
-    connection.ask(['AUTH', ...[username ?? []].flat(), password], (_error, reply) => {
+    const closeIfFull = (_error: Error | null, reply: Reply): void => {
       if (reply instanceof ReplyError && FULL.test(reply.message)) connection.close(reply);
-    });
+    };
+    if (password !== undefined) connection.ask(['AUTH', ...[username ?? []].flat(), password], closeIfFull);
+    if (clientName !== undefined) connection.ask(['CLIENT', 'SETNAME', clientName], closeIfFull);
     return connection;
   }
 
@@ -106,6 +108,7 @@ export class Probe {
         ...tried,
         atMs,
         streamBytesPerSecond: streamRate(facts.info, atMs, earlier),
+        applicationCommandsPerSecond: commandRate(facts.info, atMs, earlier),
       };
       this.reading = { address, kind, answer, problem: null, lastAnswer: answer };
     } catch (error) {
@@ -125,6 +128,14 @@ function streamRate(info: Fields, atMs: number, earlier: Answer | null): number 
   if (atMs - earlier.atMs < SHORTEST_RATE_MS) return earlier.streamBytesPerSecond;
   const [from, to] = [earlier.info, info].map((fields) => numberIn(fields, 'master_repl_offset') ?? 0);
   return (Math.max(0, to - from) * 1000) / (atMs - earlier.atMs);
+}
+
+function commandRate(info: Fields, atMs: number, earlier: Answer | null): number | null {
+  if (earlier === null) return null;
+  if (atMs - earlier.atMs < SHORTEST_RATE_MS) return earlier.applicationCommandsPerSecond;
+  const [from, to] = [earlier.info, info].map((fields) => numberIn(fields, 'application_commands'));
+  if (from === null || to === null) return null;
+  return Math.round((Math.max(0, to - from) * 1000) / (atMs - earlier.atMs));
 }
 
 function problemOf(error: Error, sinceMs: number, timeoutMs: number, wasConnected: boolean): Problem {

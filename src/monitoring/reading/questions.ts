@@ -17,7 +17,10 @@ import type { Answer, ClusterView, MemberKind, SentinelView } from './reading.js
 /** Sends a command. An error reply is a reply. Rejects if the connection fails. */
 export type Ask = (...args: readonly string[]) => Promise<Reply>;
 
-export type Facts = Omit<Answer, 'atMs' | 'streamBytesPerSecond' | 'write' | 'checks'>;
+export type Facts = Omit<
+  Answer,
+  'atMs' | 'streamBytesPerSecond' | 'applicationCommandsPerSecond' | 'write' | 'checks'
+>;
 
 /** CONFIG GET shows some of them only when it gets their whole names. */
 const SETTINGS = [

@@ -97,6 +97,8 @@ export interface Answer {
   readonly settings: Fields;
   /** How fast its replication stream has grown since an earlier answer; null without one. */
   readonly streamBytesPerSecond: number | null;
+  /** The same for the commands of applications. Only the servers of `vedette serve` count them. */
+  readonly applicationCommandsPerSecond: number | null;
   /** Only sentinels have these. */
   readonly masters: readonly SentinelView[];
   readonly cluster: ClusterView | null;
@@ -126,6 +128,9 @@ export interface Readings {
   readonly placements?: readonly Placement[];
   /** Wall-clock time. */
   readonly timeMs: number;
+  /** The wall-clock time minus the monotonic one. */
+  readonly clockShiftMs: number;
+  readonly logins?: LoginWords;
   /** The addresses that the user has given. */
   readonly seeds: readonly string[];
   /** The names of the masters of interest. Empty for a cluster. */
@@ -142,7 +147,42 @@ export interface MemberTrouble {
   readonly command: string | null;
 }
 
+/** The options with which vedette-cli logs in as this program does. */
+export interface LoginWords {
+  readonly server: readonly string[];
+  readonly sentinel: readonly string[];
+}
+
+/** The members of `vedette serve` as they report themselves. Names are as short as the list allows. */
+export interface Roster {
+  /** False while the members that answer have no group. */
+  readonly isFormed: boolean;
+  readonly members: readonly ListedMember[];
+  readonly notes: readonly MemberNote[];
+  /** The name of the member that has its server, its sentinel or its port for clients at this address. */
+  nameAt(address: string, part: 'server' | 'sentinel' | 'clients'): string;
+}
+
+export interface ListedMember {
+  readonly name: string;
+  /** The addresses under which its reports and its parts know it. */
+  readonly addresses: readonly string[];
+  readonly isWitness: boolean;
+  /** `silent`: it gives this program no report. `idle`: it runs no parts, because it has left or is not admitted. */
+  readonly state: 'ready' | 'not ready' | 'stopping' | 'idle' | 'silent';
+}
+
+/** A sentence about something that a member waits for or objects to. */
+export interface MemberNote {
+  readonly kind: 'missing' | 'lost-copies' | 'only-copy' | 'waiting' | 'other';
+  /** The member that it is about, if the kind is `missing`, and otherwise its author. */
+  readonly member: string;
+  readonly text: string;
+  readonly command: string | null;
+}
+
 export interface Served {
+  readonly roster?: () => Roster;
   readonly troubles?: () => readonly MemberTrouble[];
   /** The directives that a member sets itself, each with the flag or other means that decides it. */
   readonly reservedDirectives: Readonly<Record<string, string>>;

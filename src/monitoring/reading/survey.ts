@@ -2,12 +2,22 @@
 import { EventEmitter } from 'eventemitter3';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
+import { OBSERVER_NAME } from '../../resp/observers.js';
 import { delay } from '../../platform/delay.js';
 import type { BackupReport } from '../model/backup.js';
 import { describeStall, type StallReport } from '../model/stall.js';
 import { addressIn, listedReplicas, printable } from './member-text.js';
 import { Probe, type ProbePlatform } from './probe.js';
-import type { Answer, MemberKind, Mode, Placement, Reading, Readings, Served } from './reading.js';
+import type {
+  Answer,
+  LoginWords,
+  MemberKind,
+  Mode,
+  Placement,
+  Reading,
+  Readings,
+  Served,
+} from './reading.js';
 
 /** A topology, and how to get into its members. */
 export interface Target {
@@ -18,6 +28,8 @@ export interface Target {
   readonly name: string | null;
   readonly serverCredentials: Credentials;
   readonly sentinelCredentials: Credentials;
+  /** For the commands of findings. */
+  readonly logins?: LoginWords;
   /** Limit for each reply. */
   readonly timeoutMs: number;
   /** Present if members of `vedette serve` run the servers and sentinels. */
@@ -61,7 +73,8 @@ export class Survey extends EventEmitter<SurveyEvents> {
       if (reading !== null) byAddress.set(address, explained(reading, stalls?.get(address)));
     }
     const { seeds, names } = this;
-    const { mode, served } = this.target;
+    const { mode, served, logins } = this.target;
+    const { clock } = this.platform;
     const backups = this.target.backups?.();
     const placements = this.target.placements?.();
     return {
@@ -70,7 +83,9 @@ export class Survey extends EventEmitter<SurveyEvents> {
       backups,
       stalls,
       placements,
-      timeMs: this.platform.clock.nowMs(),
+      logins,
+      timeMs: clock.nowMs(),
+      clockShiftMs: clock.nowMs() - clock.monotonicMs(),
       seeds,
       names,
       byAddress,
@@ -155,12 +170,18 @@ export class Survey extends EventEmitter<SurveyEvents> {
       kind,
       credentials: kind === 'sentinel' ? sentinelCredentials : serverCredentials,
       masterName: this.target.name,
+      clientName: kind === 'sentinel' ? undefined : observerNameIn(this.target),
       timeoutMs,
       onDisconnect: () => void this.read(probe),
     });
     this.probes.set(address, probe);
     return probe;
   }
+}
+
+/** The servers of `vedette serve` do not count a connection with this name as an application. Elsewhere the user may lack the right to set it. */
+function observerNameIn({ served }: Target): string | undefined {
+  return served === undefined ? undefined : OBSERVER_NAME;
 }
 
 /** A server that is stuck cannot tell the cause, but its member can. */

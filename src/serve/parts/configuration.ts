@@ -250,11 +250,11 @@ function mayBeBehindNat(settings: MemberSettings): boolean {
   );
 }
 
-/** The lines that `--config` may override. */
+/** The lines that `--config` may override. The notices of a part are details for its member, which tells of the group itself. */
 function commonLines(settings: MemberSettings): string[] {
   const { logLevel, tlsFiles, bindHost } = settings;
   return [
-    `loglevel ${logLevel}`,
+    `loglevel ${logLevel === 'notice' ? 'warning' : logLevel}`,
     ...(tlsFiles === null ? [] : ['tls-auth-clients no']),
     ...(mayBeBehindNat(settings) ? [`bind-source-addr ${bindHost}`] : []),
   ];

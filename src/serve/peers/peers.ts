@@ -12,7 +12,7 @@ import { askMember, type PeerAnswer, type PeerRequest } from './protocol.js';
 
 const INTERVAL_MS = 1000;
 const RETRY_MS = 250;
-const TIMEOUT_MS = 2000;
+export const PEER_TIMEOUT_MS = 2000;
 
 /** The latest news of another member. */
 export type Contact =
@@ -91,7 +91,7 @@ class PeerLink {
     private readonly name: MemberName,
     private readonly owner: PeersOwner,
   ) {
-    this.connection = new KeptConnection(platform, addressOf(name, 'peers'), {}, TIMEOUT_MS);
+    this.connection = new KeptConnection(platform, addressOf(name, 'peers'), {}, PEER_TIMEOUT_MS);
     this.timer = platform.timers.after(0, () => this.ask());
   }
 
@@ -100,7 +100,7 @@ class PeerLink {
     if (this.state !== 'idle') return;
     this.state = 'asking';
     this.timer.cancel();
-    askMember(this.connection.open(), this.owner.request(), TIMEOUT_MS, (answer) => this.take(answer));
+    askMember(this.connection.open(), this.owner.request(), PEER_TIMEOUT_MS, (answer) => this.take(answer));
   }
 
   close(): void {

@@ -4,6 +4,7 @@ import type { Connection } from '../../platform/platform.js';
 import { TLS_ON_PLAIN_PORT } from '../../resp/request-decoder.js';
 import { VirtualConnection } from '../../sharing/virtual-connection.js';
 import { Admission } from './admission.js';
+import { Applications } from './applications.js';
 import { Client, type ClientKind } from './client.js';
 import { memoryOfClient } from './client-memory.js';
 import type { Server } from '../server.js';
@@ -37,6 +38,7 @@ export class Clients {
   /** True if a limit depends on the clients' memory. Each change of it is measured then. */
   measuresMemory = false;
   readonly admission: Admission;
+  readonly applications: Applications;
   private nextId = 1;
   /** Why the server has ended connections on purpose, by their ids, oldest first. */
   private readonly dismissals = new Map<number, string>();
@@ -45,6 +47,7 @@ export class Clients {
 
   constructor(private readonly server: Server) {
     this.admission = new Admission(server);
+    this.applications = new Applications(server);
   }
 
   get count(): number {
@@ -124,6 +127,7 @@ export class Clients {
     client.memoryBytes = 0;
     this.slowReaders.delete(client);
     this.admission.forget(client);
+    this.applications.onClose(client);
     server.pubsub.release(client);
     server.tracking.disable(client);
     server.monitors.delete(client);

@@ -7,9 +7,8 @@ import type { Machine, PartKind, RunningProcess } from '../../serve/settings.js'
 import { ProcessGuard } from '../../topologies/process-guard.js';
 import { executablePath } from '../../topologies/programs.js';
 import { platformFor } from '../tls-flags.js';
+import { shownLine, type PartName } from './routine-lines.js';
 import type { ServeFlags } from './serve-command.js';
-
-type PartName = PartKind | 'member' | 'proxy' | 'backup';
 
 const NAME_WIDTH = 'sentinel'.length;
 /**
@@ -80,7 +79,10 @@ export class LocalMachine implements Machine {
     this.guard.close();
   }
 
-  private write(part: PartName, line: string): void {
+  private write(part: PartName, written: string): void {
+    const { loglevel: level, logFormat: format, proxyOnly } = this.flags;
+    const line = shownLine(part, written, { level, format, hasMember: proxyOnly !== true });
+    if (line === null) return;
     const output = this.platform.logs.standardOutput();
     if (this.flags.logFormat !== 'json') output.write(`${part.padEnd(NAME_WIDTH)} ${line}`);
     else if (line.startsWith('{"')) output.write(`{"part":"${part}",${line.slice(1)}`);

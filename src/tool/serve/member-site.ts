@@ -22,6 +22,7 @@ export async function openMemberSite(
   access: AccessSettings,
   self: MemberName,
   service: Service,
+  authorityFile?: string,
 ): Promise<Pick<HttpListener, 'close'>> {
   const { listenTls: tls, list } = access;
   /** The observer starts at the first request for it, so a member that nobody watches has neither its memory nor its questions. */
@@ -30,7 +31,7 @@ export async function openMemberSite(
     if (url.pathname === '/live') return respond(200, 'alive\n');
     if (url.pathname === '/ready')
       return service.isReady ? respond(200, 'ready\n') : respond(503, 'not ready\n');
-    watching ??= watch(machine, access, service);
+    watching ??= watch(machine, access, service, authorityFile);
     return (await watching).route(url, method);
   };
   const options = {
@@ -62,6 +63,7 @@ async function watch(
   { platform, network }: Machine,
   access: AccessSettings,
   service: Service,
+  authorityFile: string | undefined,
 ): Promise<Watching> {
   const [{ Monitor }, { routesOf }, { proxyMetrics }] = await Promise.all([
     import('../../monitoring/live/monitor.js'),
@@ -73,9 +75,9 @@ async function watch(
     ...(service.report === undefined ? [] : [service.report]),
     ...service.otherReports,
   ];
-  const monitor = new Monitor({ ...platform, network }, targetOfMembers(access.list, credentials, reports), [
-    'vedette-cli',
-  ]);
+  const options = authorityFile === undefined ? [] : ['--tls', '--cacert', authorityFile];
+  const target = targetOfMembers(access.list, credentials, reports, { program: ['vedette'], options });
+  const monitor = new Monitor({ ...platform, network }, target, ['vedette-cli', ...options]);
   await monitor.start();
   const routes = routesOf(platform, monitor, null);
   const route: Route = async (url, method) => {

@@ -6,12 +6,15 @@ import { DEFAULT_TIMEOUT_MS, type Target } from '../../monitoring/reading/survey
 import { addressOf, type MemberList } from '../../serve/member-list.js';
 import { RESERVED_DIRECTIVES } from '../../serve/parts/configuration.js';
 import type { Report } from '../../serve/report.js';
+import { orderLine, partAddresses, PLAIN_ORDERS, rosterOf, type OrderWords } from './roster.js';
 
 export function targetOfMembers(
-  { names, isCluster }: MemberList,
+  list: MemberList,
   credentials: Credentials,
   reports: () => readonly Report[] = () => [],
+  words: OrderWords = PLAIN_ORDERS,
 ): Target {
+  const { names, isCluster } = list;
   return {
     mode: isCluster ? 'cluster' : 'sentinel',
     seeds: names.map((name) => addressOf(name, isCluster ? 'clients' : 'sentinel')),
@@ -19,7 +22,11 @@ export function targetOfMembers(
     serverCredentials: credentials,
     sentinelCredentials: credentials,
     timeoutMs: DEFAULT_TIMEOUT_MS,
-    served: { reservedDirectives: RESERVED_DIRECTIVES, troubles: () => reports().flatMap(troubleIn) },
+    served: {
+      reservedDirectives: RESERVED_DIRECTIVES,
+      troubles: () => reports().flatMap((report) => troubleIn(report, words)),
+      roster: () => rosterOf(list, reports(), words),
+    },
     backups: () => reports().flatMap(({ backup }) => backup ?? []),
     stalls: () =>
       new Map(
@@ -33,11 +40,10 @@ export function targetOfMembers(
   };
 }
 
-function troubleIn({ name, list, trouble }: Report): MemberTrouble[] {
-  const kinds = list.isCluster ? (['clients'] as const) : (['server', 'sentinel'] as const);
-  return trouble === undefined
-    ? []
-    : [{ ...trouble, addresses: kinds.map((kind) => formatAddress(addressOf(name, kind))) }];
+function troubleIn({ name, list, trouble }: Report, words: OrderWords): MemberTrouble[] {
+  if (trouble === undefined) return [];
+  const command = trouble.command === null ? null : orderLine(trouble.command, words);
+  return [{ ...trouble, command, addresses: partAddresses(name, list) }];
 }
 
 function placementsOf(reports: readonly Report[]): Placement[] {

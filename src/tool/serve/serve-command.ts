@@ -100,7 +100,9 @@ export function addServeCommand(
     new Option('--source-user <name>', 'the user at that server'),
     new Option('--source-password-file <file>', 'its password, or VEDETTE_SOURCE_PASSWORD'),
     new Option('--source-tls', 'that server uses TLS'),
-    new Option('--loglevel <level>').choices(['verbose', 'notice', 'warning', 'nothing']).default('notice'),
+    new Option('--loglevel <level>', 'verbose adds all lines of the server, the sentinel and the proxy')
+      .choices(['verbose', 'notice', 'warning', 'nothing'])
+      .default('notice'),
     new Option('--log-format <format>').choices(['redis', 'json']).default('redis'),
   ].forEach(add);
   command.option('--password <password>', 'the password of clients; better in VEDETTE_PASSWORD');

@@ -52,7 +52,7 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   const service =
     settings === null ? new Front(machine, access, self, onEnd) : new Member(machine, settings, onEnd);
   const backup = service instanceof Member ? await backupOf(machine, flags, service) : null;
-  const site = await openMemberSite(machine, access, self, service);
+  const site = await openMemberSite(machine, access, self, service, flags.cacert);
   stop = () => (backup === null ? service.stop() : backup.stop(() => service.stop()));
   if (service instanceof Member && flags.stopWait !== undefined)
     stop = patientStop(platform, service, log, flags.stopWait, stop);

@@ -3,6 +3,7 @@ import { formatTimestamp } from '../../log/timestamp.js';
 import { formatDuration, listed } from '../../monitoring/format.js';
 import { Chronicle } from '../../monitoring/history/chronicle.js';
 import { joinedSteps, titleOf } from '../../monitoring/history/failovers.js';
+import { namerOf } from '../../monitoring/model/assess.js';
 import { Survey } from '../../monitoring/reading/survey.js';
 import type { Screen } from '../screen.js';
 import type { Access } from '../target-flags.js';
@@ -25,6 +26,7 @@ export async function history({ machine, target }: Access, screen: Screen): Prom
         reason: reading?.problem?.text ?? 'it tells none',
       }));
     const failovers = chronicle.failovers(readings);
+    const named = namerOf(readings);
     const exitStatus = probes.some(({ reading }) => reading?.answer) ? 0 : 2;
     if (screen.isJson) {
       screen.json({ failovers, missing });
@@ -33,10 +35,10 @@ export async function history({ machine, target }: Access, screen: Screen): Prom
     for (const failover of failovers) {
       const { startMs, phases } = failover;
       const time = formatTimestamp(startMs, machine.clock.utcOffsetMs(startMs));
-      screen.line(screen.colors.bold(wrap(`${time}: ${titleOf(failover)}`, 2, 0)));
+      screen.line(screen.colors.bold(wrap(`${time}: ${named(titleOf(failover))}`, 2, 0)));
       for (const { timeMs, observer, others, text } of joinedSteps(failover)) {
         const words = wrap(
-          `${observer}${others === 0 ? '' : ` and ${others} more`}: ${text}`,
+          named(`${observer}${others === 0 ? '' : ` and ${others} more`}: ${text}`),
           TIME_WIDTH + 2,
         );
         screen.line(`${`+${timeMs - startMs} ms`.padStart(TIME_WIDTH)}  ${words}`);
@@ -51,7 +53,10 @@ export async function history({ machine, target }: Access, screen: Screen): Prom
       const members = listed(missing.map(({ address, reason }) => `${address} (${reason})`));
       screen.line(
         wrap(
-          `No history from ${members}. Redis and Valkey keep none; vedette watch records their failovers.`,
+          named(`No history from ${members}.`) +
+            (target.served === undefined
+              ? ' Redis and Valkey keep none; vedette watch records their failovers.'
+              : ''),
         ),
       );
     }

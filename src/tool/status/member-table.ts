@@ -5,9 +5,15 @@ import { maxOf } from '../../platform/arrays.js';
 import type { Screen } from '../screen.js';
 import { COLUMNS } from '../wrap.js';
 
-export interface Column {
+interface Row {
+  readonly state: string;
+  readonly role: string | null;
+  readonly disagreement?: string | null;
+}
+
+export interface Column<Member extends Row = MemberStatus> {
   readonly title: string;
-  readonly cell: (member: MemberStatus) => string;
+  readonly cell: (member: Member) => string;
 }
 
 export const ADDRESS: Column = { title: 'MEMBER', cell: ({ address }) => address };
@@ -20,12 +26,14 @@ export const LAG: Column = {
 export const VERSION: Column = { title: 'VERSION', cell: ({ version }) => version ?? '' };
 
 const GAP = '  ';
+/** The name, the role and the state are shown even beside the long names of Kubernetes. */
+const LEAST_COLUMNS = 3;
 
 /** A member's disagreement follows its row. Columns that do not fit are left out, the last ones first. */
-export function printMembers(
+export function printMembers<Member extends Row>(
   screen: Screen,
-  members: readonly MemberStatus[],
-  wanted: readonly Column[],
+  members: readonly Member[],
+  wanted: readonly Column<Member>[],
 ): void {
   const { dim, red, yellow, green } = screen.colors;
   let room = COLUMNS + GAP.length;
@@ -38,7 +46,7 @@ export function printMembers(
         column.title.length,
       ),
     }))
-    .filter(({ width }, index) => (room -= width + GAP.length) >= 0 || index === 0);
+    .filter(({ width }, index) => (room -= width + GAP.length) >= 0 || index < LEAST_COLUMNS);
   const lineOf = (cells: readonly string[]): string =>
     cells
       .map((cell, index) => cell.padEnd(columns[index].width))
@@ -49,6 +57,6 @@ export function printMembers(
     const line = lineOf(columns.map(({ cell }) => cell(member)));
     if (member.state !== 'up') screen.line((member.state === 'down' ? red : yellow)(line));
     else screen.line(member.role === 'master' ? green(line) : line);
-    if (member.disagreement !== null) screen.indented(yellow(`disagrees: ${member.disagreement}`));
+    if (member.disagreement) screen.indented(yellow(`disagrees: ${member.disagreement}`));
   }
 }

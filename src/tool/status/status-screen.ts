@@ -1,7 +1,14 @@
 /** Prints the model of a topology in 80 columns. In a large topology it leaves out the groups that need no attention. */
-import { counted, listed } from '../../monitoring/format.js';
+import { counted, formatBytes } from '../../monitoring/format.js';
+import { headlineOf, titleOf } from '../../monitoring/headline.js';
 import { backupText } from '../../monitoring/model/backup.js';
-import type { Finding, GroupStatus, Health, Status } from '../../monitoring/model/status.js';
+import type {
+  Cause,
+  GroupStatus,
+  Health,
+  ServedMemberStatus,
+  Status,
+} from '../../monitoring/model/status.js';
 import type { Screen } from '../screen.js';
 import { COLUMNS, wrap } from '../wrap.js';
 import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from './member-table.js';
@@ -9,33 +16,60 @@ import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from '.
 const LABELS = { healthy: 'HEALTHY', 'at-risk': 'AT RISK', down: 'DOWN', advice: 'advice' } as const;
 /** With more groups, healthy ones are only counted. */
 const MOST_GROUPS = 6;
-const MOST_COMMANDS = 3;
+const MOST_STEPS = 3;
 const COMMAND_INDENT = '  $ ';
 
-export function printStatus(screen: Screen, status: Status, showsAll: boolean): void {
+/** @param showsAll also each server and sentinel, each verdict and each step */
+export function printStatus(screen: Screen, status: Status, utcOffsetMs: number, showsAll: boolean): void {
   const isLarge = !showsAll && status.groups.length > MOST_GROUPS;
-  const noticed = status.members.filter(({ state, disagreement }) => state !== 'up' || disagreement !== null);
+  const noticed = [
+    ...status.members.filter(({ state, disagreement }) => state !== 'up' || disagreement !== null),
+    ...(status.served ?? []).filter(({ state }) => state !== 'up'),
+  ];
   const groups = status.groups.filter(
     ({ name, verdict }, index) =>
       !isLarge || index === 0 || verdict.health !== 'healthy' || noticed.some(({ group }) => group === name),
   );
-  const members = status.members.filter(
-    ({ group }) => group === null || groups.some(({ name }) => name === group),
-  );
-  printSummary(screen, status);
-  if (members.length > 0) {
+  const isShown = ({ group }: { readonly group: string | null }): boolean =>
+    group === null || groups.some(({ name }) => name === group);
+  printHeadline(screen, status, utcOffsetMs);
+  if (status.served !== undefined) {
     screen.line();
-    printMembers(screen, members, [ADDRESS, ROLE, STATE, LAG, VERSION, groupColumn(status)]);
-    screen.line();
+    printServedMembers(screen, status, status.served.filter(isShown));
   }
-  for (const group of groups) printVerdict(screen, status, group);
+  if ((status.served === undefined || showsAll) && status.members.length > 0) {
+    screen.line();
+    printMembers(screen, status.members.filter(isShown), [
+      ADDRESS,
+      ROLE,
+      STATE,
+      LAG,
+      VERSION,
+      groupColumn(status),
+    ]);
+  }
+  // The causes tell why a verdict is not healthy.
+  const remarks = groups
+    .filter(({ verdict }) => showsAll || verdict.health === 'healthy')
+    .map((group) => verdictOf(screen, status, group));
   const hidden = status.groups.length - groups.length;
   if (hidden > 0)
-    screen.line(`A failover would work for ${counted(hidden, 'more master')}. --all shows them.`);
+    remarks.push(`A failover would work for ${counted(hidden, 'more master')}. --all shows them.`);
   if (status.backup !== undefined)
-    screen.line(wrap(`${screen.colors.bold('Backup:')} ${backupText(status.backup)}`, 2, 0));
-  if (status.findings.length > 0) screen.line();
-  for (const finding of status.findings) printFinding(screen, finding, showsAll);
+    remarks.push(`${screen.colors.bold('Backup:')} ${backupText(status.backup)}`);
+  if (remarks.length > 0) screen.line();
+  for (const remark of remarks) screen.line(wrap(remark, 2, 0));
+  if (status.causes.length > 0) screen.line();
+  for (const cause of status.causes) {
+    const title = titleOf(cause, status.timeMs, utcOffsetMs, showsAll ? Infinity : 3);
+    printCause(screen, cause, title, showsAll);
+  }
+}
+
+export function printHeadline(screen: Screen, status: Status, utcOffsetMs: number): void {
+  const [first, ...rest] = headlineOf(status, utcOffsetMs);
+  screen.line(wrap(`${screen.colors.bold(label(screen, status.health))} ${first}`, 2, 0));
+  for (const sentence of rest) screen.line(`  ${wrap(sentence, 2)}`);
 }
 
 export function printSummary(screen: Screen, { health, summary }: Status): void {
@@ -46,6 +80,23 @@ export function groupColumn({ mode }: Status): Column {
   return { title: mode === 'cluster' ? 'SLOTS' : 'NAME', cell: ({ group }) => group ?? '' };
 }
 
+function printServedMembers(screen: Screen, { mode }: Status, members: readonly ServedMemberStatus[]): void {
+  printMembers(screen, members, [
+    { title: 'MEMBER', cell: ({ name }) => name },
+    { title: 'ROLE', cell: ({ role }) => role ?? '' },
+    {
+      title: 'STATE',
+      cell: ({ state, parts }) =>
+        parts.length === 0 || state === 'hanging'
+          ? state
+          : parts.map((each) => `${each.part} ${each.state}`).join(', '),
+    },
+    { title: 'SLOTS', cell: ({ group }) => (mode === 'cluster' ? (group ?? '') : '') },
+    { title: 'LAG', cell: ({ lagBytes }) => (lagBytes === null ? '' : formatBytes(lagBytes)) },
+    { title: 'VERSION', cell: ({ version }) => version ?? '' },
+  ]);
+}
+
 function label({ colors }: Screen, severity: Health | 'advice'): string {
   const color = { healthy: colors.green, 'at-risk': colors.yellow, down: colors.red, advice: colors.cyan }[
     severity
@@ -53,19 +104,19 @@ function label({ colors }: Screen, severity: Health | 'advice'): string {
   return color(`${LABELS[severity]}:`);
 }
 
-export function printVerdict(screen: Screen, { mode }: Status, { name, verdict }: GroupStatus): void {
-  const title = screen.colors.bold(mode === 'cluster' ? `Slots ${name}:` : `${name}:`);
-  screen.line(wrap(`${title} ${verdict.text}`, 2, 0));
+function verdictOf({ colors }: Screen, { mode, served }: Status, { name, forecast }: GroupStatus): string {
+  if (mode === 'cluster') return `${colors.bold(`Slots ${name}:`)} ${forecast}`;
+  return served === undefined ? `${colors.bold(`${name}:`)} ${forecast}` : forecast;
 }
 
-function printFinding(screen: Screen, finding: Finding, showsAll: boolean): void {
-  const { severity, title, members, reason, commands } = finding;
-  const where = members.length === 0 ? '' : ` (${listed(members, showsAll ? Infinity : 3)})`;
-  screen.line(wrap(`${label(screen, severity)} ${screen.colors.bold(title)}${where}. ${reason}`, 2, 0));
-  const shown = showsAll ? commands : commands.slice(0, MOST_COMMANDS);
-  for (const command of shown) screen.line(screen.colors.dim(continued(command)));
-  if (shown.length < commands.length)
-    screen.indented(`and ${commands.length - shown.length} more; --all shows them`, 4);
+function printCause(screen: Screen, cause: Cause, title: string, showsAll: boolean): void {
+  const { severity, reason, advice, commands } = cause;
+  const most = showsAll ? Infinity : MOST_STEPS;
+  const text = [`${label(screen, severity)} ${screen.colors.bold(title)}.`, reason, ...advice.slice(0, most)];
+  screen.line(wrap(text.filter((part) => part !== '').join(' '), 2, 0));
+  for (const command of commands.slice(0, most)) screen.line(screen.colors.dim(continued(command)));
+  const more = Math.max(0, advice.length - most) + Math.max(0, commands.length - most);
+  if (more > 0) screen.indented(`and ${more} more; --all shows them`, 4);
 }
 
 /** Breaks a long command between its words, in the way that a shell joins again. */

@@ -20,15 +20,13 @@ export async function status(access: Access, screen: Screen, showsAll: boolean):
     screen.line(`DOWN  ${absence[0].toUpperCase()}${absence.slice(1)}.`);
     screen.line('Start the members with `vedette serve`. If other members run, name one of them.');
   } else {
-    // Members without a group have neither servers nor sentinels.
-    if (access.reports?.every(({ group }) => group === null) === true)
-      screen.line('DOWN  The group is not formed yet.');
-    else printStatus(screen, model, showsAll);
-    if (absence !== undefined) screen.line(`\nBut ${absence}.`);
-    if (notes.length > 0) screen.line('\nThe members say:');
-    for (const note of notes) screen.line(`  ${note}`);
+    printStatus(screen, model, utcOffsetOf(access), showsAll);
   }
   return EXIT_STATUS[model.health];
+}
+
+export function utcOffsetOf({ machine: { clock } }: Access): number {
+  return clock.utcOffsetMs(clock.nowMs());
 }
 
 export async function readStatus({ machine, target, cli }: Access): Promise<Status> {

@@ -5,14 +5,11 @@ import type { Screen } from '../screen.js';
 import { untilAskedToEnd } from '../signals.js';
 import { listenAs, type SiteFlags } from '../site-flags.js';
 import type { Access } from '../target-flags.js';
-import { printSummary } from './status-screen.js';
+import { printHeadline } from './status-screen.js';
+import { utcOffsetOf } from './status.js';
 
-export async function watch(
-  { machine, target, cli }: Access,
-  screen: Screen,
-  flags: SiteFlags,
-  port: number,
-): Promise<number> {
+export async function watch(access: Access, screen: Screen, flags: SiteFlags, port: number): Promise<number> {
+  const { machine, target, cli } = access;
   const monitor = new Monitor(machine, target, cli);
   const ending = untilAskedToEnd(machine, () => undefined);
   try {
@@ -23,8 +20,10 @@ export async function watch(
     screen.field('health', `${site.url}health/failover`);
     let shown = '';
     const printChange = (): void => {
-      if (monitor.status.summary !== shown) printSummary(screen, monitor.status);
-      shown = monitor.status.summary;
+      const { health, outlook, causes } = monitor.status;
+      const state = [health, outlook, causes.at(0)?.title].join();
+      if (state !== shown) printHeadline(screen, monitor.status, utcOffsetOf(access));
+      shown = state;
     };
     printChange();
     monitor.on('status', printChange);

@@ -109,6 +109,16 @@ export async function experiment({ seed, layout, mistakes, victim }: Case): Prom
   };
 }
 
+/** The causes must stand for all findings, and their commands must need no editing. */
+function* faultsOfCauses({ findings, causes, health }: Status): Iterable<string> {
+  for (const { code } of findings)
+    if (!causes.some(({ codes }) => codes.includes(code))) yield `no cause stands for ${code}`;
+  if ((causes.at(0)?.severity ?? 'advice') !== (health === 'healthy' ? 'advice' : health))
+    yield 'the first cause has another severity than the group';
+  for (const command of causes.flatMap(({ commands }) => commands))
+    if (/[A-Z]+_[A-Z]+|\b(PASSWORD|MORE|HOST|RULES)\b/.test(command)) yield `"${command}" cannot be pasted`;
+}
+
 /** The ways in which the verdict and the outcome contradict each other. */
 export function* contradictions(
   { victim, mistakes }: Case,
@@ -116,6 +126,7 @@ export function* contradictions(
 ): Iterable<string> {
   const { tookWrites, winner, winnerTookWrites, hasLostData } = outcome;
   const isGood = winnerTookWrites && !hasLostData;
+  yield* faultsOfCauses(status);
   if (verdict === null) {
     if (status.health !== 'down') yield 'there is no verdict, and the health is not down';
     return;

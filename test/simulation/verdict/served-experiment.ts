@@ -25,7 +25,7 @@ export async function servedContradictions(name: MistakeName, at: 'master' | 're
   const found: string[] = [];
 
   for (const host of trouble?.hosts ?? []) {
-    const { findings, health } = await statusAt(world, outsiders.includes(host) ? host : 'b');
+    const { findings, causes, health } = await statusAt(world, outsiders.includes(host) ? host : 'b');
     const own = findings.filter(({ members }) =>
       members.some((member) => member.startsWith(`${world.machine(host).options.self ?? host}:`)),
     );
@@ -33,6 +33,8 @@ export async function servedContradictions(name: MistakeName, at: 'master' | 're
       found.push(`the first finding about ${host} is "${own.at(0)?.title}"`);
     if (own.some(({ code }) => GUESSES.includes(code)))
       found.push(`a finding guesses at the cause for ${host}`);
+    if (causes.some(({ isAbsence }) => isAbsence))
+      found.push(`a part of ${host} is told apart from its trouble`);
     if (outsiders.length === THREE.members.length && health !== 'down')
       found.push(`the copies are ${health}`);
   }
@@ -84,12 +86,16 @@ export async function clientContradictions(
   return call(world, survivor, 'INCR', 'n') === 3 ? found : [...found, 'healthy, but the failover failed'];
 }
 
-/** As `vedette status HOST`. */
-export async function statusAt(world: ServedWorld, host: string): Promise<Status> {
+/** As `vedette status HOST`. @param hanging the members that give no report */
+export async function statusAt(
+  world: ServedWorld,
+  host: string,
+  hanging: readonly string[] = [],
+): Promise<Status> {
   const reportOf = (machine: string): Report[] =>
-    world.isRunning(machine) ? [world.machine(machine).member!.report] : [];
-  const { members, self = host } = world.machine(host).options;
-  const reports = [host, ...members.filter((each) => each !== self)].flatMap(reportOf);
+    world.isRunning(machine) && !hanging.includes(machine) ? [world.machine(machine).member!.report] : [];
+  const { members, witnesses = [], self = host } = world.machine(host).options;
+  const reports = [host, ...[...members, ...witnesses].filter((each) => each !== self)].flatMap(reportOf);
   const process = world.virtualWorld.createProcess(`status-${world.nowMs}`);
   const survey = new Survey(
     process,

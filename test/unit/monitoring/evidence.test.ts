@@ -96,14 +96,14 @@ test.each([
 
 test('a host name with blanks stays one word of a command', () => {
   const shell = new Shell(['vedette-cli'], 'sentinel');
-  expect(shell.at({ address: 'a -p b ; c:1' }, 'PING')).toBe("vedette-cli -h 'a -p b ; c' -p 1 PING");
+  expect(shell.at({ address: 'a -p b ; c:1' }, 'PING').line).toBe("vedette-cli -h 'a -p b ; c' -p 1 PING");
 });
 
 test('the commands for members of vedette serve start no part by hand', () => {
   const shell = new Shell(['vedette-cli'], 'sentinel', SERVED);
   const peer = { address: 'a:16379', lastAnswer: null } as Parameters<Shell['addReplica']>[0];
-  for (const command of [shell.start(peer, 'server'), shell.addVoter([peer]), shell.addReplica(peer)])
-    expect(command).toMatch(/^vedette serve /);
+  for (const step of [shell.start(peer, 'server'), shell.addVoter([peer]), shell.addReplica(peer)])
+    expect(step).toMatchObject({ kind: 'advice', line: null });
 });
 
 test('members of vedette serve get advice that lasts beyond their next start', async () => {
@@ -113,13 +113,14 @@ test('members of vedette serve get advice that lasts beyond their next start', a
   bench.call('server-2', 'CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru');
   bench.world.kill('sentinel-5');
   bench.world.advance(3000);
-  const commands = (await bench.status(SERVED)).findings.flatMap((finding) => finding.commands);
+  const { findings, causes } = await bench.status(SERVED);
+  const commands = findings.flatMap((finding) => finding.commands);
   expect(commands.filter((command) => /RESET|SET /.test(command))).toEqual([]);
-  expect(commands).toEqual(
+  expect(causes.flatMap(({ reason, advice }) => [reason, ...advice])).toEqual(
     expect.arrayContaining([
-      'vedette serve ITS_FLAGS --members NEW_LIST',
-      `vedette serve ITS_FLAGS --down-after ${TIMEOUT_MS}`,
-      "echo 'maxmemory-policy noeviction' >> ITS_CONFIG && vedette serve ITS_FLAGS --config ITS_CONFIG",
+      expect.stringContaining('with a list without them'),
+      `Restart the member ${bench.addressOf('sentinel-1')} with --down-after ${TIMEOUT_MS}.`,
+      `Set maxmemory-policy to noeviction in the --config file of ${bench.addressOf('server-2')}, and restart that member.`,
     ]),
   );
 });

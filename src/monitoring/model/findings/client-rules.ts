@@ -2,11 +2,10 @@
 import { formatDuration } from '../../format.js';
 import { numberIn, printable } from '../../reading/member-text.js';
 import { describeStall } from '../stall.js';
-import type { Finding } from '../status.js';
 import type { Peer, Server } from '../topology.js';
 import { memoryHogOf, takesClients } from '../writes.js';
-import { allServers, type Rule, type Scene } from './rule.js';
-import type { Shell } from './shell.js';
+import { allServers, type Observation, type Rule, type Scene } from './rule.js';
+import { MORE, type Shell, type Step } from './shell.js';
 
 export const CLIENT_RULES: readonly Rule[] = [stalledCommands, busyMembers, fullMembers];
 
@@ -17,9 +16,9 @@ export function isOverloaded({ problem, answer }: Peer): boolean {
 }
 
 /** The commands for a master that takes no writes because of its clients or its memory; null for any other cause. */
-export function relieve(master: Server, shell: Shell): string[] | null {
+export function relieve(master: Server, shell: Shell): Step[] | null {
   if (master.problem?.kind === 'busy') return endScript(master, shell);
-  if (isOverloaded(master)) return [shell.set(master, 'maxclients', 'MORE')];
+  if (isOverloaded(master)) return [shell.set(master, 'maxclients', MORE)];
   if (master.answer?.write?.code !== 'OOM') return null;
   switch (memoryHogOf(master)) {
     case 'backlog':
@@ -29,15 +28,15 @@ export function relieve(master: Server, shell: Shell): string[] | null {
     case 'clients':
       return [shell.at(master, 'CLIENT', 'LIST'), shell.set(master, 'maxmemory-clients', '25%')];
     case null:
-      return [shell.at(master, 'INFO', 'memory'), shell.set(master, 'maxmemory', 'MORE')];
+      return [shell.at(master, 'INFO', 'memory'), shell.set(master, 'maxmemory', MORE)];
   }
 }
 
-function endScript(server: Peer, shell: Shell): string[] {
+function endScript(server: Peer, shell: Shell): Step[] {
   return shell.isServed ? [] : ['SCRIPT', 'FUNCTION'].map((kind) => shell.at(server, kind, 'KILL'));
 }
 
-function* stalledCommands({ readings }: Scene): Iterable<Finding> {
+function* stalledCommands({ readings }: Scene): Iterable<Observation> {
   for (const [address, stall] of readings.stalls ?? []) {
     const age = formatDuration(Math.max(0, readings.timeMs - stall.sinceMs));
     const outlook = stall.outcome === 'running' ? ' Its member restarts it unless the command ends.' : '';
@@ -54,7 +53,7 @@ function* stalledCommands({ readings }: Scene): Iterable<Finding> {
   }
 }
 
-function* busyMembers({ readings, topology, shell }: Scene): Iterable<Finding> {
+function* busyMembers({ readings, topology, shell }: Scene): Iterable<Observation> {
   for (const server of allServers(topology)) {
     if (server.problem?.kind !== 'busy' || readings.stalls?.get(server.address)?.outcome === 'running')
       continue;
@@ -70,7 +69,7 @@ function* busyMembers({ readings, topology, shell }: Scene): Iterable<Finding> {
   }
 }
 
-function* fullMembers({ topology, shell }: Scene): Iterable<Finding> {
+function* fullMembers({ topology, shell }: Scene): Iterable<Observation> {
   const servers = new Set<Peer>(allServers(topology));
   for (const member of [...servers, ...topology.sentinels]) {
     if (!isOverloaded(member) || member.problem?.kind === 'busy') continue;
@@ -83,7 +82,7 @@ function* fullMembers({ topology, shell }: Scene): Iterable<Finding> {
       title: servers.has(member) ? 'A server takes no more clients' : 'A sentinel takes no more clients',
       members: [member.address],
       reason: `It has reached maxclients or ulimit -n. ${victims} Stop the application that leaks connections, or raise the limit.`,
-      commands: servers.has(member) ? [shell.set(member, 'maxclients', 'MORE')] : [],
+      commands: servers.has(member) ? [shell.set(member, 'maxclients', MORE)] : [],
     };
   }
 }

@@ -3,11 +3,10 @@ import type { CheckResult } from '../../../failover/checks.js';
 import { fileCheck } from '../election.js';
 import { orderCheck } from '../sentinel-election.js';
 import { isPingRefused, viewOf } from '../sentinel-views.js';
-import type { Finding } from '../status.js';
 import { isVedette, type Group, type Peer } from '../topology.js';
 import { refusesPing } from '../writes.js';
-import { addressesOf, allServers, type Rule, type Scene } from './rule.js';
-import type { Shell } from './shell.js';
+import { addressesOf, allServers, blame, type Observation, type Rule, type Scene } from './rule.js';
+import type { Shell, Step } from './shell.js';
 
 export const EVIDENCE_RULES: readonly Rule[] = [
   risks,
@@ -29,14 +28,22 @@ const RIGHTS_OF_THIS_PROGRAM = [
 ];
 const RIGHTS_OF_SENTINELS = ['+info', '+multi', '+exec', '+slaveof', '+config|rewrite', '+client|kill'];
 
-function* risks({ groups, shell }: Scene): Iterable<Finding> {
-  for (const { code, title, text, members, mend } of groups.flatMap((group) => group.risks)) {
+function* risks({ groups, shell }: Scene): Iterable<Observation> {
+  for (const { code, title, text, members, mend, causedBy } of groups.flatMap((group) => group.risks)) {
     const reason = `The cause: ${text}.`;
-    yield { code, severity: 'at-risk', title, members: addressesOf(members), reason, commands: mend(shell) };
+    yield {
+      code,
+      severity: 'at-risk',
+      title,
+      members: addressesOf(members),
+      reason,
+      commands: mend(shell),
+      causedBy,
+    };
   }
 }
 
-function* unchecked({ groups, shell }: Scene): Iterable<Finding> {
+function* unchecked({ groups, shell }: Scene): Iterable<Observation> {
   for (const { text, members, isDecisive } of groups.flatMap((group) => group.doubts)) {
     if (!isDecisive) continue;
     const problem = members.find((member) => member.answer === null)?.problem;
@@ -55,8 +62,12 @@ function* unchecked({ groups, shell }: Scene): Iterable<Finding> {
       commands: members.map((member) =>
         member.answer === null
           ? shell.at(member, 'PING')
-          : shell.at(member, 'ACL', 'SETUSER', 'YOUR_USER', RIGHTS_OF_THIS_PROGRAM),
+          : shell.inWords(
+              `Give that user the rights ${RIGHTS_OF_THIS_PROGRAM.join(' ')}.`,
+              shell.at(member, 'ACL', 'SETUSER', 'YOUR_USER', RIGHTS_OF_THIS_PROGRAM),
+            ),
       ),
+      causedBy: members.map((member) => blame(member)),
     };
   }
 }
@@ -66,30 +77,40 @@ export function mendOrders(
   { name, voters }: Group,
   replica: Group['replicas'][number],
   shell: Shell,
-): string[] {
+): Step[] {
   return voters.flatMap((sentinel) => {
     const check = orderCheck(sentinel, name, replica);
     return check === null ? [] : mendOrder(check, sentinel, name, replica, shell);
   });
 }
 
-function mendOrder(
-  { code }: CheckResult,
-  sentinel: Peer,
-  name: string,
-  replica: Peer,
-  shell: Shell,
-): string[] {
+function mendOrder({ code }: CheckResult, sentinel: Peer, name: string, replica: Peer, shell: Shell): Step[] {
   if (code === 'denied')
-    return [shell.change(replica, 'ACL', 'SETUSER', 'SENTINEL_USER', RIGHTS_OF_SENTINELS)];
-  if (code === 'login-refused')
-    return [shell.change(sentinel, 'SENTINEL', 'SET', name, 'auth-pass', 'PASSWORD')];
+    return [
+      shell.inWords(
+        `At ${replica.address}, give the user of the sentinels the rights ${RIGHTS_OF_SENTINELS.join(' ')}.`,
+        shell.change(replica, 'ACL', 'SETUSER', 'SENTINEL_USER', RIGHTS_OF_SENTINELS),
+      ),
+    ];
+  if (code === 'login-refused') return [setAuthPass(sentinel, name, shell)];
   if (code !== 'unknown-command') return [];
   const command = isVedette(sentinel) ? 'SLAVEOF' : 'COMMAND';
-  return [shell.change(sentinel, 'SENTINEL', 'SET', name, 'rename-command', command, 'NEW_NAME')];
+  return [
+    shell.inWords(
+      'Tell each sentinel the new name of the command, with its setting rename-command.',
+      shell.change(sentinel, 'SENTINEL', 'SET', name, 'rename-command', command, 'NEW_NAME'),
+    ),
+  ];
 }
 
-function* refusedOrders({ readings, groups, shell }: Scene): Iterable<Finding> {
+function setAuthPass(sentinel: Peer, name: string, shell: Shell): Step {
+  return shell.inWords(
+    `Set auth-pass at ${sentinel.address} to the password of the servers.`,
+    shell.change(sentinel, 'SENTINEL', 'SET', name, 'auth-pass', 'PASSWORD'),
+  );
+}
+
+function* refusedOrders({ readings, groups, shell }: Scene): Iterable<Observation> {
   if (readings.mode === 'cluster') return;
   for (const { name, voters, replicas } of groups) {
     for (const sentinel of voters) {
@@ -120,7 +141,7 @@ export function refusingLogin(sentinel: Peer, { name, master, replicas }: Group)
   ];
 }
 
-function* refusedLogins({ groups, shell }: Scene): Iterable<Finding> {
+function* refusedLogins({ groups, shell }: Scene): Iterable<Observation> {
   for (const group of groups) {
     for (const sentinel of group.voters.filter((voter) => refusingLogin(voter, group).length > 0)) {
       yield {
@@ -129,13 +150,14 @@ function* refusedLogins({ groups, shell }: Scene): Iterable<Finding> {
         title: 'Passwords differ',
         members: [sentinel.address],
         reason: 'Servers refuse this sentinel, as they do if its auth-pass or auth-user is wrong.',
-        commands: [shell.change(sentinel, 'SENTINEL', 'SET', group.name, 'auth-pass', 'PASSWORD')],
+        commands: [setAuthPass(sentinel, group.name, shell)],
+        setting: 'auth-pass',
       };
     }
   }
 }
 
-function* unwritableFiles({ topology, groups, shell }: Scene): Iterable<Finding> {
+function* unwritableFiles({ topology, groups, shell }: Scene): Iterable<Observation> {
   const checked = [
     ...allServers(topology).map((node) => ({
       member: node as Peer,

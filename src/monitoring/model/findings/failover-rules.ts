@@ -1,17 +1,24 @@
 /** Findings about masters that are down, and about replicas that could not replace them. */
 import { listed } from '../../format.js';
 import { canLogIn, linkCheck } from '../election.js';
-import type { Finding } from '../status.js';
-import type { Candidate, Group, Server } from '../topology.js';
-import { demandsTooManyReplicas } from '../writes.js';
+import type { Candidate, Group, Peer, Server } from '../topology.js';
+import { demandsTooManyReplicas, lacksReplicas } from '../writes.js';
 import { relieve } from './client-rules.js';
-import { mendOrders } from './evidence-rules.js';
-import { allServers, type Rule, type Scene } from './rule.js';
-import type { Shell } from './shell.js';
+import { mendOrders, refusingLogin } from './evidence-rules.js';
+import {
+  allServers,
+  blame,
+  blameFaulty,
+  type Blame,
+  type Observation,
+  type Rule,
+  type Scene,
+} from './rule.js';
+import { PASSWORD, type Shell, type Step } from './shell.js';
 
 export const FAILOVER_RULES: readonly Rule[] = [noAnswer, masterDown, uncoveredSlots, noSuccessor, openSlots];
 
-function* noAnswer({ readings, topology, shell }: Scene): Iterable<Finding> {
+function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> {
   const { seeds, byAddress, names, mode } = readings;
   const isSilent = topology.sentinels.length === 0 && allServers(topology).length === 0;
   if (isSilent) {
@@ -26,8 +33,9 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Finding> {
       members: seeds,
       reason: `${listed([...new Set(problems.map(({ text }) => text.replace(/\.$/, '')))])}.${advice}`,
       commands: isStopped
-        ? [shell.start({ lastAnswer: null }, 'server')]
+        ? seeds.map((address) => shell.start({ address }, 'server'))
         : seeds.map((address) => shell.at({ address }, 'PING')),
+      causedBy: isStopped ? [{ address: null, codes: ['member-down'] }] : [],
     };
     return;
   }
@@ -40,12 +48,19 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Finding> {
     title: `No sentinel monitors ${unknown.length === 0 ? 'a master' : listed(unknown)}`,
     members: [sentinel.address],
     reason: 'Clients that ask the sentinels find no master.',
-    commands: [shell.change(sentinel, 'SENTINEL', 'MONITOR', unknown[0] ?? 'NAME', 'HOST', 'PORT', 'QUORUM')],
+    commands: [
+      shell.inWords(
+        'Give each sentinel the address of the master, with SENTINEL MONITOR.',
+        shell.change(sentinel, 'SENTINEL', 'MONITOR', unknown[0] ?? 'NAME', 'HOST', 'PORT', 'QUORUM'),
+      ),
+    ],
   };
 }
 
-function* masterDown({ groups, shell }: Scene): Iterable<Finding> {
-  for (const { master, replicas, verdict } of groups) {
+function* masterDown(scene: Scene): Iterable<Observation> {
+  const { groups, shell } = scene;
+  for (const group of groups) {
+    const { master, replicas, verdict } = group;
     if (verdict.outage === null) continue;
     const stopped = [master, ...replicas].filter(({ isAlive }) => !isAlive);
     yield {
@@ -58,12 +73,27 @@ function* masterDown({ groups, shell }: Scene): Iterable<Finding> {
         stopped.length > 0
           ? stopped.map((server) => shell.start(server, 'server'))
           : (relieve(master, shell) ?? unblock(master, replicas, shell)),
+      causedBy: blamesForOutage(group, scene),
     };
   }
 }
 
+function blamesForOutage(group: Group, { groups, topology }: Scene): Blame[] {
+  const { master, replicas, voters } = group;
+  if (master.isAlive && lacksReplicas(master) && !demandsTooManyReplicas(master, replicas))
+    return replicas
+      .filter(({ isLinked }) => isLinked !== true)
+      .map((each) => blame(each, 'broken-replication'));
+  const refused = voters.filter((voter) => refusingLogin(voter, group).includes(master));
+  if (refused.length > 0) return refused.map((voter) => blame(voter, 'passwords-differ'));
+  if (blameFaulty([master]).length > 0 || master.info.get('cluster_state') !== 'fail') return [blame(master)];
+  return topology.uncovered.length > 0
+    ? [{ address: null, codes: ['uncovered-slots'] }]
+    : blameFaulty(groups.map((other) => other.master));
+}
+
 /** The commands for a master that runs, and that an order of the operator may keep from writing. */
-function unblock(master: Server, replicas: readonly Server[], shell: Shell): string[] {
+function unblock(master: Server, replicas: readonly Server[], shell: Shell): Step[] {
   if (demandsTooManyReplicas(master, replicas))
     return [shell.at(master, 'CONFIG', 'SET', 'min-replicas-to-write', replicas.length - 1)];
   return [
@@ -73,7 +103,7 @@ function unblock(master: Server, replicas: readonly Server[], shell: Shell): str
   ];
 }
 
-function* uncoveredSlots({ topology, shell }: Scene): Iterable<Finding> {
+function* uncoveredSlots({ topology, shell }: Scene): Iterable<Observation> {
   if (topology.uncovered.length === 0) return;
   const [node] = allServers(topology).filter(({ answer }) => answer !== null);
   yield {
@@ -86,7 +116,13 @@ function* uncoveredSlots({ topology, shell }: Scene): Iterable<Finding> {
   };
 }
 
-function* noSuccessor({ groups, shell }: Scene): Iterable<Finding> {
+function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation> {
+  // A master of a cluster that was replaced belongs to no shard until it returns.
+  const replaced = topology.spares.flatMap(({ server, role }) =>
+    role === 'master' && !server.isAlive ? [server] : [],
+  );
+  const lacking = groups.filter(({ replicaObstacle }) => replicaObstacle !== null);
+  const ofReplaced = lacking.length <= replaced.length ? blameFaulty(replaced) : [];
   for (const group of groups) {
     const { master, replicas, replicaObstacle } = group;
     if (replicaObstacle === null) continue;
@@ -99,9 +135,11 @@ function* noSuccessor({ groups, shell }: Scene): Iterable<Finding> {
         title: 'A master has no replica',
         reason,
         commands: [shell.addReplica(master)],
+        causedBy: ofReplaced,
       };
       continue;
     }
+    const blames = replicas.flatMap((replica) => blamesForReplica(replica, group, shell));
     const commands = replicas.flatMap((replica) => mendReplica(replica, group, shell));
     yield {
       ...common,
@@ -109,11 +147,28 @@ function* noSuccessor({ groups, shell }: Scene): Iterable<Finding> {
       title: 'No replica can take over',
       reason: `The cause: ${replicaObstacle}.`,
       commands: commands.length > 0 ? commands : [shell.addReplica(master)],
+      causedBy: blames.length > 0 ? blames : blameFaulty([...replaced, ...absentVoters(group)]),
     };
   }
 }
 
-function mendReplica(replica: Candidate, group: Group, shell: Shell): string[] {
+/** A witness votes in the elections of the servers too. */
+function absentVoters({ voters, limits }: Group): Peer[] {
+  return voters.filter(({ isAlive }) => !isAlive && limits.membersOnly);
+}
+
+/** None for a replica that could take over but for the state of other members. */
+function blamesForReplica(replica: Candidate, group: Group, shell: Shell): Blame[] {
+  const { master, voters } = group;
+  if (blameFaulty([replica]).length > 0 || replica.facts.priority === 0) return [blame(replica)];
+  if (mendReplica(replica, group, shell).length === 0) return [];
+  if (!master.isAlive && replica.isLinked === false) return [blame(master)];
+  const refused = voters.filter((voter) => refusingLogin(voter, group).includes(replica));
+  if (refused.length > 0) return refused.map((voter) => blame(voter, 'passwords-differ'));
+  return [blame(replica, 'broken-replication', 'order-refused', 'passwords-differ', 'unwritable-file')];
+}
+
+function mendReplica(replica: Candidate, group: Group, shell: Shell): Step[] {
   const { limits, master } = group;
   const { facts, info } = replica;
   if (!replica.isAlive) return [shell.start(replica, 'server')];
@@ -130,7 +185,7 @@ function mendReplica(replica: Candidate, group: Group, shell: Shell): string[] {
     ];
   }
   if (limits.membersOnly && group.replicas.some((other) => other !== replica && !canLogIn(replica, other)))
-    return [shell.set(replica, 'masterauth', 'PASSWORD')];
+    return [shell.set(replica, 'masterauth', PASSWORD)];
   if (group.replicas.some((other) => other.isAlive && linkCheck(replica, other)?.code === 'no-answer'))
     return [shell.at(replica, 'CONFIG', 'CKFAILOVER')];
   const forOrders = mendOrders(group, replica, shell);
@@ -138,7 +193,7 @@ function mendReplica(replica: Candidate, group: Group, shell: Shell): string[] {
   return info.get('master_link_status') === 'up' ? [] : [shell.at(replica, 'INFO', 'replication')];
 }
 
-function* openSlots({ topology, shell }: Scene): Iterable<Finding> {
+function* openSlots({ topology, shell }: Scene): Iterable<Observation> {
   const open = allServers(topology).flatMap(({ address, answer }) => {
     const { migrating = [], importing = [] } = answer?.cluster?.myself ?? {};
     return [...migrating, ...importing].map(([slot]) => ({ address, slot }));

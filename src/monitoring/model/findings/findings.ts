@@ -1,5 +1,5 @@
 /** Applies all rules, joins findings that differ only in their members, and sorts them. Pure. */
-import { FINDING_CODES, type Finding } from '../status.js';
+import { FINDING_CODES, SEVERITIES, type Finding } from '../status.js';
 import { BACKUP_RULES } from './backup-rules.js';
 import { CLIENT_RULES } from './client-rules.js';
 import { EVIDENCE_RULES } from './evidence-rules.js';
@@ -7,7 +7,7 @@ import { FAILOVER_RULES } from './failover-rules.js';
 import { MACHINE_RULES } from './machine-rules.js';
 import { MEMBER_RULES } from './member-rules.js';
 import { withMemberTroubles } from './member-troubles.js';
-import type { Scene } from './rule.js';
+import type { Observation, Scene } from './rule.js';
 import { SETTING_RULES } from './setting-rules.js';
 import { VOTER_RULES } from './voter-rules.js';
 
@@ -21,25 +21,41 @@ const RULES = [
   ...SETTING_RULES,
   ...BACKUP_RULES,
 ];
-const SEVERITIES: readonly Finding['severity'][] = ['down', 'at-risk', 'advice'];
 
-export function findingsIn(scene: Scene): Finding[] {
-  const alike = new Map<string, Finding[]>();
-  for (const finding of withMemberTroubles(
+export function observationsIn(scene: Scene): Observation[] {
+  return withMemberTroubles(
     RULES.flatMap((rule) => [...rule(scene)]),
     scene.readings,
-  )) {
-    const key = `${finding.severity} ${finding.title} ${finding.reason}`;
-    if (!alike.get(key)?.push(finding)) alike.set(key, [finding]);
-  }
-  const joined = [...alike.values()].map((findings) => ({
-    ...findings[0],
-    members: [...new Set(findings.flatMap(({ members }) => members))],
-    commands: [...new Set(findings.flatMap(({ commands }) => commands))],
-  }));
-  return joined.sort(
-    (a, b) =>
-      SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
-      FINDING_CODES.indexOf(a.code) - FINDING_CODES.indexOf(b.code),
   );
+}
+
+export function findingsFrom(observations: readonly Observation[]): Finding[] {
+  return joined(observations).map(({ code, severity, title, members, reason, commands }) => ({
+    code,
+    severity,
+    title,
+    members,
+    reason,
+    commands: [...new Set(commands.flatMap(({ line }) => line ?? []))],
+  }));
+}
+
+/** The gravest first. */
+export function joined<Item extends Observation>(observations: readonly Item[]): Item[] {
+  const alike = new Map<string, Item[]>();
+  for (const each of observations) {
+    const key = `${each.severity} ${each.title} ${each.reason}`;
+    if (!alike.get(key)?.push(each)) alike.set(key, [each]);
+  }
+  return [...alike.values()]
+    .map((items) => ({
+      ...items[0],
+      members: [...new Set(items.flatMap(({ members }) => members))],
+      commands: items.flatMap(({ commands }) => commands),
+    }))
+    .sort(
+      (a, b) =>
+        SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
+        FINDING_CODES.indexOf(a.code) - FINDING_CODES.indexOf(b.code),
+    );
 }

@@ -4,29 +4,35 @@ import { formatDuration } from '../../format.js';
 import { addressIn, numberIn, partsOf } from '../../reading/member-text.js';
 import { certificateEnds } from '../certificates.js';
 import { isPingRefused, viewOf } from '../sentinel-views.js';
-import type { Finding } from '../status.js';
 import type { Peer } from '../topology.js';
 import { isOverloaded } from './client-rules.js';
-import { allServers, type Rule, type Scene } from './rule.js';
+import { allServers, blameFaulty, type Observation, type Rule, type Scene } from './rule.js';
+import { advice, PASSWORD, NEW_CERTIFICATE, type Shell, type Step } from './shell.js';
 import { leftOverIn } from './voter-rules.js';
 
-export const MEMBER_RULES: readonly Rule[] = [absentMembers, disagreements, brokenReplication, certificates];
+export const MEMBER_RULES: readonly Rule[] = [
+  absentMembers,
+  hangingMembers,
+  disagreements,
+  brokenReplication,
+  certificates,
+];
 
 const CERTIFICATE_NOTICE_MS = 14 * 24 * 60 * 60 * 1000;
 
-function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<Finding> {
+function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
   // Other findings tell of these.
   const told = new Set(groups.flatMap((group) => [group.master, ...leftOverIn(group)].map(({ id }) => id)));
   const sentinels = new Set<Peer>(topology.sentinels);
   const serverPrefix = readings.mode === 'cluster' ? 'cluster-announce' : 'replica-announce';
   for (const member of [...allServers(topology), ...sentinels]) {
-    const { problem, isAlive, isSuspected, answer } = member;
+    const { problem, isAlive, isSuspected } = member;
     if (isOverloaded(member)) continue;
     const isSentinel = sentinels.has(member);
     const common = { severity: 'advice', members: [member.address] } as const;
     const announce = isSentinel
-      ? ['SENTINEL', 'CONFIG', 'SET', 'announce-ip', 'REACHABLE_IP']
-      : ['CONFIG', 'SET', `${serverPrefix}-ip`, 'REACHABLE_IP'];
+      ? ['SENTINEL', 'CONFIG', 'SET', 'announce-ip']
+      : ['CONFIG', 'SET', `${serverPrefix}-ip`];
     if (problem?.kind === 'denied') {
       const option = isSentinel ? '--sentinel-password' : '--password';
       yield {
@@ -35,9 +41,7 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
         title: 'Members refuse this program',
         reason: `They reply "${problem.text}" Give the password with ${option}. If theirs differs from the others, set it.`,
         commands: [
-          isSentinel
-            ? shell.change(member, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD')
-            : shell.set(member, 'requirepass', 'PASSWORD'),
+          isSentinel ? setSentinelPassword(member, shell) : shell.set(member, 'requirepass', PASSWORD),
         ],
       };
     } else if (isAlive && problem === null && isSuspected && repliesWithErrors(member, groups)) {
@@ -47,7 +51,7 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
         code: 'passwords-differ',
         title: 'Passwords differ',
         reason: 'This sentinel refuses the others, as it does if its password is not their sentinel-pass.',
-        commands: [shell.change(member, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD')],
+        commands: [setSentinelPassword(member, shell)],
       };
     } else if (isAlive && problem?.isReached === true) {
       yield {
@@ -65,11 +69,7 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
         code: 'unreachable-address',
         title: 'An announced address cannot be reached',
         reason: `${from}, although it runs. Check the firewall, and the address and port that it announces.`,
-        commands: [
-          answer === null || problem !== null
-            ? shell.changeAtUnknownAddress(announce)
-            : shell.change(member, announce),
-        ],
+        commands: [shell.announce(member, announce)],
       };
     } else if (!isAlive && !told.has(member.id)) {
       const remedy =
@@ -87,6 +87,29 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
       };
     }
   }
+}
+
+/** The servers and sentinels of such a member would still fail over, so no other rule notices it. */
+function* hangingMembers({ served }: Scene): Iterable<Observation> {
+  for (const { name, parts } of served?.hanging ?? []) {
+    yield {
+      code: 'member-trouble',
+      severity: 'at-risk',
+      title: `The process \`vedette serve\` of ${name} does not answer`,
+      members: [parts[0].address],
+      reason:
+        'Its server or sentinel runs, so that process hangs, or its port for members is blocked. ' +
+        'A process that hangs serves no client, and restarts no part.',
+      commands: [advice(`Restart the member ${name}, with SIGKILL if it does not end.`)],
+    };
+  }
+}
+
+function setSentinelPassword(sentinel: Peer, shell: Shell): Step {
+  return shell.inWords(
+    `Give ${sentinel.address} the password of the other sentinels.`,
+    shell.change(sentinel, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD'),
+  );
 }
 
 /** The sentinels reach such a member, so its address is not the cause of their suspicion. */
@@ -110,14 +133,15 @@ function isLinkedUnder({ address, problem }: Peer, groups: Scene['groups']): boo
   });
 }
 
-function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<Finding> {
-  const finding = (member: Peer, command: string): Finding => ({
+function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
+  const finding = (member: Peer, command: Step): Observation => ({
     code: 'disagreement',
     severity: 'advice',
     title: 'Members disagree',
     members: [member.address],
     reason: `In contrast to the others: ${member.disagreement}. After a failover this ends within seconds.`,
     commands: [command],
+    causedBy: blameFaulty([member]),
   });
   for (const sentinel of topology.sentinels) {
     if (sentinel.disagreement !== null) yield finding(sentinel, shell.at(sentinel, 'SENTINEL', 'MASTERS'));
@@ -137,7 +161,7 @@ function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<
   }
 }
 
-function* brokenReplication({ groups, shell }: Scene): Iterable<Finding> {
+function* brokenReplication({ groups, shell }: Scene): Iterable<Observation> {
   for (const { replicas, verdict } of groups) {
     if (verdict.outage !== null) continue;
     for (const replica of replicas) {
@@ -152,12 +176,13 @@ function* brokenReplication({ groups, shell }: Scene): Iterable<Finding> {
         members: [replica.address],
         reason: `It gets no new writes. ${cause === undefined ? 'Its log or that of the master tells the cause.' : `The cause: ${cause}`}`,
         commands: [shell.at(replica, 'INFO', 'replication')],
+        causedBy: [{ address: replica.address, codes: ['passwords-differ'], setting: 'masterauth' }],
       };
     }
   }
 }
 
-function* certificates({ readings, topology, shell }: Scene): Iterable<Finding> {
+function* certificates({ readings, topology, shell }: Scene): Iterable<Observation> {
   for (const member of [...allServers(topology), ...topology.sentinels]) {
     if (member.answer === null) continue;
     for (const { use, leftMs } of certificateEnds(member.answer.info, readings.timeMs)) {
@@ -171,7 +196,9 @@ function* certificates({ readings, topology, shell }: Scene): Iterable<Finding> 
           leftMs > 0 ? `A certificate expires in ${formatDuration(leftMs)}` : 'A certificate has expired',
         members: [member.address],
         reason: `New connections fail without a valid ${directive}, also those of a failover. Renew the file.`,
-        commands: [isSentinel ? shell.at(member, 'INFO', 'tls') : shell.set(member, directive, 'NEW_FILE')],
+        commands: [
+          isSentinel ? shell.at(member, 'INFO', 'tls') : shell.set(member, directive, NEW_CERTIFICATE),
+        ],
       };
     }
   }

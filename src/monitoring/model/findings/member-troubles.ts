@@ -1,6 +1,7 @@
 /** The members of `vedette serve` know why their parts do not work. Their word replaces the guesses from outside. Pure. */
 import type { Readings } from '../../reading/reading.js';
-import type { Finding, FindingCode } from '../status.js';
+import type { FindingCode } from '../status.js';
+import type { Observation } from './rule.js';
 
 const GUESSES: readonly FindingCode[] = [
   'no-answer',
@@ -10,21 +11,21 @@ const GUESSES: readonly FindingCode[] = [
   'unwritable-file',
 ];
 
-export function withMemberTroubles(findings: readonly Finding[], { served }: Readings): Finding[] {
+export function withMemberTroubles(findings: readonly Observation[], { served }: Readings): Observation[] {
   const troubles = served?.troubles?.() ?? [];
   const addresses = troubles.flatMap((trouble) => trouble.addresses);
   const isTroubled = (address: string): boolean => addresses.includes(address);
-  const isReplaced = ({ code, members }: Finding): boolean =>
+  const isReplaced = ({ code, members }: Observation): boolean =>
     GUESSES.includes(code) && members.some(isTroubled);
   const isDown = findings.some(({ severity }) => severity === 'down');
   const isAtRisk = findings.some(({ severity }) => severity === 'at-risk');
-  const told = troubles.map(({ addresses: [address], title, text, command }): Finding => ({
+  const told = troubles.map(({ addresses: [address], title, text, command }): Observation => ({
     code: 'member-trouble',
     severity: isDown ? 'down' : isAtRisk ? 'at-risk' : 'advice',
     title,
     members: [address],
     reason: text,
-    commands: command === null ? [] : [command],
+    commands: command === null ? [] : [{ kind: 'command', line: command }],
   }));
   return [...told, ...findings.filter((finding) => !isReplaced(finding))];
 }

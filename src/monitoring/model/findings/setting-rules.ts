@@ -1,9 +1,9 @@
 /** Findings about settings: those that differ between members, and those that make a failure worse. */
 import { formatBytes, formatDuration } from '../../format.js';
 import { viewOf } from '../sentinel-views.js';
-import type { Finding } from '../status.js';
 import { commonest, isVedette, numberSetting, settingOf, type Peer } from '../topology.js';
-import { addressesOf, allServers, serversOf, type Rule, type Scene } from './rule.js';
+import { addressesOf, allServers, serversOf, type Observation, type Rule, type Scene } from './rule.js';
+import { PASSWORD, type Step } from './shell.js';
 
 export const SETTING_RULES: readonly Rule[] = [settingsDiffer, passwordsDiffer, noPersistence, smallBacklog];
 
@@ -30,7 +30,7 @@ const MEGABYTE = 1024 * 1024;
 /** A backlog should also last for a replica that restarts. */
 const SHORTEST_ABSENCE_MS = 10_000;
 
-function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable<Finding> {
+function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
   const ofServers = (servers: readonly Peer[], name: string) =>
     differing(
       servers,
@@ -59,8 +59,8 @@ function* differing(
   members: readonly Peer[],
   name: string,
   valueOf: (member: Peer) => string | null,
-  set: (member: Peer, value: string) => string,
-): Iterable<Finding> {
+  set: (member: Peer, value: string) => Step,
+): Iterable<Observation> {
   const usual = commonest(members.flatMap((member) => valueOf(member) ?? []));
   for (const member of members) {
     const value = valueOf(member);
@@ -72,24 +72,25 @@ function* differing(
       members: [member.address],
       reason: `It is "${value}" here and "${usual}" elsewhere, so the group behaves differently after a failover.`,
       commands: [set(member, usual)],
+      setting: name,
     };
   }
 }
 
-function* passwordsDiffer({ groups, shell }: Scene): Iterable<Finding> {
+function* passwordsDiffer({ groups, shell }: Scene): Iterable<Observation> {
   const common = { code: 'passwords-differ', severity: 'advice', title: 'Passwords differ' } as const;
   for (const group of groups) {
     const servers = serversOf(group);
     const password = commonest(servers.flatMap((server) => settingOf(server, 'requirepass') ?? []));
     if (password === undefined) continue;
-    const mend = (server: Peer, name: string): string =>
-      shell.set(server, name, password === '' ? '' : 'PASSWORD');
+    const mend = (server: Peer, name: string): Step =>
+      shell.set(server, name, password === '' ? '' : PASSWORD);
     for (const server of servers) {
       const members = [server.address];
       if ((settingOf(server, 'requirepass') ?? password) !== password) {
         const reason =
           'Its requirepass is not that of the other servers, so clients fail when it is the master.';
-        yield { ...common, members, reason, commands: [mend(server, 'requirepass')] };
+        yield { ...common, members, reason, commands: [mend(server, 'requirepass')], setting: 'requirepass' };
       }
       // With a user of its own, replication has a password that no setting shows.
       const usesDefaultUser =
@@ -97,13 +98,13 @@ function* passwordsDiffer({ groups, shell }: Scene): Iterable<Finding> {
       if (usesDefaultUser && (settingOf(server, 'masterauth') ?? password) !== password) {
         const reason =
           'Its masterauth is not the password of the other servers, so it cannot follow a new master.';
-        yield { ...common, members, reason, commands: [mend(server, 'masterauth')] };
+        yield { ...common, members, reason, commands: [mend(server, 'masterauth')], setting: 'masterauth' };
       }
     }
   }
 }
 
-function* noPersistence({ groups, shell }: Scene): Iterable<Finding> {
+function* noPersistence({ groups, shell }: Scene): Iterable<Observation> {
   for (const group of groups) {
     const { master, replicas, limits } = group;
     const isVolatile = settingOf(master, 'save') === '' && settingOf(master, 'appendonly') === 'no';
@@ -126,7 +127,7 @@ function* noPersistence({ groups, shell }: Scene): Iterable<Finding> {
   }
 }
 
-function* smallBacklog({ groups, shell }: Scene): Iterable<Finding> {
+function* smallBacklog({ groups, shell }: Scene): Iterable<Observation> {
   for (const group of groups) {
     const absenceMs = Math.max(group.takesMs, SHORTEST_ABSENCE_MS);
     const writtenBytes = ((group.master.answer?.streamBytesPerSecond ?? 0) * absenceMs) / 1000;

@@ -1,18 +1,37 @@
-/** Writes the commands that mend findings. Words from members are quoted, so a command is safe to paste. Pure. */
+/**
+ * Writes the steps that mend findings. A step is a command that is safe to paste, because words from members are quoted. If only
+ * the operator knows a part of the command, the step is a sentence. Pure.
+ */
 import { partsOf } from '../../reading/member-text.js';
-import type { Mode, Served } from '../../reading/reading.js';
+import type { LoginWords, Mode, Served } from '../../reading/reading.js';
 import type { Peer } from '../topology.js';
 
-/** A part that is started by hand would hold the port of its member. The member writes the files of its parts at each start. */
-const START_MEMBER = 'vedette serve ITS_FLAGS';
-const ADD_MEMBER = 'vedette serve --members NEW_LIST --dir NEW_FOLDER';
-const CHANGE_LIST = 'vedette serve ITS_FLAGS --members NEW_LIST';
+export type Step =
+  | { readonly kind: 'command'; readonly line: string }
+  /** @property line for `commands` in the JSON, with words in capitals for the unknown values */
+  | { readonly kind: 'advice'; readonly text: string; readonly line: string | null };
+
+/** A value that only the operator knows. */
+export interface Blank {
+  readonly word: string;
+  readonly meaning: string;
+}
+
+export const PASSWORD: Blank = { word: 'PASSWORD', meaning: 'the password of the other servers' };
+export const MORE: Blank = { word: 'MORE', meaning: 'a higher value' };
+export const NEW_CERTIFICATE: Blank = { word: 'NEW_FILE', meaning: 'a renewed certificate' };
+
+type Words = readonly (string | number | readonly string[])[];
+type Addressee = Pick<Peer, 'address'> & Partial<Pick<Peer, 'lastAnswer'>>;
+
+const ADD_MEMBER = advice('Add a member on another machine (docs/operating.md has the steps).');
 
 export class Shell {
   constructor(
     private readonly cliWords: readonly string[],
     private readonly mode: Mode,
     private readonly served?: Served,
+    private readonly logins: LoginWords = { server: [], sentinel: [] },
   ) {}
 
   get isServed(): boolean {
@@ -20,78 +39,113 @@ export class Shell {
   }
 
   /** Sends a command to a member. */
-  at({ address }: Pick<Peer, 'address'>, ...words: readonly (string | number | readonly string[])[]): string {
+  at({ address, lastAnswer }: Addressee, ...words: Words): Step {
     const { host, port } = partsOf(address);
-    return line([...this.cliWords, '-h', host, '-p', port, ...words.flat()]);
+    const isSentinel = words.flat()[0] === 'SENTINEL' || lastAnswer?.info.has('sentinel_masters') === true;
+    const login = isSentinel ? this.logins.sentinel : this.logins.server;
+    return command([...this.cliWords, ...login, '-h', host, '-p', port, ...words.flat()]);
   }
 
-  /** Changes a member whose announced address is of no use. */
-  changeAtUnknownAddress(words: readonly string[]): string {
-    if (this.isServed) return CHANGE_LIST;
-    return line([...this.cliWords, '-h', 'ITS_HOST', '-p', 'ITS_PORT', ...words]);
+  /** Tells a step in a sentence, because its command has words in capitals. */
+  inWords(text: string, step: Step): Step {
+    return step.kind === 'command' ? advice(text, step.line) : step;
+  }
+
+  /** Corrects the address that a member announces. @param words the command, which ends with the directive */
+  announce({ address, problem }: Peer, words: readonly string[]): Step {
+    if (this.isServed)
+      return advice(`The name of ${address} in --members must lead to its machine, with all its ports open.`);
+    const { host, port } = problem === null ? partsOf(address) : { host: 'ITS_HOST', port: 'ITS_PORT' };
+    return advice(
+      `If ${address} is wrong, set ${words.at(-1)} there.`,
+      line([...this.cliWords, '-h', host, '-p', port, ...words, 'REACHABLE_IP']),
+    );
   }
 
   /** Sends a command that changes a member. `vedette serve` would undo it, and mends its parts when it starts. */
-  change(member: Peer, ...words: readonly (string | number | readonly string[])[]): string {
-    return this.isServed ? START_MEMBER : this.at(member, ...words);
+  change(member: Peer, ...words: Words): Step {
+    return this.isServed
+      ? advice(`Restart the member ${member.address}, which then sets its parts up again.`)
+      : this.at(member, ...words);
   }
 
-  set(server: Peer, name: string, value: string | number): string {
-    if (this.served === undefined) return this.at(server, 'CONFIG', 'SET', name, value);
+  set(server: Peer, name: string, value: string | number | Blank): Step {
+    const { address } = server;
+    const [word, meaning] = typeof value === 'object' ? [value.word, value.meaning] : [value, line([value])];
+    if (this.served === undefined) {
+      const step = this.at(server, 'CONFIG', 'SET', name, word);
+      return typeof value === 'object'
+        ? this.inWords(`Set ${name} at ${address} to ${meaning}.`, step)
+        : step;
+    }
     const means = this.served.reservedDirectives[name] as string | undefined;
     if (means === undefined)
-      return `echo ${quoted(line([name, value]))} >> ITS_CONFIG && ${START_MEMBER} --config ITS_CONFIG`;
-    return means.startsWith('--') ? `${START_MEMBER} ${means} NEW_VALUE` : START_MEMBER;
+      return advice(`Set ${name} to ${meaning} in the --config file of ${address}, and restart that member.`);
+    return means.startsWith('--')
+      ? advice(`Check ${means} of ${address}, and restart that member.`)
+      : this.change(server);
   }
 
   /** Changes a sentinel's setting for a master. */
-  setAtSentinel(sentinel: Peer, master: string, name: string, value: string | number): string {
+  setAtSentinel(sentinel: Peer, master: string, name: string, value: string | number): Step {
     if (this.isServed && name === 'down-after-milliseconds')
-      return `${START_MEMBER} ${line(['--down-after', value])}`;
+      return advice(`Restart the member ${sentinel.address} with ${line(['--down-after', value])}.`);
     return this.change(sentinel, 'SENTINEL', 'SET', master, name, value);
   }
 
-  /** Lets a sentinel forget the sentinels that are gone. */
-  forgetSentinels(sentinel: Peer, master: string): string {
-    return this.isServed ? CHANGE_LIST : this.at(sentinel, 'SENTINEL', 'RESET', master);
+  /** Lets a sentinel forget the sentinels that are gone. The reason of the finding has the step for `vedette serve`. */
+  forgetSentinels(sentinel: Peer, master: string): Step[] {
+    return this.isServed ? [] : [this.at(sentinel, 'SENTINEL', 'RESET', master)];
   }
 
   /** A command of the cluster manager. */
-  manager(...words: readonly string[]): string {
-    return line([...this.cliWords, '--cluster', ...words]);
+  manager(...words: readonly string[]): Step {
+    return command([...this.cliWords, ...this.logins.server, '--cluster', ...words]);
   }
 
-  /** Starts a member again, on its own machine. */
-  start({ lastAnswer }: Pick<Peer, 'lastAnswer'>, program: 'server' | 'sentinel'): string {
-    if (this.isServed) return START_MEMBER;
-    return line([`vedette-${program}`, lastAnswer?.info.get('config_file') || 'ITS_FILE']);
+  /** Starts a member again, on its own machine. A part that is started by hand would hold the port of its member. */
+  start({ address, lastAnswer }: Addressee, program: 'server' | 'sentinel'): Step {
+    if (this.isServed) return advice(`Restart ${address} with the usual command line or service.`);
+    const file = lastAnswer?.info.get('config_file');
+    return file
+      ? command([`vedette-${program}`, file])
+      : advice(`Start the ${program} ${address} on its host.`, `vedette-${program} ITS_FILE`);
   }
 
-  addVoter(voters: readonly Peer[]): string {
+  addVoter(voters: readonly Peer[]): Step {
     if (this.isServed) return ADD_MEMBER;
-    if (this.mode === 'sentinel') return line(['vedette-sentinel', 'NEW_FILE']);
+    if (this.mode === 'sentinel')
+      return advice('Start a further sentinel on another host.', 'vedette-sentinel NEW_FILE');
     const { address } = voters.find(({ answer }) => answer !== null) ?? voters[0];
     const rebalance = this.manager('rebalance', address, '--cluster-use-empty-masters');
-    return `${this.manager('add-node', 'NEW_HOST:PORT', address)} && ${rebalance}`;
+    return advice(
+      'Add a master on another host, and move slots to it (docs/cluster.md has the steps).',
+      `${this.manager('add-node', 'NEW_HOST:PORT', address).line} && ${rebalance.line}`,
+    );
   }
 
   /** Adds a replica to a master. */
-  addReplica(master: Peer): string {
+  addReplica({ address, id }: Peer): Step {
     if (this.isServed) return ADD_MEMBER;
-    const { host, port } = partsOf(master.address);
-    if (this.mode === 'sentinel') return line(['vedette-server', '--replicaof', host, port]);
-    return this.manager(
-      'add-node',
-      'NEW_HOST:PORT',
-      master.address,
-      '--cluster-slave',
-      '--cluster-master-id',
-      master.id,
+    const { host, port } = partsOf(address);
+    return this.inWords(
+      `Add a replica of ${address} on another host.`,
+      this.mode === 'sentinel'
+        ? command(['vedette-server', '--replicaof', host, port])
+        : this.manager('add-node', 'NEW_HOST:PORT', address, '--cluster-slave', '--cluster-master-id', id),
     );
   }
 }
 
-function line(words: readonly (string | number)[]): string {
+export function advice(text: string, template: string | null = null): Step {
+  return { kind: 'advice', text, line: template };
+}
+
+function command(words: readonly (string | number)[]): Step {
+  return { kind: 'command', line: line(words) };
+}
+
+export function line(words: readonly (string | number)[]): string {
   return words.map((word) => quoted(String(word))).join(' ');
 }
 

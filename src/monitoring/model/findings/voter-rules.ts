@@ -5,15 +5,15 @@ import { numberIn, partsOf } from '../../reading/member-text.js';
 import { whyNodeIsAbsent } from '../cluster-election.js';
 import { whyNoVote } from '../sentinel-election.js';
 import { viewOf } from '../sentinel-views.js';
-import type { Finding } from '../status.js';
 import { machineOf, majorityOf, type Group, type Peer } from '../topology.js';
-import { addressesOf, type Rule, type Scene } from './rule.js';
+import { addressesOf, blame, type Observation, type Rule, type Scene } from './rule.js';
+import type { Step } from './shell.js';
 
 export const VOTER_RULES: readonly Rule[] = [noQuorum, leftOverSentinels, evenVoters, oneHost];
 
 const LEAST_VOTERS = 3;
 
-function* noQuorum(scene: Scene): Iterable<Finding> {
+function* noQuorum(scene: Scene): Iterable<Observation> {
   for (const group of scene.groups) {
     const { known, working, needed } = group.votes;
     if (working >= needed) continue;
@@ -30,6 +30,9 @@ function* noQuorum(scene: Scene): Iterable<Finding> {
         `A failover needs ${counted(needed, 'vote')} of ${known}, and would get ${working}. ${causes}`.trimEnd(),
       commands:
         commands.length > 0 && !isTooSmall ? commands : [...commands, scene.shell.addVoter(group.voters)],
+      causedBy: isTooSmall
+        ? []
+        : absent.map((voter) => blame(voter, 'unwritable-file', 'left-over-sentinels')),
     };
   }
 }
@@ -37,7 +40,7 @@ function* noQuorum(scene: Scene): Iterable<Finding> {
 interface Absence {
   readonly absent: readonly Peer[];
   readonly causes: string;
-  readonly commands: readonly string[];
+  readonly commands: readonly Step[];
 }
 
 function absentSentinels(
@@ -49,7 +52,7 @@ function absentSentinels(
   const absent = voters.filter((voter) => whyAbsent(voter) !== null);
   const { host, port } = partsOf(master.address);
   const quorum = majorityOf(votes.known);
-  const mend = (voter: Peer): string => {
+  const mend = (voter: Peer): Step => {
     if (!voter.isAlive) return shell.start(voter, 'sentinel');
     if (viewOf(voter, name) !== undefined) return shell.at(voter, 'SENTINEL', 'CKQUORUM', name);
     return shell.change(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum);
@@ -101,7 +104,7 @@ export function leftOverIn({ name, voters }: Group): Peer[] {
   );
 }
 
-function* leftOverSentinels({ groups, shell }: Scene): Iterable<Finding> {
+function* leftOverSentinels({ groups, shell }: Scene): Iterable<Observation> {
   for (const group of groups) {
     const leftOver = leftOverIn(group);
     if (leftOver.length === 0) continue;
@@ -116,7 +119,7 @@ function* leftOverSentinels({ groups, shell }: Scene): Iterable<Finding> {
         (shell.isServed
           ? 'restart the others one by one, with a list without them.'
           : 'reset the others, one every 30 seconds.'),
-      commands: monitoring.map((sentinel) => shell.forgetSentinels(sentinel, group.name)),
+      commands: monitoring.flatMap((sentinel) => shell.forgetSentinels(sentinel, group.name)),
     };
   }
 }
@@ -126,7 +129,7 @@ function electorates({ groups, readings }: Scene): readonly Group[] {
   return readings.mode === 'cluster' ? groups.slice(0, 1) : groups;
 }
 
-function* evenVoters(scene: Scene): Iterable<Finding> {
+function* evenVoters(scene: Scene): Iterable<Observation> {
   for (const group of electorates(scene)) {
     const count = group.voters.length - leftOverIn(group).length;
     if (count % 2 === 1) continue;
@@ -141,17 +144,18 @@ function* evenVoters(scene: Scene): Iterable<Finding> {
   }
 }
 
-function* oneHost(scene: Scene): Iterable<Finding> {
+function* oneHost(scene: Scene): Iterable<Observation> {
+  const voters = scene.shell.isServed && scene.readings.mode === 'sentinel' ? 'members' : 'voters';
   for (const group of electorates(scene)) {
     const hosts = new Set(group.voters.map(machineOf));
     if (hosts.size > 1) continue;
     yield {
       code: 'one-host',
       severity: 'advice',
-      title: `All voters are on ${[...hosts][0]}`,
+      title: `All ${voters} are on ${[...hosts][0]}`,
       members: [],
-      reason: 'If that host fails, no failover happens. Run voters on three hosts.',
-      commands: [scene.shell.addVoter(group.voters)],
+      reason: `If that host fails, no failover happens. Run ${voters} on three hosts.`,
+      commands: scene.shell.isServed ? [] : [scene.shell.addVoter(group.voters)],
     };
   }
 }

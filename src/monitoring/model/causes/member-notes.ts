@@ -1,0 +1,126 @@
+/** Adds what the members of `vedette serve` know themselves to the causes that are seen from outside. Pure. */
+import { counted } from '../../format.js';
+import type { MemberNote } from '../../reading/reading.js';
+import { advice, type Step } from '../findings/shell.js';
+import type { Scene } from '../findings/rule.js';
+import type { ServedMembers } from '../served-members.js';
+import type { FindingCode } from '../status.js';
+import { absorbing, type Draft } from './draft.js';
+
+/** The findings of a group that waits for lost copies. */
+const OF_LOST_COPIES: readonly FindingCode[] = [
+  ...(['no-answer', 'master-down', 'no-successor', 'no-quorum', 'unchecked'] as const),
+  ...(['broken-replication', 'disagreement', 'member-down'] as const),
+];
+/** The findings of a group that has too few members to fail over. */
+const OF_SMALL_GROUP: readonly FindingCode[] = [
+  ...(['no-replica', 'no-successor', 'no-quorum', 'shared-host', 'even-voters', 'one-host'] as const),
+];
+const LEAST_MEMBERS = 3;
+
+export function withMemberNotes(
+  causes: readonly Draft[],
+  { readings }: Scene,
+  served: ServedMembers,
+): Draft[] {
+  const { isFormed, notes, members } = served.roster;
+  if (!isFormed) return [unformedGroup(causes, notes)];
+  const ofKind = (kind: MemberNote['kind']): MemberNote[] => notes.filter((note) => note.kind === kind);
+  const isDown = causes.some(({ severity }) => severity === 'down');
+  const losses = isDown ? ofKind('lost-copies') : [];
+  let drafts = losses.length === 0 ? [...causes] : withLostCopies(causes, losses, served);
+  if (readings.mode === 'sentinel' && members.length < LEAST_MEMBERS)
+    drafts = withSmallGroup(drafts, members.length);
+  const concerned = new Set(drafts.flatMap((draft) => draft.members.map((each) => served.nameOf(each))));
+  const [onlyCopy] = ofKind('only-copy');
+  const absence = drafts.find(({ isAbsence }) => isAbsence);
+  if (onlyCopy !== undefined && absence !== undefined)
+    drafts[drafts.indexOf(absence)] = { ...absence, reason: `${absence.reason} ${onlyCopy.text}` };
+  const untold = [
+    ...ofKind('missing').filter(({ member }) => !concerned.has(member)),
+    ...(absence === undefined ? ofKind('only-copy') : []),
+    ...(losses.length === 0 ? ofKind('waiting') : []),
+    ...ofKind('other'),
+  ];
+  return [...drafts, ...untold.map(draftOfNote)];
+}
+
+function unformedGroup(causes: readonly Draft[], notes: readonly MemberNote[]): Draft {
+  const cause = {
+    ...draftOfNote({ text: 'The group is not formed yet.', command: null }),
+    reason: [...new Set(notes.map(({ text }) => text))].join(' '),
+    commands: notes.flatMap(stepsOf),
+  };
+  return absorbing({ ...cause, severity: 'down' }, causes);
+}
+
+/** The members of a shard say nearly the same, so one note is shown for each command. */
+function withLostCopies(
+  causes: readonly Draft[],
+  notes: readonly MemberNote[],
+  served: ServedMembers,
+): Draft[] {
+  const distinct = notes.filter(
+    ({ command }, index) => notes.findIndex((other) => other.command === command) === index,
+  );
+  const absentAddresses = new Set(served.absent.flatMap(({ addresses }) => addresses));
+  const absence = causes.find(({ members }) => members.some((address) => absentAddresses.has(address)));
+  const effects = causes.filter(
+    (cause) =>
+      OF_LOST_COPIES.includes(cause.code) && !cause.members.some((address) => absentAddresses.has(address)),
+  );
+  const texts = distinct.map(({ text }) => text);
+  const cause: Draft =
+    absence?.isAbsence === true
+      ? {
+          ...absence,
+          // The title has said who does not answer, and the first step is to start them.
+          commands: [
+            absence.commands[0],
+            ...texts.map((text) =>
+              advice(
+                text
+                  .replace(/No answer from .*?\. /, '')
+                  .replace('Start the silent members. If they', 'If the others'),
+              ),
+            ),
+          ],
+        }
+      : {
+          ...draftOfNote({ text: 'Too many copies of the data are lost.', command: null }),
+          reason: texts.join(' '),
+        };
+  const commands = [...cause.commands, ...distinct.flatMap(stepsOf)];
+  const others = causes.filter((each) => !effects.includes(each) && !(each === absence && each.isAbsence));
+  return [absorbing({ ...cause, commands, severity: 'down' }, effects), ...others];
+}
+
+function withSmallGroup(causes: readonly Draft[], size: number): Draft[] {
+  const effects = causes.filter(({ code }) => OF_SMALL_GROUP.includes(code));
+  if (effects.length === 0) return [...causes];
+  const cause: Draft = {
+    ...effects[0],
+    title: `The group has only ${counted(size, 'member')}`,
+    members: [],
+    reason: 'A failover needs three members, of which one may be a witness.',
+    commands: [advice('Add members on other machines (docs/operating.md has the steps).')],
+  };
+  return [absorbing(cause, effects), ...causes.filter((each) => !effects.includes(each))];
+}
+
+function draftOfNote(note: Pick<MemberNote, 'text' | 'command'>): Draft {
+  const [, title, reason = ''] = /^(.*?)\.?(?:\. (.*))?$/s.exec(note.text)!;
+  return {
+    code: 'member-trouble',
+    codes: [],
+    severity: 'advice',
+    title,
+    members: [],
+    reason,
+    commands: stepsOf(note),
+  };
+}
+
+function stepsOf({ command }: Pick<MemberNote, 'command'>): Step[] {
+  return command === null ? [] : [{ kind: 'command', line: command }];
+}

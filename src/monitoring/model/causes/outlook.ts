@@ -1,0 +1,52 @@
+/** Says in one sentence what clients get now, and what a further failure would do. Pure. */
+import { counted, enumerated } from '../../format.js';
+import type { Scene } from '../findings/rule.js';
+import type { Cause, Health } from '../status.js';
+
+export function outlookOf(scene: Scene, health: Health, causes: readonly Cause[]): string {
+  const sentence = health === 'down' ? outage(scene) : service(scene, causes);
+  return scene.served?.named(sentence) ?? sentence;
+}
+
+function outage({ groups, readings, topology }: Scene): string {
+  const stopped = groups.filter(({ verdict }) => verdict.outage !== null);
+  const isCluster = readings.mode === 'cluster';
+  if (stopped.length === 0) {
+    return topology.uncovered.length > 0
+      ? 'Some slots take no writes.'
+      : `Clients find no ${isCluster ? 'node' : 'master'}.`;
+  }
+  const successors = stopped.flatMap(({ master, verdict }) =>
+    !master.isAlive || master.isSuspected ? (verdict.successor ?? []) : [],
+  );
+  const until = successors.length === stopped.length ? ` until ${enumerated(successors)} has taken over` : '';
+  if (stopped.length === groups.length && (isCluster || groups.length === 1))
+    return `The ${isCluster ? 'cluster' : 'group'} takes no writes${until}.`;
+  return `No writes are possible for ${namesOf(stopped, isCluster)}${until}.`;
+}
+
+function service({ groups, readings, served }: Scene, causes: readonly Cause[]): string {
+  const isCluster = readings.mode === 'cluster';
+  const isOne = !isCluster && groups.length === 1;
+  const serves = isCluster ? 'The cluster serves' : isOne ? 'The group serves' : 'All masters serve';
+  const endangered = groups.filter(({ verdict }) => verdict.health !== 'healthy');
+  if (endangered.length === 0) {
+    if (served === null) return `${serves}, and a failover would work now.`;
+    if (served.hanging.length > 0) return `${serves} at its other members.`;
+    return `${serves}, and ${served.absent.length > 0 ? 'one more member' : 'any one member'} may fail.`;
+  }
+  const where = isOne ? '' : ` for ${namesOf(endangered, isCluster)}`;
+  const isBlocked = endangered.some(({ verdict }) => verdict.obstacle !== null);
+  const isUnsafe = endangered.some(({ verdict }) => verdict.risks.length > 0);
+  if (!isBlocked && !isUnsafe)
+    return `${serves}, but it could not be checked whether a failover would work${where}.`;
+  const hasFailed = causes.some(({ isAbsence, codes }) => isAbsence || codes.includes('member-trouble'));
+  if (served !== null && isOne && (hasFailed || isBlocked))
+    return `${serves}, but ${hasFailed ? 'no other member may fail' : 'its master must not fail'}.`;
+  return `${serves}, but a failover ${isBlocked ? 'would not work' : 'is not safe'} now${where}.`;
+}
+
+function namesOf(groups: Scene['groups'], isCluster: boolean): string {
+  if (groups.length > 3) return counted(groups.length, isCluster ? 'shard' : 'master');
+  return `${isCluster ? 'the slots ' : ''}${enumerated(groups.map(({ name }) => name))}`;
+}

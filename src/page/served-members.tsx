@@ -1,0 +1,60 @@
+/** The picture of `vedette serve`: one card for each member, and each master above the other members of its group. */
+import type { ServedMemberStatus, Status } from '../monitoring/model/status.js';
+import { figuresOf } from './topology.js';
+
+export function ServedMembers({
+  status,
+  members,
+}: {
+  status: Status;
+  members: readonly ServedMemberStatus[];
+}) {
+  const { mode, groups } = status;
+  const groupOf = ({ group }: ServedMemberStatus) =>
+    mode === 'cluster' ? group : (groups.at(0)?.name ?? null);
+  const others = members.filter((member) => groupOf(member) === null);
+  return (
+    <>
+      <h2>Members</h2>
+      <div class="groups">
+        {groups.map(({ name, master, verdict, forecast }) => {
+          const own = members.filter((member) => groupOf(member) === name);
+          const followers = own.filter(({ addresses }) => !addresses.includes(master));
+          return (
+            <section key={name} class={`card ${verdict.health}`}>
+              {mode === 'cluster' && <h3>Slots {name}</h3>}
+              <div class="row">{own.filter((member) => !followers.includes(member)).map(cardOf)}</div>
+              {followers.length > 0 && <div class="row branches">{followers.map(cardOf)}</div>}
+              {verdict.health === 'healthy' && <p>{forecast}</p>}
+            </section>
+          );
+        })}
+      </div>
+      {others.length > 0 && (
+        <section class="card">
+          <div class="row">{others.map(cardOf)}</div>
+        </section>
+      )}
+    </>
+  );
+}
+
+function cardOf(member: ServedMemberStatus) {
+  const { name, role, state, parts, version } = member;
+  const tone = state === 'up' || state === 'down' ? state : 'at-risk';
+  return (
+    <article key={name} class={`member ${tone} ${role ?? ''}`} aria-label={name}>
+      <header>
+        <b>{name}</b>
+        <span class="tone">{[role, state !== 'up' && state].filter(Boolean).join(', ')}</span>
+      </header>
+      <div class="quiet">
+        {figuresOf(member)}
+        <div>{version}</div>
+      </div>
+      {parts.length > 0 && (
+        <div class="tone">{parts.map((each) => `${each.part} ${each.state}`).join(', ')}</div>
+      )}
+    </article>
+  );
+}

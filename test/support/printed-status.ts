@@ -1,0 +1,12 @@
+/** The text of `vedette status` for a model. */
+import type { Status } from '../../src/monitoring/model/status.js';
+import { createNodePlatform } from '../../src/platform/node/index.js';
+import { Screen } from '../../src/tool/screen.js';
+import { printStatus } from '../../src/tool/status/status-screen.js';
+import { ScriptedTerminal } from './scripted-terminal.js';
+
+export function printed(status: Status, showsAll = false): string {
+  const terminal = new ScriptedTerminal(false);
+  printStatus(new Screen(terminal, createNodePlatform(), false), status, 0, showsAll);
+  return terminal.output;
+}

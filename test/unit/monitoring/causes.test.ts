@@ -1,0 +1,134 @@
+/** What `vedette status` prints: one finding for one cause, members by their names, and no command that needs editing. */
+import { describe, expect, test } from 'vitest';
+import type { Status } from '../../../src/monitoring/model/status.js';
+import { Bench, NAME, type Layout } from '../../simulation/verdict/bench.js';
+import { statusAt } from '../../simulation/verdict/served-experiment.js';
+import { printed } from '../../support/printed-status.js';
+import { call, connect, formed } from '../../support/served-calls.js';
+
+const flat = (status: Status): string => printed(status).replace(/\s+/g, ' ');
+
+describe('vedette serve', () => {
+  test('tells a dead member once, by its name, and keeps all findings in the model', async () => {
+    const world = formed();
+    world.advance(60_000 - (world.nowMs % 60_000) + 2000);
+    world.kill('a');
+    world.advance(3000);
+    const status = await statusAt(world, 'b');
+    expect(printed(status).replaceAll(/vedette \d\S+/g, 'vedette')).toBe(
+      [
+        'AT RISK: a is down since 00:01.',
+        '  The group serves, but no other member may fail.',
+        '',
+        'MEMBER  ROLE     STATE  LAG  VERSION',
+        'a       replica  down',
+        'b       master   up          vedette',
+        'c       replica  up     0 B  vedette',
+        '',
+        'AT RISK: a is down since 00:01. The cause: Connection refused. Restart a with',
+        '  the usual command line or service. If a machine is lost, replace it',
+        '  (docs/operating.md has the steps).',
+        '',
+      ].join('\n'),
+    );
+    expect(status.findings.map(({ code }) => code)).toEqual(['no-successor', 'member-down', 'member-down']);
+    expect(status.members).toHaveLength(6);
+
+    world.losePower('c');
+    world.advance(5000);
+    const { causes } = await statusAt(world, 'b');
+    expect(causes).toMatchObject([
+      { severity: 'down', title: 'a and c are down', commands: ['vedette group accept-loss b'] },
+    ]);
+  });
+
+  test('shows the parts of a member only when they differ, and a member that hangs beside working parts', async () => {
+    const world = formed();
+    const hanging = await statusAt(world, 'b', ['c']);
+    expect(hanging.health).toBe('at-risk');
+    expect(hanging.served?.map(({ state }) => state)).toEqual(['up', 'up', 'hanging']);
+    expect(flat(hanging)).toContain('Restart the member c');
+
+    world.virtualWorld.process('c/sentinel')!.pause();
+    world.advance(1500);
+    const status = await statusAt(world, 'b');
+    expect(flat(status)).toContain('c replica server up, sentinel down');
+    expect(status.causes.map(({ title }) => title)).toEqual(['The sentinel of c is down']);
+  });
+
+  test('counts only the clients and the commands of applications', async () => {
+    const world = formed();
+    const traffic = async () =>
+      (await statusAt(world, 'b')).served?.map(({ clients, commandsPerSecond }) => [
+        clients,
+        commandsPerSecond,
+      ]);
+    expect(await traffic()).toEqual([0, 1, 2].map(() => [0, 0]));
+    const ask = connect(world, 'b');
+    ask('AUTH', 'secret');
+    const counted = (): number =>
+      Number(/application_commands:(\d+)/.exec(String(ask('INFO', 'clients')))![1]);
+    const before = counted();
+    for (let count = 0; count < 10; count++) ask('INCR', 'n');
+    world.advance(3000);
+    expect(counted() - before).toBe(11);
+    expect(call(world, 'c', 'GET', 'n')).toBe('10');
+    expect((await traffic())?.map(([clients]) => clients)).toEqual([2, 0, 0]);
+  });
+});
+
+describe.each([
+  { mode: 'sentinel', isDurable: false },
+  { mode: 'sentinel', isDurable: true },
+  { mode: 'cluster', isDurable: false },
+  { mode: 'cluster', isDurable: true },
+] as const)('%o', (kind) => {
+  const started = (layout: Partial<Layout> = {}): Bench => {
+    const usual = { isFast: false, replicas: 2, voters: 3, login: 'password', hosts: null } as const;
+    const bench = new Bench({ ...usual, ...kind, ...layout }, 1);
+    bench.start(() => []);
+    return bench;
+  };
+  /** The titles of the causes that a change adds. */
+  const added = async (bench: Bench, change: () => unknown): Promise<string[]> => {
+    const before = (await bench.status()).causes.map(({ title }) => title);
+    change();
+    bench.world.advance(6000);
+    return (await bench.status()).causes.map(({ title }) => title).filter((title) => !before.includes(title));
+  };
+
+  test.each([
+    [['server-1']],
+    [['server-2']],
+    [['server-2', 'server-3']],
+    [['server-1', 'server-2', 'server-3']],
+  ])('the death of %o is one cause', async (names) => {
+    const bench = started();
+    const titles = await added(bench, () => names.forEach((name) => bench.world.kill(name)));
+    expect(titles).toEqual([expect.stringMatching(/ (is|are) down$/)]);
+    for (const name of names) expect(titles[0]).toContain(bench.addressOf(name));
+  });
+
+  test('a dead replica does not hide that the other one may not take over', async () => {
+    const bench = started();
+    const setting =
+      kind.mode === 'sentinel' ? ['replica-priority', '0'] : ['cluster-replica-no-failover', 'yes'];
+    bench.call('server-3', 'CONFIG', 'SET', ...setting);
+    bench.world.kill('server-2');
+    bench.world.advance(6000);
+    const commands = (await bench.status()).causes.flatMap((cause) => cause.commands);
+    expect(commands).toContainEqual(expect.stringContaining(`CONFIG SET ${setting[0]}`));
+  });
+
+  test.runIf(kind.mode === 'sentinel')('a host with a server and a sentinel is one cause', async () => {
+    const bench = started({ hosts: 3 });
+    expect(await added(bench, () => bench.hostOf('server-2').powerLoss())).toHaveLength(1);
+  });
+
+  test.runIf(kind.mode === 'sentinel')('a wrong password of the sentinels is one cause', async () => {
+    const bench = started();
+    const change = () =>
+      bench.voters.forEach((name) => bench.call(name, 'SENTINEL', 'SET', NAME, 'auth-pass', 'x'));
+    expect(await added(bench, change)).toEqual(['Passwords differ']);
+  });
+});
