@@ -117,7 +117,7 @@ async function compare(pool, count) {
       Object.keys(figures).map((name) => [name, median(results, (round) => round[command][name])]),
     ),
   }));
-  for (const ours of [1, 3]) rows[ours].ratio = rows[ours].seconds / rows[ours - 1].seconds;
+  for (const ours of [1, 3]) rows[ours].ratio = rows[ours - 1].seconds / rows[ours].seconds;
   printTable(`${count} keys on ${engine}, load ${loadavg()[0].toFixed(1)}`, rows);
 }
 

@@ -65,8 +65,8 @@ for (let round = 0; round < options.rounds; round++)
   for (const engine of options.engines) rows.push(await trial(engine));
 const [ours, stock] = ['vedette', 'stock'].map((name) => rows.filter(({ engine }) => engine === name));
 if (ours.length > 0 && stock.length > 0) {
-  const ratio = (name) => [name, median(ours, (row) => row[name]) / median(stock, (row) => row[name])];
-  rows.push({ engine: 'ours / stock', ...Object.fromEntries(Object.keys(COUNTERS).map(ratio)) });
+  const ratio = (name) => [name, median(stock, (row) => row[name]) / median(ours, (row) => row[name])];
+  rows.push({ engine: 'stock / ours', ...Object.fromEntries(Object.keys(COUNTERS).map(ratio)) });
 }
 printTable(
   `${options.nodes} idle nodes, per node and second; the first write after a kill, minus the timeout`,

@@ -129,7 +129,7 @@ async function costs() {
       }
     });
     for (const [command, [small, large]] of Object.entries(measured))
-      rows.push({ type, command, small, large, ratio: large / small });
+      rows.push({ type, command, small, large, growth: large / small });
   }
   printTable(`Microseconds per pipelined call at ${SMALL} and at ${LARGE} elements`, rows);
 }
@@ -276,7 +276,7 @@ async function memory() {
   const ours = await megabytesOf('vedette');
   const stock = spawnSync('redis-server', ['--version']).status === 0 ? await megabytesOf('stock') : NaN;
   const title = `Resident memory of ${LARGE} keys key:<n> with values of 64 bytes, in MiB`;
-  printTable(title, [{ ours, stock, ratio: ours / stock }]);
+  printTable(title, [{ ours, stock, ratio: stock / ours }]);
 }
 
 for (const part of options.only) await { costs, stalls, memory }[part]();

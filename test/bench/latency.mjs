@@ -78,7 +78,7 @@ await withPool(async (pool) => {
       percentile: String(share * 100),
       'redis-server': stock,
       'vedette-server': ours,
-      ratio: ours / stock,
+      ratio: stock / ours,
     };
   });
   printTable(`SET, ${Math.round(rate)} requests a second on ${CONNECTIONS} connections, microseconds`, rows);

@@ -52,7 +52,7 @@ async function compareCpu(pool, group, engine) {
       depth,
       proxy,
       HAProxy,
-      ratio: median(rounds, ([ours, theirs]) => ours.cpuUs / theirs.cpuUs),
+      ratio: median(rounds, ([ours, theirs]) => theirs.cpuUs / ours.cpuUs),
     });
   }
   printTable(`${engine}: CPU time of a request, in µs`, rows);

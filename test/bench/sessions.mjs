@@ -64,7 +64,7 @@ await withPool(async (pool) => {
   for (const depth of options.depths) {
     const rounds = await alternate(options.rounds, [false, true], (has) => measure(master, depth, has));
     const [without, within] = [0, 1].map((side) => median(rounds, (pair) => pair[side]));
-    const ratio = median(rounds, (pair) => pair[1] / pair[0]);
+    const ratio = median(rounds, (pair) => pair[0] / pair[1]);
     rows.push({ depth, 'without a session': without, 'in a session': within, ratio });
   }
   printTable(`The master's CPU time for a SET, in us; median of ${options.rounds} alternating rounds`, rows);

@@ -58,7 +58,7 @@ const megabytes = (bytes) => (bytes / 2 ** 20).toFixed(0);
 
 export function memoryLine({ name, oursBytes, stockBytes }) {
   const [ours, stock] = [oursBytes, stockBytes].map((bytes) => megabytes(bytes).padStart(4));
-  return `${name.padEnd(32)} ours ${ours} MB   stock ${stock} MB   ours/stock ${fixed(oursBytes / stockBytes)}`;
+  return `${name.padEnd(32)} ours ${ours} MB   stock ${stock} MB   ours/stock ${fixed(stockBytes / oursBytes)}`;
 }
 
 export function markdownOfMemory(results) {
