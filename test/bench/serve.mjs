@@ -72,7 +72,15 @@ const EVENTS = {
 
 async function masterOf(members, client) {
   const pid = Number(/process_id:(\d+)/.exec(await client.info('server'))[1]);
-  return { pid, number: THREE.find((number) => members.members.get(number).log.includes(`pid=${pid},`)) };
+  return {
+    pid,
+    number: THREE.find(
+      (number) =>
+        members.members.get(number).child.exitCode === null &&
+        members.members.get(number).child.signalCode === null &&
+        members.pidsOf(number).includes(pid),
+    ),
+  };
 }
 
 /** Resolves to the pause, and the number of replies that were not the next number. */

@@ -135,7 +135,7 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     }
   });
 
-  test('reports needless failovers when a master is cut off repeatedly', async () => {
+  test('says whether cuts that are shorter than the timeout have caused a failover', async () => {
     const { results, said } = await compareOnce('flap', 'stock', '--down-after', '500');
     for (const { trials, mode } of results.columns) {
       const verdict =

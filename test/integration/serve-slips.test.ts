@@ -7,6 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { codeBlocks } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';
+import { missingLines, outputOf } from '../support/shown-output.js';
 
 const SERVER = join(import.meta.dirname, '../../bin/vedette-server');
 const PATIENTLY = { timeout: 120_000, interval: 500 };
@@ -61,7 +62,8 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', { timeout: 600_00
     await expect
       .poll(() => members.run('status', members.nameOf(4)), PATIENTLY)
       .toEqual({ status: 2, output: expect.stringContaining(command) });
-    expect(await members.run(...command.split(' ').slice(1))).toMatchObject({ status: 0 });
+    const { status, output } = await members.run(...command.split(' ').slice(1));
+    expect([status, missingLines(outputOf('docs/production.md', 'separate'), output)]).toEqual([0, []]);
     await members.untilReady(4);
     expect(await call(members.hostOf(4), members.port, 'GETDEL', 'key')).toBe('original');
     expect(await call(members.hostOf(1), members.port, 'GET', 'key')).toBe('original');

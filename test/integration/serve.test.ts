@@ -12,6 +12,7 @@ import { codeBlocks } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 import { ServedMembers } from '../support/served-members.mjs';
+import { missingLines, outputOf } from '../support/shown-output.js';
 import { pauseWriter, SteadyWriter } from '../support/steady-writer.js';
 
 const PAGE = 'docs/production.md';
@@ -88,6 +89,17 @@ function commandOf(example: string, members: ServedMembers, number: number): str
     .slice(1);
 }
 
+type Run = Awaited<ReturnType<ServedMembers['run']>>;
+
+/** Whether a real output has the lines that the page shows for an example. */
+function shows(example: string, output: string): boolean {
+  return missingLines(outputOf(PAGE, example), output).length === 0;
+}
+
+function succeedsAs(example: string): (run: Run) => boolean {
+  return ({ status, output }) => status === 0 && shows(example, output);
+}
+
 async function masterOf(members: ServedMembers, number: number): Promise<{ number: number; pid: number }> {
   const client = clientAt(members, number);
   const pid = Number(/process_id:(\d+)/.exec(await client.info('server'))![1]);
@@ -151,11 +163,11 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', LIMIT, () => {
     expect(
       new Set(
         log
-          .trim()
           .split('\n')
+          .filter((line) => / # |ready|master of the group/.test(line))
           .map((line) => line.split(' ')[0]),
       ),
-    ).toEqual(new Set(['member', 'proxy', 'server', 'sentinel']));
+    ).toEqual(new Set(['member']));
     expect(log).not.toMatch(/secret|NOPERM|refuses/);
     expect(statSync(join(members.folderOf(1), 'member', 'member.json')).mode & 0o077).toBe(0);
   });
@@ -208,9 +220,9 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', LIMIT, () => {
     }
     const command = commandOf('accept-loss', members, survivor);
     await expect
-      .poll(async () => (await members.run('status', members.nameOf(master))).output, PATIENTLY)
-      .toContain(command.join(' '));
-    expect(await members.run(...command)).toMatchObject({ status: 0 });
+      .poll(() => members.run('status', members.nameOf(master)), PATIENTLY)
+      .toSatisfy(({ output }: Run) => shows('two disks', output) && output.includes(command.join(' ')));
+    expect(await members.run(...command)).toSatisfy(succeedsAs('accept-loss'));
     await members.untilReady(4, 5, 6);
     expect(await clientAt(members, master).get('counter')).toBe(count);
   });
@@ -237,8 +249,8 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', LIMIT, () => {
     })().catch((error: unknown) => String(error));
     await expect
       .poll(async () => (await members.run('status', members.nameOf(1))).output, PATIENTLY)
-      .toContain('vedette group take-over');
-    expect(await members.run(...commandOf('take-over', members, 1))).toMatchObject({ status: 0 });
+      .toSatisfy((output: string) => shows('following', output));
+    expect(await members.run(...commandOf('take-over', members, 1))).toSatisfy(succeedsAs('take-over'));
     expect(await writing).toContain('NOREPLICAS');
     await members.untilReady(...THREE);
     expect(await clientAt(members, 3).incr('counter')).toBe(acknowledged + 1);

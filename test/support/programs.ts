@@ -67,6 +67,7 @@ const PROGRAMS = {
     howToGet: 'install npm as Node ships it',
     isInstalled: () => npmModulePath('cmd-shim') !== undefined,
   },
+  curl: { name: 'curl', howToGet: 'apt-get install curl', isInstalled: () => isOnPath('curl') },
   openssl: { name: 'openssl', howToGet: 'apt-get install openssl', isInstalled: () => isOnPath('openssl') },
   script: {
     name: "util-linux's script",

@@ -188,7 +188,11 @@ export class Part<View> {
     this.timeouts = isTimeout(error) ? this.timeouts + 1 : 0;
     const isStarting = error !== null && 'code' in error && error.code === 'ECONNREFUSED';
     if (error === null) this.lastComplaint = this.view === null ? this.lastComplaint : '';
-    else if (!isStarting) this.complain(`The ${kind} does not answer: ${reasonOf(error)}`);
+    else if (!isStarting)
+      this.complain(
+        `The ${kind} does not answer: ${reasonOf(error)}`,
+        error instanceof ReplyError ? 'warning' : 'notice',
+      );
     if (this.timeouts < MOST_TIMEOUTS || this.state.kind !== 'running') return;
     this.context.log.warning(`The ${kind} hangs, and is killed.`);
     this.state.process.kill('SIGKILL');
@@ -206,8 +210,9 @@ export class Part<View> {
     this.stop(() => undefined);
   }
 
-  private complain(text: string): void {
-    if (text !== this.lastComplaint) this.context.log.warning(text);
+  /** A silence is only a notice, because this class restarts a process that hangs, and then warns. */
+  private complain(text: string, level: 'notice' | 'warning' = 'warning'): void {
+    if (text !== this.lastComplaint) this.context.log[level](text);
     this.lastComplaint = text;
   }
 

@@ -20,6 +20,9 @@ const PASSING = new RegExp(
     ...[
       'Error condition on socket for SYNC',
       'Master is not ready',
+      'Master did not respond to command',
+      'Master is currently unable to PSYNC',
+      'I/O error trying to sync',
       'MASTER timeout',
       'Timeout connecting to the MASTER',
     ],
