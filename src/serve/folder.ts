@@ -1,4 +1,6 @@
 /** The folder of a member: its own state in `member/`, and the files of its server. */
+import * as v from 'valibot';
+import { count, hex, parseJson, type Shape } from '../platform/json-shapes.js';
 import { dirname, join } from 'node:path';
 import { parseState } from '../failover/durable/persistent-state.js';
 import type { Logger } from '../log/logger.js';
@@ -7,10 +9,9 @@ import type { Disk, Platform } from '../platform/platform.js';
 import { isSystemError, systemErrorText } from '../platform/system-errors.js';
 import { splitWords } from '../resp/ascii.js';
 import { ServeError } from './errors.js';
-import { isMemberName, type MemberName } from './member-list.js';
-import { isGroup, type Group } from './report.js';
+import { memberName, type MemberName } from './member-list.js';
+import { groupShape, type Group } from './report.js';
 import type { MemberSettings, PartKind } from './settings.js';
-import { isCount, isFlag, isHex, isText, listOf, objectOf, optional, orNull, parseJson } from './shape.js';
 
 const FORMAT = 1;
 const PRIVATE = 0o600;
@@ -41,19 +42,19 @@ export interface MemberState {
   readonly formerName?: MemberName;
 }
 
-const isState = objectOf<MemberState>({
-  format: isCount,
-  id: isHex,
-  name: isMemberName,
-  secret: isHex,
-  group: orNull(isGroup),
-  isFounding: isFlag,
-  hasMovedIn: isFlag,
-  wasListed: isFlag,
-  wasPlaced: isFlag,
-  names: optional(listOf(isMemberName)),
-  machineAddresses: optional(listOf(isText)),
-  formerName: optional(isMemberName),
+const stateShape: Shape<MemberState> = v.object({
+  format: count,
+  id: hex,
+  name: memberName,
+  secret: hex,
+  group: v.nullable(groupShape),
+  isFounding: v.boolean(),
+  hasMovedIn: v.boolean(),
+  wasListed: v.boolean(),
+  wasPlaced: v.boolean(),
+  names: v.optional(v.array(memberName)),
+  machineAddresses: v.optional(v.array(v.string())),
+  formerName: v.optional(memberName),
 });
 
 export class Folder {
@@ -179,10 +180,9 @@ export class Folder {
   private read(): MemberState | null {
     const text = this.textOf(this.statePath);
     if (text === null) return null;
-    const state = parseJson(text, isState);
+    const state = parseJson(text, stateShape);
     if (state?.format === FORMAT) return state;
-    const format =
-      parseJson(text, objectOf<Pick<MemberState, 'format'>>({ format: isCount }))?.format ?? FORMAT;
+    const format = parseJson(text, v.object({ format: count }))?.format ?? FORMAT;
     if (format > FORMAT)
       throw new ServeError(
         'BAD_FOLDER',
@@ -216,7 +216,7 @@ export class Folder {
 export function savedName(disk: Disk, directory: string): MemberName | null {
   const path = statePathIn(directory);
   if (!disk.isWritableSync(path)) return null;
-  return parseJson(textIn(disk, path) ?? '', isState)?.name ?? null;
+  return parseJson(textIn(disk, path) ?? '', stateShape)?.name ?? null;
 }
 
 /** Null without a file. A file on a bad sector is as good as an empty one. */

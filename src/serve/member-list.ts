@@ -1,4 +1,5 @@
 /** The list of members that the operator gives, and the ports that follow from a member's name. Pure. */
+import * as v from 'valibot';
 import { formatAddress, parseAddress, type HostAndPort } from '../client/address.js';
 import { ServeError } from './errors.js';
 
@@ -49,6 +50,8 @@ export function isMemberName(value: unknown): value is MemberName {
   const port = typeof value === 'string' ? (parseAddress(value)?.port ?? 0) : 0;
   return port > 0 && port + PORT_OFFSETS.sentinel <= 65_535 && /^[\w.:%[\]-]+$/.test(String(value));
 }
+
+export const memberName = v.custom<MemberName>(isMemberName);
 
 /** @throws ServeError */
 export function parseMemberName(text: string, defaultPort = CLIENT_PORT): MemberName {

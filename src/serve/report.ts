@@ -1,8 +1,9 @@
 /** The description that a member gives of itself to the others. All decisions of a member rest on these reports. */
+import * as v from 'valibot';
+import { count, hex, type Shape } from '../platform/json-shapes.js';
 import type { BackupReport } from '../monitoring/model/backup.js';
 import { STALL_OUTCOMES, type StallReport } from '../monitoring/model/stall.js';
-import { isMemberName, type MemberList, type MemberName } from './member-list.js';
-import { isCount, isFlag, isHex, isText, listOf, objectOf, oneOf, optional, orNull } from './shape.js';
+import { memberName, type MemberList, type MemberName } from './member-list.js';
 
 /** The numbers that follow from the list of members. They change only when that is safe (decisions/group-size.ts). */
 export interface GroupSize {
@@ -120,77 +121,75 @@ export interface Report {
   readonly stall?: StallReport;
 }
 
-const isNames = listOf(isMemberName);
+const names = v.array(memberName);
 
-export const isGroup = objectOf<Group>({
-  id: isHex,
-  founder: isMemberName,
-  size: objectOf<GroupSize>({ acknowledgements: isCount, quorum: isCount }),
-  layout: orNull(
-    objectOf<Layout>({
-      version: isCount,
-      shards: listOf(objectOf<Shard>({ members: isNames })),
-      firstOwners: listOf(isHex),
+export const groupShape: Shape<Group> = v.object({
+  id: hex,
+  founder: memberName,
+  size: v.object({ acknowledgements: count, quorum: count }),
+  layout: v.nullable(
+    v.object({
+      version: count,
+      shards: v.array(v.object({ members: names })),
+      firstOwners: v.array(hex),
     }),
   ),
 });
 
-const isBackupReport = objectOf<BackupReport>({
-  place: isText,
-  runsSinceMs: orNull(isCount),
-  isStandby: isFlag,
-  newestMs: orNull(isCount),
-  problem: orNull(isText),
+const backupShape: Shape<BackupReport> = v.object({
+  place: v.string(),
+  runsSinceMs: v.nullable(count),
+  isStandby: v.boolean(),
+  newestMs: v.nullable(count),
+  problem: v.nullable(v.string()),
 });
 
-const isStallReport = objectOf<StallReport>({
-  command: isText,
-  clientId: isCount,
-  client: isText,
-  sinceMs: isCount,
-  outcome: oneOf(STALL_OUTCOMES),
+const stallShape: Shape<StallReport> = v.object({
+  command: v.string(),
+  clientId: count,
+  client: v.string(),
+  sinceMs: count,
+  outcome: v.picklist(STALL_OUTCOMES),
 });
 
-export const isReport = objectOf<Report>({
-  name: isMemberName,
-  id: isHex,
-  runId: isHex,
-  list: objectOf<MemberList>({ names: isNames, witnesses: isNames, isCluster: isFlag }),
-  formerName: optional(isMemberName),
-  reachedRuns: optional(listOf(objectOf<Run>({ name: isMemberName, runId: isHex }))),
-  trouble: optional(objectOf<Trouble>({ title: isText, text: isText, command: orNull(isText) })),
-  hasFailingDisk: optional(isFlag),
-  zone: isText,
-  machine: (value) => value === undefined || isText(value),
-  shardLabel: isText,
-  group: orNull(isGroup),
-  roster: orNull(isHex),
-  hasData: isFlag,
-  hasSource: isFlag,
-  passwordHashes: listOf(isHex),
-  phase: oneOf(['running', 'retired', 'stopping']),
-  isReady: isFlag,
-  isLeaving: (value) => value === undefined || isFlag(value),
-  server: orNull(
-    objectOf<ServerView>({
-      master: orNull(isMemberName),
-      isLeading: isFlag,
-      counts: isFlag,
-      isNewcomer: optional(isFlag),
-      acknowledgements: isCount,
-      term: isCount,
-      termOwner: (value) => value === undefined || isHex(value),
-      offset: isCount,
-      node: orNull(objectOf<NodeState>({ id: isHex, slots: isCount })),
+export const reportShape: Shape<Report> = v.object({
+  name: memberName,
+  id: hex,
+  runId: hex,
+  list: v.object({ names: names, witnesses: names, isCluster: v.boolean() }),
+  formerName: v.optional(memberName),
+  reachedRuns: v.optional(v.array(v.object({ name: memberName, runId: hex }))),
+  trouble: v.optional(v.object({ title: v.string(), text: v.string(), command: v.nullable(v.string()) })),
+  hasFailingDisk: v.optional(v.boolean()),
+  zone: v.string(),
+  machine: v.optional(v.string()),
+  shardLabel: v.string(),
+  group: v.nullable(groupShape),
+  roster: v.nullable(hex),
+  hasData: v.boolean(),
+  hasSource: v.boolean(),
+  passwordHashes: v.array(hex),
+  phase: v.picklist(['running', 'retired', 'stopping']),
+  isReady: v.boolean(),
+  isLeaving: v.optional(v.boolean()),
+  server: v.nullable(
+    v.object({
+      master: v.nullable(memberName),
+      isLeading: v.boolean(),
+      counts: v.boolean(),
+      isNewcomer: v.optional(v.boolean()),
+      acknowledgements: count,
+      term: count,
+      termOwner: v.optional(hex),
+      offset: count,
+      node: v.nullable(v.object({ id: hex, slots: count })),
     }),
   ),
-  sentinel: orNull(
-    objectOf<SentinelView>({ master: isMemberName, epoch: isCount, servers: isNames, sentinels: isNames }),
-  ),
-  notes: listOf(isText),
-  knowsWitnesses: (value) => value === undefined || isFlag(value),
-  backup: (value) => value === undefined || isBackupReport(value),
-  stall: (value) => value === undefined || isStallReport(value),
+  sentinel: v.nullable(v.object({ master: memberName, epoch: count, servers: names, sentinels: names })),
+  notes: v.array(v.string()),
+  knowsWitnesses: v.optional(v.boolean()),
+  backup: v.optional(backupShape),
+  stall: v.optional(stallShape),
 });
 
 export function sentenceOf({ text, command }: Trouble): string {

@@ -1,4 +1,5 @@
 /** Reads the table of contents of a place: its manifests, its indexes, and the headers of the segments without an index. */
+import * as v from 'valibot';
 import type { Platform } from '../../platform/platform.js';
 import { UNLISTED } from '../../platform/storage.js';
 import { BackupError, hasCode } from '../errors.js';
@@ -16,7 +17,6 @@ import {
   SNAPSHOTS,
 } from './names.js';
 import { readSegment } from './segments.js';
-import { record, text } from './shapes.js';
 import { readManifest } from './snapshots.js';
 import { summaryOf } from './summaries.js';
 import {
@@ -99,7 +99,7 @@ export async function openArchive(
 async function archiveInManifests(place: Place): Promise<Archive | null> {
   const read = async (name: string): Promise<Archive> => {
     const bytes = await readWhole(place, name);
-    const { archive } = decodeDocument('manifest', record({ archive: text }), null, name, bytes);
+    const { archive } = decodeDocument('manifest', v.object({ archive: v.string() }), null, name, bytes);
     const { atMs, origin, isWhole, files } = decodeDocument('manifest', isManifest, archive, name, bytes);
     const isCluster = !isWhole || files.some(({ slots }) => slots !== null);
     return {

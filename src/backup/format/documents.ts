@@ -2,15 +2,16 @@
  * Encodes and decodes the JSON documents of an archive. Each has `format`, `version` and `archive`, and ends with `checksum`:
  * the SHA-256 of the compact JSON of all other fields. Pure.
  */
+import * as v from 'valibot';
+import { count, type Shape } from '../../platform/json-shapes.js';
 import { Sha256 } from '../../platform/node/hashing.js';
 import { BackupError } from '../errors.js';
-import { count, record, text, type Shape } from './shapes.js';
 import { FORMAT_VERSION } from './types.js';
 
 export type DocumentKind = 'archive' | 'manifest' | 'segment' | 'index';
 
-const hasVersion = record({ format: text, version: count });
-const isSealed = record({ archive: text, checksum: text });
+const versioned = v.object({ format: v.string(), version: count });
+const sealed = v.object({ archive: v.string(), checksum: v.string() });
 
 export function sha256Of(bytes: Buffer): string {
   return new Sha256().add(bytes).hex();
@@ -41,19 +42,19 @@ export function decodeDocument<Content>(
   } catch {
     throw damaged(name, 'it is not JSON');
   }
-  if (!hasVersion(parsed) || parsed.format !== `vedette-backup-${kind}`)
+  if (!v.is(versioned, parsed) || parsed.format !== `vedette-backup-${kind}`)
     throw new BackupError('FOREIGN', `${name} is no ${kind} of a backup of Vedette.`);
   if (parsed.version > FORMAT_VERSION)
     throw new BackupError(
       'VERSION',
       `${name} has version ${parsed.version} of the format, and needs a later release.`,
     );
-  if (!isSealed(parsed)) throw damaged(name, 'it has no checksum');
+  if (!v.is(sealed, parsed)) throw damaged(name, 'it has no checksum');
   const { checksum, ...fields } = parsed;
   if (checksum !== checksumOf(fields)) throw damaged(name, 'its checksum is wrong');
   if (archive !== null && parsed.archive !== archive)
     throw new BackupError('FOREIGN', `${name} belongs to another archive.`);
-  if (!shape(parsed)) throw damaged(name, 'a field is missing or invalid');
+  if (!v.is(shape, parsed)) throw damaged(name, 'a field is missing or invalid');
   return parsed;
 }
 

@@ -4,7 +4,8 @@
  * Times are Unix milliseconds on the clock of the process that took the backup. Offsets are those of replication: a dataset
  * at offset N has the bytes 1 to N of its history. A shard has no name of its own; its history identifies it.
  */
-import { count, flag, listOf, matching, oneOf, optional, orNull, pair, record, text } from './shapes.js';
+import * as v from 'valibot';
+import { count, type Shape } from '../../platform/json-shapes.js';
 
 export const FORMAT_VERSION = 1;
 
@@ -161,46 +162,53 @@ export interface Summary {
   readonly restores?: readonly RestoreMark[];
 }
 
-const sha256 = matching(/^[0-9a-f]{64}$/);
-const slots = listOf(pair);
+const text = v.string();
+const pair = v.strictTuple([count, count]);
+const sha256 = v.pipe(text, v.regex(/^[0-9a-f]{64}$/));
+const slots = v.array(pair);
 const position = { replid: text, offset: count };
 const masterPosition = { ...position, master: text };
 const range = { replid: text, from: count, to: count };
-const forks = listOf(record<Fork>({ ...masterPosition, parent: text, atMs: count }));
-const marks = listOf(
-  record<Mark>({ ...position, atMs: count, command: oneOf('FLUSHALL', 'FLUSHDB'), database: orNull(count) }),
+const forks = v.array(v.object({ ...masterPosition, parent: text, atMs: count }));
+const marks = v.array(
+  v.object({
+    ...position,
+    atMs: count,
+    command: v.picklist(['FLUSHALL', 'FLUSHDB']),
+    database: v.nullable(count),
+  }),
 );
-const restores = optional(listOf(record<RestoreMark>({ atMs: count, isEnd: flag })));
+const restores = v.optional(v.array(v.object({ atMs: count, isEnd: v.boolean() })));
 
-const source = { kind: oneOf('server', 'sentinel', 'cluster'), name: orNull(text) };
-const texts = listOf(text);
+const source = { kind: v.picklist(['server', 'sentinel', 'cluster']), name: v.nullable(text) };
+const texts = v.array(text);
 
-export const isArchive = record<Archive>({
+export const isArchive: Shape<Archive> = v.object({
   archive: text,
   createdAtMs: count,
-  source: record<SourceDescription>(source),
+  source: v.object(source),
 });
 
-export const isManifest = record<Manifest>({
+export const isManifest: Shape<Manifest> = v.object({
   id: text,
   atMs: count,
-  isWhole: flag,
-  files: listOf(
-    record<SnapshotFile>({
-      name: matching(/^\w[\w.-]*$/),
+  isWhole: v.boolean(),
+  files: v.array(
+    v.object({
+      name: v.pipe(text, v.regex(/^\w[\w.-]*$/)),
       sizeBytes: count,
       sha256,
-      position: orNull(record<Position>(position)),
-      slots: orNull(slots),
-      keys: optional(count),
-      isMidRestore: optional(flag),
+      position: v.nullable(v.object(position)),
+      slots: v.nullable(slots),
+      keys: v.optional(count),
+      isMidRestore: v.optional(v.boolean()),
     }),
   ),
-  origin: optional(
-    record<Origin>({
+  origin: v.optional(
+    v.object({
       ...source,
       system: text,
-      keepMs: orNull(count),
+      keepMs: v.nullable(count),
       masters: texts,
       addresses: texts,
       ids: texts,
@@ -208,30 +216,30 @@ export const isManifest = record<Manifest>({
   ),
 });
 
-const shardState = record<ShardState>({
+const shardState = v.object({
   ...masterPosition,
-  slots: orNull(slots),
-  arriving: orNull(record({ offset: count, slots })),
+  slots: v.nullable(slots),
+  arriving: v.nullable(v.object({ offset: count, slots })),
 });
 
-export const isSegmentHeader = record<SegmentHeader>({
-  pieces: listOf(record<Piece>({ ...range, sha256, arrivals: listOf(pair) })),
-  checkpoints: listOf(record<Checkpoint>({ atMs: count, period: text, shards: listOf(shardState) })),
+export const isSegmentHeader: Shape<SegmentHeader> = v.object({
+  pieces: v.array(v.object({ ...range, sha256, arrivals: v.array(pair) })),
+  checkpoints: v.array(v.object({ atMs: count, period: text, shards: v.array(shardState) })),
   forks,
   marks,
   restores,
 });
 
-export const isSummary = record<Summary>({
+export const isSummary: Shape<Summary> = v.object({
   after: text,
   through: text,
-  ranges: listOf(record<StreamRange>(range)),
-  spans: listOf(
-    record<Span>({
+  ranges: v.array(v.object(range)),
+  spans: v.array(
+    v.object({
       period: text,
       fromMs: count,
       toMs: count,
-      ends: listOf(record<MasterPosition>(masterPosition)),
+      ends: v.array(v.object(masterPosition)),
     }),
   ),
   forks,

@@ -1,11 +1,11 @@
 /** Serves the requests of other members and of the operator's commands (protocol.ts). A witness also votes at this port. */
 import { ReplyError } from '../../client/reply.js';
+import { parseJson } from '../../platform/json-shapes.js';
 import type { Connection, ConnectionHandler, Timer, Timers } from '../../platform/platform.js';
 import { bytesFromText, textFromBytes, withoutLineBreaks } from '../../resp/ascii.js';
 import { ReplyReader, type WireReply } from '../../resp/reply-reader.js';
-import { parseJson } from '../shape.js';
 import type { Witness } from '../witness.js';
-import { COMMAND, isRequest, type PeerAnswer, type PeerRequest } from './protocol.js';
+import { COMMAND, requestShape, type PeerAnswer, type PeerRequest } from './protocol.js';
 
 const LONGEST_REQUEST_BYTES = 16 * 1024;
 /** Members ask each second, and an order may take half a minute. */
@@ -129,5 +129,5 @@ function wordsOf(command: WireReply): string[] {
 
 function requestOf(command: WireReply): PeerRequest | null {
   const [name, body] = wordsOf(command);
-  return name === COMMAND && body !== undefined ? parseJson(textFromBytes(body), isRequest) : null;
+  return name === COMMAND && body !== undefined ? parseJson(textFromBytes(body), requestShape) : null;
 }

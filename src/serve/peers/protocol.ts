@@ -5,13 +5,14 @@
  * - `OTHERGROUP`: the sender has the secret of another group.
  * - `REFUSED`: the order cannot be carried out.
  */
+import * as v from 'valibot';
+import { hex, parseJson, type Shape } from '../../platform/json-shapes.js';
 import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
-import { isMemberName, type MemberName } from '../member-list.js';
-import { isReport, type Report } from '../report.js';
-import { isFlag, isHex, isText, listOf, objectOf, oneOf, optional, orNull, parseJson } from '../shape.js';
+import { memberName, type MemberName } from '../member-list.js';
+import { reportShape, type Report } from '../report.js';
 
 export const COMMAND = 'MEMBER';
 const ORDERS = ['take-over', 'take-over-unfenced', 'accept-loss', 'separate'] as const;
@@ -37,20 +38,20 @@ export interface PeerAnswer {
   readonly outcome: string | null;
 }
 
-export const isRequest = objectOf<PeerRequest>({
-  groupToken: orNull(isHex),
-  groupId: optional(isHex),
-  passwordTokens: listOf(isHex),
-  wantsSecret: isFlag,
-  sender: orNull(objectOf<NonNullable<PeerRequest['sender']>>({ name: isMemberName, stamp: isText })),
-  order: orNull(oneOf(ORDERS)),
+export const requestShape: Shape<PeerRequest> = v.object({
+  groupToken: v.nullable(hex),
+  groupId: v.optional(hex),
+  passwordTokens: v.array(hex),
+  wantsSecret: v.boolean(),
+  sender: v.nullable(v.object({ name: memberName, stamp: v.string() })),
+  order: v.nullable(v.picklist(ORDERS)),
 });
 
-const isAnswer = objectOf<PeerAnswer>({
-  report: isReport,
-  stamp: isText,
-  secret: orNull(isHex),
-  outcome: orNull(isText),
+const answerShape: Shape<PeerAnswer> = v.object({
+  report: reportShape,
+  stamp: v.string(),
+  secret: v.nullable(hex),
+  outcome: v.nullable(v.string()),
 });
 
 export function askMember(
@@ -64,7 +65,7 @@ export function askMember(
     (error, reply) => {
       if (error !== null) return callback(error);
       if (reply instanceof ReplyError) return callback(reply);
-      const answer = typeof reply === 'string' ? parseJson(textFromBytes(reply), isAnswer) : null;
+      const answer = typeof reply === 'string' ? parseJson(textFromBytes(reply), answerShape) : null;
       callback(answer ?? new ClientError('BAD_ANSWER', 'Its answer is not that of a member'));
     },
     timeoutMs,

@@ -1,0 +1,19 @@
+/** JSON from a file or a peer, checked by valibot. Unknown fields are kept, because a later release may add some. */
+import * as v from 'valibot';
+
+export type Shape<Value> = v.GenericSchema<Value>;
+
+export const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+/** An id or a digest. It may stand in a configuration file without quotes. */
+export const hex = v.pipe(v.string(), v.regex(/^[0-9a-f]{1,64}$/));
+
+/** Null for a text that is not JSON of this shape. */
+export function parseJson<Value>(text: string, shape: Shape<Value>): Value | null {
+  try {
+    const value: unknown = JSON.parse(text);
+    return v.is(shape, value) ? value : null;
+  } catch (error) {
+    if (error instanceof SyntaxError) return null;
+    throw error;
+  }
+}
