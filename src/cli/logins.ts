@@ -4,9 +4,8 @@
  */
 import type { Password } from '../client/credentials.js';
 import { watchFiles, type ChangeLog } from '../client/watched-files.js';
-import { decodeEscaping } from '../platform/escaped-bytes.js';
 import type { Platform } from '../platform/platform.js';
-import { systemErrorText } from '../platform/system-errors.js';
+import { PasswordFileError, readPasswordFile } from './password-file.js';
 
 /** The values of the flags, as text. */
 export interface LoginFlags {
@@ -46,6 +45,8 @@ export const LOGIN_FLAGS: readonly (readonly [
 export interface Login<Secret extends Password = string> {
   readonly username: string | undefined;
   readonly password: Secret | undefined;
+  /** See {@link LoginRules.triesWholeFiles}. */
+  readonly wholeFile?: string;
 }
 
 export interface Logins<Secret extends Password = string> {
@@ -54,20 +55,17 @@ export interface Logins<Secret extends Password = string> {
   readonly sentinel: Login<Secret>;
 }
 
-/** A password file cannot be read. */
-export class PasswordFileError extends Error {
-  override readonly name = 'PasswordFileError';
-}
-
 const SERVER_VARIABLES = ['REDISCLI_AUTH', 'VEDETTE_PASSWORD'] as const;
 
+type Warnings = Pick<ChangeLog, 'warning'>;
+type FoundSecret = Omit<Login, 'username'>;
 type Machine = Pick<Platform, 'disk' | 'processes'>;
 
 export interface LoginRules {
   /** The variable that counts if both variables for the servers are set. */
   readonly preferred?: (typeof SERVER_VARIABLES)[number];
-  /** The file of a flag is one password, even with several lines, as in the proxy of 0.1.0. */
-  readonly takesWholeFiles?: boolean;
+  /** If the first line of a file is refused, all its lines are tried as one password, as in the proxy of 0.1.0. */
+  readonly triesWholeFiles?: boolean;
 }
 
 export class LoginSource {
@@ -91,38 +89,39 @@ export class LoginSource {
   /** For a command that runs for long: the passwords follow their files. @throws PasswordFileError */
   watch(log: ChangeLog): Logins<Password> {
     const paths = [this.serverFile, this.sentinelFile].filter((file) => file !== undefined);
-    if (paths.length === 0) return this.read();
-    const files = { paths, name: 'password', read: () => this.read(), unusable: PasswordFileError };
+    if (paths.length === 0) return this.read(log);
+    const files = { paths, name: 'password', read: () => this.read(log), unusable: PasswordFileError };
     const present = watchFiles(this.machine.disk, log, files);
-    const { server, sentinel } = present();
-    return {
-      server: { username: server.username, password: () => present().server.password },
-      sentinel: { username: sentinel.username, password: () => present().sentinel.password },
+    const follow = (kind: keyof Logins): Login<Password> => {
+      const { username, wholeFile } = present()[kind];
+      const password = () => present()[kind].password;
+      return { username, password: Object.assign(password, { fallback: wholeFile }) };
     };
+    return { server: follow('server'), sentinel: follow('sentinel') };
   }
 
   /** @throws PasswordFileError */
-  read(): Logins {
-    const { user, password, passwordFile, sentinelUser, sentinelPassword, sentinelPasswordFile } = this.flags;
-    const { preferred = 'REDISCLI_AUTH', takesWholeFiles = false } = this.rules;
+  read(log: Warnings): Logins {
+    const { user, password, sentinelUser, sentinelPassword } = this.flags;
+    const { preferred = 'REDISCLI_AUTH', triesWholeFiles = false } = this.rules;
     const secretOf = (
       file: string | undefined,
-      fileOfFlag: string | undefined,
       given: string | undefined,
       variables: readonly string[],
-    ): string | undefined => {
-      const secret = readSecret(this.machine, file, given, variables);
-      if (file === undefined || (takesWholeFiles && file === fileOfFlag)) return secret;
-      // The file of `vedette serve` has further passwords in further lines.
-      return passwordLines(secret ?? '')[0] ?? '';
+    ): FoundSecret => {
+      if (file === undefined) return { password: givenSecret(this.machine, given, variables) };
+      const { passwords, wholeText } = readPasswordFile(this.machine.disk, file, log);
+      const [first = ''] = passwords;
+      return triesWholeFiles && wholeText !== first
+        ? { password: first, wholeFile: wholeText }
+        : { password: first };
     };
-    const serverSecret = secretOf(this.serverFile, passwordFile, password, [preferred, ...SERVER_VARIABLES]);
-    const sentinelSecret = secretOf(this.sentinelFile, sentinelPasswordFile, sentinelPassword, [
-      'VEDETTE_SENTINEL_PASSWORD',
-    ]);
+    const serverSecret = secretOf(this.serverFile, password, [preferred, ...SERVER_VARIABLES]);
+    const sentinelSecret = secretOf(this.sentinelFile, sentinelPassword, ['VEDETTE_SENTINEL_PASSWORD']);
     const server = loginOf(user, serverSecret);
-    const isShared = sentinelUser === undefined && sentinelSecret === undefined;
-    return { server, sentinel: isShared ? server : loginOf(sentinelUser, sentinelSecret ?? serverSecret) };
+    if (sentinelSecret.password !== undefined)
+      return { server, sentinel: loginOf(sentinelUser, sentinelSecret) };
+    return { server, sentinel: sentinelUser === undefined ? server : loginOf(sentinelUser, serverSecret) };
   }
 }
 
@@ -147,29 +146,33 @@ export function secretFile(
   return file ?? (given === undefined ? processes.environment[variable] || undefined : undefined);
 }
 
-export function passwordLines(text: string): string[] {
-  return text.split(/\r?\n/).filter((line) => line !== '');
-}
-
 /**
- * The password in the file, else the given one, else that of the first variable that is not empty.
+ * The passwords in the file, else the given one, else that of the first variable that is not empty.
  * @throws PasswordFileError
  */
-export function readSecret(
-  { disk, processes }: Machine,
+export function readSecrets(
+  machine: Machine,
+  log: Warnings,
   file: string | undefined,
   given: string | undefined,
-  variables: readonly string[] = [],
+  variables: readonly string[],
+): readonly string[] {
+  if (file !== undefined) return readPasswordFile(machine.disk, file, log).passwords;
+  const secret = givenSecret(machine, given, variables) ?? '';
+  return secret === '' ? [] : [secret];
+}
+
+function givenSecret(
+  { processes }: Machine,
+  given: string | undefined,
+  variables: readonly string[],
 ): string | undefined {
-  if (file === undefined) return given ?? variables.map((name) => processes.environment[name]).find(Boolean);
-  try {
-    return decodeEscaping(disk.readFileSync(file).latin1Slice()).replace(/\r?\n$/, '');
-  } catch (error) {
-    throw new PasswordFileError(`${file}: ${systemErrorText(error)}`);
-  }
+  return given ?? variables.map((name) => processes.environment[name]).find(Boolean);
 }
 
 /** An empty password is a login only with a name: that of a user with `nopass`. */
-function loginOf(username: string | undefined, password: string | undefined): Login {
-  return { username, password: password === '' && username === undefined ? undefined : password };
+function loginOf(username: string | undefined, secret: FoundSecret): Login {
+  return secret.password === '' && username === undefined
+    ? { username, password: undefined }
+    : { username, ...secret };
 }

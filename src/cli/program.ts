@@ -12,7 +12,8 @@ import { CliError } from './errors.js';
 import { HelpLoader } from './help/help-loader.js';
 import { History } from './history.js';
 import { helpText, InteractiveSession } from './interactive.js';
-import { LoginSource, PasswordFileError } from './logins.js';
+import { LoginSource } from './logins.js';
+import { PasswordFileError } from './password-file.js';
 import { evalCommand } from './modes/eval.js';
 import { chosenMode } from './modes/index.js';
 import { writeOwnText } from './own-text.js';
@@ -68,7 +69,9 @@ async function resolveLogins(platform: Platform, terminal: Terminal, options: Cl
     password: decodeEscaping(await readPassword(terminal)),
     passwordFile: undefined,
   };
-  const { server, sentinel } = new LoginSource(platform, { ...options.loginFlags, ...typed }).read();
+  const { server, sentinel } = new LoginSource(platform, { ...options.loginFlags, ...typed }).read({
+    warning: (text) => terminal.writeError(`Warning: ${bytesFromText(text)}\n`),
+  });
   options.credentials = credentialsFromText(server.username, server.password);
   if (sentinel !== server)
     options.sentinelCredentials = credentialsFromText(sentinel.username, sentinel.password);

@@ -1,7 +1,8 @@
 /** The command line of `vedette`. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { BackupError } from '../backup/errors.js';
-import { loginOptions, LoginSource, PasswordFileError, type LoginFlags } from '../cli/logins.js';
+import { loginOptions, LoginSource, type LoginFlags } from '../cli/logins.js';
+import { PasswordFileError } from '../cli/password-file.js';
 import type { HostAndPort } from '../client/address.js';
 import { TlsFileError } from '../client/tls-files.js';
 import { VEDETTE_VERSION } from '../config/version.js';

@@ -99,7 +99,7 @@ export function addProxyCommand(program: Command, platform: Platform): void {
 
 async function run(platform: Platform, flags: ProxyFlags, command: Command): Promise<void> {
   const log = createLogger({ platform, level: flags.loglevel, file: '', role: 'P', format: flags.logFormat });
-  const logins = new LoginSource(platform, flags, { preferred: 'VEDETTE_PASSWORD', takesWholeFiles: true });
+  const logins = new LoginSource(platform, flags, { preferred: 'VEDETTE_PASSWORD', triesWholeFiles: true });
   const settings = {
     ...settingsOf(flags, logins.watch(log), command),
     listenTls: listenTlsFor(platform, flags, log),

@@ -1,6 +1,7 @@
 /** The options of the commands that listen for HTTP. */
 import type { Command } from 'commander';
-import { PasswordFileError, readSecret, secretFile } from '../cli/logins.js';
+import { readSecrets, secretFile } from '../cli/logins.js';
+import { PasswordFileError } from '../cli/password-file.js';
 import { watchFiles } from '../client/watched-files.js';
 import { createLogger } from '../log/logger.js';
 import type { Route } from '../monitoring/web/site.js';
@@ -46,8 +47,9 @@ export async function listenAs(
   );
   const log = createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' });
   const read = (): string[] => {
-    const password = readSecret(platform, httpPasswordFile, httpPassword, ['VEDETTE_HTTP_PASSWORD']) ?? '';
-    if (password !== '') return [platform.hash.sha256Hex(bytesFromText(password))];
+    const passwords = readSecrets(platform, log, httpPasswordFile, httpPassword, ['VEDETTE_HTTP_PASSWORD']);
+    if (passwords.length > 0)
+      return passwords.map((password) => platform.hash.sha256Hex(bytesFromText(password)));
     if (isLoopbackHost(host)) return [];
     throw new PasswordFileError(`to listen on ${host}, give --http-password or VEDETTE_HTTP_PASSWORD`);
   };

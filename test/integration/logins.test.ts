@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { History } from '../../src/cli/history.js';
 import { LOGIN_FLAGS, LoginSource, type Login, type LoginFlags } from '../../src/cli/logins.js';
+import { readPasswordFile } from '../../src/cli/password-file.js';
+import { credentialsFromText } from '../../src/client/credentials.js';
 import { runCli } from '../../src/cli/program.js';
 import { startSentinelTopology, type StartedSentinelTopology } from '../../src/index.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
@@ -37,13 +39,15 @@ async function run(program: typeof runCli, args: string[], environment: Variable
   return { status, text: terminal.output + terminal.errors };
 }
 
+const SILENT = { notice: () => undefined, warning: () => undefined };
+
 describe('the source of a password', () => {
   const both = { REDISCLI_AUTH: 'redis', VEDETTE_PASSWORD: 'vedette' };
 
   test('a file comes before a flag, and a flag before a variable', () => {
     const passwordFile = fileWith('first', 'file\r\n');
     const passwords = [{ passwordFile, password: 'flag' }, { password: 'flag' }, {}].map(
-      (flags) => new LoginSource(machineWith(both), flags).read().server.password,
+      (flags) => new LoginSource(machineWith(both), flags).read(SILENT).server.password,
     );
     expect(passwords).toEqual(['file', 'flag', 'redis']);
   });
@@ -54,32 +58,57 @@ describe('the source of a password', () => {
       VEDETTE_PASSWORD_FILE: fileWith('named', 'named'),
       VEDETTE_SENTINEL_PASSWORD_FILE: fileWith('named-sentinel', 'sentinel'),
     });
-    const read = (flags: LoginFlags) => Object.values(new LoginSource(machine, flags).read()) as Login[];
+    const read = (flags: LoginFlags) =>
+      Object.values(new LoginSource(machine, flags).read(SILENT)) as Login[];
     expect(read({}).map(({ password }) => password)).toEqual(['named', 'sentinel']);
     expect(read({ password: 'a', sentinelPassword: 'b' }).map(({ password }) => password)).toEqual([
       'a',
       'b',
     ]);
     expect(
-      new LoginSource(machineWith({ ...both, VEDETTE_PASSWORD_FILE: '' }), {}).read().server.password,
+      new LoginSource(machineWith({ ...both, VEDETTE_PASSWORD_FILE: '' }), {}).read(SILENT).server.password,
     ).toBe('redis');
   });
 
-  test("the first line of a file counts, but the proxy's flag takes all lines", () => {
+  test('the first line of a file counts, and the proxy also tries all lines as one', () => {
     const passwordFile = fileWith('lines', 'new\r\nold\n');
-    const machine = machineWith({ VEDETTE_PASSWORD_FILE: passwordFile });
-    const read = (flags: LoginFlags, takesWholeFiles: boolean) =>
-      new LoginSource(machine, flags, { takesWholeFiles }).read().server.password;
-    expect([read({ passwordFile }, false), read({}, true), read({ passwordFile }, true)]).toEqual([
-      'new',
-      'new',
-      'new\r\nold',
+    const tried = (triesWholeFiles: boolean) => {
+      const { server } = new LoginSource(machineWith({}), { passwordFile }, { triesWholeFiles }).watch(
+        SILENT,
+      );
+      const { password, formerPassword } = credentialsFromText(undefined, server.password);
+      return [password, formerPassword];
+    };
+    expect([tried(false), tried(true)]).toEqual([
+      ['new', undefined],
+      ['new', 'new\r\nold'],
     ]);
+  });
+
+  test.each([
+    ['\ufeffone\r\n \r\n\t\n\u00a0\n\u200b\n\ufefftwo', ['one', 'two'], []],
+    ['\n#one\n', ['#one'], []],
+    ['one\n\n# until May\n', ['one', '# until May'], ['line 3 looks like a comment']],
+    ['one \n', ['one '], ['line 1 begins or ends with a blank']],
+  ])('the file %j has the passwords %j', (text, passwords, warnings) => {
+    const lines: string[] = [];
+    const file = readPasswordFile(machineWith({}).disk, fileWith('edited', text), {
+      warning: (line) => lines.push(line),
+    });
+    expect([file.passwords, lines]).toEqual([
+      passwords,
+      warnings.map((each) => expect.stringContaining(each)),
+    ]);
+  });
+
+  test('a file in UTF-16 is refused', () => {
+    const path = fileWith('wide', 'o\0n\0e\0');
+    expect(() => readPasswordFile(machineWith({}).disk, path, SILENT)).toThrow('save it as UTF-8');
   });
 
   test('a command can prefer a variable, and an empty variable counts as absent', () => {
     const read = (variables: Variables) =>
-      new LoginSource(machineWith(variables), {}, { preferred: 'VEDETTE_PASSWORD' }).read();
+      new LoginSource(machineWith(variables), {}, { preferred: 'VEDETTE_PASSWORD' }).read(SILENT);
     expect(read(both).server.password).toBe('vedette');
     expect(read({ ...both, VEDETTE_PASSWORD: '' }).server.password).toBe('redis');
   });

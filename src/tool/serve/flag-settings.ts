@@ -1,6 +1,7 @@
 /** Makes the settings of a member from its flags, and names each mistake in them. */
 import { join } from 'node:path';
-import { passwordLines, readSecret, PasswordFileError } from '../../cli/logins.js';
+import { readSecrets } from '../../cli/logins.js';
+import { PasswordFileError } from '../../cli/password-file.js';
 import { parseAddress } from '../../client/address.js';
 import { credentialsFromText } from '../../client/credentials.js';
 import { watchFiles } from '../../client/watched-files.js';
@@ -59,9 +60,13 @@ export function listOf(flags: ServeFlags): MemberList {
 }
 
 /** The lines of `--password-file`, or the one password of `--password` or the environment. @throws PasswordFileError */
-export function passwordsIn(platform: Platform, file: string | undefined, given?: string): string[] {
-  const text = readSecret(platform, file, given, ['VEDETTE_PASSWORD']) ?? '';
-  const passwords = file === undefined ? [text].filter(Boolean) : passwordLines(text);
+function passwordsIn(
+  platform: Platform,
+  log: Logger,
+  file: string | undefined,
+  given?: string,
+): readonly string[] {
+  const passwords = readSecrets(platform, log, file, given, ['VEDETTE_PASSWORD']);
   if (file !== undefined && passwords.length === 0) throw new PasswordFileError(`${file} has no password`);
   return passwords;
 }
@@ -75,7 +80,7 @@ export function accessSettings(
   log: Logger,
 ): AccessSettings {
   const { passwordFile, cert, certKey } = flags;
-  const read = (): string[] => passwordsIn(platform, passwordFile, flags.password);
+  const read = (): readonly string[] => passwordsIn(platform, log, passwordFile, flags.password);
   const paths = passwordFile === undefined ? [] : [passwordFile];
   const passwords = watchFiles(platform.disk, log, {
     paths,
@@ -147,14 +152,18 @@ function machineAddressesOf(access: AccessSettings): string[] {
     .sort();
 }
 
-function sourceOf({ platform, network }: Machine, flags: ServeFlags): Source | null {
+function sourceOf(machine: Machine, flags: ServeFlags): Source | null {
+  const { platform, network } = machine;
   if (flags.replicateFrom === undefined) return null;
   const usesTls = flags.sourceTls === true;
   if (flags.cluster === true)
     refuse('--replicate-from does not work with --cluster. Use vedette-cli --cluster import.');
   if (usesTls && flags.cert === undefined)
     refuse('--source-tls needs --cert, and the authority of the source in --cacert');
-  const password = readSecret(platform, flags.sourcePasswordFile, undefined, ['VEDETTE_SOURCE_PASSWORD']);
+  const password =
+    readSecrets(platform, machine.logOf('member'), flags.sourcePasswordFile, undefined, [
+      'VEDETTE_SOURCE_PASSWORD',
+    ]).at(0) ?? (flags.sourcePasswordFile === undefined ? undefined : '');
   return {
     address:
       parseAddress(flags.replicateFrom, CLIENT_PORT) ??
