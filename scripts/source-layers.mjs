@@ -21,7 +21,7 @@ export const LAYERS = [
   ['scripting'],
   ['persistence'],
   ['replication'],
-  ['migration', 'sessions'],
+  ['migration', 'sessions', 'administration'],
   ['sentinel', 'cluster'],
   ['launch'],
   ['cli', 'check', 'monitoring'],

@@ -8,6 +8,7 @@ import type { Request } from '../resp/request.js';
 import { describeDenial } from '../server/acl/acl.js';
 import { hasBlanks } from '../server/acl/rule-words.js';
 import type { Selector } from '../server/acl/selector.js';
+import { acknowledgeChange } from '../server/administration.js';
 import type { Client } from '../server/clients/client.js';
 import {
   ACL_CATEGORIES,
@@ -55,7 +56,7 @@ function setUser(client: Client, request: Request): void {
     return;
   }
   const problem = client.server.acl.setUser(name, rules);
-  if (problem === null) client.reply.ok();
+  if (problem === null) acknowledgeChange(client, 'user', [name], () => client.reply.ok());
   else client.reply.error(problem);
 }
 
@@ -68,7 +69,8 @@ function deleteUsers(client: Client, request: Request): void {
     client.reply.error("ERR The 'default' user cannot be removed");
     return;
   }
-  client.reply.integer(acl.deleteUsers(names, client));
+  const count = acl.deleteUsers(names, client);
+  acknowledgeChange(client, 'user', names, () => client.reply.integer(count));
 }
 
 function getUser(client: Client, request: Request): void {

@@ -1,5 +1,6 @@
 /** The CONFIG command: reads, changes and saves the configuration of the running server. */
 import type { Request } from '../resp/request.js';
+import { acknowledgeChange } from '../server/administration.js';
 import type { Client } from '../server/clients/client.js';
 import { isLocal } from '../server/clients/clients.js';
 import { LateReply } from '../server/clients/late-reply.js';
@@ -50,10 +51,10 @@ function set(client: Client, request: Request): void {
       for (const sentence of config.ineffectiveDirectives(names)) server.log.warning(sentence);
     }
     if (client.closed) return;
-    if (error === null) reply.ok();
+    const wasBlocked = client.blocked !== null;
+    if (error === null) acknowledgeChange(client, 'setting', names, () => reply.ok());
     else reply.error(error);
-    // The client is not blocked when the directives were applied at once; releasing it then does nothing.
-    server.blocking.release(client);
+    if (wasBlocked) server.blocking.release(client);
   });
   if (!isSettled) blocking.block(client, 0, null, () => undefined);
 }

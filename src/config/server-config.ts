@@ -212,6 +212,22 @@ export class ServerConfig {
     return [...matches];
   }
 
+  /** The directives that included files have set. */
+  get includedNames(): DirectiveName[] {
+    return [...this.includedValues.keys()];
+  }
+
+  /** The reason why CONFIG SET would not parse a value; null if it would. Not for `dir`, whose parser enters the folder. */
+  problemOfValue(name: string, value: string): string | null {
+    const found = BY_NAME.get(toLowerAscii(name));
+    if (found === undefined) return 'unknown directive';
+    const parsed = this.parse(found, wordsOfValue(found.directive, value), {
+      atStart: false,
+      repeated: false,
+    });
+    return 'refusal' in parsed ? parsed.refusal : null;
+  }
+
   /** Whether logs must not show the directive's value. */
   isSensitive(name: string): boolean {
     return BY_NAME.get(toLowerAscii(name))?.directive.sensitive === true;

@@ -3,6 +3,7 @@
  * cluster.
  */
 
+import { hasAdministeringMember, ServedServer } from '../administration/served-server.js';
 import { ConfigFileError } from '../config/errors.js';
 import type { ConfigLine } from '../config/errors.js';
 import { registerConfigDebugging } from '../commands/config.js';
@@ -56,10 +57,12 @@ export function composeDataServer(parts: ServiceParts): DataService {
       migration.roleChanged();
       sessions.roleChanged();
       cluster?.roleChanged();
+      served?.roleChanged();
       onRoleChange(role);
     },
   });
   const sessions = new Sessions(server, replication, persistence);
+  const served = hasAdministeringMember(lines.users) ? new ServedServer(server, replication) : null;
   cluster = nodes === null ? null : new Cluster({ server, replication, persistence, nodes });
   if (cluster === null) registerCommandsWithoutCluster(server);
   else registerClusterCommands(server, cluster.actions);
@@ -78,6 +81,7 @@ export function composeDataServer(parts: ServiceParts): DataService {
     },
     start(done) {
       removeLeftoversAtStart(server, persistence.temporaryPrefixes);
+      served?.start(lines.users);
       server.start();
       persistence.loadAtStart((problem, facts) => {
         if (problem === null) replication.start(facts);

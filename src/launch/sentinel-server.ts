@@ -1,5 +1,6 @@
 /** Composes a sentinel: the server core with the commands of a sentinel, and the monitoring of masters. */
 
+import { SENTINEL_GUARD } from '../administration/guards.js';
 import { aclCommand } from '../commands/acl.js';
 import { sentinelClientCommand } from '../commands/client/index.js';
 import { commandCommand } from '../commands/command-introspection.js';
@@ -13,6 +14,7 @@ import { createSentinel } from '../sentinel/create-sentinel.js';
 import type { Sentinel } from '../sentinel/sentinel.js';
 import { renameCommands } from './data-server.js';
 import { removeLeftoversAtStart } from './leftovers.js';
+import { memberDirectoryOf } from './member-files.js';
 import { READY, type ServiceParts, type Service } from './service.js';
 
 const SUBSCRIBING = ['subscribe', 'unsubscribe', 'psubscribe', 'punsubscribe'];
@@ -38,6 +40,7 @@ export function composeSentinelServer({ platform, config, log, lines }: ServiceP
   const server = new Server({ platform, config, log, mode: 'sentinel' });
   server.commands.register(sharedCommands);
   addProcessSections(server);
+  if (memberDirectoryOf(config, platform.disk) !== null) server.administration = SENTINEL_GUARD;
   const sentinel = createSentinel({ server, lines: lines.sentinel });
   server.acl.loadAtStart(lines.users);
   renameCommands(server, lines.renamedCommands);

@@ -8,6 +8,7 @@ import { textOfReplacedFile } from '../platform/in-place-replacement.js';
 import type { Disk, Platform } from '../platform/platform.js';
 import { isSystemError, systemErrorText } from '../platform/system-errors.js';
 import { splitWords } from '../resp/ascii.js';
+import { firstKeyring, keyringShape, type Keyring } from './access/keyring.js';
 import { ServeError } from './errors.js';
 import { memberName, type MemberName } from './member-list.js';
 import { groupShape, type Group } from './report.js';
@@ -26,6 +27,8 @@ export interface MemberState {
   readonly name: MemberName;
   /** The group's secret. Before the formation it is this member's proposal. */
   readonly secret: string;
+  /** Absent until the members have noted their names. Its secret is the one above, which earlier releases read. */
+  readonly keyring?: Keyring;
   readonly group: Group | null;
   /** This member has founded the group, and its server has not led yet. */
   readonly isFounding: boolean;
@@ -33,6 +36,8 @@ export interface MemberState {
   readonly hasMovedIn: boolean;
   /** All members of the list have listed this one. Only then does a list without it mean that it has to leave. */
   readonly wasListed: boolean;
+  /** The member has left the group, and starts no part until another one lists it again. */
+  readonly hasLeft?: boolean;
   /** In a cluster: the node has had slots, or has followed a master. */
   readonly wasPlaced: boolean;
   /** The last list with which the member has worked, and the addresses of its machine. Absent in 0.2.0. */
@@ -47,6 +52,8 @@ const stateShape: Shape<MemberState> = v.object({
   id: hex,
   name: memberName,
   secret: hex,
+  keyring: v.optional(keyringShape),
+  hasLeft: v.optional(v.boolean()),
   group: v.nullable(groupShape),
   isFounding: v.boolean(),
   hasMovedIn: v.boolean(),
@@ -84,6 +91,12 @@ export class Folder {
         `the folder ${settings.directory} cannot be used: ${systemErrorText(error)}`,
       );
     }
+  }
+
+  get keyring(): Keyring {
+    const { secret, keyring } = this.state;
+    // An earlier release keeps the keyring in the file when it changes the secret.
+    return keyring?.secret === secret ? keyring : firstKeyring(this.platform.hash, secret);
   }
 
   /** Saves a change, and repeats that until it succeeds. Does nothing while another change is being saved. */

@@ -1,6 +1,7 @@
 /** `--proxy-only`: a proxy for a group whose member it is not. It gets its login from a member, and keeps nothing on disk. */
 import type { Timer } from '../platform/platform.js';
 import type { Proxy } from '../proxy/proxy.js';
+import { firstKeyring, isLater, type Keyring } from './access/keyring.js';
 import type { ServeError } from './errors.js';
 import type { MemberName } from './member-list.js';
 import { Notes } from './notes.js';
@@ -20,7 +21,7 @@ export class Front {
   private readonly notes: Notes;
   private readonly peers: Peers;
   private timer: Timer | null = null;
-  private running: { readonly proxy: Proxy; readonly secret: string } | null = null;
+  private running: { readonly proxy: Proxy; keyring: Keyring } | null = null;
   private isStopping = false;
 
   /** @param self gives the port for clients */
@@ -31,7 +32,7 @@ export class Front {
     private readonly onEnd: (error: ServeError | null) => void,
   ) {
     const { platform, network } = machine;
-    this.passwords = new Passwords(platform, settings);
+    this.passwords = new Passwords(platform, settings, null);
     this.notes = new Notes(platform.clock, machine.logOf('member'));
     const request = { groupToken: null, wantsSecret: true, sender: null, order: null };
     this.peers = new Peers(
@@ -73,8 +74,11 @@ export class Front {
   private look(): void {
     const { machine, running } = this;
     const contacts = [...this.peers.contacts];
-    const secrets = contacts.flatMap(([, contact]) =>
-      contact.kind === 'answered' ? (contact.secret ?? []) : [],
+    const { hash } = machine.platform;
+    const keyrings = contacts.flatMap(([, contact]) =>
+      contact.kind === 'answered' && contact.secret !== null
+        ? [contact.keyring ?? firstKeyring(hash, contact.secret)]
+        : [],
     );
     tellStalls(
       this.proxy,
@@ -86,15 +90,19 @@ export class Front {
         `Waiting for ${name}: ${'reason' in contact ? contact.reason : 'it has no group yet'}.`,
     );
     this.notes.replace(running === null ? waiting : []);
-    // All members may have been set up anew. Then they have another secret.
-    const [secret] = secrets;
+    if (running !== null)
+      running.keyring = keyrings.reduce((a, b) => (isLater(b, a) ? b : a), running.keyring);
+    // All members may have been set up anew. Then their secret has another origin.
+    const [keyring] = keyrings;
     const isNew =
-      secret !== undefined && secret !== running?.secret && secrets.every((other) => other === secret);
+      keyring !== undefined &&
+      keyring.origin !== running?.keyring.origin &&
+      keyrings.every(({ origin }) => origin === keyring.origin);
     if (!isNew || running?.proxy.isReady === true) return;
     running?.proxy.stop(() => undefined);
-    const users = new Users(machine.platform.hash, secret);
+    const users = new Users(hash, () => this.running?.keyring ?? keyring);
     this.running = {
-      secret,
+      keyring,
       proxy: startGroupProxy(machine, this.settings, this.self, users, (error) => this.stop(error)),
     };
   }

@@ -5,11 +5,18 @@
  * conditions have lasted, so a member can be killed at any moment.
  */
 import { formatAddress } from '../client/address.js';
+import { ClientConnection } from '../client/connection.js';
 import { ReplyError } from '../client/reply.js';
 import type { Logger } from '../log/logger.js';
+import { isError } from '../platform/is-error.js';
 import type { Listener, Timer } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import type { Proxy } from '../proxy/proxy.js';
+import { Administrator } from './access/administrator.js';
+import { firstKeyring, stampOf, type Keyring } from './access/keyring.js';
+import { Ledger } from './access/ledger.js';
+import { listChanges } from './access/listing.js';
+import { membersIn, SecretKeeper } from './access/secret-keeper.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
 import { listeningOnAll } from './addresses/listening.js';
 import { Admitter } from './copies/admitter.js';
@@ -31,12 +38,13 @@ import { Notes } from './notes.js';
 import { tellStalls } from './parts/proxy.js';
 import { ServerWatch } from './parts/server-watch.js';
 import { Passwords } from './passwords.js';
+import { decideEntry } from './peers/entry.js';
 import { PeerPort } from './peers/peer-port.js';
 import { PEER_TIMEOUT_MS, Peers } from './peers/peers.js';
-import type { Order, PeerAnswer, PeerRequest } from './peers/protocol.js';
+import { askMember, type Order, type PeerAnswer, type PeerRequest } from './peers/protocol.js';
 import { UNLIMITED_PROCESS } from './process-limits.js';
 import { Repair } from './repair/repair.js';
-import { sentenceOf, type Group, type Report, type Trouble } from './report.js';
+import { sentenceOf, type AccessReport, type Group, type Report, type Trouble } from './report.js';
 import type { Machine, MemberSettings } from './settings.js';
 import { Users } from './users.js';
 
@@ -47,6 +55,10 @@ const CONFLICT_MS = 1500;
 const READY_GRACE_MS = 5000;
 /** A member rests for this time when its proxy has lost the master. Its questions and reports would slow the failover down. */
 const FAILOVER_REST_MS = 1000;
+const PROOF_MS = 1500;
+
+/** Takes the reason against an order, or null and the order's results. */
+type OrderDone = (refusal: string | null, results?: Pick<PeerAnswer, 'changes' | 'remarks'>) => void;
 
 export class Member {
   isReady = false;
@@ -57,6 +69,10 @@ export class Member {
   private readonly log: Logger;
   private readonly folder: Folder;
   private readonly runId: string;
+  private readonly users: Users;
+  private readonly ledger: Ledger;
+  private readonly administrator: Administrator;
+  private readonly secretKeeper: SecretKeeper;
   private readonly passwords: Passwords;
   private readonly notes: Notes;
   private readonly groupLog: GroupLog;
@@ -76,9 +92,13 @@ export class Member {
   private moveIn: MoveIn | null = null;
   /** The members of the list for which this member has left. */
   private successors: readonly MemberName[] | null = null;
+  /** The keyring whose passwords the parts have. */
+  private appliedKeyring: Keyring | null = null;
   private isLookScheduled = false;
+  private hasEnded = false;
   private revision = 0;
   private announced = '';
+  private announcedLedger = '';
   /** The proxy's count of pauses at the last look, and the end of the last rest. */
   private seenPauses = 0;
   private restEndMs = -Infinity;
@@ -97,7 +117,10 @@ export class Member {
     this.folder = new Folder(platform, settings, this.log);
     this.addresses = new KnownAddresses(platform, settings);
     this.runId = platform.random.hex(40);
-    this.passwords = new Passwords(platform, settings);
+    this.users = new Users(platform.hash, () => this.folder.keyring);
+    this.ledger = new Ledger(platform, settings, this.log, () => this.lookSoon());
+    this.secretKeeper = new SecretKeeper(platform, this.folder, this.log);
+    this.passwords = new Passwords(platform, settings, this.ledger);
     this.notes = new Notes(platform.clock, this.log);
     this.groupLog = new GroupLog(platform.clock, this.log, settings.downAfterMs);
     this.lasting = new Lasting(platform.clock);
@@ -110,7 +133,19 @@ export class Member {
       () => this.keeper?.witness ?? null,
     );
     const owner = { request: () => this.request(), onChange: () => this.lookSoon() };
-    this.peers = new Peers({ timers: platform.timers, network }, owner);
+    this.peers = new Peers(
+      { timers: platform.timers, network },
+      { ...owner, take: (answer) => this.take(answer) },
+    );
+    this.administrator = new Administrator({
+      platform,
+      self: settings.self,
+      log: this.log,
+      ledger: this.ledger,
+      peers: this.peers,
+      askLeads: (name, callback) => this.askLeads(name, callback),
+      onChange: owner.onChange,
+    });
     const context = { machine, settings, folder: this.folder, log: this.log, onChange: owner.onChange };
     const onSecretChange = (): void => {
       this.peers.watch([]);
@@ -152,10 +187,24 @@ export class Member {
       isLeaving: this.isLeaving,
       notes: this.notes.texts,
       knowsWitnesses: true,
+      access: this.accessReport,
       backup: this.backup,
       stall: this.serverWatch.stall,
       ...parts,
       hasData: parts.hasData && !this.repair.isDamaged,
+    };
+  }
+
+  private get accessReport(): AccessReport {
+    const { hash } = this.machine.platform;
+    const { keyring } = this.folder;
+    return {
+      ...this.administrator.report,
+      ledger: this.ledger.digest,
+      keyring: stampOf(hash, keyring),
+      appliedKeyring: this.appliedKeyring && stampOf(hash, this.appliedKeyring),
+      isChangingSecret: keyring.step !== 'settled',
+      hasOldPassword: this.passwords.hasGivenUpPassword,
     };
   }
 
@@ -212,6 +261,8 @@ export class Member {
       this.listener?.close();
       this.port.close();
       this.admitter.close();
+      this.administrator.close();
+      this.hasEnded = true;
       this.peers.watch([]);
       this.onEnd(error);
     };
@@ -251,15 +302,28 @@ export class Member {
   }
 
   private look(): void {
-    if (this.phase === 'stopping') return;
+    if (this.hasEnded) return;
+    this.administer();
+    if (this.phase === 'stopping') return this.announce();
     this.watchServer();
-    // A rollout must not take the next member while this one lacks a part.
-    if (this.isResting()) return this.setReady(this.isReady && this.keeper?.hasAllParts === true);
+    if (this.isResting()) {
+      if (this.announcedLedger !== `${this.ledger.digest} ${this.accessReport.appliedLedger}`)
+        this.announce();
+      // A rollout must not take the next member while this one lacks a part.
+      return this.setReady(this.isReady && this.keeper?.hasAllParts === true);
+    }
     const { group } = this.folder.state;
     if (group === null) this.form();
     else this.keep(group);
     this.addresses.follow(this.peers.contacts);
     this.announce();
+  }
+
+  /** Clients wait for this work, so it goes on during a rest and a stop. */
+  private administer(): void {
+    const { group } = this.folder.state;
+    this.administrator.attach(this.keeper?.server ?? this.moveIn?.server ?? null);
+    this.administrator.look(group && new Outlook(this.report, group, this.peers.contacts));
   }
 
   private watchServer(): void {
@@ -313,7 +377,7 @@ export class Member {
       case 'move-in':
         if (formation.follower !== self || source === null)
           return [`Waiting for ${formation.follower}, which copies the data.`];
-        this.moveIn ??= new MoveIn(this.keeperContext(), source);
+        this.moveIn ??= new MoveIn(this.keeperContext(), source, this.administrator);
         return [this.moveIn.look()];
       case 'found': {
         const layout = list.isCluster ? firstLayout(formation.reports) : null;
@@ -323,8 +387,8 @@ export class Member {
         return [];
       }
       case 'join': {
-        const { group, secret } = formation;
-        folder.save({ group, secret, name: self }, announce(`Joined the group ${group.id}.`));
+        const { group, secret, keyring } = formation;
+        folder.save({ group, secret, keyring, name: self }, announce(`Joined the group ${group.id}.`));
         return [];
       }
       case 'conflict':
@@ -344,10 +408,13 @@ export class Member {
     this.peers.watch([...namesToAsk(outlook), ...formerNames, ...(this.successors ?? [])]);
     if (this.phase === 'retired') return;
     if (outlook.isStranger) return this.stop(this.strangerError());
-    if (keeper === null) return this.begin(outlook);
-    if (!admitter.keeps(outlook)) return this.withdraw(keeper, () => undefined);
-    this.passwords.learn(outlook.others);
+    const isBehind = this.secretKeeper.adopt(outlook.contacts);
+    if (keeper === null) return isBehind ? undefined : this.begin(outlook);
+    if (!isBehind && !admitter.keeps(outlook)) return this.withdraw(keeper, () => undefined);
+    this.passwords.learn(outlook);
     const condition = keeper.look(outlook);
+    if (condition.hasLogins) this.noteLogins(outlook);
+    this.secretKeeper.look(outlook);
     repair.look(outlook, keeper.server, keeper.hasAllParts);
     this.tell([...condition.notes, ...admitter.notes, ...disagreements(outlook)]);
     this.groupLog.look(outlook, keeper.proxy?.counters.pausedMs ?? 0);
@@ -356,6 +423,25 @@ export class Member {
       folder.save({ wasListed: true }, () => undefined);
     if (condition.mayRetire && folder.state.wasListed && folder.pending === null)
       this.retire(keeper, outlook);
+  }
+
+  /** A replica's link outlasts its password. */
+  private noteLogins(outlook: Outlook): void {
+    const {
+      appliedKeyring: former,
+      folder: { keyring },
+    } = this;
+    this.appliedKeyring = keyring;
+    if (
+      former === null ||
+      keyring.step !== 'settled' ||
+      (former.step === 'settled' && former.secret === keyring.secret)
+    )
+      return;
+    const kind = outlook.list.isCluster ? 'clients' : 'server';
+    this.administrator.keepOnlyReplicas(
+      membersIn(outlook).map((name) => formatAddress(addressOf(name, kind))),
+    );
   }
 
   /** Makes the keeper, when the member is admitted. */
@@ -368,13 +454,16 @@ export class Member {
     this.successors = null;
     if (!admitter.admits(outlook))
       return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(outlook)] : []);
+    if (folder.state.hasLeft === true && !outlook.others.some(({ name }) => listsThis(name)))
+      return this.tell([`${settings.self} has left the group. It returns when the others list it again.`]);
     // The group may have ended durable mode while this member had left. Then it joins as a new one does.
     const size = outlook.others.at(0)?.group?.size;
     const hasShrunk =
       size?.acknowledgements === 0 && outlook.group.size.acknowledgements > 0 && outlook.others.length === 1;
     if (hasShrunk && !folder.state.wasListed)
       return folder.save({ group: { ...outlook.group, size } }, () => this.lookSoon());
-    this.passwords.learn(outlook.others);
+    if (folder.state.hasLeft === true) return folder.save({ hasLeft: false }, () => this.lookSoon());
+    this.passwords.learn(outlook);
     this.moveIn = null;
     if (settings.source !== null && !folder.state.hasMovedIn)
       this.log.warning('--replicate-from is ignored, because the group is formed.');
@@ -409,7 +498,9 @@ export class Member {
       Math.max(0, downAfterMs - PEER_TIMEOUT_MS),
     );
     this.setReady(
-      this.isReady ? hasAllParts && !isLate && !isCutOff : hasAllParts && works && isAcknowledged,
+      this.isReady
+        ? hasAllParts && !isLate && !isCutOff
+        : hasAllParts && works && isAcknowledged && !this.administrator.isInDoubt,
     );
   }
 
@@ -421,7 +512,7 @@ export class Member {
 
   private retire(keeper: Keeper, { successors }: Outlook): void {
     this.successors = successors?.map(({ name }) => name) ?? [];
-    this.folder.save({ wasListed: false }, () => undefined);
+    this.folder.save({ wasListed: false, hasLeft: true }, () => undefined);
     this.withdraw(keeper, () =>
       this.log.notice(
         'This member has left the group, because the others do not list it. It can be stopped.',
@@ -443,23 +534,20 @@ export class Member {
   }
 
   private keeperContext(): KeeperContext {
-    const { machine, settings, folder, log, passwords, users } = this;
+    const { machine, settings, folder, log, passwords, users, ledger } = this;
     return {
       machine,
       settings,
       folder,
       log,
       users,
+      ledger,
       serverWatch: this.serverWatch,
       configurationFacts: () => ({ settings, users, passwordHashes: passwords.acceptedHashes }),
       mayStart: (kind) => this.keeper === null || this.repair.mayStart(kind),
       onChange: () => this.lookSoon(),
       onFailure: (error) => this.stop(error),
     };
-  }
-
-  private get users(): Users {
-    return new Users(this.machine.platform.hash, this.folder.state.secret);
   }
 
   // The other members
@@ -469,6 +557,7 @@ export class Member {
     const text = JSON.stringify(this.report, (key, value: unknown) =>
       key === 'offset' || key === 'notes' || key === 'newestMs' ? undefined : value,
     );
+    this.announcedLedger = `${this.ledger.digest} ${this.accessReport.appliedLedger}`;
     if (text === this.announced) return;
     this.announced = text;
     this.revision++;
@@ -480,7 +569,8 @@ export class Member {
   }
 
   private request(): PeerRequest {
-    const { group } = this.folder.state;
+    const { group, names } = this.folder.state;
+    const { keyring } = this.folder;
     return {
       groupToken: group === null ? null : this.users.peerToken,
       groupId: group?.id,
@@ -488,45 +578,101 @@ export class Member {
       wantsSecret: this.keeper === null,
       sender: { name: this.settings.self, stamp: this.stamp },
       order: null,
+      keyring: {
+        origin: keyring.origin,
+        serial: keyring.serial,
+        stamp: stampOf(this.machine.platform.hash, keyring),
+      },
+      ledger: this.ledger.digest,
+      isNew: names === undefined && !this.folder.state.wasListed,
+      wantsTurn: this.administrator.turns.isWanted,
     };
   }
 
-  private answer(request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void): void {
-    const { group, secret } = this.folder.state;
-    const { hash } = this.machine.platform;
-    const { groupToken } = request;
-    const hasSecret =
-      groupToken !== null && hash.sha256Hex(groupToken) === hash.sha256Hex(this.users.peerToken);
-    const hasPassword = this.passwords.accepts(request.passwordTokens);
-    if (group !== null && groupToken !== null) {
-      // Copies get their new secret one by one.
-      const isSeparating =
-        hasPassword && request.groupId === group.id && (request.wantsSecret || this.keeper === null);
-      if (!hasSecret && !isSeparating)
-        return reply(new ReplyError('OTHERGROUP This member belongs to another group.'));
-    } else if (!hasPassword) {
-      return reply(new ReplyError('WRONGPASS The password is missing or wrong.'));
-    }
-    const answer = (outcome: string | null): void =>
-      reply({
-        report: this.report,
-        stamp: this.stamp,
-        secret: request.wantsSecret && !hasSecret && this.keeper !== null ? secret : null,
-        outcome,
-      });
-    if (request.sender !== null) this.peers.onVisit(request.sender);
-    if (request.order === null) return answer(null);
-    this.log.notice(`The operator orders ${request.order}.`);
-    this.carryOut(request.order, (refusal) =>
-      refusal === null ? answer('OK') : reply(new ReplyError(`REFUSED ${refusal}`)),
-    );
+  private take(answer: PeerAnswer): PeerAnswer {
+    const { report, ledger, secret } = answer;
+    const { group } = this.folder.state;
+    if (group === null || report.group?.id !== group.id) return answer;
+    if (ledger !== undefined) this.ledger.merge(ledger);
+    const keyring =
+      answer.keyring ?? (secret === null ? null : firstKeyring(this.machine.platform.hash, secret));
+    // Another secret of the same origin is an earlier or later one, and no sign of a separation.
+    return keyring?.origin === this.folder.keyring.origin ? { ...answer, secret: null } : answer;
   }
 
-  private carryOut(order: Order, done: (refusal: string | null) => void): void {
-    const { keeper, moveIn, folder } = this;
+  private askLeads(name: MemberName, callback: (leads: boolean) => void): void {
+    const { platform, network } = this.machine;
+    const connection = new ClientConnection(
+      { timers: platform.timers, network },
+      { address: addressOf(name, 'peers') },
+    );
+    askMember(connection, { ...this.request(), sender: null, order: 'prove-lead' }, PROOF_MS, (answer) => {
+      connection.close();
+      callback(!isError(answer) && answer.report.name === name);
+    });
+  }
+
+  private answer(request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void): void {
+    const { folder, ledger, settings } = this;
     const { group } = folder.state;
+    const { keyring } = folder;
+    const { hash } = this.machine.platform;
+    const { groupToken, sender, order } = request;
+    const entry = decideEntry(request, {
+      groupId: group?.id ?? null,
+      keyring,
+      hasRotated: firstKeyring(hash, keyring.secret).origin !== keyring.origin,
+      names: group === null ? [] : [...membersIn({ list: settings.list, group }), ...keyring.names],
+      hasParts: this.keeper !== null,
+      hasSecret: groupToken !== null && this.users.accepts('peer', groupToken),
+      hasPassword: this.passwords.accepts(request.passwordTokens),
+    });
+    if ('refusal' in entry) return reply(new ReplyError(entry.refusal));
+    const { isFellow, getsKeyring, getsSecret } = entry;
+    const hasOtherLedger = request.ledger !== undefined && request.ledger !== ledger.digest;
+    const grantsTurn =
+      isFellow &&
+      sender !== null &&
+      this.administrator.turns.onRequest(sender.name, request.wantsTurn === true);
+    const answer: OrderDone = (refusal, results) =>
+      reply(
+        refusal !== null
+          ? new ReplyError(`REFUSED ${refusal}`)
+          : {
+              report: this.report,
+              stamp: this.stamp,
+              secret: getsSecret ? keyring.secret : null,
+              keyring: getsKeyring && request.keyring?.stamp !== stampOf(hash, keyring) ? keyring : undefined,
+              ledger: isFellow && hasOtherLedger ? ledger.shared : undefined,
+              grantsTurn,
+              outcome: order === null ? null : 'OK',
+              ...results,
+            },
+      );
+    if (sender !== null) this.peers.onVisit(sender);
+    if (order === null) answer(null);
+    else this.carryOut(order, request.subject ?? '', answer);
+  }
+
+  private carryOut(order: Order, subject: string, done: OrderDone): void {
+    const { keeper, moveIn, folder, ledger, administrator } = this;
+    const { group } = folder.state;
+    if (order === 'prove-lead') {
+      if (administrator.link === null) return done('this member has no server');
+      return administrator.link.askLeads((leads) => done(leads ? null : 'its server is not the master'));
+    }
+    if (order === 'list-changes') {
+      const { changes, files } = ledger.content;
+      return done(null, { changes: listChanges(changes, files ?? [], [this.report, ...this.otherReports]) });
+    }
+    this.log.notice(`The operator orders ${order}.`);
     if (this.phase !== 'running' || folder.pending !== null)
       return done('this member is busy or has ended; try again');
+    if (order === 'revert' || order === 'rotate-secret') {
+      if (keeper === null || group === null) return done('this member takes no part in a group');
+      if (order === 'revert') return administrator.revert(subject, done);
+      return this.secretKeeper.rotate(new Outlook(this.report, group, this.peers.contacts), done);
+    }
     if (order === 'separate') {
       if (keeper !== null || group === null) return done('this member is no copy');
       return done(this.admitter.separateByOrder(new Outlook(this.report, group, this.peers.contacts)));
@@ -538,6 +684,7 @@ export class Member {
     }
     if (moveIn === null || folder.state.hasMovedIn)
       return done('this member follows no server of --replicate-from');
+    if (order === 'inspect-source') return moveIn.inspect(done, (remarks) => done(null, { remarks }));
     const formation = decideFormation(this.report, this.peers.contacts, () => '');
     if (formation.kind === 'wait') return done(`the group could not be formed. ${formation.notes.join(' ')}`);
     moveIn.takeOver(order === 'take-over', done);

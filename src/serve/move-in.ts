@@ -1,14 +1,18 @@
 /**
  * `--replicate-from`: before the formation, one member's server follows a running Redis or Valkey.
  *
- * At the operator's order the source is made to refuse writes, and this server gets the last ones. Then it ends, and its files
+ * At the operator's order the member takes over the source's users and settings. The source is made to refuse writes, and this server gets the last ones. Then it ends, and its files
  * become the data of the group.
  */
+import { partsOf } from '../administration/changes.js';
 import { formatAddress } from '../client/address.js';
 import { ClientConnection } from '../client/connection.js';
 import { reasonOf } from '../client/errors.js';
 import { infoFields } from '../client/info.js';
 import { ReplyError, type Reply } from '../client/reply.js';
+import { textFromBytes } from '../resp/ascii.js';
+import type { Administrator } from './access/administrator.js';
+import { accessOfSource, SOURCE_QUESTIONS, type SourceAccess } from './access/source-access.js';
 import type { KeeperContext } from './keepers/keeper.js';
 import { serverLines } from './parts/configuration.js';
 import type { Part } from './parts/part.js';
@@ -24,12 +28,13 @@ const FENCE = ['min-replicas-to-write', '1000000', 'min-replicas-max-lag', '10']
 type Done = (refusal: string | null) => void;
 
 export class MoveIn {
-  private readonly server: Part<OwnServer>;
+  readonly server: Part<OwnServer>;
   private isTakingOver = false;
 
   constructor(
     private readonly context: KeeperContext,
     private readonly source: Source,
+    private readonly administrator: Administrator,
   ) {
     this.server = serverPart(context, context.settings, context.users);
   }
@@ -53,19 +58,43 @@ export class MoveIn {
     if (this.isTakingOver) return done('another take-over is under way');
     if (!this.isCurrent) return done('the copy of the data is not complete yet');
     this.isTakingOver = true;
-    const { address, credentials, network } = this.source;
-    const { timers } = this.context.machine.platform;
-    const connection = new ClientConnection(
-      { timers, network },
-      { address, ...credentials, callTimeoutMs: TIMEOUT_MS },
-    );
+    const connection = this.connect();
     const finish: Done = (refusal) => {
       connection.close();
       this.isTakingOver = false;
       done(refusal);
     };
-    if (fences) this.fence(connection, finish);
-    else this.catchUp(connection, finish);
+    this.readAccess(connection, finish, ({ assignments, remarks }) => {
+      for (const remark of remarks) this.context.log.warning(remark);
+      const goOn = (): void => (fences ? this.fence(connection, finish) : this.catchUp(connection, finish));
+      // An earlier attempt may have brought users that the source has deleted since.
+      const former = this.context.ledger.content.changes.list.filter(
+        ({ subject }) => !assignments.some(([each]) => each === subject),
+      );
+      this.administrator.record([
+        ...former.map(({ subject }) => ({ subject, words: null, overrides: [] })),
+        ...assignments.map(([subject, words]) => ({ subject, words, overrides: [] })),
+      ]);
+      this.whenSaved(finish, goOn);
+    });
+  }
+
+  /** Tells what a take-over would bring along, and what it would leave behind. */
+  inspect(onRefusal: Done, onRemarks: (remarks: readonly string[]) => void): void {
+    const connection = this.connect();
+    const refuse: Done = (refusal) => {
+      connection.close();
+      onRefusal(refusal);
+    };
+    this.readAccess(connection, refuse, ({ assignments, remarks }) => {
+      connection.close();
+      const subjects = assignments.map(([subject]) => subject).join(', ');
+      onRemarks(
+        [...(subjects === '' ? [] : [`The group gets from the source: ${subjects}.`]), ...remarks].map(
+          (text) => textFromBytes(text),
+        ),
+      );
+    });
   }
 
   stop(callback: () => void): void {
@@ -78,6 +107,64 @@ export class MoveIn {
     const isRewriting =
       info?.get('aof_rewrite_in_progress') !== '0' || info.get('aof_rewrite_scheduled') !== '0';
     return info?.get('master_link_status') === 'up' && !isRewriting;
+  }
+
+  private connect(): ClientConnection {
+    const { address, credentials, network } = this.source;
+    const { timers } = this.context.machine.platform;
+    return new ClientConnection({ timers, network }, { address, ...credentials, callTimeoutMs: TIMEOUT_MS });
+  }
+
+  private readAccess(
+    connection: ClientConnection,
+    onFailure: Done,
+    then: (access: SourceAccess) => void,
+  ): void {
+    const replies: Reply[] = [];
+    for (const question of SOURCE_QUESTIONS) {
+      connection.ask(question, (error, reply) => {
+        if (replies.push(reply) < SOURCE_QUESTIONS.length) return;
+        if (error !== null) return onFailure(`the source does not answer: ${reasonOf(error)}`);
+        this.sift(accessOfSource(replies, this.context.configurationFacts().passwordHashes), onFailure, then);
+      });
+    }
+  }
+
+  /** Leaves out what the server would refuse, and what the operator has put into `--config`. */
+  private sift(
+    { assignments, remarks }: SourceAccess,
+    onFailure: Done,
+    then: (access: SourceAccess) => void,
+  ): void {
+    const { link } = this.administrator;
+    if (link === null) return onFailure('the server of this member does not run');
+    link.check(assignments, (problems) => {
+      if (!problems) return onFailure('the server of this member does not answer');
+      const reasons = assignments.map(([subject], index) =>
+        link.files?.some(([each]) => each === subject) === true
+          ? `--config has that ${partsOf(subject).kind}`
+          : problems[index],
+      );
+      const left = assignments.flatMap(([subject], index) =>
+        reasons[index] === null ? [] : [`The ${subject} of the source stays behind: ${reasons[index]}.`],
+      );
+      then({
+        assignments: assignments.filter((_, index) => reasons[index] === null),
+        remarks: [...remarks, ...left],
+      });
+    });
+  }
+
+  private whenSaved(onFailure: Done, then: () => void): void {
+    const { clock, timers } = this.context.machine.platform;
+    const endMs = clock.monotonicMs() + TIMEOUT_MS;
+    const timer = timers.every(CHECK_MS, () => {
+      const { isSaved } = this.context.ledger;
+      if (!isSaved && clock.monotonicMs() < endMs) return;
+      timer.cancel();
+      if (isSaved) then();
+      else onFailure('this member cannot save the users of the source');
+    });
   }
 
   private fence(connection: ClientConnection, done: Done): void {

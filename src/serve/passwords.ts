@@ -1,35 +1,57 @@
 /**
  * The passwords that clients may use. Members get a new one at different times, and a client of any member reaches the master.
  * So each member accepts its own passwords and those of the others.
+ *
+ * When no member that answers has a password any more, the group gives it up, and an old file does not bring it back. It returns when
+ * it is written into the file of a running member, or when most members have it.
  */
 import type { Platform } from '../platform/platform.js';
-import type { MemberName } from './member-list.js';
+import type { Ledger, PasswordRecord } from './access/ledger.js';
+import type { Outlook } from './decisions/outlook.js';
+import { majorityOf, type MemberName } from './member-list.js';
 import type { Report } from './report.js';
 import type { AccessSettings } from './settings.js';
 import { passwordHash, passwordToken } from './users.js';
 
 /** The passwords of a silent member stay for this time, which covers its restart. */
 const KEPT_MS = 10_000;
+/** The news that a password has returned can arrive before the report of the member that has it. */
+const RETURN_MS = 3000;
+/** The hash of no password. An empty list would let everybody in. */
+const NOBODY = '0'.repeat(64);
 
 export class Passwords {
   private readonly others = new Map<
     MemberName,
     { readonly hashes: readonly string[]; readonly heardAtMs: number }
   >();
+  private formerOwnHashes: readonly string[];
+  /** Since when no member has had a password that has returned, by its hash and version. */
+  private readonly missedSinceMs = new Map<string, number>();
 
+  /** @param ledger null for a proxy that is no member */
   constructor(
     private readonly platform: Pick<Platform, 'hash' | 'clock'>,
     private readonly settings: Pick<AccessSettings, 'passwords'>,
-  ) {}
+    private readonly ledger: Ledger | null,
+  ) {
+    this.formerOwnHashes = this.ownHashes;
+  }
 
   get ownHashes(): string[] {
     return this.settings.passwords().map((password) => passwordHash(this.platform.hash, password));
   }
 
   get acceptedHashes(): string[] {
-    return [
-      ...new Set([...this.ownHashes, ...[...this.others.values()].flatMap(({ hashes }) => hashes)]),
-    ].sort();
+    const held = this.heldHashes;
+    const accepted = held.filter((hash) => !this.isGivenUp(hash));
+    if (accepted.length > 0 || held.length === 0) return accepted;
+    const inUse = this.records.filter(({ hash }) => !this.isGivenUp(hash)).map(({ hash }) => hash);
+    return inUse.length > 0 ? inUse : [NOBODY];
+  }
+
+  get hasGivenUpPassword(): boolean {
+    return this.ownHashes.some((hash) => this.isGivenUp(hash));
   }
 
   get ownTokens(): string[] {
@@ -43,13 +65,55 @@ export class Passwords {
     return tokens.some((token) => accepted.includes(hash.sha256Hex(token)));
   }
 
-  /** @param reports those of the other members of the group */
-  learn(reports: readonly Report[]): void {
+  learn(outlook: Outlook): void {
     const nowMs = this.platform.clock.monotonicMs();
-    for (const { name, passwordHashes } of reports)
+    for (const { name, passwordHashes } of outlook.others)
       this.others.set(name, { hashes: passwordHashes, heardAtMs: nowMs });
     for (const [name, { heardAtMs }] of this.others)
       if (nowMs - heardAtMs > KEPT_MS) this.others.delete(name);
+    this.ledger?.notePasswords(this.newRecords(outlook, nowMs));
+  }
+
+  private newRecords(outlook: Outlook, nowMs: number): PasswordRecord[] {
+    const { records, heldHashes, ownHashes, formerOwnHashes } = this;
+    const { names } = outlook.list;
+    this.formerOwnHashes = ownHashes;
+    const listed = names.flatMap((name): Report | [] => outlook.reportOf(name) ?? []);
+    const returns = (hash: string): boolean =>
+      (ownHashes.includes(hash) && !formerOwnHashes.includes(hash)) ||
+      listed.filter(({ passwordHashes }) => passwordHashes.includes(hash)).length >= majorityOf(names.length);
+    const isDropped = ({ hash, version }: PasswordRecord): boolean => {
+      const key = `${hash} ${version}`;
+      if (heldHashes.includes(hash) || !outlook.hasMajority || !outlook.hasAskedAll) {
+        this.missedSinceMs.delete(key);
+        return false;
+      }
+      if (!this.missedSinceMs.has(key)) this.missedSinceMs.set(key, nowMs);
+      return version === 1 || nowMs - (this.missedSinceMs.get(key) ?? nowMs) >= RETURN_MS;
+    };
+    return [
+      ...ownHashes
+        .filter((hash) => !records.some((each) => each.hash === hash))
+        .map((hash) => ({ hash, version: 1 })),
+      ...records
+        .filter((record) => (this.isGivenUp(record.hash) ? returns(record.hash) : isDropped(record)))
+        .map(({ hash, version }) => ({ hash, version: version + 1 })),
+    ];
+  }
+
+  private get records(): readonly PasswordRecord[] {
+    return this.ledger?.content.passwords ?? [];
+  }
+
+  /** The passwords in the settings of the members. */
+  private get heldHashes(): string[] {
+    return [
+      ...new Set([...this.ownHashes, ...[...this.others.values()].flatMap(({ hashes }) => hashes)]),
+    ].sort();
+  }
+
+  private isGivenUp(hash: string): boolean {
+    return this.records.some((record) => record.hash === hash && record.version % 2 === 0);
   }
 
   private tokensOf(hashes: readonly string[]): string[] {

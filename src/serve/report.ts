@@ -78,6 +78,25 @@ export interface Run {
   readonly runId: string;
 }
 
+/** A member's share in the users, settings and secret of its group (access/). */
+export interface AccessReport {
+  /** The digest of the ledger, which changes when the others have to fetch it. */
+  readonly ledger: string;
+  /** The same digest, when the ledger is on disk and in force at the server. */
+  readonly appliedLedger: string | null;
+  readonly isInformed: boolean;
+  /** The server may lack an acknowledged change. */
+  readonly isInDoubt: boolean;
+  /** The fingerprint of each user and directive of the group in `--config`; null if no server has read that file. */
+  readonly files: readonly (readonly [subject: string, fingerprint: string])[] | null;
+  /** The stamp of the keyring, and the same one when the parts have its passwords. */
+  readonly keyring: string;
+  readonly appliedKeyring: string | null;
+  readonly isChangingSecret: boolean;
+  /** The member's settings have a password that the group has given up. */
+  readonly hasOldPassword: boolean;
+}
+
 export interface Report {
   readonly name: MemberName;
   /** Stays as long as the member's folder. */
@@ -115,6 +134,8 @@ export interface Report {
   readonly notes: readonly string[];
   /** Absent in 0.2.0, whose witness does not vote. */
   readonly knowsWitnesses?: boolean;
+  /** Absent in releases whose members keep no users and settings for the group. */
+  readonly access?: AccessReport;
   /** Only with `--backup`. */
   readonly backup?: BackupReport;
   /** The last command that has stalled the server, for some minutes. */
@@ -150,6 +171,18 @@ const stallShape: Shape<StallReport> = v.object({
   client: v.string(),
   sinceMs: count,
   outcome: v.picklist(STALL_OUTCOMES),
+});
+
+const accessShape: Shape<AccessReport> = v.object({
+  ledger: hex,
+  appliedLedger: v.nullable(hex),
+  isInformed: v.boolean(),
+  isInDoubt: v.boolean(),
+  files: v.nullable(v.array(v.strictTuple([v.string(), hex]))),
+  keyring: hex,
+  appliedKeyring: v.nullable(hex),
+  isChangingSecret: v.boolean(),
+  hasOldPassword: v.boolean(),
 });
 
 export const reportShape: Shape<Report> = v.object({
@@ -188,6 +221,7 @@ export const reportShape: Shape<Report> = v.object({
   sentinel: v.nullable(v.object({ master: memberName, epoch: count, servers: names, sentinels: names })),
   notes: v.array(v.string()),
   knowsWitnesses: v.optional(v.boolean()),
+  access: v.optional(accessShape),
   backup: v.optional(backupShape),
   stall: v.optional(stallShape),
 });

@@ -2,13 +2,16 @@
  * The users with which the parts of members log in. Their passwords follow from the group's secret, which a member gets when it
  * joins. So the password of clients can change without touching a link between members.
  */
+import { OWN_USER_PREFIX } from '../administration/protocol.js';
 import type { Credentials } from '../client/credentials.js';
 import type { Hashing } from '../platform/platform.js';
 import { bytesFromText } from '../resp/ascii.js';
+import type { Keyring } from './access/keyring.js';
 import type { PartKind } from './settings.js';
 
 export type User = 'replica' | 'sentinel' | 'proxy' | 'member';
 
+const MOST_DIGESTS = 100;
 const HELLO = '&__sentinel__:hello';
 
 const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>> = {
@@ -16,12 +19,12 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
     replica: '+ping +psync +replconf',
     sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
     proxy: '+ping +role +info +script|load +client|unblock +client|list',
-    member: '+info +config|set +acl|setuser +replicaof +failover',
+    member: '+info +config|set +acl|setuser +replicaof +failover +member +dbsize +role',
   },
   node: {
     replica: '+ping +psync +replconf +role +cluster +client|info +client|kill +client|setname +@write ~*',
     proxy: '+ping +role +info +script|load +client|unblock +client|list +cluster|nodes',
-    member: '+info +config|set +acl|setuser +cluster',
+    member: '+info +config|set +acl|setuser +cluster +member +dbsize +role',
   },
   sentinel: {
     sentinel: `+ping +info +publish +client|setname +sentinel ${HELLO}`,
@@ -32,9 +35,13 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
 };
 
 export class Users {
+  /** A member needs the same few digests at each look. */
+  private readonly digests = new Map<string, string>();
+
+  /** @param keyring gives the present secrets, which change while the parts run */
   constructor(
     private readonly hash: Hashing,
-    private readonly secret: string,
+    private readonly keyring: () => Pick<Keyring, 'secret' | 'other'>,
   ) {}
 
   /** Shows other members that this one has the secret. */
@@ -47,36 +54,77 @@ export class Users {
     return this.derive('renewal');
   }
 
+  /** The password is the present one at each reading. */
   loginOf(user: User): Required<Pick<Credentials, 'username' | 'password'>> {
-    return { username: `vedette-${user}`, password: this.derive(user) };
+    const derive = (): string => this.derive(user);
+    return {
+      username: `${OWN_USER_PREFIX}${user}`,
+      get password() {
+        return derive();
+      },
+    };
+  }
+
+  /** The time to compare two digests tells nothing about a password. */
+  accepts(purpose: User | 'peer', password: string): boolean {
+    return this.acceptedHashes(purpose).includes(this.hash.sha256Hex(password));
   }
 
   /** The lines of a configuration file that define the users. */
   lines(part: PartKind | 'node', clientHashes: readonly string[]): string[] {
-    const own = Object.entries(RIGHTS[part]).map(([user, rights]) => {
-      const { username, password } = this.loginOf(user as User);
-      return `user ${username} on #${this.hash.sha256Hex(password)} ${rights}`;
-    });
-    const names = Object.keys(RIGHTS[part]).map((user) => this.loginOf(user as User).username);
+    const names = usersOf(part).map((user) => this.loginOf(user).username);
+    const own = usersOf(part).map(
+      (user, index) => `user ${names[index]} on ${this.passwordRules(user).join(' ')} ${RIGHTS[part][user]}`,
+    );
     return [
-      `user default on ${this.passwordRules(clientHashes).join(' ')} ~* &* +@all`,
+      `user default on ${this.defaultRules(clientHashes).join(' ')} ~* &* +@all`,
       ...own,
       `maxclients-exempt-users "${names.join(' ')}"`,
     ];
   }
 
-  /** The ACL rules that give the default user exactly these passwords. */
-  passwordRules(clientHashes: readonly string[]): string[] {
-    if (clientHashes.length === 0) return ['nopass'];
+  /** The commands that give the users of a running part exactly the present passwords. */
+  passwordCommands(part: PartKind | 'node', clientHashes: readonly string[]): string[][] {
     return [
-      'resetpass',
-      ...[...clientHashes, this.hash.sha256Hex(this.renewalPassword)].map((hash) => `#${hash}`),
+      ['ACL', 'SETUSER', 'default', ...this.defaultRules(clientHashes)],
+      ...usersOf(part).map((user) => [
+        'ACL',
+        'SETUSER',
+        this.loginOf(user).username,
+        ...this.passwordRules(user),
+      ]),
     ];
   }
 
-  private derive(purpose: string): string {
-    return this.hash.sha256Hex(`${this.secret} ${purpose}`);
+  private defaultRules(clientHashes: readonly string[]): string[] {
+    return clientHashes.length === 0 ? ['nopass'] : this.passwordRules('renewal', clientHashes);
   }
+
+  private passwordRules(purpose: string, further: readonly string[] = []): string[] {
+    return ['resetpass', ...[...further, ...this.acceptedHashes(purpose)].map((hash) => `#${hash}`)];
+  }
+
+  private acceptedHashes(purpose: string): string[] {
+    const { secret, other } = this.keyring();
+    return (other === null ? [secret] : [secret, other]).map((each) =>
+      this.digestOf(this.derive(purpose, each)),
+    );
+  }
+
+  private derive(purpose: string, secret = this.keyring().secret): string {
+    return this.digestOf(`${secret} ${purpose}`);
+  }
+
+  private digestOf(text: string): string {
+    if (this.digests.size > MOST_DIGESTS) this.digests.clear();
+    const digest = this.digests.get(text) ?? this.hash.sha256Hex(text);
+    this.digests.set(text, digest);
+    return digest;
+  }
+}
+
+function usersOf(part: PartKind | 'node'): User[] {
+  return Object.keys(RIGHTS[part]) as User[];
 }
 
 export function passwordHash(hash: Hashing, password: string): string {

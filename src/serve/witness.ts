@@ -35,9 +35,8 @@ export class Witness {
 
   /** Whether these are the words of the servers' AUTH. */
   accepts([, username, password = '']: readonly string[]): boolean {
-    const { hash } = this.context.machine.platform;
-    const login = this.context.users.loginOf('replica');
-    return username === login.username && hash.sha256Hex(password) === hash.sha256Hex(login.password);
+    const { users } = this.context;
+    return username === users.loginOf('replica').username && users.accepts('replica', password);
   }
 
   /** Answers REPLCONF PREPARE. */

@@ -16,6 +16,7 @@ import type { Listener, Platform, Timer } from '../platform/platform.js';
 import { SteadyClock } from '../platform/steady-clock.js';
 import { ChunkPool } from '../resp/output-buffer.js';
 import { Acl } from './acl/acl.js';
+import type { Administration } from './administration.js';
 import { BeforeReplies } from './before-replies.js';
 import type { Client } from './clients/client.js';
 import { addressOf, Clients } from './clients/clients.js';
@@ -149,6 +150,8 @@ export class Server {
 
   /** Set in cluster mode; null without it. */
   cluster: ClusterMessaging | null = null;
+  /** Set under `vedette serve`; null otherwise. */
+  administration: Administration | null = null;
   /** Set by replication, shown by HELLO. */
   role: 'master' | 'replica' = 'master';
   /** Set by replication, shown by INFO. */

@@ -37,7 +37,7 @@ function withFalseAgreement(): () => void {
       if (ownGroup !== null || hasFirstGroup) return contacts;
       for (const report of reports.filter(({ group }) => group !== null)) {
         const agreeing = { ...report, group: null, hasData: false, roster: emptyRoster ?? null };
-        contacts.set(report.name, { kind: 'answered', secret: null, report: agreeing });
+        contacts.set(report.name, { kind: 'answered', secret: null, report: agreeing, round: 0 });
       }
       return contacts;
     },

@@ -181,8 +181,17 @@ export interface MemberNote {
   readonly command: string | null;
 }
 
+/** What a member has in its `--config` and its password file. */
+export interface MemberFiles {
+  readonly name: string;
+  /** The fingerprint of each user and directive of the group; null if the member has not read them. */
+  readonly lines: ReadonlyMap<string, string> | null;
+  readonly hasOldPassword: boolean;
+}
+
 export interface Served {
   readonly roster?: () => Roster;
+  readonly files?: () => readonly MemberFiles[];
   readonly troubles?: () => readonly MemberTrouble[];
   /** The directives that a member sets itself, each with the flag or other means that decides it. */
   readonly reservedDirectives: Readonly<Record<string, string>>;

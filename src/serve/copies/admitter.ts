@@ -9,13 +9,13 @@ import {
   separatedMember,
   type AdmissionFacts,
   type Objection,
+  type SeparatedGroup,
 } from '../decisions/admission.js';
 import type { Outlook } from '../decisions/outlook.js';
 import type { Folder } from '../folder.js';
 import { Lasting } from '../keepers/lasting.js';
 import { addressOf, describeList, isMemberName, nameAt, type MemberName } from '../member-list.js';
 import { Peers, type PeersOwner } from '../peers/peers.js';
-import type { Group } from '../report.js';
 import type { Machine, MemberSettings } from '../settings.js';
 import { forgetOriginal, renamedGroup, renamingIn } from './separation.js';
 
@@ -49,7 +49,10 @@ export class Admitter {
     const { machine, settings, folder } = context;
     const { timers, clock } = machine.platform;
     const request: PeersOwner['request'] = () => ({ ...owner.request(), sender: null });
-    this.ownPlaces = new Peers({ timers, network: machine.network }, { ...owner, request });
+    this.ownPlaces = new Peers(
+      { timers, network: machine.network },
+      { onChange: () => owner.onChange(), request },
+    );
     this.lasting = new Lasting(clock);
     const { port } = addressOf(folder.state.name, 'clients');
     const lost = folder.state.machineAddresses?.filter(
@@ -147,10 +150,7 @@ export class Admitter {
    * @param separated the group of a member that has gone first
    * @returns the problem, or null
    */
-  private separate(
-    facts: AdmissionFacts,
-    separated: { readonly group: Group; readonly secret: string } | null,
-  ): string | null {
+  private separate(facts: AdmissionFacts, separated: SeparatedGroup | null): string | null {
     const { folder, settings, machine, log } = this.context;
     const { self, list, machineAddresses } = settings;
     const rename = renamingIn(facts);
@@ -162,12 +162,22 @@ export class Admitter {
       this.notes = [problem];
       return problem;
     }
-    const { group, secret } = separated ?? {
+    const { group, secret, keyring } = separated ?? {
       group: renamedGroup(facts.group, rename),
       secret: machine.platform.hash.sha256Hex(`${folder.state.secret} separated ${describeList(list)}`),
     };
     const names = [...new Set(facts.formerNames.map(rename))].filter((name) => list.names.includes(name));
-    folder.save({ group, secret, name: self, formerName: facts.savedName, names, machineAddresses }, () => {
+    const change = {
+      group,
+      secret,
+      keyring,
+      name: self,
+      formerName: facts.savedName,
+      names,
+      machineAddresses,
+      hasLeft: false,
+    };
+    folder.save(change, () => {
       log.notice(
         `The folder was that of ${facts.savedName}. From now on this group is separate from the original one.`,
       );

@@ -4,6 +4,7 @@
  * A copy of a folder has the group's secret and addresses, so its parts would serve the original group. The parts therefore start
  * only when the member has asked at the places where its original would be.
  */
+import type { Keyring } from '../access/keyring.js';
 import { describeList, majorityOf, type MemberList, type MemberName } from '../member-list.js';
 import type { Contacts } from '../peers/peers.js';
 import type { Group, Report, Trouble } from '../report.js';
@@ -26,7 +27,7 @@ export interface AdmissionFacts {
 
 export interface Objection extends Trouble {
   /** A `copy` stays one when its original stops. A `clone` may be an outdated view of a member that has just restarted. */
-  readonly kind: 'copy' | 'twin' | 'clone' | 'list';
+  readonly kind: 'copy' | 'twin' | 'clone' | 'list' | 'removed';
 }
 
 export type Admission =
@@ -37,9 +38,17 @@ export type Admission =
   /** All members have new names. The old machines may return, so the group breaks with them. */
   | { readonly kind: 'separate' };
 
+export interface SeparatedGroup {
+  readonly group: Group;
+  readonly secret: string;
+  readonly keyring?: Keyring;
+}
+
 /** The reason why the parts must not run; null if none is known. */
 export function objectionTo(facts: AdmissionFacts): Objection | null {
-  return copiedFolder(facts) ?? takenName(facts) ?? loneList(facts) ?? foreignGroup(facts);
+  return (
+    copiedFolder(facts) ?? takenName(facts) ?? loneList(facts) ?? foreignGroup(facts) ?? formerSecret(facts)
+  );
 }
 
 /** For a member against which there is no objection. */
@@ -86,16 +95,16 @@ export function separatedMember({
   group,
   contacts,
   secret: ownSecret,
-}: AdmissionFacts): { readonly group: Group; readonly secret: string } | null {
+}: AdmissionFacts): SeparatedGroup | null {
   for (const contact of contacts.values()) {
     if (contact.kind !== 'answered' || contact.secret === null || contact.secret === ownSecret) continue;
-    const { report, secret } = contact;
+    const { report, secret, keyring } = contact;
     if (
       report.group?.id === group.id &&
       report.id !== own.id &&
       describeList(report.list) === describeList(own.list)
     )
-      return { group: report.group, secret };
+      return { group: report.group, secret, keyring };
   }
   return null;
 }
@@ -195,6 +204,21 @@ function foreignGroup(facts: AdmissionFacts): Objection | null {
   return stranger === undefined
     ? null
     : copyOf(own, `one from the running group of ${describeList(stranger.list)}`);
+}
+
+/** The others have changed the secret, and do not give it to this member. */
+function formerSecret({ own, contacts }: AdmissionFacts): Objection | null {
+  const [reason] = own.list.names.flatMap((name) => {
+    const contact = contacts.get(name);
+    return contact?.kind === 'removed' ? [contact.reason] : [];
+  });
+  if (reason === undefined) return null;
+  return {
+    kind: 'removed',
+    title: 'A member is out of its group',
+    text: `${own.name} is out of the group. ${reason}`,
+    command: null,
+  };
 }
 
 function hasNewListAgreed({ list }: Report, listed: readonly Report[]): boolean {

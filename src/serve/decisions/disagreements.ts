@@ -9,16 +9,24 @@ export function disagreements({ own, contacts, others }: Outlook): string[] {
     const contact = contacts.get(name);
     if (contact?.kind === 'answered' && contact.report.trouble !== undefined)
       return [sentenceOf(contact.report.trouble)];
+    if (contact?.kind === 'removed') return [];
     return contact !== undefined && 'reason' in contact ? [`${name} is missing: ${contact.reason}.`] : [];
   });
   const otherList = others.find(({ list }) => describeList(list) !== describeList(own.list));
   const otherPassword = others.find(
-    ({ passwordHashes }) => passwordHashes.join() !== own.passwordHashes.join(),
+    ({ passwordHashes, access }) =>
+      passwordHashes.join() !== own.passwordHashes.join() && access?.hasOldPassword !== true,
+  );
+  const oldPasswords = [own, ...others].flatMap(({ name, access }) =>
+    access?.hasOldPassword === true
+      ? [`${name} has a password that the group has given up. Clients cannot use it.`]
+      : [],
   );
   return [
     ...absent,
     ...(otherList === undefined ? [] : [differentLists(own, otherList)]),
-    ...(otherPassword === undefined
+    ...oldPasswords,
+    ...(otherPassword === undefined || own.access?.hasOldPassword === true
       ? []
       : [
           `${otherPassword.name} has another password than ${own.name}. Clients may use either until all members have the same.`,

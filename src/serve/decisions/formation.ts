@@ -5,6 +5,7 @@
  * report the same roster. A member that has heard a run never gets an older report of that member. So an answer from before a
  * restart or the loss of a disk cannot help to found a second group.
  */
+import type { Keyring } from '../access/keyring.js';
 import { dataMembers, describeList, majorityOf, type MemberName } from '../member-list.js';
 import type { Contacts } from '../peers/peers.js';
 import type { Group, Report } from '../report.js';
@@ -16,7 +17,7 @@ export type Formation =
   | { readonly kind: 'found'; readonly roster: string; readonly reports: readonly Report[] }
   /** This member is to follow the server of `--replicate-from`, or another one does. */
   | { readonly kind: 'move-in'; readonly follower: MemberName }
-  | { readonly kind: 'join'; readonly group: Group; readonly secret: string }
+  | { readonly kind: 'join'; readonly group: Group; readonly secret: string; readonly keyring?: Keyring }
   | { readonly kind: 'conflict'; readonly reason: string };
 
 export function decideFormation(
@@ -52,7 +53,14 @@ export function decideFormation(
 function findGroup(own: Report, contacts: Contacts): Formation | null {
   const offers = [...contacts.values()].flatMap((contact) => {
     if (contact.kind !== 'answered' || contact.report.group === null || contact.secret === null) return [];
-    return [{ group: contact.report.group, secret: contact.secret, report: contact.report }];
+    return [
+      {
+        group: contact.report.group,
+        secret: contact.secret,
+        keyring: contact.keyring,
+        report: contact.report,
+      },
+    ];
   });
   if (offers.length === 0) return null;
   // One of the silent members may show that the first offer comes from the folder of another group.
@@ -66,7 +74,7 @@ function findGroup(own: Report, contacts: Contacts): Formation | null {
   const { name, list } = best.report;
   if (list.isCluster !== own.list.isCluster)
     return { kind: 'wait', notes: [differentLists(own, best.report)] };
-  if (!own.hasData) return { kind: 'join', group: best.group, secret: best.secret };
+  if (!own.hasData) return { kind: 'join', group: best.group, secret: best.secret, keyring: best.keyring };
   const reason = `${name} has a group already, whose data would replace those in this member's folder. To join it, empty the folder.`;
   return { kind: 'conflict', reason };
 }

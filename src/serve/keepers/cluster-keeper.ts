@@ -12,9 +12,9 @@ import type { Part } from '../parts/part.js';
 import { startGroupProxy } from '../parts/proxy.js';
 import { serverPart, type OwnServer } from '../parts/views.js';
 import type { Layout, Report, Shard } from '../report.js';
-import { keepAcknowledgements } from './acknowledgements.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { Lasting } from './lasting.js';
+import { keepLogins } from './logins.js';
 
 /** An order that has had no effect is repeated after this time. */
 const REPEAT_MS = 1000;
@@ -26,7 +26,7 @@ export class ClusterKeeper implements Keeper {
   readonly proxy: Proxy;
   readonly witness = null;
   readonly server: Part<OwnServer>;
-  private readonly lasting: Lasting<'acknowledgements' | 'out' | 'stalled' | 'uneven' | 'ghosts' | 'leaving'>;
+  private readonly lasting: Lasting<'out' | 'stalled' | 'uneven' | 'ghosts' | 'leaving'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
@@ -72,14 +72,6 @@ export class ClusterKeeper implements Keeper {
       server.start(serverLines(context.configurationFacts(), { kind: 'node' }, false));
     }
     if (view !== null) {
-      const { passwordHashes } = context.configurationFacts();
-      keepAcknowledgements(server, 1, lasting, context.log);
-      server.ensure('passwords', [
-        'ACL',
-        'SETUSER',
-        'default',
-        ...context.users.passwordRules(passwordHashes),
-      ]);
       this.meet(outlook, view.nodes);
       this.forgetGhosts(outlook, view.nodes);
       if (layout !== null && shard !== undefined) this.takePlace(outlook, layout, shard, view.nodes);
@@ -101,7 +93,14 @@ export class ClusterKeeper implements Keeper {
           ]
         : []),
     ];
-    return { works, isAcknowledged, notes, mayRetire: lasting.hasHeld('leaving', isSuperseded, PATIENCE_MS) };
+    const hasLogins = keepLogins(server, 'node', context);
+    return {
+      works,
+      isAcknowledged,
+      hasLogins,
+      notes,
+      mayRetire: lasting.hasHeld('leaving', isSuperseded, PATIENCE_MS),
+    };
   }
 
   acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void {

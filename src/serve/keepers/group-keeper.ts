@@ -3,6 +3,7 @@
  *
  * The servers find their master by themselves, and the sentinels and the proxy follow them. This class starts them, and keeps their settings.
  */
+import { subjectOf } from '../../administration/changes.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import { nextSize } from '../decisions/group-size.js';
 import { bestCopy, lostCopiesNote } from '../decisions/lost-copies.js';
@@ -21,14 +22,15 @@ import { startGroupProxy } from '../parts/proxy.js';
 import { sentinelPart, serverPart, type OwnSentinel, type OwnServer } from '../parts/views.js';
 import type { Report } from '../report.js';
 import { Witness } from '../witness.js';
-import { keepAcknowledgements } from './acknowledgements.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { Lasting } from './lasting.js';
+import { keepLogins } from './logins.js';
 
 /** The time beyond the timeout that the servers have for an election. */
 const PATIENCE_MS = 2000;
 /** Members restart their sentinels this far apart. */
 const TURN_MS = 2000;
+const LEAST_REPLICAS = subjectOf('setting', 'min-replicas-to-write');
 
 export class GroupKeeper implements Keeper {
   /** A witness has neither a server nor a proxy. */
@@ -36,7 +38,7 @@ export class GroupKeeper implements Keeper {
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;
   private readonly sentinel: Part<OwnSentinel>;
-  private readonly lasting: Lasting<'acknowledgements' | 'leaderless' | 'ghosts' | 'leaving'>;
+  private readonly lasting: Lasting<'leaderless' | 'ghosts' | 'leaving'>;
   private hasData = false;
 
   constructor(private readonly context: KeeperContext) {
@@ -75,6 +77,10 @@ export class GroupKeeper implements Keeper {
     this.keepSentinel(outlook, leader);
     const notes = [...this.startServer(outlook), ...this.keepServer(outlook, leader)];
     this.saveProgress(outlook);
+    const hasLogins = [
+      keepLogins(this.sentinel, 'sentinel', this.context),
+      this.server === null || keepLogins(this.server, 'server', this.context),
+    ].every(Boolean);
 
     const votes = this.witness?.isVoter !== false || leader?.server?.acknowledgements === 0;
     const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
@@ -98,7 +104,7 @@ export class GroupKeeper implements Keeper {
       successors?.every(({ server }) => server?.counts === true) === true && list.names.length > 1;
     // The master goes last, so that it hands over to a member that stays.
     const mayRetire = this.lasting.hasHeld('leaving', isReplaced, leader === own ? 2 * TURN_MS : TURN_MS);
-    return { works, isAcknowledged, mayRetire, notes };
+    return { works, isAcknowledged, mayRetire, hasLogins, notes };
   }
 
   acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void {
@@ -158,7 +164,7 @@ export class GroupKeeper implements Keeper {
 
   private keepServer(outlook: Outlook, leader: Report | null): string[] {
     const { server, lasting } = this;
-    const { settings, users } = this.context;
+    const { settings, ledger } = this.context;
     const { own, list } = outlook;
     const { acknowledgements } = outlook.group.size;
     const isLeaderless = outlook.all.every((report) => report.server?.counts !== true);
@@ -184,14 +190,15 @@ export class GroupKeeper implements Keeper {
     ];
     if (server === null) return notes;
 
-    const { passwordHashes } = this.context.configurationFacts();
-    server.ensure('passwords', ['ACL', 'SETUSER', 'default', ...users.passwordRules(passwordHashes)]);
     server.ensure('log', ['CONFIG', 'SET', 'appendonly', 'yes']);
     server.ensure('mode', ['CONFIG', 'SET', 'min-replicas-to-acknowledge', String(acknowledgements)]);
-    keepAcknowledgements(server, acknowledgements, lasting, this.context.log);
     // Without durable mode nothing else stops a master that the majority is about to replace.
     const isCutOff = acknowledgements === 0 && list.witnesses.length > 0 && !outlook.hasMajority;
-    const leastReplicas = Math.max(settings.config.minReplicasToWrite, isCutOff ? 1 : 0);
+    const changed = ledger.content.changes.list.find(({ subject }) => subject === LEAST_REPLICAS)?.words;
+    const leastReplicas = Math.max(
+      Number(changed?.[0] ?? settings.config.minReplicasToWrite),
+      isCutOff ? 1 : 0,
+    );
     server.ensure('fence', ['CONFIG', 'SET', 'min-replicas-to-write', String(leastReplicas)]);
     return notes;
   }
@@ -200,13 +207,6 @@ export class GroupKeeper implements Keeper {
     const { sentinel, context, lasting } = this;
     const { own, group, list } = outlook;
     if (sentinel.rest !== null) return this.startSentinel(outlook, leader);
-    const { passwordHashes } = context.configurationFacts();
-    sentinel.ensure('passwords', [
-      'ACL',
-      'SETUSER',
-      'default',
-      ...context.users.passwordRules(passwordHashes),
-    ]);
     sentinel.ensure('quorum', ['SENTINEL', 'SET', MASTER_NAME, 'quorum', String(group.size.quorum)]);
     // After a pause of its machine a sentinel would not fail over for 30 s, although one timeout renews all its measurements.
     sentinel.ensure('tilt', ['SENTINEL', 'DEBUG', 'TILT-PERIOD', String(context.settings.downAfterMs)]);

@@ -1,5 +1,6 @@
 /** The work of a member that has a group. It differs between a Sentinel group and a cluster. */
 import type { Proxy } from '../../proxy/proxy.js';
+import type { Ledger } from '../access/ledger.js';
 import type { Outlook } from '../decisions/outlook.js';
 import type { ConfigurationFacts } from '../parts/configuration.js';
 import type { Part, PartContext } from '../parts/part.js';
@@ -12,6 +13,7 @@ import type { Witness } from '../witness.js';
 export interface KeeperContext extends PartContext {
   readonly settings: MemberSettings;
   readonly users: Users;
+  readonly ledger: Ledger;
   configurationFacts(): ConfigurationFacts;
 }
 
@@ -23,6 +25,8 @@ export interface Condition {
   readonly isAcknowledged: boolean;
   /** The member is not needed any more. */
   readonly mayRetire: boolean;
+  /** The parts accept and use the present passwords. */
+  readonly hasLogins: boolean;
   readonly notes: readonly string[];
 }
 

@@ -25,44 +25,6 @@ const MOST_WATCHDOG_PERIOD_MS = 2000;
 /** A failover has ended this long after the timeout. */
 const FAILOVER_MARGIN_MS = 5000;
 
-/** The directives that a member sets itself, each with the flag or directive to use in its place. `--config` must not have them. */
-export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
-  port: '--members',
-  'tls-port': '--cert',
-  'tls-cert-file': '--cert',
-  'tls-key-file': '--cert-key',
-  'tls-ca-cert-file': '--cacert',
-  'tls-replication': '--cert',
-  'tls-cluster': '--cert',
-  bind: '--bind',
-  dir: '--dir',
-  'durable-group-file': '--dir',
-  'cluster-config-file': '--dir',
-  requirepass: '--password-file',
-  'maxclients-exempt-users': 'maxclients',
-  aclfile: '`user` lines',
-  masterauth: '--password-file',
-  masteruser: '--password-file',
-  replicaof: '--replicate-from',
-  'replica-announce-ip': '--members',
-  'replica-announce-port': '--members',
-  'min-replicas-to-acknowledge': '--members',
-  'durable-election-timeout': '--down-after',
-  'durable-peers': '--members',
-  'durable-witness': '--witness',
-  'cluster-enabled': '--cluster',
-  'cluster-port': '--members',
-  'cluster-node-timeout': '--down-after',
-  'availability-zone': '--zone',
-  appendonly: 'appendfsync',
-  daemonize: 'conf/vedette.service',
-  supervised: 'conf/vedette.service',
-  logfile: '--log-format',
-  'log-format': '--log-format',
-  'shutdown-on-sigterm': 'shutdown-timeout',
-  'shutdown-on-sigint': 'shutdown-timeout',
-};
-
 export interface ConfigurationFacts {
   readonly settings: MemberSettings;
   readonly users: Users;

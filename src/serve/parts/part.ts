@@ -65,6 +65,9 @@ export class Part<View> {
   view: View | null = null;
   /** While the group changes, the process is asked more often. */
   isUrgent = true;
+  /** Counts the starts. It is 0 while no process exists. */
+  run = 0;
+  private starts = 0;
   private state: State;
   private readonly connection: KeptConnection;
   private poll: Timer | null = null;
@@ -72,21 +75,14 @@ export class Part<View> {
   private shutOutAtMs = Infinity;
   private exitsAtMs: number[] = [];
   /** By subject: the command that the process has accepted last, or is being sent. */
-  private readonly applied = new Map<string, string>();
+  private readonly applied = new Map<string, { readonly text: string; isAccepted: boolean }>();
   private lastComplaint = '';
 
   constructor(
     private readonly context: PartContext,
     private readonly definition: PartDefinition<View>,
   ) {
-    const { platform, network } = context.machine;
-    const { address, credentials } = definition;
-    this.connection = new KeptConnection(
-      { timers: platform.timers, network },
-      address,
-      credentials,
-      TIMEOUT_MS,
-    );
+    this.connection = this.connect();
     this.state = { kind: 'stopped', sinceMs: this.nowMs, notBeforeMs: 0, hasCrashed: false };
   }
 
@@ -102,6 +98,13 @@ export class Part<View> {
     return this.state.kind === 'running';
   }
 
+  /** Makes a further connection to the process. */
+  connect(): KeptConnection {
+    const { platform, network } = this.context.machine;
+    const { address, credentials } = this.definition;
+    return new KeptConnection({ timers: platform.timers, network }, address, credentials, TIMEOUT_MS);
+  }
+
   start(lines: readonly string[]): void {
     const { folder, machine } = this.context;
     const { kind } = this.definition;
@@ -114,6 +117,7 @@ export class Part<View> {
       this.watch?.prepare();
       const process = machine.startProcess(kind, folder.configPath(kind), (how) => this.onExit(how));
       this.state = { kind: 'running', process };
+      this.run = ++this.starts;
       this.watch?.onStarted(process);
       this.askLater();
     });
@@ -135,14 +139,21 @@ export class Part<View> {
     state.process.kill('SIGTERM');
   }
 
-  /** Sends a command unless the running process has accepted the same one for this subject. */
-  ensure(subject: string, command: readonly string[]): void {
-    const text = command.join(' ');
-    if (this.view === null || this.applied.get(subject) === text) return;
-    this.applied.set(subject, text);
+  /**
+   * Sends a command unless the running process has accepted the same one for this subject.
+   * Returns whether it has, or whether there is no process.
+   */
+  ensure(subject: string, command: readonly string[]): boolean {
+    const sent = { text: command.join(' '), isAccepted: false };
+    const former = this.applied.get(subject);
+    if (former?.text === sent.text) return former.isAccepted;
+    if (this.view === null) return this.state.kind === 'stopped';
+    this.applied.set(subject, sent);
     this.order(command, (problem) => {
-      if (problem !== null && this.applied.get(subject) === text) this.applied.delete(subject);
+      sent.isAccepted = problem === null;
+      if (problem !== null && this.applied.get(subject) === sent) this.applied.delete(subject);
     });
+    return false;
   }
 
   /** Sends a command. A refusal is logged once. */
@@ -220,6 +231,7 @@ export class Part<View> {
     const { state, nowMs } = this;
     const stopCallbacks = 'stopCallbacks' in state ? state.stopCallbacks : [];
     const hasCrashed = stopCallbacks.length === 0;
+    this.run = 0;
     if (state.kind === 'ending') state.limit.cancel();
     // A client that repeats a fatal command must not end the member.
     const isClientsFault = this.watch?.onExit() === true;

@@ -21,7 +21,8 @@ export function startGroupProxy(
   onFailure: (error: ServeError) => void,
   portKind: PortKind = 'clients',
 ): Proxy {
-  const { username, password } = users.loginOf('proxy');
+  const { username } = users.loginOf('proxy');
+  const password = (): string => users.loginOf('proxy').password;
   const names = list.names.toSorted((a, b) => Number(b === self) - Number(a === self));
   const servers = dataMembers(list).map((name) => addressOf(name, 'server'));
   const proxy = new Proxy(

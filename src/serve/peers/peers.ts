@@ -15,11 +15,16 @@ const RETRY_MS = 250;
 export const PEER_TIMEOUT_MS = 2000;
 
 /** The latest news of another member. */
-export type Contact =
+export type Contact = News & {
+  /** The round in which the question was sent ({@link Peers.beginRound}). */
+  readonly round: number;
+};
+
+type News =
   | { readonly kind: 'untried' }
-  | { readonly kind: 'answered'; readonly report: Report; readonly secret: string | null }
+  | ({ readonly kind: 'answered' } & Pick<PeerAnswer, 'report' | 'secret' | 'keyring' | 'grantsTurn'>)
   | {
-      readonly kind: 'absent' | 'wrong-password' | 'other-group';
+      readonly kind: 'absent' | 'wrong-password' | 'other-group' | 'removed';
       readonly reason: string;
       /** The member with another name that answers there. */
       readonly found?: Report;
@@ -29,11 +34,14 @@ export type Contacts = ReadonlyMap<MemberName, Contact>;
 
 export interface PeersOwner {
   request(): PeerRequest;
+  /** Sees each answer of the right member first, and returns the one to keep. */
+  take?(answer: PeerAnswer): PeerAnswer;
   onChange(): void;
 }
 
 export class Peers {
   private readonly links = new Map<MemberName, PeerLink>();
+  private round = 0;
 
   constructor(
     private readonly platform: ClientPlatform,
@@ -60,13 +68,25 @@ export class Peers {
       this.links.delete(name);
     }
     for (const name of wanted) {
-      if (!this.links.has(name)) this.links.set(name, new PeerLink(this.platform, name, this.owner));
+      if (!this.links.has(name))
+        this.links.set(name, new PeerLink(this.platform, name, this.owner, () => this.round));
     }
   }
 
   /** Each request tells the others that this member's report has changed. */
   askAll(): void {
     for (const link of this.links.values()) link.ask();
+  }
+
+  /** Asks all members again. A contact with the returned round or a later one tells of the time after this call. */
+  beginRound(): number {
+    this.round++;
+    this.askAll();
+    return this.round;
+  }
+
+  ask(name: MemberName): void {
+    this.links.get(name)?.ask();
   }
 
   onVisit({ name, stamp }: NonNullable<PeerRequest['sender']>): void {
@@ -80,7 +100,7 @@ export class Peers {
 
 /** Has one request at a time, so an older report never replaces a newer one. */
 class PeerLink {
-  contact: Contact = { kind: 'untried' };
+  contact: Contact = { kind: 'untried', round: 0 };
   seenStamp = '';
   private readonly connection: KeptConnection;
   private state: 'idle' | 'asking' | 'asking-again' | 'closed' = 'idle';
@@ -90,6 +110,7 @@ class PeerLink {
     private readonly platform: ClientPlatform,
     private readonly name: MemberName,
     private readonly owner: PeersOwner,
+    private readonly round: () => number,
   ) {
     this.connection = new KeptConnection(platform, addressOf(name, 'peers'), {}, PEER_TIMEOUT_MS);
     this.timer = platform.timers.after(0, () => this.ask());
@@ -100,7 +121,10 @@ class PeerLink {
     if (this.state !== 'idle') return;
     this.state = 'asking';
     this.timer.cancel();
-    askMember(this.connection.open(), this.owner.request(), PEER_TIMEOUT_MS, (answer) => this.take(answer));
+    const round = this.round();
+    askMember(this.connection.open(), this.owner.request(), PEER_TIMEOUT_MS, (answer) =>
+      this.take(answer, round),
+    );
   }
 
   close(): void {
@@ -109,11 +133,11 @@ class PeerLink {
     this.connection.close();
   }
 
-  private take(answer: PeerAnswer | Error): void {
+  private take(answer: PeerAnswer | Error, round: number): void {
     if (this.state === 'closed') return;
     if (isError(answer)) this.connection.close();
     else this.seenStamp = answer.stamp;
-    this.contact = this.contactOf(answer);
+    this.contact = { ...this.newsIn(answer), round };
     const delayMs =
       this.state === 'asking-again' ? 0 : this.contact.kind === 'absent' ? RETRY_MS : INTERVAL_MS;
     this.state = 'idle';
@@ -121,16 +145,18 @@ class PeerLink {
     this.owner.onChange();
   }
 
-  private contactOf(answer: PeerAnswer | Error): Contact {
+  private newsIn(answer: PeerAnswer | Error): News {
     if (!isError(answer)) {
-      const { report, secret } = answer;
+      const { report } = answer;
       // A name may be outdated, or a second name of a listed machine.
       if (report.name !== this.name)
         return { kind: 'absent', reason: `it leads to the member ${report.name}`, found: report };
-      return { kind: 'answered', report, secret };
+      const { secret, keyring, grantsTurn } = this.owner.take?.(answer) ?? answer;
+      return { kind: 'answered', report, secret, keyring, grantsTurn };
     }
     const code = answer instanceof ReplyError ? answer.code : '';
     if (code === 'WRONGPASS') return { kind: 'wrong-password', reason: 'it has another password' };
+    if (code === 'REMOVED') return { kind: 'removed', reason: answer.message.replace(/^\w+ /, '') };
     if (code === 'OTHERGROUP') return { kind: 'other-group', reason: 'it belongs to another group' };
     return { kind: 'absent', reason: isSystemError(answer) ? systemErrorText(answer) : reasonOf(answer) };
   }

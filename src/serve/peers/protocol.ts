@@ -3,19 +3,33 @@
  *
  * - `WRONGPASS`: the sender knows neither the group's secret nor a password.
  * - `OTHERGROUP`: the sender has the secret of another group.
+ * - `REMOVED`: the sender has a former secret of this group, and does not get the present one.
  * - `REFUSED`: the order cannot be carried out.
  */
 import * as v from 'valibot';
-import { hex, parseJson, type Shape } from '../../platform/json-shapes.js';
+import { count, hex, parseJson, type Shape } from '../../platform/json-shapes.js';
 import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
+import { keyringShape, type Keyring } from '../access/keyring.js';
+import { sharedLedgerShape, type SharedLedger } from '../access/ledger.js';
+import type { ListedChange } from '../access/listing.js';
 import { memberName, type MemberName } from '../member-list.js';
 import { reportShape, type Report } from '../report.js';
 
 export const COMMAND = 'MEMBER';
-const ORDERS = ['take-over', 'take-over-unfenced', 'accept-loss', 'separate'] as const;
+const ORDERS = [
+  'take-over',
+  'take-over-unfenced',
+  'inspect-source',
+  'accept-loss',
+  'separate',
+  'rotate-secret',
+  'list-changes',
+  'revert',
+  'prove-lead',
+] as const;
 export type Order = (typeof ORDERS)[number];
 
 export interface PeerRequest {
@@ -28,6 +42,14 @@ export interface PeerRequest {
   /** The sending member, and a text that changes with its report. The receiver asks back if the text is new. */
   readonly sender: { readonly name: MemberName; readonly stamp: string } | null;
   readonly order: Order | null;
+  /** The user or directive of the order `revert`. */
+  readonly subject?: string;
+  /** The sender's own keyring and ledger. The answer has the receiver's if they differ. */
+  readonly keyring?: Pick<Keyring, 'origin' | 'serial'> & { readonly stamp: string };
+  readonly ledger?: string;
+  /** The sender has joined, and the others have never listed it. */
+  readonly isNew?: boolean;
+  readonly wantsTurn?: boolean;
 }
 
 export interface PeerAnswer {
@@ -36,6 +58,13 @@ export interface PeerAnswer {
   readonly secret: string | null;
   /** The result of the order, as a sentence. */
   readonly outcome: string | null;
+  readonly keyring?: Keyring;
+  readonly ledger?: SharedLedger;
+  readonly grantsTurn?: boolean;
+  /** The result of the order `list-changes`. */
+  readonly changes?: readonly ListedChange[];
+  /** The result of the order `inspect-source`, as sentences. */
+  readonly remarks?: readonly string[];
 }
 
 export const requestShape: Shape<PeerRequest> = v.object({
@@ -45,6 +74,11 @@ export const requestShape: Shape<PeerRequest> = v.object({
   wantsSecret: v.boolean(),
   sender: v.nullable(v.object({ name: memberName, stamp: v.string() })),
   order: v.nullable(v.picklist(ORDERS)),
+  subject: v.optional(v.string()),
+  keyring: v.optional(v.object({ origin: hex, serial: count, stamp: hex })),
+  ledger: v.optional(hex),
+  isNew: v.optional(v.boolean()),
+  wantsTurn: v.optional(v.boolean()),
 });
 
 const answerShape: Shape<PeerAnswer> = v.object({
@@ -52,6 +86,13 @@ const answerShape: Shape<PeerAnswer> = v.object({
   stamp: v.string(),
   secret: v.nullable(hex),
   outcome: v.nullable(v.string()),
+  keyring: v.optional(keyringShape),
+  ledger: v.optional(sharedLedgerShape),
+  grantsTurn: v.optional(v.boolean()),
+  changes: v.optional(
+    v.array(v.object({ subject: v.string(), value: v.string(), inFile: v.nullable(v.string()) })),
+  ),
+  remarks: v.optional(v.array(v.string())),
 });
 
 export function askMember(

@@ -86,26 +86,22 @@ export class Acl {
    * @returns the error text, or null
    */
   setUser(name: string, words: readonly string[]): string | null {
-    const joined = joinSelectors(words);
-    if (joined.kind === 'unmatched') {
-      return `ERR Unmatched parenthesis in acl selector starting at '${joined.opening}'.`;
-    }
-    const context = this.ruleContext();
-    const existing = this.users.get(name);
-    const changed = User.create(name, context);
-    if (existing !== undefined) changed.copyFrom(existing);
-    for (const rule of joined.rules) {
-      const problem = changed.apply(rule, context);
-      if (problem !== null) {
-        return `ERR Error in ACL SETUSER modifier '${rule}': ${ruleProblemText(problem)}`;
-      }
-    }
-    this.store(changed);
-    return null;
+    return this.storeIfValid(this.userAfter(this.users.get(name), name, words, this.ruleContext()));
+  }
+
+  /** Gives a user exactly the rules that {@link User.rules} has listed, also at another server. Returns the error text, or null. */
+  restoreUser(name: string, rules: readonly string[]): string | null {
+    return this.storeIfValid(this.restored(name, rules));
+  }
+
+  /** The error of {@link restoreUser}, without any change. */
+  problemOfRules(name: string, rules: readonly string[]): string | null {
+    const user = this.restored(name, rules);
+    return typeof user === 'string' ? user : null;
   }
 
   /** ACL DELUSER: returns the number of deleted users. Their clients are disconnected. */
-  deleteUsers(names: readonly string[], requester: Client): number {
+  deleteUsers(names: readonly string[], requester: Client | null): number {
     const deleted = new Set<User>();
     for (const name of names) {
       const user = this.users.get(name);
@@ -114,6 +110,19 @@ export class Acl {
     }
     this.disconnectClientsOf(deleted, requester);
     return deleted.size;
+  }
+
+  /** The requester gets its reply first. */
+  disconnectClientsOf(
+    users: ReadonlySet<User>,
+    requester: Client | null,
+    reason = 'its user was deleted',
+  ): void {
+    for (const client of [...this.server.clients.all()]) {
+      if (!users.has(client.user)) continue;
+      client.forgetAuthentication();
+      this.server.clients.dismiss(client, reason, client === requester);
+    }
   }
 
   /**
@@ -215,6 +224,45 @@ export class Acl {
     }
   }
 
+  /** A changed copy of a user, or the error text. */
+  private userAfter(
+    existing: User | undefined,
+    name: string,
+    words: readonly string[],
+    context: RuleContext,
+  ): User | string {
+    const joined = joinSelectors(words);
+    if (joined.kind === 'unmatched') {
+      return `ERR Unmatched parenthesis in acl selector starting at '${joined.opening}'.`;
+    }
+    const changed = User.create(name, context);
+    if (existing !== undefined) changed.copyFrom(existing);
+    for (const rule of joined.rules) {
+      const problem = changed.apply(rule, context);
+      if (problem !== null) {
+        return `ERR Error in ACL SETUSER modifier '${rule}': ${ruleProblemText(problem)}`;
+      }
+    }
+    return changed;
+  }
+
+  /** Listed rules name commands as they were declared, and have all their channels. */
+  private restored(name: string, rules: readonly string[]): User | string {
+    const { commands: table, platform } = this.server;
+    const commands = { all: () => table.all(), findFull: (fullName: string) => table.findDeclared(fullName) };
+    return this.userAfter(undefined, name, rules, {
+      commands,
+      hash: platform.hash,
+      allChannelsByDefault: false,
+    });
+  }
+
+  private storeIfValid(user: User | string): string | null {
+    if (typeof user === 'string') return user;
+    this.store(user);
+    return null;
+  }
+
   private loadConfiguredUsers(lines: readonly ConfigLine[]): void {
     const context = this.ruleContext();
     /** The included file in which each user was declared; null for the main one. */
@@ -266,14 +314,6 @@ export class Acl {
     if (existing === undefined) return void this.users.set(user.name, user);
     this.disconnectRevokedSubscribers(existing, user);
     existing.copyFrom(user);
-  }
-
-  private disconnectClientsOf(users: ReadonlySet<User>, requester: Client | null): void {
-    for (const client of [...this.server.clients.all()]) {
-      if (!users.has(client.user)) continue;
-      client.forgetAuthentication();
-      this.server.clients.dismiss(client, 'its user was deleted', client === requester);
-    }
   }
 
   /** Disconnects clients of a user that are subscribed to a channel which the user may no longer use. */

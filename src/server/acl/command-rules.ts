@@ -8,7 +8,7 @@
 import { BytesMap, BytesSet } from '../../resp/bytes-map.js';
 import type { Request } from '../../resp/request.js';
 import { toLowerAscii } from '../../resp/ascii.js';
-import type { CommandTable } from '../dispatch/command-table.js';
+import type { CommandNames } from '../dispatch/command-table.js';
 import { ACL_CATEGORIES, type AclCategory, type Command } from '../dispatch/command.js';
 import { isAbsentCommand } from './absent-commands.js';
 import type { RuleProblem } from './rule-error.js';
@@ -52,7 +52,7 @@ export class CommandRules {
   }
 
   /** Applies `+command`, `-command`, `+command|subcommand`, `+@category` and similar rules. */
-  apply(rule: string, table: CommandTable): RuleProblem | null {
+  apply(rule: string, table: CommandNames): RuleProblem | null {
     const allow = rule.startsWith('+');
     const name = toLowerAscii(rule.slice(1));
     const command = table.findFull(name);
@@ -87,7 +87,7 @@ export class CommandRules {
     this.narrowRules.clear();
   }
 
-  private applyCategory(name: string, allow: boolean, table: CommandTable): RuleProblem | null {
+  private applyCategory(name: string, allow: boolean, table: CommandNames): RuleProblem | null {
     if (name === '@all') {
       this.restart(allow);
       return null;
@@ -111,7 +111,7 @@ export class CommandRules {
     for (const sub of command.subcommands?.values() ?? []) this.permit(sub, allow);
   }
 
-  private allowFirstArgument(name: string, table: CommandTable): RuleProblem | null {
+  private allowFirstArgument(name: string, table: CommandNames): RuleProblem | null {
     const bar = name.lastIndexOf('|');
     if (bar === -1) return 'unknown-command';
     const command = table.findFull(name.slice(0, bar));

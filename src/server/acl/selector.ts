@@ -6,7 +6,7 @@ import { BytesMap, BytesSet } from '../../resp/bytes-map.js';
 import type { Request } from '../../resp/request.js';
 import { isWord } from '../../resp/ascii.js';
 import { matchesGlob, rangeMatchesGlob } from '../../resp/glob.js';
-import type { CommandTable } from '../dispatch/command-table.js';
+import type { CommandNames } from '../dispatch/command-table.js';
 import type { Command, KeySpecFlag } from '../dispatch/command.js';
 import { CommandRules } from './command-rules.js';
 import { DatabaseRules, isDatabaseRule, type DatabaseScope } from './database-rules.js';
@@ -60,7 +60,7 @@ export class Selector {
   }
 
   /** Applies a rule about databases, keys, channels or commands. */
-  apply(rule: string, table: CommandTable): RuleProblem | null {
+  apply(rule: string, table: CommandNames): RuleProblem | null {
     if (isWord(rule, 'allkeys') || rule === '~*') return this.restartKeys(true);
     if (isWord(rule, 'resetkeys')) return this.restartKeys(false);
     if (isWord(rule, 'allchannels') || rule === '&*') return this.restartChannels(true);

@@ -2,7 +2,7 @@
 import type { Request } from '../../resp/request.js';
 import type { Hashing } from '../../platform/platform.js';
 import { isWord, splitWords } from '../../resp/ascii.js';
-import type { CommandTable } from '../dispatch/command-table.js';
+import type { CommandNames } from '../dispatch/command-table.js';
 import type { Command } from '../dispatch/command.js';
 import type { DatabaseScope } from './database-rules.js';
 import type { RuleProblem } from './rule-error.js';
@@ -13,7 +13,7 @@ const HASH_FORM = /^[0-9a-f]{64}$/;
 
 /** The data that rules refer to. */
 export interface RuleContext {
-  readonly commands: CommandTable;
+  readonly commands: CommandNames;
   readonly hash: Hashing;
   /** `acl-pubsub-default`: a new or reset user may use every channel. */
   readonly allChannelsByDefault: boolean;

@@ -69,6 +69,14 @@ export class CommandTable {
     return this.find(fullName.slice(0, bar))?.subcommands?.get(toLowerAscii(fullName.slice(bar + 1)));
   }
 
+  /** As {@link findFull}, by the name that the command had before `rename-command`. */
+  findDeclared(fullName: string): Command | undefined {
+    const [name, subcommand, ...rest] = toLowerAscii(fullName).split('|');
+    const command = this.commands.get(name) ?? this.find(name);
+    if (rest.length > 0) return undefined;
+    return subcommand === undefined ? command : command?.subcommands?.get(subcommand);
+  }
+
   /** Top-level commands in the order of registration. */
   all(): IterableIterator<Command> {
     return this.commands.values();
@@ -104,3 +112,6 @@ function bucketOf(bytes: Buffer, start: number, length: number): number {
   const tail = ((bytes[end - 2] & 31) << 5) | (bytes[end - 1] & 31);
   return (Math.imul((length << 20) | (head << 10) | tail, 0x9e3779b1) >>> 16) & (BUCKETS - 1);
 }
+
+/** The part of the table that ACL rules need. */
+export type CommandNames = Pick<CommandTable, 'all' | 'findFull'>;

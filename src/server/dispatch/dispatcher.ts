@@ -160,6 +160,11 @@ export class Dispatcher {
       server.pause.postpone(client, request);
       return;
     }
+    if (server.administration !== null) {
+      const verdict = server.administration.intercept(client, command, request);
+      if (typeof verdict === 'string') this.reject(client, command, verdict);
+      if (verdict !== false) return;
+    }
     if (!server.keyHolds.isIdle && server.keyHolds.postpones(client, command, request)) return;
     if (client.transaction !== null && command.isQueued) {
       client.transaction.add(command, request);

@@ -201,7 +201,7 @@ export class ServedWorld {
   }
 
   /** Gives an operator's order. Returns the refusal, or null. */
-  order(host: string, order: Order): string | null {
+  order(host: string, order: Order, subject?: string): string | null {
     const process = this.virtualWorld.createProcess('operator/order', { host: 'operator' });
     const { hash } = process;
     const { options, passwords } = this.machine(host);
@@ -212,7 +212,7 @@ export class ServedWorld {
     let outcome: string | null | undefined;
     askMember(
       connection,
-      { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order },
+      { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order, subject },
       ORDER_MS,
       (answer) => {
         outcome = isError(answer) ? answer.message : null;

@@ -7,6 +7,7 @@ import { credentialsFromText } from '../../client/credentials.js';
 import { watchFiles } from '../../client/watched-files.js';
 import { loadConfig, type LoadedLines } from '../../config/config-file.js';
 import { ConfigFileError, ConfigFileUnreadable } from '../../config/errors.js';
+import { RESERVED_DIRECTIVES } from '../../config/scopes.js';
 import { ServerConfig } from '../../config/server-config.js';
 import { openFilesLimit } from '../../launch/open-files.js';
 import type { Logger } from '../../log/logger.js';
@@ -25,7 +26,6 @@ import {
   type MemberList,
   type MemberName,
 } from '../../serve/member-list.js';
-import { RESERVED_DIRECTIVES } from '../../serve/parts/configuration.js';
 import { processLimits } from '../../serve/process-limits.js';
 import type {
   AccessSettings,

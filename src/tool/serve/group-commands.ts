@@ -12,6 +12,9 @@ import type { Moment } from './rebalancing-plan.js';
 
 interface GroupFlags extends LoginFlags, TlsFlags {
   readonly writersStopped?: true;
+  readonly dryRun?: true;
+  readonly revert?: string;
+  readonly revertUser?: string;
   readonly members?: string;
   readonly only?: Moment;
   readonly formerMembersFile?: string;
@@ -42,9 +45,34 @@ export function addGroupCommands(
     'end --replicate-from: the source refuses writes, and the group forms from its data',
     async (connect, member, flags) => {
       const { takeOver } = await import('./orders.js');
-      await takeOver(connect(), screen, member, flags.writersStopped === true);
+      await takeOver(connect(), screen, member, {
+        areWritersStopped: flags.writersStopped === true,
+        isDryRun: flags.dryRun === true,
+      });
     },
-  ).option('--writers-stopped', 'leave the source as it is, because no client writes to it any more');
+  )
+    .option('--writers-stopped', 'leave the source as it is, because no client writes to it any more')
+    .option('--dry-run', 'only tell which users and settings come along, and which do not');
+
+  add(
+    'changes',
+    'list the users and settings that commands have changed, or take a change back',
+    async (connect, member, flags) => {
+      const { changes } = await import('./access-orders.js');
+      await changes(connect(), screen, member, flags);
+    },
+  )
+    .option('--revert <directive>', 'give this directive the value of --config again')
+    .option('--revert-user <name>', 'make this user that of --config again, or delete it if it is not there');
+
+  add(
+    'rotate-secret',
+    'change the secret with which the members log in to each other',
+    async (connect, member) => {
+      const { rotateSecret } = await import('./access-orders.js');
+      await rotateSecret(connect(), screen, member);
+    },
+  );
 
   add(
     'accept-loss',

@@ -10,7 +10,7 @@ import { isSystemError, systemErrorText } from '../../platform/system-errors.js'
 import { textFromBytes } from '../../resp/ascii.js';
 import { ServeError } from '../../serve/errors.js';
 import { addressOf, type MemberName } from '../../serve/member-list.js';
-import { askMember, type Order } from '../../serve/peers/protocol.js';
+import { askMember, type Order, type PeerAnswer } from '../../serve/peers/protocol.js';
 import type { Report } from '../../serve/report.js';
 import { passwordHash, passwordToken } from '../../serve/users.js';
 import { changeLog } from '../change-log.js';
@@ -44,10 +44,15 @@ export class MemberAccess {
 
   /** @throws ServeError */
   async ask(name: MemberName, order: Order | null = null): Promise<Report> {
+    return (await this.request(name, order)).report;
+  }
+
+  /** @param subject the user or directive of the order, as bytes. @throws ServeError */
+  async request(name: MemberName, order: Order | null, subject?: string): Promise<PeerAnswer> {
     const { hash } = this.machine;
     const password = this.password();
     const passwordTokens = [passwordToken(hash, password === undefined ? '' : passwordHash(hash, password))];
-    const request = { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order };
+    const request = { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order, subject };
     const connection = new ClientConnection(this.machine, {
       address: addressOf(name, 'peers'),
       connectTimeoutMs: this.timeoutMs,
@@ -56,7 +61,7 @@ export class MemberAccess {
       askMember(connection, request, order === null ? this.timeoutMs : ORDER_TIMEOUT_MS, resolve),
     );
     connection.close();
-    if (!isError(answer)) return answer.report;
+    if (!isError(answer)) return answer;
     if (answer instanceof ReplyError)
       throw new ServeError(
         'REFUSED',

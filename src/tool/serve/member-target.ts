@@ -1,10 +1,11 @@
 /** The topology of the members of `vedette serve`, for the observer. */
 import { formatAddress } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
-import type { MemberTrouble, Placement } from '../../monitoring/reading/reading.js';
+import { RESERVED_DIRECTIVES } from '../../config/scopes.js';
+import type { MemberFiles, MemberTrouble, Placement } from '../../monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../../monitoring/reading/survey.js';
+import { textFromBytes } from '../../resp/ascii.js';
 import { addressOf, type MemberList } from '../../serve/member-list.js';
-import { RESERVED_DIRECTIVES } from '../../serve/parts/configuration.js';
 import type { Report } from '../../serve/report.js';
 import { orderLine, partAddresses, PLAIN_ORDERS, rosterOf, type OrderWords } from './roster.js';
 
@@ -26,6 +27,7 @@ export function targetOfMembers(
       reservedDirectives: RESERVED_DIRECTIVES,
       troubles: () => reports().flatMap((report) => troubleIn(report, words)),
       roster: () => rosterOf(list, reports(), words),
+      files: () => filesOf(reports()),
     },
     backups: () => reports().flatMap(({ backup }) => backup ?? []),
     stalls: () =>
@@ -44,6 +46,19 @@ function troubleIn({ name, list, trouble }: Report, words: OrderWords): MemberTr
   if (trouble === undefined) return [];
   const command = trouble.command === null ? null : orderLine(trouble.command, words);
   return [{ ...trouble, command, addresses: partAddresses(name, list) }];
+}
+
+function filesOf(reports: readonly Report[]): MemberFiles[] {
+  return reports.flatMap(({ name, phase, access }) =>
+    access === undefined || phase === 'retired'
+      ? []
+      : {
+          name,
+          lines:
+            access.files && new Map(access.files.map(([subject, line]) => [textFromBytes(subject), line])),
+          hasOldPassword: access.hasOldPassword,
+        },
+  );
 }
 
 function placementsOf(reports: readonly Report[]): Placement[] {

@@ -15,10 +15,16 @@ export async function takeOver(
   access: MemberAccess,
   screen: Screen,
   member: MemberName,
-  areWritersStopped: boolean,
+  { areWritersStopped, isDryRun }: { readonly areWritersStopped: boolean; readonly isDryRun: boolean },
 ): Promise<void> {
   const reports = await access.askAll(member);
   const follower = reports.find(({ hasSource, hasData }) => hasSource && hasData)?.name ?? member;
+  const isEarlierRelease = reports.find(({ name }) => name === follower)?.access === undefined;
+  const { remarks = [] } = isEarlierRelease
+    ? { remarks: [`${follower} runs an earlier release, which takes over no user and no setting.`] }
+    : await access.request(follower, 'inspect-source');
+  for (const remark of remarks) screen.line(remark);
+  if (isDryRun) return screen.line('Nothing has changed.');
   await access.ask(follower, areWritersStopped ? 'take-over-unfenced' : 'take-over');
   screen.line(
     `${follower} has all writes of the source${areWritersStopped ? '' : ', which refuses further ones'}.`,

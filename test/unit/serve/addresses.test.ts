@@ -39,7 +39,9 @@ test('the parts of a member behind NAT reach their own ports on this machine, an
     directory: DIRECTORY,
     bindHost: '10.0.0.1',
   };
-  new KnownAddresses(process, settings as MemberSettings).follow(new Map([[names[1], { kind: 'untried' }]]));
+  new KnownAddresses(process, settings as MemberSettings).follow(
+    new Map([[names[1], { kind: 'untried', round: 0 }]]),
+  );
   world.advance(100);
   const addresses = Addresses.read(process.disk, `${DIRECTORY}/member`);
   expect([17_001, 27_001, 17_002].map((port) => addresses.localHostFor(V4, port))).toEqual([

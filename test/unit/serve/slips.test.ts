@@ -6,20 +6,54 @@ import { call, connect, formed, THREE, untilReady } from '../../support/served-c
 test.each([
   [6379, 'CLIENT PAUSE 600000 WRITE'],
   [6379, 'CLIENT PAUSE 600000 ALL'],
-  [6379, 'CONFIG SET min-replicas-to-acknowledge 5'],
-  [6379, 'CONFIG SET min-replicas-to-acknowledge 0'],
-  [6379, 'ACL DELUSER vedette-member vedette-replica vedette-sentinel vedette-proxy'],
-  [6379, 'ACL SETUSER vedette-member -@all'],
-  [26379, 'SENTINEL REMOVE mymaster'],
 ])('at port %i the group gets over %s', (port, command) => {
   const world = formed();
   call(world, 'b', 'INCR', 'n');
   const ask = connect(world, 'a', port);
   ask('AUTH', PASSWORD);
-  expect(['OK', 4]).toContain(ask(...command.split(' ')));
+  expect(ask(...command.split(' '))).toBe('OK');
   world.advance(9000);
   untilReady(world, THREE.members);
   expect(call(world, 'c', 'INCR', 'n')).toBe(2);
+  expect(call(world, 'a', 'INFO', 'replication')).toContain('durable_survives_failure:1');
+});
+
+test('commands that would break the group are refused', () => {
+  const world = formed();
+  const refused = {
+    6379: [
+      'REPLICAOF stranger 7000',
+      'SLAVEOF stranger 7000',
+      'SHUTDOWN',
+      'CONFIG SET port 0',
+      'CONFIG SET timeout 5 bind 127.0.0.1',
+      'CONFIG SET requirepass wrong',
+      'CONFIG SET primaryauth wrong',
+      'CONFIG SET appendonly no',
+      'CONFIG SET replica-read-only no',
+      'CONFIG SET min-replicas-to-acknowledge 5',
+      'CONFIG SET min-replicas-to-acknowledge 0',
+      'ACL SETUSER default off',
+      'ACL DELUSER nobody vedette-member vedette-replica vedette-sentinel vedette-proxy',
+      'ACL SETUSER vedette-member -@all',
+    ],
+    16379: ['REPLCONF PREPARE 9', 'MEMBER WAIT 0', 'PSYNC ? -1 FAILOVER'],
+    26379: [
+      'SENTINEL REMOVE mymaster',
+      'SENTINEL SET mymaster quorum 9',
+      'ACL SETUSER default off',
+      'SHUTDOWN',
+    ],
+  };
+  for (const [port, commands] of Object.entries(refused)) {
+    const ask = connect(world, 'a', Number(port));
+    ask('AUTH', PASSWORD);
+    expect(commands.filter((command) => ask(...command.split(' ')) !== 'ERR')).toEqual([]);
+  }
+  expect(call(world, 'b', 'CONFIG', 'SET', 'appendonly', 'yes')).toBe('OK');
+  world.advance(9000);
+  expect(THREE.members.filter((host) => !world.isReady(host))).toEqual([]);
+  expect(call(world, 'c', 'INCR', 'n')).toBe(1);
   expect(call(world, 'a', 'INFO', 'replication')).toContain('durable_survives_failure:1');
 });
 

@@ -2,6 +2,7 @@
 import { FINDING_CODES, SEVERITIES, type Finding } from '../status.js';
 import { BACKUP_RULES } from './backup-rules.js';
 import { CLIENT_RULES } from './client-rules.js';
+import { differentFiles } from './different-files.js';
 import { EVIDENCE_RULES } from './evidence-rules.js';
 import { FAILOVER_RULES } from './failover-rules.js';
 import { MACHINE_RULES } from './machine-rules.js';
@@ -19,6 +20,7 @@ const RULES = [
   ...MACHINE_RULES,
   ...MEMBER_RULES,
   ...SETTING_RULES,
+  differentFiles,
   ...BACKUP_RULES,
 ];
 

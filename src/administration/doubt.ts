@@ -1,0 +1,77 @@
+/**
+ * A server is in doubt while it may lack a change that its group has acknowledged: after its start, after its promotion, and as a
+ * replica that was cut off. Commands that depend on users and settings wait until its member has asked the others.
+ */
+import type { Timer } from '../platform/platform.js';
+import type { Request } from '../resp/request.js';
+import type { Client } from '../server/clients/client.js';
+import { tellsOfData } from '../server/clients/plain-replies.js';
+import type { Command } from '../server/dispatch/command.js';
+import type { Server } from '../server/server.js';
+import { OWN_USER_PREFIX } from './protocol.js';
+
+/** A member that cannot reach a majority confirms a working server within this time. Later commands get an error at once. */
+const HOLD_MS = 8000;
+const REFUSAL = 'LOADING This member has not got the users and settings of its group yet';
+
+export class Doubt {
+  /** 0 without a doubt. */
+  number = 0;
+  private count = 0;
+  private isPromoted = false;
+  private holding: Timer | null = null;
+  private readonly waiting = new Set<Client>();
+
+  constructor(
+    private readonly server: Server,
+    private readonly onChange: () => void,
+  ) {
+    server.clientCloseListeners.push((client) => this.waiting.delete(client));
+    server.closeListeners.push(() => this.holding?.cancel());
+  }
+
+  begin(cause: 'start' | 'promotion' | 'absence'): void {
+    if (cause === 'absence' && this.number !== 0) return;
+    this.number = ++this.count;
+    this.isPromoted = cause === 'promotion';
+    this.holding?.cancel();
+    this.holding = this.server.platform.timers.after(HOLD_MS, () => this.release());
+    this.onChange();
+  }
+
+  confirm(number: number): void {
+    if (number !== this.number) return;
+    this.number = 0;
+    this.release();
+  }
+
+  /** As `Administration.intercept`, for a client that is no part of a member. */
+  intercept(client: Client, command: Command, request: Request): string | boolean {
+    if (client.transaction !== null && command.isQueued) return false;
+    // `vedette status` must be able to ask the servers of a group that does not work.
+    const isNeeded =
+      (loginIn(command, request) ?? client.user.name) !== 'default' ||
+      (this.server.role === 'master' && tellsOfData(client, command, request));
+    if (loginIn(command, request)?.startsWith(OWN_USER_PREFIX) === true) return false;
+    if (this.holding === null) return isNeeded && REFUSAL;
+    if (!isNeeded && !(this.isPromoted && command.isAdmin && command.parent !== null)) return false;
+    client.postponed = request.keep();
+    this.waiting.add(client);
+    return true;
+  }
+
+  private release(): void {
+    this.holding?.cancel();
+    this.holding = null;
+    for (const client of this.waiting) this.server.resumeLater(client);
+    this.waiting.clear();
+  }
+}
+
+/** The user as which a command logs in; null for other commands. */
+function loginIn({ name }: Command, request: Request): string | null {
+  if (name === 'auth') return request.count > 2 ? request.text(1) : 'default';
+  for (let i = 2; name === 'hello' && i < request.count - 1; i++)
+    if (request.isWord(i, 'auth')) return request.text(i + 1);
+  return null;
+}

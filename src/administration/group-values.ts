@@ -1,0 +1,102 @@
+/** Gives a server the users and directives of its group: the group's changes, and otherwise the values of its own files. */
+import { DIRECTIVES } from '../config/directives/index.js';
+import type { ConfigLine } from '../config/errors.js';
+import type { Client } from '../server/clients/client.js';
+import type { Server } from '../server/server.js';
+import {
+  bySubject,
+  isSameWords,
+  mergeChanges,
+  NO_CHANGES,
+  partsOf,
+  subjectOf,
+  type Assignment,
+  type Changes,
+  type Subject,
+  type Words,
+} from './changes.js';
+import { isOfGroup } from './guards.js';
+import { OWN_USER_PREFIX } from './protocol.js';
+
+const PERMISSIONS = { protectedAllowed: false, loading: false };
+
+export class GroupValues {
+  /** The part of the values at the start that comes from the file of `--config`. */
+  readonly files: readonly Assignment[];
+  private readonly atStart: ReadonlyMap<Subject, Words>;
+  private changes = NO_CHANGES;
+
+  constructor(
+    private readonly server: Server,
+    userLines: readonly ConfigLine[],
+  ) {
+    const names = userLines.flatMap(({ includedFrom, words }) => (includedFrom === null ? [] : [words[1]]));
+    const users = [...new Set(names)].map((name) => subjectOf('user', name));
+    const settingsOf = (directives: readonly string[]): Subject[] =>
+      directives.filter(isOfGroup).map((name) => subjectOf('setting', name));
+    const read = (subject: Subject): Assignment => [subject, this.read(subject)];
+    this.atStart = new Map([...users, ...settingsOf(Object.keys(DIRECTIVES))].map(read));
+    this.files = [...users, ...settingsOf(server.config.includedNames)].sort().map(read);
+  }
+
+  read(subject: Subject): Words {
+    const { kind, name } = partsOf(subject);
+    if (kind === 'setting') return this.server.config.get([name]).map(([, value]) => value);
+    return this.server.acl.find(name)?.rules() ?? [];
+  }
+
+  /** Merges these changes with the known ones, and applies the new ones. */
+  take(changes: Changes): void {
+    const before = bySubject(this.changes);
+    this.changes = mergeChanges(this.changes, changes);
+    for (const { subject, words, version, author } of this.changes.list) {
+      const known = before.get(subject);
+      before.delete(subject);
+      if (known?.version !== version || known.author !== author) this.apply(subject, words);
+    }
+    for (const forgotten of before.keys()) this.apply(forgotten, null);
+  }
+
+  /** The reason why this server would not take a value; null if it would. */
+  problemOf([subject, words]: Assignment): string | null {
+    const { kind, name } = partsOf(subject);
+    if (kind === 'user') return this.server.acl.problemOfRules(name, words);
+    return this.server.config.problemOfValue(name, words[0] ?? '');
+  }
+
+  /** Redis lets the clients of a user that is switched off go on. In a group the next failover would end them anyway. */
+  endClientsIfOff(name: string, requester: Client | null): void {
+    const user = this.server.acl.find(name);
+    if (user?.enabled === false)
+      this.server.acl.disconnectClientsOf(new Set([user]), requester, 'its user was switched off');
+  }
+
+  private apply(subject: Subject, changed: Words | null): void {
+    const { kind, name } = partsOf(subject);
+    const words = changed ?? this.atStart.get(subject) ?? [];
+    if (kind === 'user' && name !== 'default' && !name.startsWith(OWN_USER_PREFIX)) {
+      if (!isSameWords(words, this.read(subject))) this.setUser(name, words);
+    } else if (kind === 'setting' && isOfGroup(name) && words.length === 1) {
+      this.setDirective(name, words[0]);
+      // A size that was set has switched this directive off.
+      if (name === 'repl-backlog-size' && changed === null)
+        this.apply(subjectOf('setting', 'repl-backlog-follows-maxmemory'), null);
+    }
+  }
+
+  private setUser(name: string, rules: Words): void {
+    const { acl, log } = this.server;
+    const problem = rules.length === 0 ? null : acl.restoreUser(name, rules);
+    // The former rules may allow what the group has revoked.
+    if (problem !== null) log.warning(`The group's user '${name}' cannot log in at this server: ${problem}`);
+    if (problem !== null || rules.length === 0) acl.deleteUsers([name], null);
+    else this.endClientsIfOff(name, null);
+  }
+
+  private setDirective(name: string, value: string): void {
+    const { config, log } = this.server;
+    config.set([[name, value]], PERMISSIONS, (error) => {
+      if (error !== null) log.warning(`This server cannot take the group's value of ${name}: ${error}`);
+    });
+  }
+}

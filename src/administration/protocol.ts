@@ -1,0 +1,79 @@
+/**
+ * The command with which a member talks to its own server.
+ *
+ * - `MEMBER TELL json` carries an {@link Instruction}, and the reply is a {@link ServerStatus}. An instruction may be repeated.
+ * - `MEMBER WAIT revision` replies when the status has another revision, or after {@link LONGEST_WAIT_MS}.
+ */
+import * as v from 'valibot';
+import { count, type Shape } from '../platform/json-shapes.js';
+import { assignmentShape, changesShape, type Assignment, type Changes } from './changes.js';
+
+export const MEMBER_COMMAND = 'member';
+export const LONGEST_WAIT_MS = 2000;
+/** The users with which the parts of members log in begin with this. */
+export const OWN_USER_PREFIX = 'vedette-';
+
+export interface Instruction {
+  /** The run to which the numbers below refer. A server tells its files to a member that does not know its run. */
+  readonly runId: string;
+  readonly ledger?: { readonly digest: string; readonly changes: Changes };
+  /** The server has all changes that were acknowledged before this doubt began. */
+  readonly confirms?: number;
+  /** The member hears too few others, so a replica may miss changes. */
+  readonly isCutOff?: boolean;
+  /** The waiting commands may run as the batch with this number, or get this error. */
+  readonly turn?: { readonly batch: number; readonly refusal: string | null };
+  /** The group has the changes of this batch, or their commands get this error. */
+  readonly outcome?: { readonly batch: number; readonly problem: string | null };
+  /** To be checked, and not applied. */
+  readonly trial?: readonly Assignment[];
+  /** The secret has changed. Replicas at other addresses than these have to log in again. */
+  readonly keptReplicas?: readonly string[];
+}
+
+export interface ServerStatus {
+  readonly runId: string;
+  readonly revision: number;
+  /** The digest of the last ledger. */
+  readonly digest: string;
+  /** The number of the present doubt, or 0. */
+  readonly doubt: number;
+  readonly isMaster: boolean;
+  /** The number of the next batch, if commands wait for it. */
+  readonly wantedBatch: number | null;
+  /** The commands of a batch are running. */
+  readonly isOpen: boolean;
+  /** The changes whose commands wait for their replies. */
+  readonly batch: { readonly number: number; readonly assignments: readonly Assignment[] } | null;
+  /** The users and directives of the group in the file of `--config`. */
+  readonly files?: readonly Assignment[];
+  /** For each assignment of the trial: its problem, or null. */
+  readonly problems?: readonly (string | null)[];
+}
+
+const text = v.string();
+const assignments = v.array(assignmentShape);
+
+export const instructionShape: Shape<Instruction> = v.object({
+  runId: text,
+  ledger: v.optional(v.object({ digest: text, changes: changesShape })),
+  confirms: v.optional(count),
+  isCutOff: v.optional(v.boolean()),
+  turn: v.optional(v.object({ batch: count, refusal: v.nullable(text) })),
+  outcome: v.optional(v.object({ batch: count, problem: v.nullable(text) })),
+  trial: v.optional(assignments),
+  keptReplicas: v.optional(v.array(text)),
+});
+
+export const statusShape: Shape<ServerStatus> = v.object({
+  runId: text,
+  revision: count,
+  digest: text,
+  doubt: count,
+  isMaster: v.boolean(),
+  wantedBatch: v.nullable(count),
+  isOpen: v.boolean(),
+  batch: v.nullable(v.object({ number: count, assignments })),
+  files: v.optional(assignments),
+  problems: v.optional(v.array(v.nullable(text))),
+});

@@ -1,0 +1,223 @@
+/**
+ * The data server of a member of `vedette serve`. Its users and settings are those of the group, which its member brings (protocol.ts).
+ * They never enter the replication stream, the AOF or a snapshot, so no backup and no other replica has them.
+ */
+import { dirname, join } from 'node:path';
+import * as v from 'valibot';
+import { formatAddress } from '../client/address.js';
+import type { ConfigLine } from '../config/errors.js';
+import { directiveNameOf } from '../config/server-config.js';
+import { textOfReplacedFile } from '../platform/in-place-replacement.js';
+import { parseJson } from '../platform/json-shapes.js';
+import { isSystemError, systemErrorText } from '../platform/system-errors.js';
+import type { Replication } from '../replication/replication.js';
+import { bytesFromText, textFromBytes } from '../resp/ascii.js';
+import type { Request } from '../resp/request.js';
+import type { Administration } from '../server/administration.js';
+import type { Client } from '../server/clients/client.js';
+import type { Command } from '../server/dispatch/command.js';
+import type { Server } from '../server/server.js';
+import { Batches } from './batches.js';
+import { CHANGES_FILE, changesShape, subjectOf, type Assignment } from './changes.js';
+import { Doubt } from './doubt.js';
+import { GroupValues } from './group-values.js';
+import { changesGroup, isOfGroup, isOwnPart, refusalOf } from './guards.js';
+import {
+  instructionShape,
+  LONGEST_WAIT_MS,
+  MEMBER_COMMAND,
+  OWN_USER_PREFIX,
+  type Instruction,
+  type ServerStatus,
+} from './protocol.js';
+
+/** The others wait two seconds for a member before they go on without it. */
+const STANDSTILL_MS = 1500;
+/** A setting can cut the member's connection. After this silence the server reads the member's file, which may take that setting back. */
+const SILENCE_MS = 1000;
+
+const fileShape = v.object({ changes: changesShape });
+
+/** A member of an earlier release may start a server of this one, and would never confirm it. Only later members have this rule. */
+export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolean {
+  return userLines.some(
+    ({ words }) => words[1] === `${OWN_USER_PREFIX}member` && words.includes(`+${MEMBER_COMMAND}`),
+  );
+}
+
+export class ServedServer implements Administration {
+  private readonly doubt: Doubt;
+  private readonly batches: Batches;
+  /** Null before the start. */
+  private values: GroupValues | null = null;
+  private digest = '';
+  private revision = 0;
+  private endWait: (() => void) | null = null;
+  private waitEndMs = 0;
+  private toldAtMs = -Infinity;
+  private tickedAtMs = Infinity;
+  private fileVersion: string | null = null;
+
+  constructor(
+    private readonly server: Server,
+    private readonly replication: Replication,
+  ) {
+    const onChange = (): void => {
+      this.revision++;
+      this.endWait?.();
+    };
+    this.doubt = new Doubt(server, onChange);
+    this.batches = new Batches(server, onChange);
+    this.doubt.begin('start');
+    server.administration = this;
+    server.commands.registerUnlisted({
+      name: MEMBER_COMMAND,
+      summary: 'Exchanges users and settings with the member of this server.',
+      since: '7.2.0',
+      group: 'server',
+      arity: 3,
+      flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'skip_slowlog'],
+      handler: (client, request) => this.answerMember(client, request),
+    });
+  }
+
+  /** Applies the member's copy of the changes. Called before the data are loaded, because some settings concern the load. */
+  start(userLines: readonly ConfigLine[]): void {
+    this.values = new GroupValues(this.server, userLines);
+    this.readFile(this.values);
+    this.server.cronTasks.push(() => this.tick());
+  }
+
+  roleChanged(): void {
+    this.doubt.begin(this.server.role === 'master' ? 'promotion' : 'absence');
+  }
+
+  intercept(client: Client, command: Command, request: Request): string | boolean {
+    const { doubt, server } = this;
+    if (server.role !== 'master') this.noticeStandstill();
+    if (doubt.number === 0 && !command.isAdmin && client.transaction === null) return false;
+    if (isOwnPart(client)) return false;
+    const refusal = command.isAdmin ? refusalOf(client, command, request) : null;
+    if (refusal !== null) return refusal;
+    const verdict = doubt.number !== 0 && doubt.intercept(client, command, request);
+    if (verdict !== false) return verdict;
+    return isChange(client, command, request) && this.batches.intercept(client, request);
+  }
+
+  acknowledge(
+    client: Client,
+    kind: 'user' | 'setting',
+    names: readonly string[],
+    writeReply: () => void,
+  ): void {
+    const { values } = this;
+    const shared =
+      kind === 'user' ? names : names.filter(isOfGroup).flatMap((name) => directiveNameOf(name) ?? []);
+    if (values === null || shared.length === 0 || isOwnPart(client)) return writeReply();
+    if (kind === 'user') for (const name of names) values.endClientsIfOff(name, client);
+    const subjects = shared.map((name) => subjectOf(kind, name));
+    this.batches.add(
+      client,
+      subjects.map((subject): Assignment => [subject, values.read(subject)]),
+      writeReply,
+    );
+  }
+
+  private answerMember(client: Client, request: Request): void {
+    const { reply } = client;
+    client.noEvict = true;
+    client.hideArgument(2);
+    if (request.isWord(1, 'wait')) return this.wait(client, request.safeInteger(2));
+    const instruction = parseJson(textFromBytes(request.text(2)), instructionShape);
+    if (instruction === null) reply.error('ERR Invalid instruction');
+    else if (this.values === null) reply.error('LOADING The server is starting');
+    else reply.bulk(bytesFromText(JSON.stringify(this.follow(instruction, this.values))));
+  }
+
+  /** The reply is held, because a blocked client would show in INFO. */
+  private wait(client: Client, revision: number): void {
+    this.endWait?.();
+    if (revision === this.revision) {
+      const release = client.holdReplies();
+      this.waitEndMs = this.server.steadyNowMs + LONGEST_WAIT_MS;
+      this.endWait = () => {
+        this.endWait = null;
+        release();
+      };
+    }
+    client.reply.ok();
+  }
+
+  private follow(instruction: Instruction, values: GroupValues): ServerStatus {
+    const { server, doubt, batches } = this;
+    const { ledger, confirms, isCutOff, trial, keptReplicas } = instruction;
+    const isKnown = instruction.runId === server.runId;
+    this.toldAtMs = server.steadyNowMs;
+    if (ledger !== undefined) {
+      values.take(ledger.changes);
+      this.digest = ledger.digest;
+    }
+    if (isKnown && confirms !== undefined) doubt.confirm(confirms);
+    if (isCutOff === true && server.role !== 'master') doubt.begin('absence');
+    if (isKnown) batches.follow(instruction);
+    if (keptReplicas !== undefined) this.dismissReplicas(keptReplicas);
+    return {
+      runId: server.runId,
+      revision: this.revision,
+      digest: this.digest,
+      doubt: doubt.number,
+      isMaster: server.role === 'master',
+      ...batches.status,
+      files: isKnown ? undefined : values.files,
+      problems: trial?.map((assignment) => values.problemOf(assignment)),
+    };
+  }
+
+  private dismissReplicas(kept: readonly string[]): void {
+    for (const { client, address, port } of this.replication.replicas.receivers) {
+      if (isOwnPart(client) && !kept.includes(formatAddress({ host: address, port })))
+        this.server.clients.dismiss(client, 'the secret of the members has changed');
+    }
+  }
+
+  private tick(): void {
+    const { server, values } = this;
+    if (server.role !== 'master') this.noticeStandstill();
+    this.tickedAtMs = server.steadyNowMs;
+    if (server.steadyNowMs >= this.waitEndMs) this.endWait?.();
+    if (values !== null && this.endWait === null && server.steadyNowMs - this.toldAtMs > SILENCE_MS)
+      this.readFile(values);
+  }
+
+  private noticeStandstill(): void {
+    if (this.server.steadyNowMs - this.tickedAtMs <= STANDSTILL_MS) return;
+    this.tickedAtMs = this.server.steadyNowMs;
+    this.doubt.begin('absence');
+  }
+
+  /** The member reports a damaged file, and sends its changes anyway. */
+  private readFile(values: GroupValues): void {
+    const { config, platform, log } = this.server;
+    const path = join(dirname(config.filePath ?? ''), CHANGES_FILE);
+    const version = platform.disk.versionSync(path);
+    if (version === this.fileVersion) return;
+    this.fileVersion = version;
+    try {
+      if (platform.disk.statusSync(path) === null) return;
+      const file = parseJson(textOfReplacedFile(platform.disk.readFileSync(path)).toString(), fileShape);
+      if (file !== null) values.take(file.changes);
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      log.warning(bytesFromText(`Cannot read ${path}: ${systemErrorText(error)}`));
+    }
+  }
+}
+
+function isChange({ transaction }: Client, command: Command, request: Request): boolean {
+  if (transaction === null) return command.isAdmin && changesGroup(command, request);
+  if (command.name !== 'exec' || transaction.failed) return false;
+  const { commands } = transaction;
+  for (let i = 0; i < commands.length; i++)
+    if (commands[i].isAdmin && changesGroup(commands[i], transaction.requestAt(i))) return true;
+  return false;
+}

@@ -1,0 +1,115 @@
+/**
+ * Whose each directive is under `vedette serve`.
+ *
+ * - `group`: CONFIG SET changes it at all members, for good. A directive that is not named here is the group's.
+ * - `machine`: CONFIG SET changes it at one server, until that server restarts.
+ * - `member`: the members depend on it, so CONFIG SET refuses a change.
+ */
+import type { DirectiveName } from './directives/index.js';
+
+export type Scope = 'group' | 'machine' | 'member';
+
+type Ways = Readonly<Partial<Record<DirectiveName, string>>>;
+
+/** The directives that a member sets itself, each with the flag or directive to use in its place. `--config` must not have them. */
+export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
+  port: '--members',
+  'tls-port': '--cert',
+  'tls-cert-file': '--cert',
+  'tls-key-file': '--cert-key',
+  'tls-ca-cert-file': '--cacert',
+  'tls-replication': '--cert',
+  'tls-cluster': '--cert',
+  bind: '--bind',
+  dir: '--dir',
+  'durable-group-file': '--dir',
+  'cluster-config-file': '--dir',
+  requirepass: '--password-file',
+  'maxclients-exempt-users': 'maxclients',
+  aclfile: '`user` lines',
+  masterauth: '--password-file',
+  masteruser: '--password-file',
+  replicaof: '--replicate-from',
+  'replica-announce-ip': '--members',
+  'replica-announce-port': '--members',
+  'min-replicas-to-acknowledge': '--members',
+  'durable-election-timeout': '--down-after',
+  'durable-peers': '--members',
+  'durable-witness': '--witness',
+  'cluster-enabled': '--cluster',
+  'cluster-port': '--members',
+  'cluster-node-timeout': '--down-after',
+  'availability-zone': '--zone',
+  appendonly: 'appendfsync',
+  daemonize: 'conf/vedette.service',
+  supervised: 'conf/vedette.service',
+  logfile: '--log-format',
+  'log-format': '--log-format',
+  'shutdown-on-sigterm': 'shutdown-timeout',
+  'shutdown-on-sigint': 'shutdown-timeout',
+} satisfies Ways;
+
+/** A member overrides these in `--config` too, but releases have accepted such lines. */
+const OVERRIDDEN: Ways = {
+  'replica-refuse-empty-master': '--members',
+  'cluster-announce-ip': '--members',
+  'cluster-announce-hostname': '--members',
+  'cluster-preferred-endpoint-type': '--members',
+  'cluster-down-when-refused': '--down-after',
+  'cluster-election-delay': '--down-after',
+  'cluster-replace-unwritable-master': '--down-after',
+  'cluster-replica-validity-factor': '--down-after',
+  'cluster-allow-replica-migration': '--members',
+};
+
+/** A wrong value cuts a member off or stops failovers. In `--config` it reaches one member at a time. */
+const ONLY_IN_FILE: readonly DirectiveName[] = [
+  'aof-resume-replication',
+  'bind-source-addr',
+  'cluster-announce-bus-port',
+  'cluster-announce-port',
+  'cluster-announce-tls-port',
+  'cluster-bus-port-protected-mode',
+  'cluster-forget-timeout',
+  'cluster-link-sendbuf-limit',
+  'cluster-ping-interval',
+  'cluster-replica-no-failover',
+  'dbfilename',
+  'min-replicas-acknowledge-timeout',
+  'propagation-error-behavior',
+  'repl-ping-replica-period',
+  'repl-timeout',
+  'replica-announced',
+  'replica-ignore-disk-write-errors',
+  'replica-ignore-maxmemory',
+  'replica-read-only',
+  'shutdown-hand-over',
+];
+
+const OF_MACHINE: readonly DirectiveName[] = [
+  'aof_rewrite_cpulist',
+  'bgsave_cpulist',
+  'bio_cpulist',
+  'cluster-announce-human-nodename',
+  'key-load-delay',
+  'oom-score-adj',
+  'oom-score-adj-values',
+  'pidfile',
+  'proc-title-template',
+  'rdb-key-save-delay',
+  'replica-priority',
+  'server_cpulist',
+  'unixsocket',
+  'unixsocketperm',
+];
+
+export function scopeOf(name: DirectiveName): Scope {
+  if (wayToChange(name) !== null) return 'member';
+  return OF_MACHINE.includes(name) ? 'machine' : 'group';
+}
+
+/** The flag or directive that changes a directive of the scope `member`; null for other directives. */
+export function wayToChange(name: DirectiveName): string | null {
+  const isOnlyInFile = ONLY_IN_FILE.includes(name) || name.startsWith('tls-');
+  return RESERVED_DIRECTIVES[name] ?? OVERRIDDEN[name] ?? (isOnlyInFile ? '--config' : null);
+}

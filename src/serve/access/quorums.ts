@@ -1,0 +1,44 @@
+/**
+ * Which members must store a change, and which must be asked for the changes. Pure.
+ *
+ * A change is stored by most members of each shard; a group is one shard. So most members of any shard have all changes among them.
+ */
+import type { Outlook } from '../decisions/outlook.js';
+import { majorityOf, type MemberName } from '../member-list.js';
+import type { Report } from '../report.js';
+
+export type Quorum = readonly MemberName[];
+
+export function quorumsOf({ group, list }: Outlook): Quorum[] {
+  return group.layout?.shards.map(({ members }) => members) ?? [list.names];
+}
+
+/** A spare of a cluster has no shard, and asks the first one. */
+export function ownQuorum(outlook: Outlook): Quorum {
+  const quorums = quorumsOf(outlook);
+  return quorums.find((names) => names.includes(outlook.own.name)) ?? quorums[0];
+}
+
+/** The members that have answered in this round or a later one, and this member. */
+export function heardIn({ own, others, contacts }: Outlook, round: number): Report[] {
+  return [own, ...others.filter(({ name }) => (contacts.get(name)?.round ?? 0) >= round)];
+}
+
+/** Whether each of these members has answered in this round, or has failed to. */
+export function hasTried({ own, contacts }: Outlook, names: Quorum, round: number): boolean {
+  return names.every((name) => name === own.name || (contacts.get(name)?.round ?? 0) >= round);
+}
+
+/** Whether the ledgers of these members together have all acknowledged changes. An earlier release has acknowledged none. */
+export function hasAllChanges(quorum: Quorum, heard: readonly Report[]): boolean {
+  const reports = heard.filter(({ name }) => quorum.includes(name));
+  const informed = reports.filter(({ access }) => access?.isInformed !== false);
+  return reports.length === quorum.length || informed.length >= majorityOf(quorum.length);
+}
+
+/** Whether one of these members has a working master that is in no doubt. */
+export function hasSureMaster(heard: readonly Report[]): boolean {
+  return heard.some(
+    ({ server, access }) => server?.isLeading === true && server.counts && access?.isInDoubt !== true,
+  );
+}

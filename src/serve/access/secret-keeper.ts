@@ -1,0 +1,96 @@
+/** Changes the secret of the members (keyring.ts): when one has left, and at the operator's order. */
+import type { Logger } from '../../log/logger.js';
+import type { Platform } from '../../platform/platform.js';
+import type { Outlook } from '../decisions/outlook.js';
+import type { Folder } from '../folder.js';
+import { Lasting } from '../keepers/lasting.js';
+import { majorityOf, type MemberName } from '../member-list.js';
+import type { Contacts } from '../peers/peers.js';
+import { isLater, nextStep, renewed, stampOf, type Keyring } from './keyring.js';
+
+/** A proxy that is no member asks for the secret each second. */
+const OVERLAP_MS = 2500;
+/** A member that answers and does not apply a step is left behind after this time. It catches up like one that was away. */
+const PATIENCE_MS = 10_000;
+
+export class SecretKeeper {
+  private readonly lasting: Lasting<'majority'>;
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly folder: Folder,
+    private readonly log: Logger,
+  ) {
+    this.lasting = new Lasting(platform.clock);
+  }
+
+  /** Adopts the latest keyring of the others. Returns true if this member's own one is out of date. */
+  adopt(contacts: Contacts): boolean {
+    const own = this.folder.keyring;
+    let latest = own;
+    for (const contact of contacts.values()) {
+      const offered = contact.kind === 'answered' ? contact.keyring : undefined;
+      if (offered !== undefined && isLater(offered, latest)) latest = offered;
+    }
+    if (latest !== own) this.save(latest, () => undefined);
+    return latest !== own;
+  }
+
+  look(outlook: Outlook): void {
+    const { keyring } = this.folder;
+    if (keyring.step === 'settled') this.followList(outlook, keyring);
+    else if (this.isApplied(outlook, keyring)) this.save(nextStep(keyring), () => undefined);
+  }
+
+  /** `vedette group rotate-secret`. The callback gets the reason against it, or null when the change has begun. */
+  rotate(outlook: Outlook, done: (refusal: string | null) => void): void {
+    const { keyring } = this.folder;
+    const older = outlook.others.find(({ access }) => access === undefined);
+    if (older !== undefined) return done(`${older.name} runs an earlier release; upgrade it first`);
+    if (!outlook.hasMajority) return done('most members do not answer');
+    if (keyring.step !== 'settled') return done('the secret is changing already; try again');
+    this.log.notice('Changing the secret of the members.');
+    this.save(renewed(keyring, membersIn(outlook), this.platform.random.hex(64)), () => done(null));
+  }
+
+  /** The first listed member notes a new list, when all have it and those that leave have gone. */
+  private followList(outlook: Outlook, keyring: Keyring): void {
+    const names = membersIn(outlook);
+    if (names[0] !== outlook.own.name || names.join() === keyring.names.join()) return;
+    const agreed = outlook.agreementOn(outlook.list);
+    if (agreed?.every(({ isReady, access }) => isReady && access !== undefined) !== true) return;
+    const left = keyring.names.filter((name) => !names.includes(name));
+    if (left.some((name) => outlook.reportOf(name) !== undefined)) return;
+    this.save(renewed(keyring, names, left.length === 0 ? null : this.platform.random.hex(64)), () => {
+      if (left.length > 0)
+        this.log.notice(`Changing the secret of the members, because ${left.join(' and ')} left.`);
+    });
+  }
+
+  private isApplied(outlook: Outlook, keyring: Keyring): boolean {
+    const stamp = stampOf(this.platform.hash, keyring);
+    const answering = keyring.names.flatMap((name) => outlook.reportOf(name) ?? []);
+    const count = answering.filter(({ access }) => access?.appliedKeyring === stamp).length;
+    const waitMs = count < answering.length ? PATIENCE_MS : keyring.step === 'switched' ? OVERLAP_MS : 0;
+    return this.lasting.isDue(
+      'majority',
+      outlook.hasAskedAll && count >= majorityOf(keyring.names.length),
+      waitMs,
+    );
+  }
+
+  private save(keyring: Keyring, then: () => void): void {
+    const isLast = keyring.step === 'settled' && this.folder.keyring.step !== 'settled';
+    this.folder.save({ secret: keyring.secret, keyring }, () => {
+      if (isLast) this.log.notice('The members have a new secret, and refuse the former one.');
+      then();
+    });
+  }
+}
+
+/** The members of a shard that is leaving still have data to hand over. */
+export function membersIn({ list, group }: Pick<Outlook, 'list' | 'group'>): MemberName[] {
+  return [
+    ...new Set([...list.names, ...(group.layout?.shards.flatMap(({ members }) => members) ?? [])]),
+  ].sort();
+}

@@ -1,0 +1,20 @@
+/** Keeps the passwords that a running part accepts and uses, when those of clients or the members' secret change. */
+import { MASTER_NAME } from '../parts/configuration.js';
+import type { Part } from '../parts/part.js';
+import type { PartKind } from '../settings.js';
+import type { KeeperContext } from './keeper.js';
+
+/** Returns whether the part has the present passwords, or will start with them. */
+export function keepLogins(part: Part<unknown>, kind: PartKind | 'node', context: KeeperContext): boolean {
+  const { users, passwordHashes } = context.configurationFacts();
+  const commands = [
+    ...users.passwordCommands(kind, passwordHashes),
+    ...(kind === 'sentinel'
+      ? [
+          ['SENTINEL', 'SET', MASTER_NAME, 'auth-pass', users.loginOf('sentinel').password],
+          ['SENTINEL', 'CONFIG', 'SET', 'sentinel-pass', users.loginOf('sentinel').password],
+        ]
+      : [['CONFIG', 'SET', 'masterauth', users.loginOf('replica').password]]),
+  ];
+  return commands.map((command) => part.ensure(command.slice(0, 3).join(' '), command)).every(Boolean);
+}

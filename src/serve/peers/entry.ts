@@ -1,0 +1,61 @@
+/** Decides what the sender of a request may get from a member. Pure. */
+import type { Keyring } from '../access/keyring.js';
+import type { MemberName } from '../member-list.js';
+import type { PeerRequest } from './protocol.js';
+
+export interface EntryFacts {
+  /** Null before this member has a group. */
+  readonly groupId: string | null;
+  readonly keyring: Keyring;
+  /** Whether the secret has changed since the formation or separation. */
+  readonly hasRotated: boolean;
+  /** The members that this one counts to the group. */
+  readonly names: readonly MemberName[];
+  readonly hasParts: boolean;
+  /** Whether the sender has shown an accepted secret, and an accepted password of clients. */
+  readonly hasSecret: boolean;
+  readonly hasPassword: boolean;
+}
+
+export type Entry =
+  | { readonly refusal: string }
+  | {
+      /** The sender gets the ledger, and may ask for a turn. */
+      readonly isFellow: boolean;
+      readonly getsKeyring: boolean;
+      /** The sender joins, or separates. */
+      readonly getsSecret: boolean;
+    };
+
+export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
+  const { keyring, hasSecret, hasPassword, hasParts } = facts;
+  const getsSecret = request.wantsSecret && !hasSecret && hasParts;
+  if (facts.groupId === null || request.groupToken === null) {
+    if (!hasPassword) return { refusal: 'WRONGPASS The password is missing or wrong.' };
+    return { isFellow: false, getsKeyring: getsSecret, getsSecret };
+  }
+  // A member that is new to the group could as well join again with the password.
+  const isWelcome =
+    request.sender !== null &&
+    (facts.names.includes(request.sender.name) || (request.isNew === true && hasPassword));
+  if (hasSecret) return { isFellow: true, getsKeyring: isWelcome, getsSecret };
+
+  const isSameGroup = request.groupId === facts.groupId;
+  const isSameOrigin =
+    request.keyring === undefined ? facts.hasRotated : request.keyring.origin === keyring.origin;
+  if (isSameGroup && isSameOrigin) {
+    const isAhead = (request.keyring?.serial ?? 0) >= keyring.serial;
+    if (hasPassword && (isWelcome || isAhead))
+      return { isFellow: isWelcome, getsKeyring: isWelcome, getsSecret: getsSecret && isWelcome };
+    if (isAhead) return { refusal: 'WRONGPASS The password is missing or wrong.' };
+    return {
+      refusal: isWelcome
+        ? "REMOVED The members' secret and the password have changed without it. Give it the present password."
+        : 'REMOVED The others do not list it, and have changed their secret. Stop it for good, or list it again at the others.',
+    };
+  }
+  // Copies get their new secret one by one.
+  const isSeparating = hasPassword && isSameGroup && (request.wantsSecret || !hasParts);
+  if (!isSeparating) return { refusal: 'OTHERGROUP This member belongs to another group.' };
+  return { isFellow: false, getsKeyring: getsSecret, getsSecret };
+}

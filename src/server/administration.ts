@@ -1,0 +1,28 @@
+/** The hooks of a server or sentinel that is a part of `vedette serve` (src/administration/). */
+import type { Request } from '../resp/request.js';
+import type { Client } from './clients/client.js';
+import type { Command } from './dispatch/command.js';
+
+export interface Administration {
+  /** Called before a command is queued or executed. Returns an error text, true if it has postponed the command, or false. */
+  intercept(client: Client, command: Command, request: Request): string | boolean;
+  /** The running command has set these users or directives. Its reply is written when the group has the change. */
+  acknowledge(
+    client: Client,
+    kind: 'user' | 'setting',
+    names: readonly string[],
+    writeReply: () => void,
+  ): void;
+}
+
+/** Replies to a command that has set users or directives: at once, or under `vedette serve` when the group has the change. */
+export function acknowledgeChange(
+  client: Client,
+  kind: 'user' | 'setting',
+  names: readonly string[],
+  writeReply: () => void,
+): void {
+  const { administration } = client.server;
+  if (administration === null) writeReply();
+  else administration.acknowledge(client, kind, names, writeReply);
+}

@@ -1,0 +1,50 @@
+/** `vedette group changes` and `vedette group rotate-secret`. They ask the member, so they work while its server lets nobody in. */
+import { subjectOf } from '../../administration/changes.js';
+import { directiveNameOf } from '../../config/server-config.js';
+import { bytesFromText } from '../../resp/ascii.js';
+import { ServeError } from '../../serve/errors.js';
+import type { MemberName } from '../../serve/member-list.js';
+import type { Screen } from '../screen.js';
+import type { MemberAccess } from './member-access.js';
+import { untilReport } from './orders.js';
+
+/** @throws ServeError */
+export async function changes(
+  access: MemberAccess,
+  screen: Screen,
+  member: MemberName,
+  { revert, revertUser }: { readonly revert?: string; readonly revertUser?: string },
+): Promise<void> {
+  await checkRelease(access, member);
+  const subjects = [
+    ...(revert === undefined ? [] : [subjectOf('setting', directiveNameOf(revert) ?? revert)]),
+    ...(revertUser === undefined ? [] : [subjectOf('user', revertUser)]),
+  ];
+  for (const subject of subjects) {
+    await access.request(member, 'revert', bytesFromText(subject));
+    screen.line(`The ${subject} follows the files again.`);
+  }
+  if (subjects.length > 0) return;
+  const { changes: listed = [] } = await access.request(member, 'list-changes');
+  if (listed.length === 0) screen.line('The users and settings are those of the files.');
+  for (const { subject, value, inFile } of listed)
+    screen.line(`${subject}: ${value}${inFile === null ? '' : ` (--config: ${inFile})`}`);
+}
+
+/** @throws ServeError */
+export async function rotateSecret(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
+  await checkRelease(access, member);
+  await access.ask(member, 'rotate-secret');
+  await untilReport(
+    access,
+    member,
+    ({ access: own }) => own?.isChangingSecret === false && own.appliedKeyring === own.keyring,
+  );
+  screen.line('The members have a new secret, and refuse the former one.');
+}
+
+/** @throws ServeError */
+async function checkRelease(access: MemberAccess, member: MemberName): Promise<void> {
+  if ((await access.ask(member)).access === undefined)
+    throw new ServeError('REFUSED', `${member} runs an earlier release, which does not know this command`);
+}

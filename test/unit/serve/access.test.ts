@@ -1,0 +1,362 @@
+/** The users and settings of a group of `vedette serve`, in virtual time. */
+import { describe, expect, test } from 'vitest';
+import { ClientConnection } from '../../../src/client/connection.js';
+import { ReplyError, type Reply } from '../../../src/client/reply.js';
+import { ServedClient } from '../../../src/simulator/serve/served-client.js';
+import {
+  DIRECTORY,
+  PASSWORD,
+  ServedWorld,
+  type ServedOptions,
+} from '../../../src/simulator/serve/served-world.js';
+import { basicServerLines } from '../../../src/simulator/world/simulated-sentinels.js';
+import { startSimulatedService } from '../../../src/simulator/world/simulated-service.js';
+import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
+
+const NINE = { members: 'abcdefghi'.split(''), isCluster: true };
+const LEAKED = 'user leaked on >old ~* +@all';
+const APP = ['ACL', 'SETUSER', 'app', 'on', '>word', '~*', '&*', '+@all'];
+const EVENTS = 'notify-keyspace-events';
+
+function login(world: ServedWorld, host: string, user: string, password: string, port = 6379): Reply {
+  return connect(world, host, port)('AUTH', user, password);
+}
+
+function setting(world: ServedWorld, host: string, name: string): string | undefined {
+  return world.serverOf(host)?.server.config.get([name])[0][1];
+}
+
+function restart(world: ServedWorld, host: string, options?: ServedOptions, passwords?: string[]): void {
+  world.terminate(host);
+  world.until(() => !world.isRunning(host), LIMIT_MS);
+  world.start(host, options, passwords);
+  untilReady(world, [host]);
+}
+
+let senders = 0;
+
+/** Sends commands without waiting. The list gets the replies, and errors as their whole text. */
+function send(world: ServedWorld, host: string, ...commands: string[][]): Reply[] {
+  const process = world.virtualWorld.createProcess(`sender-${++senders}`);
+  const connection = new ClientConnection(process, { address: { host, port: 6379 }, password: PASSWORD });
+  const replies: Reply[] = [];
+  for (const command of commands)
+    connection.ask(command, (error, reply) =>
+      replies.push(error?.message ?? (reply instanceof ReplyError ? reply.message : reply)),
+    );
+  return replies;
+}
+
+function textOf(world: ServedWorld, host: string, ...command: string[]): Reply {
+  const replies = send(world, host, command);
+  world.until(() => replies.length > 0, LIMIT_MS);
+  return replies[0];
+}
+
+describe('a change by command', () => {
+  test.each([[THREE], [{ members: ['a', 'b'], witnesses: ['c'] }], [{ members: ['a'] }]])(
+    'outlives FLUSHALL, a power failure of all and a new disk in %j',
+    (list) => {
+      const world = formed({ ...list, directives: [LEAKED, 'appendfsync always'] });
+      const hosts = [...world.machines.keys()];
+      const commands = [
+        APP,
+        ['ACL', 'DELUSER', 'leaked', 'nobody'],
+        ['CONFIG', 'SET', EVENTS, 'Ex'],
+        ['FLUSHALL'],
+      ];
+      expect(commands.map((command) => call(world, 'a', ...command))).toEqual(['OK', 1, 'OK', 'OK']);
+      for (const host of hosts) world.losePower(host);
+      for (const host of hosts) world.start(host);
+      untilReady(world, hosts);
+      for (const host of hosts.length > 1 ? hosts : []) {
+        world.loseDisk(host);
+        world.start(host);
+        untilReady(world, hosts);
+      }
+      for (const host of list.members) {
+        const logins = [login(world, host, 'app', 'word', 16379), login(world, host, 'leaked', 'old', 16379)];
+        expect([...logins, setting(world, host, EVENTS)]).toEqual(['OK', 'WRONGPASS', 'xE']);
+      }
+    },
+  );
+
+  test('reaches a member that was away before it serves, also if it has to lead at once', () => {
+    const world = formed({ ...THREE, directives: [LEAKED] });
+    world.kill('c');
+    expect(call(world, 'b', 'ACL', 'DELUSER', 'leaked')).toBe(1);
+    world.kill('a');
+    world.kill('b');
+    world.start('c');
+    world.until(() => world.serverOf('c') !== null, LIMIT_MS);
+    world.advance(100);
+    expect(login(world, 'c', 'leaked', 'old', 16379)).toBe('LOADING');
+    expect(login(world, 'c', 'default', PASSWORD, 16379)).toBe('OK');
+    world.start('b');
+    untilReady(world, ['b', 'c']);
+    expect(login(world, 'c', 'leaked', 'old', 16379)).toBe('WRONGPASS');
+  });
+
+  test.each([
+    ['DELUSER', 'app'],
+    ['SETUSER', 'app', 'off'],
+  ])('%s ends the connections of the user at every member', (...words) => {
+    const world = formed();
+    call(world, 'a', ...APP);
+    const clients = THREE.members.flatMap((host) => [connect(world, host), connect(world, host, 16379)]);
+    expect(clients.map((ask) => ask('AUTH', 'app', 'word'))).toEqual(clients.map(() => 'OK'));
+    expect([1, 'OK']).toContain(call(world, 'b', 'ACL', ...words));
+    for (const ask of clients) expect(ask('PING')).toMatch(/closed/i);
+  });
+
+  test('is refused without an effect while most members are away', () => {
+    const world = formed();
+    for (const host of ['b', 'c']) world.kill(host);
+    const ask = connect(world, 'a', 16379);
+    ask('AUTH', PASSWORD);
+    expect(ask('CONFIG', 'SET', 'timeout', '77')).toMatch(/TRYAGAIN|NOTLEADING/);
+    expect(setting(world, 'a', 'timeout')).toBe('0');
+  });
+
+  test('works in a transaction and a pipeline, and errors change nothing', () => {
+    const world = formed();
+    const replies = send(
+      world,
+      'b',
+      ['MULTI'],
+      APP,
+      ['INCR', 'n'],
+      ['EXEC'],
+      ['ACL', 'SETUSER', 'app', 'off', 'nonsense'],
+      ['CONFIG', 'SET', 'timeout', '9', 'hz', 'x'],
+      ['ACL', 'SETUSER', 'app', '-get', '(+get ~a"b)'],
+    );
+    world.until(() => replies.length === 7, LIMIT_MS);
+    expect(replies.slice(3)).toEqual([
+      ['OK', 1],
+      expect.stringMatching(/^ERR/),
+      expect.stringMatching(/^ERR/),
+      expect.stringMatching(/^ERR|OK/),
+    ]);
+    const rules = THREE.members.map((host) => world.serverOf(host)?.server.acl.find('app')?.describe());
+    expect(rules).toEqual([expect.stringMatching(/^on /), rules[0], rules[0]]);
+    expect(THREE.members.map((host) => setting(world, host, 'timeout'))).toEqual(['0', '0', '0']);
+  });
+
+  test('is in no file of the data, and no password is in any file', () => {
+    const world = formed();
+    call(world, 'a', 'ACL', 'SETUSER', 'hidden-name', 'on', '>hidden-word');
+    call(world, 'a', 'SAVE');
+    const { disk } = world.virtualWorld.host('a');
+    const textsIn = (folder: string): string =>
+      disk
+        .list(folder)
+        .map((name) => (disk.status(`${folder}/${name}`)?.isFile ? disk.text(`${folder}/${name}`) : ''))
+        .join();
+    expect(textsIn(DIRECTORY) + textsIn(`${DIRECTORY}/appendonlydir`)).not.toContain('hidden-');
+    expect(textsIn(`${DIRECTORY}/member`)).toContain('hidden-name');
+    expect(textsIn(`${DIRECTORY}/member`)).not.toContain('hidden-word');
+  });
+
+  test.each(['maxclients 1', 'maxmemory-clients 1', 'maxmemory 1', 'min-replicas-to-write 9', 'timeout 1'])(
+    '%s can be taken back',
+    (line) => {
+      const world = formed();
+      const [name, value] = line.split(' ');
+      const before = setting(world, 'b', name);
+      send(world, 'a', ['CONFIG', 'SET', name, value]);
+      world.advance(5000);
+      restart(world, 'b');
+      expect(setting(world, 'b', name)).toBe(value);
+      expect(world.order('b', 'revert', `setting ${name}`)).toBeNull();
+      expect(THREE.members.map((host) => setting(world, host, name))).toEqual([before, before, before]);
+      expect(call(world, 'c', 'INCR', 'n')).toBe(1);
+    },
+  );
+});
+
+describe('the file of --config', () => {
+  test('changes a setting and a user when it is edited, and revives nothing at a mere restart', () => {
+    const world = formed({ ...THREE, directives: [LEAKED, 'timeout 100'] });
+    call(world, 'a', 'CONFIG', 'SET', 'timeout', '200');
+    call(world, 'a', 'ACL', 'DELUSER', 'leaked');
+    const state = (host: string) => [
+      setting(world, host, 'timeout'),
+      login(world, host, 'leaked', 'old', 16379),
+      login(world, host, 'leaked', 'new', 16379),
+    ];
+    restart(world, 'a', { ...THREE, directives: [LEAKED, 'timeout 100', 'hz 11'] });
+    expect(state('a')).toEqual(['200', 'WRONGPASS', 'WRONGPASS']);
+    const edited = { ...THREE, directives: ['user leaked on >new +ping', 'timeout 300'] };
+    restart(world, 'b', edited);
+    restart(world, 'c');
+    for (const host of THREE.members) expect(state(host)).toEqual(['300', 'WRONGPASS', 'OK']);
+    // The same edit reaches another member after a further command.
+    call(world, 'a', 'ACL', 'DELUSER', 'leaked');
+    restart(world, 'c', edited);
+    expect(state('c')).toEqual(['300', 'WRONGPASS', 'WRONGPASS']);
+    expect(world.order('c', 'revert', 'user leaked')).toBeNull();
+    expect(state('c')).toEqual(['300', 'WRONGPASS', 'OK']);
+  });
+});
+
+describe('a cluster', () => {
+  test('has concurrent changes of one user at all nodes, and names a shard that lacks one', () => {
+    const world = formed(NINE);
+    const replies = NINE.members.map((host) => send(world, host, ['ACL', 'SETUSER', 'app', `~${host}`]));
+    world.until(() => replies.every(({ length }) => length > 0), LIMIT_MS);
+    expect(replies.flat()).toEqual(NINE.members.map(() => 'OK'));
+    for (const host of NINE.members)
+      expect(world.serverOf(host)?.server.acl.find('app')?.describe().match(/~/g)).toHaveLength(9);
+
+    const shard = world
+      .machine('a')
+      .member!.report.group!.layout!.shards.find(
+        ({ members }) => !members.some((name) => name.startsWith('a')),
+      )!;
+    const hosts = shard.members.map((name) => name[0]);
+    for (const host of hosts) world.kill(host);
+    expect(textOf(world, 'a', 'ACL', 'DELUSER', 'app')).toMatch(
+      `INCOMPLETE The change is missing at the shard of ${shard.members.join(', ')}.`,
+    );
+    for (const host of hosts) world.start(host);
+    untilReady(world, NINE.members);
+    for (const host of NINE.members) expect(world.serverOf(host)?.server.acl.find('app')).toBeUndefined();
+    world.kill(hosts[1]);
+    expect(textOf(world, 'a', ...APP)).toBe('OK');
+    expect(textOf(world, 'a', 'CLUSTER', 'RESET')).toMatch(/refused.*--members/);
+  });
+});
+
+describe('the secret of the members', () => {
+  const secretOf = (world: ServedWorld, host: string): string =>
+    (
+      JSON.parse(world.virtualWorld.host(host).disk.text(`${DIRECTORY}/member/member.json`)!) as {
+        secret: string;
+      }
+    ).secret;
+
+  test.each([[THREE], [{ members: ['a', 'b'], witnesses: ['c'] }], [NINE]])(
+    'changes on command without an error or a pause in %j',
+    (options) => {
+      const world = formed(options);
+      const front = 'isCluster' in options ? null : world.startFront('front', options);
+      world.advance(1000);
+      const client = new ServedClient(world, 'list', () => [front === null ? 'b' : 'front']);
+      world.advance(500);
+      const before = secretOf(world, 'a');
+      expect(world.order('b', 'rotate-secret')).toBeNull();
+      world.advance(5000);
+      expect([client.errors, client.longestPauseMs < 50]).toEqual([[], true]);
+      expect(new Set([before, ...[...world.machines.keys()].map((host) => secretOf(world, host))]).size).toBe(
+        2,
+      );
+      world.kill('a');
+      world.advance(6000);
+      const count = client.acknowledged.size;
+      world.start('a');
+      untilReady(world, options.members);
+      world.advance(200);
+      expect(client.acknowledged.size).toBeGreaterThan(count);
+      if (front !== null) expect(client.errors).toEqual([]);
+    },
+  );
+
+  test('reaches a member that was stopped or cut off', () => {
+    const world = formed();
+    for (const away of [
+      () => (world.kill('c'), () => world.start('c')),
+      () => world.virtualWorld.network.partition(['c'], ['a', 'b']),
+    ]) {
+      const bringBack = away();
+      world.advance(3000);
+      expect(world.order('a', 'rotate-secret')).toBeNull();
+      world.advance(5000);
+      bringBack();
+      world.advance(4000);
+      untilReady(world, THREE.members);
+      expect(secretOf(world, 'c')).toBe(secretOf(world, 'a'));
+    }
+  });
+
+  test.each(['has left', 'was dead'])(
+    'changes when a member %s, which then stays out until it is listed again',
+    (how) => {
+      const world = formed();
+      world.advance(1000);
+      if (how === 'was dead') world.kill('c');
+      const kept = { members: ['a', 'b', 'd'] };
+      world.start('d', kept);
+      untilReady(world, ['d']);
+      for (const host of ['a', 'b']) restart(world, host, kept);
+      world.advance(12_000);
+      world.kill('c');
+      expect(secretOf(world, 'a')).not.toBe(secretOf(world, 'c'));
+      world.start('c');
+      world.advance(5000);
+      expect([world.serverOf('c'), world.notesOf('c')]).toEqual([
+        null,
+        [expect.stringContaining('c:6379 is out of the group')],
+      ]);
+      const again = { members: ['a', 'b', 'c'] };
+      for (const host of ['a', 'b']) restart(world, host, again);
+      untilReady(world, again.members);
+    },
+  );
+});
+
+describe('a password that the group has given up', () => {
+  const accepted = (world: ServedWorld, password: string) =>
+    THREE.members.map((host) => login(world, host, 'default', password, 16379) === 'OK');
+
+  test('does not return with an old file, but when it is written again or most members have it', () => {
+    const world = formed();
+    world.kill('c');
+    for (const host of ['a', 'b']) world.machine(host).passwords = ['new'];
+    world.advance(11_000);
+    world.start('c');
+    untilReady(world, THREE.members);
+    expect([accepted(world, PASSWORD), accepted(world, 'new')]).toEqual([
+      [false, false, false],
+      [true, true, true],
+    ]);
+    expect(world.notesOf('a')).toEqual([
+      expect.stringContaining('c:6379 has a password that the group has given up'),
+    ]);
+    restart(world, 'b', undefined, [PASSWORD]);
+    world.advance(500);
+    expect(accepted(world, PASSWORD)).toEqual([true, true, true]);
+    world.machine('a').passwords = [PASSWORD];
+    world.advance(1000);
+    expect(accepted(world, 'new')).toEqual([false, false, false]);
+    world.machine('c').passwords = ['new'];
+    world.advance(5000);
+    expect([accepted(world, PASSWORD), accepted(world, 'new')].flat()).not.toContain(false);
+  });
+});
+
+test('a take-over brings the users and settings of the source, unless the file has them', () => {
+  const world = new ServedWorld();
+  const process = world.virtualWorld.createProcess('old/plain', { host: 'old', directory: DIRECTORY });
+  const lines = [
+    'user shop on >word ~* +@all (+get ~x)',
+    'user both on >source',
+    `${EVENTS} Ex`,
+    'timeout 50',
+  ];
+  process.host.disk.put('/plain.conf', [...basicServerLines(null), ...lines, ''].join('\n'));
+  const ignore = (): void => undefined;
+  startSimulatedService(
+    process,
+    { kind: 'server', path: '/plain.conf', level: 'nothing' },
+    { onComposed: ignore, onReady: ignore, onFailure: expect.unreachable },
+  );
+  for (const host of THREE.members)
+    world.start(host, { ...THREE, source: 'old', directives: ['user both on >file', 'timeout 60'] });
+  world.advance(3000);
+  expect(world.order('a', 'take-over')).toBeNull();
+  untilReady(world, THREE.members);
+  world.loseDisk('a');
+  expect([login(world, 'b', 'shop', 'word'), login(world, 'b', 'both', 'file')]).toEqual(['OK', 'OK']);
+  expect([setting(world, 'c', EVENTS), setting(world, 'c', 'timeout')]).toEqual(['xE', '60']);
+});
