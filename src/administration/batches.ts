@@ -120,8 +120,8 @@ export class Batches {
     this.batch = batch;
     this.number++;
     this.bePatient();
-    // The invited commands run at the end of this turn.
-    this.server.platform.timers.after(0, () => {
+    // The server has scheduled the end of this turn already, and the invited commands run there.
+    this.server.platform.timers.endOfTurn(() => {
       batch.isOpen = false;
       invited.clear();
       if (batch.assignments.size === 0) this.batch = null;

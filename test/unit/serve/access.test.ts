@@ -111,11 +111,11 @@ describe('a change by command', () => {
 
   test('is refused without an effect while most members are away', () => {
     const world = formed();
-    for (const host of ['b', 'c']) world.kill(host);
-    const ask = connect(world, 'a', 16379);
+    for (const host of ['a', 'b']) world.kill(host);
+    const ask = connect(world, 'c', 16379);
     ask('AUTH', PASSWORD);
-    expect(ask('CONFIG', 'SET', 'timeout', '77')).toMatch(/TRYAGAIN|NOTLEADING/);
-    expect(setting(world, 'a', 'timeout')).toBe('0');
+    expect(ask('CONFIG', 'SET', 'timeout', '77')).toBe('TRYAGAIN');
+    expect(setting(world, 'c', 'timeout')).toBe('0');
   });
 
   test('works in a transaction and a pipeline, and errors change nothing', () => {
