@@ -621,7 +621,7 @@ export class Member {
     const entry = decideEntry(request, {
       groupId: group?.id ?? null,
       keyring,
-      hasRotated: firstKeyring(hash, keyring.secret).origin !== keyring.origin,
+      hasRotated: folder.hasRotated,
       names: group === null ? [] : [...membersIn({ list: settings.list, group }), ...keyring.names],
       hasParts: this.keeper !== null,
       hasSecret: groupToken !== null && this.users.accepts('peer', groupToken),

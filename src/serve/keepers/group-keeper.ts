@@ -24,12 +24,14 @@ import type { Report } from '../report.js';
 import { Witness } from '../witness.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { Lasting } from './lasting.js';
-import { keepLogins } from './logins.js';
+import { keepLogins, sentinelLogins } from './logins.js';
 
 /** The time beyond the timeout that the servers have for an election. */
 const PATIENCE_MS = 2000;
 /** Members restart their sentinels this far apart. */
 const TURN_MS = 2000;
+/** A member notices within this time that a part of its own hangs. */
+const REFUSED_MS = 4000;
 const LEAST_REPLICAS = subjectOf('setting', 'min-replicas-to-write');
 
 export class GroupKeeper implements Keeper {
@@ -38,7 +40,7 @@ export class GroupKeeper implements Keeper {
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;
   private readonly sentinel: Part<OwnSentinel>;
-  private readonly lasting: Lasting<'leaderless' | 'ghosts' | 'leaving'>;
+  private readonly lasting: Lasting<'leaderless' | 'refused' | 'ghosts' | 'leaving'>;
   private hasData = false;
 
   constructor(private readonly context: KeeperContext) {
@@ -210,6 +212,14 @@ export class GroupKeeper implements Keeper {
     sentinel.ensure('quorum', ['SENTINEL', 'SET', MASTER_NAME, 'quorum', String(group.size.quorum)]);
     // After a pause of its machine a sentinel would not fail over for 30 s, although one timeout renews all its measurements.
     sentinel.ensure('tilt', ['SENTINEL', 'DEBUG', 'TILT-PERIOD', String(context.settings.downAfterMs)]);
+
+    // A sentinel keeps a link whose login has failed, as at a member that got the new secret late.
+    const isRefused = ({ name, server, sentinel: other, access }: Report): boolean =>
+      access?.appliedKeyring === own.access?.keyring &&
+      ((server !== null && own.sentinel?.servers.includes(name) === false) ||
+        (other !== null && own.sentinel?.sentinels.includes(name) === false));
+    if (lasting.isDue('refused', context.folder.hasRotated && outlook.others.some(isRefused), REFUSED_MS))
+      for (const command of sentinelLogins(context.users)) sentinel.order(command);
 
     const turnMs = list.names.toSorted().indexOf(own.name) * TURN_MS;
     const isSettled = outlook.agreementOn(list)?.every(({ isReady }) => isReady) === true;

@@ -2,6 +2,7 @@
 import { MASTER_NAME } from '../parts/configuration.js';
 import type { Part } from '../parts/part.js';
 import type { PartKind } from '../settings.js';
+import type { Users } from '../users.js';
 import type { KeeperContext } from './keeper.js';
 
 /** Returns whether the part has the present passwords, or will start with them. */
@@ -10,11 +11,17 @@ export function keepLogins(part: Part<unknown>, kind: PartKind | 'node', context
   const commands = [
     ...users.passwordCommands(kind, passwordHashes),
     ...(kind === 'sentinel'
-      ? [
-          ['SENTINEL', 'SET', MASTER_NAME, 'auth-pass', users.loginOf('sentinel').password],
-          ['SENTINEL', 'CONFIG', 'SET', 'sentinel-pass', users.loginOf('sentinel').password],
-        ]
+      ? sentinelLogins(users)
       : [['CONFIG', 'SET', 'masterauth', users.loginOf('replica').password]]),
   ];
   return commands.map((command) => part.ensure(command.slice(0, 3).join(' '), command)).every(Boolean);
+}
+
+/** These commands also make a sentinel open its links again. */
+export function sentinelLogins(users: Users): string[][] {
+  const { password } = users.loginOf('sentinel');
+  return [
+    ['SENTINEL', 'SET', MASTER_NAME, 'auth-pass', password],
+    ['SENTINEL', 'CONFIG', 'SET', 'sentinel-pass', password],
+  ];
 }

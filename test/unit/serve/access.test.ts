@@ -277,6 +277,8 @@ describe('the secret of the members', () => {
       untilReady(world, THREE.members);
       expect(secretOf(world, 'c')).toBe(secretOf(world, 'a'));
     }
+    world.kill('a');
+    expect(call(world, 'c', 'INCR', 'n')).toBe(1);
   });
 
   test.each(['has left', 'was dead'])(
