@@ -12,8 +12,6 @@ export interface NodeView {
   readonly id: string;
   /** Null when the node that replies does not know the address. */
   readonly address: HostAndPort | null;
-  /** Only if the node announces one. */
-  readonly hostname?: string;
   /** Zero when it is missing. */
   readonly busPort: number;
   /** `cluster-announce-hostname`; absent if the node has none. */
@@ -58,7 +56,6 @@ export function parseNodeLine(line: string): NodeView | null {
   const address = parseNodeAddress(addressText);
   if (address === null) return null;
   const { host, port, busPort } = address;
-  const hostname = addressText.split(',')[1] ?? '';
   const flags = new Set(flagText.split(','));
   const hostname = /^[^,]*,([^,=]+)(?:,|$)/.exec(addressText)?.[1];
   return {
@@ -66,7 +63,6 @@ export function parseNodeLine(line: string): NodeView | null {
     ...(hostname === undefined ? {} : { hostname }),
     address: host !== '' && port > 0 && port <= 65535 ? { host, port } : null,
     busPort,
-    ...(hostname === '' ? {} : { hostname }),
     flags,
     masterId: flags.has('slave') ? masterId! : null,
     configEpoch: Number(configEpoch),
