@@ -17,7 +17,7 @@ import type { MemberId } from './term.js';
  * it. A member that a new one replaces is removed at once.
  */
 export const SHORT_ABSENCE_MS = 1000;
-/** After this time an absent member is removed if the group has more voters than the operator wants. */
+/** After this time an absent member is removed if the group has more voters than the operator wants, or another server has its address. */
 export const LONG_ABSENCE_MS = 60_000;
 
 export interface MembershipFacts {
@@ -130,7 +130,8 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
   for (const member of absent) {
     const isSurplus = size > 2 * acknowledgements + 1;
     const surplusLimitMs = hasNewcomer || isVacated(member) ? 0 : SHORT_ABSENCE_MS;
-    const limitMs = isSurplus ? surplusLimitMs : size > facts.listedCount ? LONG_ABSENCE_MS : Infinity;
+    const isUnwanted = size > facts.listedCount || isVacated(member);
+    const limitMs = isSurplus ? surplusLimitMs : isUnwanted ? LONG_ABSENCE_MS : Infinity;
     const isSpared = retired.has(member.id)
       ? size > leastSize || isVacated(member)
       : canAcknowledge && absentMs(member) >= limitMs;
