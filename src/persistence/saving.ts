@@ -4,7 +4,7 @@
  */
 
 import { textFromBytes } from '../resp/ascii.js';
-import { GateRank, type Gate } from '../server/dispatch/gates.js';
+import { GateRank, needsDisk, type Gate } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
 import type { ShutdownOptions } from '../server/shutdown.js';
 import { DATASET_LOST } from './dataset-loss.js';
@@ -45,7 +45,7 @@ export class Saving {
   private readonly misconfigured: Gate = {
     rank: GateRank.Misconfiguration,
     refusal: (_client, command, _request, writes) =>
-      (writes || command.name === 'ping') && this.refusesWrites ? MISCONF : null,
+      needsDisk(command, writes) && this.refusesWrites ? MISCONF : null,
   };
 
   constructor(

@@ -242,6 +242,8 @@ export class Candidacy {
   /** A replica yields only to a master whose term it has no record of, because the group has just elected that one. */
   #yieldsTo(own: GroupAnswer, peer: GroupAnswer): boolean {
     if (!peer.isMaster) return false;
+    // A master whose disk fails may be unable to claim its slots, and to step down. The rule of the election still protects its writes.
+    if (peer.cannotSave === true && this.cause !== 'leaderless') return false;
     if (this.cause === 'leaderless' && peer.hasLostMaster === true) return false;
     if (this.cause === 'incumbent' || this.cause === 'leaderless')
       return compareTerms(peer.promised, own.promised) >= 0;

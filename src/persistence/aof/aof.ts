@@ -8,7 +8,7 @@
 import type { FileHandle } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { BeforeRepliesRank } from '../../server/before-replies.js';
-import { GateRank, type Gate } from '../../server/dispatch/gates.js';
+import { GateRank, needsDisk, type Gate } from '../../server/dispatch/gates.js';
 import type { Server } from '../../server/server.js';
 import type { ShutdownOptions } from '../../server/shutdown.js';
 import type { Loading } from '../loading.js';
@@ -54,7 +54,7 @@ export class Aof implements RewrittenLog {
   private readonly misconfigured: Gate = {
     rank: GateRank.Misconfiguration,
     refusal: (_client, command, _request, writes) =>
-      this.problem !== null && (writes || command.name === 'ping')
+      this.problem !== null && needsDisk(command, writes)
         ? `MISCONF Errors writing to the AOF file: ${this.problem}`
         : null,
   };

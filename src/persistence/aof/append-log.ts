@@ -65,6 +65,7 @@ export class AppendLog implements PropagationSink {
   private writeProblem: string | null = null;
   private syncProblem: string | null = null;
   private lastWarningMs = -Infinity;
+  private hasFailedToRepair = false;
   private lastMarkMs = -Infinity;
   private isClosed = false;
   isMarkRequested = false;
@@ -310,10 +311,11 @@ export class AppendLog implements PropagationSink {
     this.handle.truncate(this.fileBytes, (error) => {
       this.isRepairing = false;
       if (error === null) this.isTorn = false;
-      else
+      else if (!this.hasFailedToRepair)
         this.server.log.warning(
           `Could not remove short write from the append-only file: ${systemErrorText(error)}`,
         );
+      this.hasFailedToRepair = error !== null;
     });
   }
 
