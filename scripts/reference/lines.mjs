@@ -72,6 +72,11 @@ export const LINES = {
       'no effect',
       'proxy: the server was lost [while it ran the command](clients.md#a-command-that-stalls-the-master); a transaction gets `EXECABORT`',
     ],
+    INCOMPLETE: [
+      'unknown',
+      '`vedette serve`: a change of users or settings has not reached a majority, or not every shard',
+    ],
+    REMOVED: ['no', "the members' secret has changed without this member; only a member gets this"],
     PARTIAL: [
       'in part',
       'proxy of a cluster: a command for [several slots or nodes](proxy.md#what-is-not-atomic) has failed at some',
@@ -94,6 +99,8 @@ export const LINES = {
   fields: {
     vedette_version: "Vedette's version; `redis_version` names the compatible Redis",
     'certificate*': '`INFO tls`: use, expiry, file and subject of each certificate',
+    application_clients: "under `vedette serve`: the connected clients that are not the group's own",
+    application_commands: 'the commands that such clients have sent',
     durable_survives_failure: '1 at a master: any one server may fail, and the others go on',
     durable_state:
       '`leading`; `standing` (a candidate); `not-leading` (a master that may not serve); `following`; `apart` (a replica without its link)',
