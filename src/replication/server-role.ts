@@ -285,6 +285,7 @@ export class ServerRole {
     const { server, persistence, history, replicas, group, failover, guard, onChange, onDatasetEvent } =
       this.context;
     this.effects.beginReplica();
+    this.formerClients.onFollowing();
     this.replicaRole = new ReplicaRole(
       {
         server,

@@ -65,7 +65,7 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
         },
       },
       {
-        ...declare('watch', 'Asks for notices about the commands that may stall this server.', 4, [
+        ...declare('watch', 'Asks for notices about the commands that may stall this server.', -4, [
           ...FLAGS,
           'loading',
           'stale',
@@ -147,7 +147,10 @@ function answerShare(client: Client, request: Request): boolean {
 function watch(client: Client, request: Request): void {
   const address = request.text(2);
   const suspects = request.safeInteger(3);
-  if (!ADDRESS.test(address) || !(suspects >= 0)) return client.reply.error('ERR syntax error');
+  const expectsMaster = request.count === 5 && request.isWord(4, 'master');
+  if (!ADDRESS.test(address) || !(suspects >= 0) || (request.count > 4 && !expectsMaster))
+    return client.reply.error('ERR syntax error');
+  client.expectsMaster = expectsMaster;
   client.proxiedAddress = address;
   client.suspectCommands = Math.min(suspects, MOST_SUSPECTS);
   client.label = null;

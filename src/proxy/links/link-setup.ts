@@ -140,13 +140,17 @@ export class LinkSetup {
   /** No step waits for the reply, so a new client loses no round trip. */
   private askForNotices(): void {
     const { link, owner } = this;
-    const { name, queue } = this.conversation;
+    const { name, queue, route } = this.conversation;
     if (!link.server.isVedette) return;
     const suspects = Math.max(0, owner.suspectEnd - queue.head);
     link.hasNotices = true;
-    link.request(['SESSION', 'WATCH', name, String(suspects)], 0, (reply) => {
-      link.hasNotices = !isErrorReply(reply);
-    });
+    link.request(
+      ['SESSION', 'WATCH', name, String(suspects), ...(route.isReadOnly ? [] : ['MASTER'])],
+      0,
+      (reply) => {
+        link.hasNotices = !isErrorReply(reply);
+      },
+    );
     link.output.flush();
   }
 

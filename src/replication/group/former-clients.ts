@@ -1,6 +1,7 @@
 /**
  * Clients that connected while this server was the master of a durable group. They must connect again to find the new
- * master. Otherwise they would read old data here. In a cluster they are redirected instead.
+ * master. Otherwise they would read old data here. So must those of a proxy that has not heard of the change yet, although they
+ * connect later. In a cluster they are redirected instead.
  */
 import { maxOf } from '../../platform/arrays.js';
 import type { Client } from '../../server/clients/client.js';
@@ -35,14 +36,20 @@ export class FormerClients {
   private readonly gate: Gate = {
     rank: GateRank.NotLeading,
     refusal: (client, command, request) => {
-      const isFormer = client.id <= this.lastId && client.id !== this.causeId && client.kind === 'normal';
-      if (!isFormer || !tellsOfData(client, command, request)) return null;
+      const isFormer = client.expectsMaster || (client.id <= this.lastId && client.id !== this.causeId);
+      if (!isFormer || client.kind !== 'normal' || !tellsOfData(client, command, request)) return null;
       client.closeAfterReply = true;
       return NOTLEADING;
     },
   };
 
   constructor(private readonly server: Server) {}
+
+  /** A restart makes a replica of a master too, and proxies may miss it. */
+  onFollowing(): void {
+    const { mode, config, gates } = this.server;
+    if (mode === 'standalone' && config.values['min-replicas-to-acknowledge'] > 0) gates.add(this.gate);
+  }
 
   onDemoted(): void {
     const clients = this.clientsOfMaster();

@@ -74,6 +74,8 @@ export class Client implements ConnectionHandler {
   proxiedAddress: string | null = null;
   /** So many of the next commands were in flight when another master was lost. */
   suspectCommands = 0;
+  /** A proxy has opened this connection because it takes this server for the master. */
+  expectsMaster = false;
   /** Names this client for the watchdog; made when it is first needed. */
   label: string | null = null;
   subscriptions: Subscriptions | null = null;
