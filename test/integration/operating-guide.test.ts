@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { GuideProject } from '../support/documentation.js';
-import { freeFirstPort } from '../support/ports.js';
+import { freeMemberPort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 import { missingLines, shownCommands } from '../support/shown-output.js';
 
@@ -15,7 +15,7 @@ const PATIENTLY = { timeout: 120_000, interval: 1000 };
 test('a group on one machine goes through each procedure', { timeout: 1_500_000 }, async () => {
   needs('curl');
   const project = new GuideProject();
-  const firstPort = await freeFirstPort(6, 20_000);
+  const firstPort = await freeMemberPort(6);
   const env = project.environment({ no_proxy: '127.0.0.1' });
   const shell = spawn('sh', [], { cwd: project.directory, env, detached: true });
   const closed = once(shell, 'close');
