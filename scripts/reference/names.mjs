@@ -6,6 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DIRECTIVES } from '../../dist/config/directives/index.js';
+import { scopeOf, wayToChange } from '../../dist/config/scopes.js';
 import { MASTER_SETTINGS } from '../../dist/sentinel/configuration/master-settings.js';
 
 const SOURCE = fileURLToPath(new URL('../../src', import.meta.url));
@@ -40,6 +41,12 @@ export function namesInCode() {
 export function defaultOf(name) {
   const { type, defaultValue } = DIRECTIVES[name];
   return type.format(defaultValue);
+}
+
+/** The directives of a scope under `vedette serve`, each with the flag or directive that changes it. */
+export function directivesOf(scope) {
+  const names = Object.keys(DIRECTIVES).filter((name) => scopeOf(name) === scope);
+  return names.sort().map((name) => ({ name, way: wayToChange(name) }));
 }
 
 /**

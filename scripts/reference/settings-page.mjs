@@ -1,7 +1,7 @@
 /** Makes docs/settings.md from the names in the code and their lines. */
 import { readFileSync } from 'node:fs';
 import { LINES } from './lines.mjs';
-import { defaultOf, documentedCodes } from './names.mjs';
+import { defaultOf, directivesOf, documentedCodes } from './names.mjs';
 
 const STOCK_NAMES = new Set(
   readFileSync(new URL('stock-names.txt', import.meta.url), 'utf8')
@@ -37,12 +37,22 @@ function table(titles, rows) {
   return [row(titles), `${'|---'.repeat(titles.length)}|`, ...body].join('\n');
 }
 
+/** The directives that the members depend on, in one row for each way to change them. */
+function memberDirectivesTable() {
+  const directives = directivesOf('member');
+  const ways = [...new Set(directives.map(({ way }) => way))].sort();
+  const namesOf = (way) => directives.filter((each) => each.way === way).map(({ name }) => name);
+  const rows = ways.map((way) => [namesOf(way).join(' '), way.includes('`') ? way : `\`${way}\``]);
+  return table(['of the members', 'see'], rows);
+}
+
 export function settingsPage() {
   const directives = Object.entries(LINES.directives).map(([name, line]) => [
     name,
     defaultOf(name) || 'none',
     line,
   ]);
+  const ofMachine = directivesOf('machine').map(({ name }) => `\`${name}\``);
   const errorTables = ERROR_CLASSES.map(([name, file]) =>
     table([`\`${name}\``, 'cause'], documentedCodes(file, `${name}Code`)),
   );
@@ -59,6 +69,18 @@ ${table(['servers', 'default', 'meaning'], directives)}
 Sentinels take these as \`sentinel NAME mymaster VALUE\` or \`SENTINEL SET mymaster NAME VALUE\`. They are off by default.
 
 ${table(['sentinels', 'meaning'], Object.entries(LINES.sentinelSettings))}
+
+### Directives in a group
+
+Under \`vedette serve\` each directive, also one of Redis, has one of three owners:
+
+| owner | \`CONFIG SET\` | directives |
+|---|---|---|
+| the group | [changes it at all members](production.md#users-and-settings), for good | all that this section does not name |
+| one machine | changes it at one server, until that server restarts | ${ofMachine.join(', ')} |
+| the members | refuses another value | those of the next table |
+
+${memberDirectivesTable()}
 
 ## Errors
 
