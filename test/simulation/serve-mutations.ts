@@ -1,13 +1,17 @@
 /** Deliberate faults in the members of `vedette serve`. */
+import { NO_CHANGES } from '../../src/administration/changes.js';
 import { LogClaims } from '../../src/failover/durable/log-claim.js';
 import { Lookout } from '../../src/failover/durable/lookout.js';
 import { Poller } from '../../src/failover/durable/poll.js';
 import { QuorumCheck } from '../../src/failover/durable/quorum-check.js';
+import { Commit } from '../../src/serve/access/commit.js';
+import { Ledger } from '../../src/serve/access/ledger.js';
 import { Admitter } from '../../src/serve/copies/admitter.js';
 import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
 import { Peers, type Contacts, type PeersOwner } from '../../src/serve/peers/peers.js';
 import { StallWatch } from '../../src/server/dispatch/stall-watch.js';
+import type { Fault } from '../../src/simulator/faults/fault.js';
 import type { ServedPlan } from '../../src/simulator/plan/plan.js';
 import { at } from '../../src/simulator/scenarios/scenarios.js';
 import { namedScenario, servedScenario } from '../../src/simulator/scenarios/served-scenarios.js';
@@ -19,6 +23,10 @@ function twoLostDisks(seed: string): ServedPlan {
     seed,
     ['node-1', 'node-2'].map((target) => at(1000, 100, { kind: 'replacement', target })),
   );
+}
+
+function withChanges(seed: string, ...faults: Fault[]): ServedPlan {
+  return { ...servedScenario(seed, faults), changeEveryMs: 30 };
 }
 
 /** An empty member takes the members that have a group for ones that agree to a new group. */
@@ -46,6 +54,44 @@ function withFalseAgreement(): () => void {
 }
 
 export const serveMutations: readonly Mutation[] = [
+  {
+    name: 'a change of users or settings is acknowledged, and stays at the master',
+    apply: () =>
+      all(
+        patch(Commit, 'look', () => () => []),
+        patch(
+          Ledger,
+          'merge',
+          (original) =>
+            function (this: Ledger, shared) {
+              original.call(this, { ...shared, changes: NO_CHANGES });
+            },
+        ),
+      ),
+    plan: (seed) => withChanges(seed, at(500, 1000, { kind: 'kill', target: 'node-1' })),
+    seeds: 1,
+    rules: ['lasting-changes'],
+  },
+  {
+    name: 'a member does not save the changes of users and settings',
+    apply: () =>
+      patch(
+        Ledger,
+        'update',
+        (original) =>
+          function (this: Ledger, change) {
+            Object.assign(this, { path: '/elsewhere.json' });
+            original.call(this, change);
+          },
+      ),
+    plan: (seed) =>
+      withChanges(
+        seed,
+        ...['node-1', 'node-2', 'node-3'].map((target) => at(1000, 100, { kind: 'kill', target })),
+      ),
+    seeds: 1,
+    rules: ['lasting-changes'],
+  },
   {
     name: 'a member starts its parts without asking for its original',
     apply: () => patch(Admitter, 'admits', () => () => true),

@@ -14,6 +14,7 @@ import { checkEmptyMaster } from './empty-master.js';
 import { checkElectionMajority } from './election-majority.js';
 import { checkFormerMaster } from './former-master.js';
 import { checkHandOver } from './hand-over.js';
+import { checkLastingChanges } from './lasting-changes.js';
 import { checkLinearizable } from './linearizable.js';
 import { checkLogPosition } from './log-position.js';
 import { checkLostReplica } from './lost-replica.js';
@@ -85,4 +86,5 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkAvailability(scene);
   checkMajorityServes(scene);
   checkOneGroup(scene);
+  checkLastingChanges(scene);
 }

@@ -138,6 +138,8 @@ export type ServedPlan = Conditions & {
   readonly topology: PlannedMembers;
   /** The number of further clients, which use a `--proxy-only`; absent: there is none. */
   readonly proxyClients?: number;
+  /** The mean pause of a further client, which changes users and settings; absent: there is none. */
+  readonly changeEveryMs?: number;
 };
 /** A plan of single programs. */
 export type Plan = SentinelPlan | ReplicationPlan | ClusterPlan;

@@ -14,6 +14,7 @@ import type { SettingChange } from '../faults/settings.js';
 import type { AnyPlan } from '../plan/plan.js';
 import { ServedGroup } from '../serve/served-group.js';
 import type { ServedWorld } from '../serve/served-world.js';
+import type { SentChange } from '../workload/administering-client.js';
 import type { ProbedKey } from '../workload/key-prober.js';
 import { OperationLog } from '../workload/operation-log.js';
 import type { ProxiedCommand } from '../workload/pipelining-client.js';
@@ -77,6 +78,8 @@ export interface SceneEvents {
   fault: (fault: Fault) => void;
   /** A server has confirmed a CONFIG SET of the operator's tool. */
   'setting-changed': (server: string, change: SettingChange) => void;
+  /** A client of `vedette serve` sends a change of a user or a setting. It fills in the outcome later. */
+  'change-sent': (change: SentChange) => void;
   /** Durable mode is in force in the whole group, or a server has left it. */
   'mode-switched': (isOn: boolean) => void;
   /** Clients could write while the fault of a trial lasted. */

@@ -9,6 +9,7 @@ import type { ServedPlan } from '../plan/plan.js';
 import { groupMachinesOf, machinesOf, PROXY, SHARD_SIZE } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
 import type { RunSteps, SimulatedTopology } from '../run/topology.js';
+import { AdministeringClient } from '../workload/administering-client.js';
 import type { RunClient } from '../workload/client.js';
 import { ClusterClient } from '../workload/cluster-client.js';
 import { MemberClient } from '../workload/member-client.js';
@@ -86,12 +87,16 @@ export class ServedTopology implements SimulatedTopology {
     const names = Array.from({ length: this.plan.workload.clients }, (_, index) => `client-${index + 1}`);
     // The first of several clients only reads.
     this.group.writers = names.slice(names.length > 1 ? 1 : 0);
-    const direct = names.map((name) => {
+    const direct = names.map((name): RunClient => {
       const process = this.world.virtualWorld.createProcess(name);
       if (roster.isCluster) return new ClusterClient(scene, process, roster.members, FIRST_SHARD_TAGS);
       return new MemberClient(scene, process, () => roster.members);
     });
-    const { proxyClients } = this.plan;
+    const { proxyClients, changeEveryMs } = this.plan;
+    if (changeEveryMs !== undefined) {
+      const process = this.world.virtualWorld.createProcess('administrator');
+      direct.push(new AdministeringClient(scene, process, () => roster.members, changeEveryMs));
+    }
     if (proxyClients === undefined) return direct;
     const front = this.served.startFront(PROXY, roster.optionsOf(PROXY));
     if (!this.served.until(() => front.isReady, FORMATION_LIMIT_MS))

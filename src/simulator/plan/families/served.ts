@@ -196,6 +196,13 @@ const carelessClients: Family<ServedPlan> = {
   },
 };
 
+/** A further client changes users and settings all the time. */
+const administration: Family<ServedPlan> = {
+  name: 'administration',
+  share: 0.3,
+  add: (plan, random) => ({ ...plan, changeEveryMs: oneOf(random, [30, 100, 400]) }),
+};
+
 export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   sequences,
   lastingFaults,
@@ -208,4 +215,5 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   procedures,
   mistakes,
   carelessClients,
+  administration,
 ];
