@@ -4,6 +4,7 @@ import { OWN_USER_PREFIX } from '../../administration/protocol.js';
 import { fieldsOf, ReplyError, type Reply } from '../../client/reply.js';
 import { DIRECTIVES, type DirectiveName } from '../../config/directives/index.js';
 import type { Directive } from '../../config/directive.js';
+import { pushAll } from '../../platform/arrays.js';
 
 /** They change what commands do or what clients may send. The others suit a machine, and the members have their own. */
 const BROUGHT: readonly DirectiveName[] = [
@@ -62,7 +63,7 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
     const [, name = '', ...rules] = String(line).split(' ');
     // Redis 6.0 has no rules for channels.
     const channels = rules.some((rule) => /^(&|resetchannels$|allchannels$)/.test(rule)) ? [] : ['&*'];
-    if (name === 'default') remarks.push(...remarksOnDefault(rules, passwordHashes));
+    if (name === 'default') pushAll(remarks, remarksOnDefault(rules, passwordHashes));
     else if (name.startsWith(OWN_USER_PREFIX))
       remarks.push(`The user ${name} stays behind, because the members use such names.`);
     else assignments.push([subjectOf('user', name), [...channels, ...rules]]);

@@ -96,7 +96,7 @@ function takeAllConnections(world: ServedWorld, host: string): ClientMistake {
 function connect(world: ServedWorld, host: string, port: number): ClientConnection {
   const { virtualWorld } = world;
   let number = 1;
-  while (virtualWorld.process(`careless client ${number}`) != null) number++;
+  while (virtualWorld.process(`careless client ${number}`) !== null) number++;
   const process = virtualWorld.createProcess(`careless client ${number}`);
   return new ClientConnection(process, {
     address: { host, port },
