@@ -20,6 +20,18 @@ export interface Malformation {
   readonly reason: string;
 }
 
+/** The string inside which a file ends. */
+export interface UnfinishedString {
+  /** The length that its header announces. */
+  readonly length: number;
+  /** The checksum of the file before its command. */
+  readonly checksum: number;
+  /** The command up to that header. */
+  readonly before: Buffer;
+  /** The file after that header. */
+  readonly rest: Buffer;
+}
+
 /** The length limit of a header line. */
 const HEADER_LIMIT_BYTES = 128;
 const ANNOTATION_LIMIT_BYTES = 1024;
@@ -41,7 +53,7 @@ export class CommandReader {
 
   private buffer = NO_BYTES;
   /** The checksum up to `checked` in the buffer. */
-  private checksum = EMPTY_CHECKSUM;
+  private checksum: number;
   private checked = 0;
   /** The checksum before an item that begins in bytes that have left the buffer. */
   private itemChecksum = EMPTY_CHECKSUM;
@@ -58,8 +70,12 @@ export class CommandReader {
   /** After `malformed`: the first byte in the buffer that a valid file cannot have there. */
   private wrongPosition = 0;
 
-  /** @param startOffset bytes of the file before the first command: a snapshot may come first */
-  constructor(startOffset = 0) {
+  /**
+   * @param startOffset bytes of the file before the first command: a snapshot may come first
+   * @param checksum that of the commands before the first one
+   */
+  constructor(startOffset = 0, checksum = EMPTY_CHECKSUM) {
+    this.checksum = checksum;
     this.bytesBefore = startOffset;
     this.itemStart = startOffset;
   }
@@ -95,6 +111,17 @@ export class CommandReader {
   get missing(): { readonly offset: number; readonly wanted: number; readonly got: number } | null {
     if (this.bulkLength < 0 || this.remaining === 0) return null;
     return { offset: this.offset, wanted: this.bulkLength + 2, got: this.end - this.position };
+  }
+
+  /** At the end of the file; null unless it ends inside a string. The bytes are valid until the reader is called again. */
+  get unfinishedString(): UnfinishedString | null {
+    if (this.bulkLength < 0 || this.remaining === 0) return null;
+    return {
+      length: this.bulkLength,
+      checksum: this.wholeChecksum,
+      before: this.partial.buffer.subarray(0, this.partial.length),
+      rest: this.buffer.subarray(this.position, this.end),
+    };
   }
 
   /** After `malformed`: whether all bytes are 0 from the first wrong one on. */

@@ -62,6 +62,10 @@ export function positionMark(
     : `${PREFIX}${replid}:${offset}:${end}`;
 }
 
+export function isMarkWith(annotation: string, checksum: string): boolean {
+  return annotation.startsWith(PREFIX) && annotation.endsWith(`:${checksum}`);
+}
+
 /** The position of the dataset while a log is loaded. */
 export class LoadedPosition {
   private last: StreamPosition | null = null;

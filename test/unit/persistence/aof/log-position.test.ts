@@ -377,3 +377,36 @@ describe.each(['master', 'replica'])('a log that was edited on the %s', (name) =
     expect(fullSyncsOfRestart()).toBe(0);
   });
 });
+
+describe.each([
+  ['with marks', true],
+  ['without marks', false],
+])('a log %s that seems to end inside a string', (_, hasReplica) => {
+  const COMMANDS = '*1\r\n$4\r\nPING\r\n#REPL:+14:0:00000000\r\n'.repeat(100);
+
+  beforeEach(() => {
+    start('master');
+    if (hasReplica) start('replica', 'master');
+    world.call('master', 'SET', 'large', 'x'.repeat(1000));
+    write('master');
+    settle();
+  });
+
+  it.each(['$9000', '$1900'])('is left alone if the length was changed to %s', (length) => {
+    world.kill('master');
+    changeFile('master', (text) => text.replace('$1000', length));
+    const files = logFiles('master');
+    expect([...files.values()].some((text) => text.includes('#REPL:'))).toBe(hasReplica);
+    expect(() => restart('master')).toThrow(`The length ${length} in this command is damaged. With $1000`);
+    expect(logFiles('master')).toEqual(files);
+  });
+
+  it('is cut if the incomplete value only looks like further writes', () => {
+    world.call('master', 'SET', 'commands', COMMANDS);
+    settle();
+    world.kill('master');
+    changeFile('master', (text) => text.slice(0, text.indexOf(COMMANDS) + COMMANDS.length - 3));
+    restart('master');
+    expect(world.call('master', 'EXISTS', 'large', 'commands')).toBe(1);
+  });
+});

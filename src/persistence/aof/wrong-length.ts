@@ -1,0 +1,43 @@
+/**
+ * Tells a file that ends inside a string from one in which a digit of the string's length is damaged. Both look the same
+ * at first, but cutting off the second would delete all later writes.
+ */
+import { formatChecksum } from './checksum.js';
+import { CommandReader, type UnfinishedString } from './command-reader.js';
+import { isMarkWith } from './position-marks.js';
+
+const BLOCK_BYTES = 1024 * 1024;
+const CR = 13;
+const LF = 10;
+
+/** The length that differs in one digit and makes the rest of the file valid; null if there is none. */
+export function trueLengthOf(unfinished: UnfinishedString): number | null {
+  const { rest } = unfinished;
+  const digits = String(unfinished.length);
+  for (let place = 0; place < digits.length; place++) {
+    for (let digit = place === 0 && digits.length > 1 ? 1 : 0; digit < Number(digits[place]); digit++) {
+      const length = Number(`${digits.slice(0, place)}${digit}${digits.slice(place + 1)}`);
+      if (rest[length] === CR && rest[length + 1] === LF && isValidWith(length, unfinished)) return length;
+    }
+  }
+  return null;
+}
+
+/** A value may itself hold commands. So the proof is the checksum of the next mark, or whole commands up to the very end. */
+function isValidWith(length: number, { checksum, before, rest }: UnfinishedString): boolean {
+  const reader = new CommandReader(0, checksum);
+  reader.feed(Buffer.concat([before, Buffer.from(`$${length}\r\n`)]));
+  let commands = 0;
+  for (let at = 0; at < rest.length; at += BLOCK_BYTES) {
+    reader.feed(rest.subarray(at, at + BLOCK_BYTES));
+    for (;;) {
+      const start = reader.wholeBytes;
+      const found = reader.next();
+      if (found === 'more') break;
+      if (found === 'malformed') return false;
+      if (found === 'command') commands++;
+      else if (isMarkWith(reader.annotation, formatChecksum(reader.checksumAt(start)))) return true;
+    }
+  }
+  return commands > 1 && !reader.isInsideItem;
+}
