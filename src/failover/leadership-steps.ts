@@ -35,6 +35,8 @@ export interface LeadershipFacts {
   readonly reconfigurationTimeoutMs: number;
   /** The failure of a durable group's master is agreed upon, so it cannot hand over. */
   readonly isMasterLost: boolean;
+  /** The master of a durable group takes no connections, so an order to hand over has no effect. */
+  readonly isMasterClosed: boolean;
   /** The replica that is the master already; null if there is none. */
   readonly successor: string | null;
   /** How many replicas may synchronise with the new master at a time; at least one always may. */

@@ -74,7 +74,7 @@ type Stage =
 
 export class Leadership {
   readonly epoch: Epoch;
-  readonly #succession: Succession;
+  #succession: Succession;
   /** The choice only considers INFO from this time on. */
   #freshSinceMs: number;
   #choices = 0;
@@ -208,6 +208,12 @@ export class Leadership {
 
   #look(nowMs: number, facts: LeadershipFacts, actions: LeadershipAction[]): void {
     const stage = this.#stage;
+    if (this.#succession === 'hand-over' && stage.name === 'awaiting-promotion' && facts.isMasterClosed) {
+      // The master has died just before or after the order. The group's own election keeps its writes.
+      this.#succession = 'promotion';
+      this.#chooseAgain(null, nowMs, actions);
+      return;
+    }
     switch (stage.name) {
       case 'selecting':
         this.#select(stage, nowMs, facts, actions);
@@ -240,10 +246,10 @@ export class Leadership {
     };
   }
 
-  #chooseAgain(refused: RefusedChoice, nowMs: number, actions: LeadershipAction[]): void {
+  #chooseAgain(refused: RefusedChoice | null, nowMs: number, actions: LeadershipAction[]): void {
     this.#freshSinceMs = nowMs;
     this.#stage = { name: 'selecting', sinceMs: nowMs, refused };
-    actions.push({ do: 'report', occurrence: { kind: 'choice-refused', ...refused } });
+    if (refused !== null) actions.push({ do: 'report', occurrence: { kind: 'choice-refused', ...refused } });
     for (const action of this.begin()) actions.push(action);
   }
 

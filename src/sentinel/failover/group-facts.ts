@@ -90,6 +90,9 @@ export function successionOf(master: MonitoredMaster, mode: ElectionMode): Succe
   }
 }
 
+/** A master that has handed over disconnects its clients, and a sentinel is back within this time. */
+const RECONNECTION_MS = 500;
+
 export function leadershipFacts(
   master: MonitoredMaster,
   nowMs: number,
@@ -97,7 +100,7 @@ export function leadershipFacts(
   reconfigurationTimeoutMs: number,
 ): LeadershipFacts {
   const { failoverTimeoutMs, parallelSyncs } = master.settings;
-  const promoted = master.promotedReplica;
+  const { promotedReplica: promoted, link } = master;
   // A replica's name may have resolved only after the election, and its INFO then shows that the master is alive.
   const isMasterAlive = master.isOnlyUnresolved && !master.election.forced;
   return {
@@ -116,6 +119,8 @@ export function leadershipFacts(
     failoverTimeoutMs,
     reconfigurationTimeoutMs,
     isMasterLost: master.isDurable && master.agreement.holds,
+    isMasterClosed:
+      master.isDurable && !link.isUp && nowMs - (link.pingPendingSinceMs ?? nowMs) >= RECONNECTION_MS,
     successor: master.successor?.name ?? null,
     // The new master of a durable group acknowledges nothing before it has so many replicas.
     parallelSyncs: Math.max(parallelSyncs, promoted?.durable?.acknowledgements ?? 0),

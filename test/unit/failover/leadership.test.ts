@@ -113,6 +113,7 @@ function around(nowMs: number): LeadershipFacts {
     failoverTimeoutMs: 10_000,
     reconfigurationTimeoutMs: 3000,
     isMasterLost: options.isMasterLost,
+    isMasterClosed: false,
     successor: options.successor,
     parallelSyncs: options.parallelSyncs,
   };

@@ -194,6 +194,16 @@ describe('a hand-over in a durable group', () => {
     expect(group.masterAt('sentinel-1')).toBe(master);
     expect(group.published.filter(({ channel }) => channel === '+switch-master')).toHaveLength(3);
   });
+
+  it('becomes a promotion if the master dies at the moment of SENTINEL FAILOVER', () => {
+    const group = durableGroup({ downAfterMs: 120_000 });
+    const fromMs = group.nowMs;
+    group.pause('server-1');
+    expect(group.call('sentinel-2', 'SENTINEL', 'FAILOVER', MASTER_NAME)).toBe('OK');
+    group.kill('server-1');
+    expect(isLeading(group, untilReplaced(group, 'server-1'))).toBe(true);
+    expect(group.nowMs - fromMs).toBeLessThan(2000);
+  });
 });
 
 describe('SENTINEL FAILOVER with ACCEPT-LOSS', () => {
