@@ -53,9 +53,10 @@ function mayAcknowledgeBy(wanted: number, outlook: Outlook): boolean {
   const servers = agreed.filter(({ name }) => !list.witnesses.includes(name));
   const isMaster = own.server?.isLeading === true;
   // The master ends durable mode first and begins it last, so that it refuses no write.
+  // Without that mode the sentinels say who starts as the master, so they must know of this one before it writes alone.
   if (wanted === 0)
     return (
-      isMaster || servers.some(({ server }) => server?.isLeading === true && server.acknowledgements === 0)
+      (isMaster && own.sentinel?.master === own.name) || servers.some(({ server }) => server?.isLeading === true && server.acknowledgements === 0)
     );
   const followsPlainMaster = ({ server }: Report): boolean =>
     servers.some((other) => other.name === server?.master && other.server?.acknowledgements === 0);

@@ -24,7 +24,7 @@ import type { Report } from '../report.js';
 import { Witness } from '../witness.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { Lasting } from './lasting.js';
-import { keepLogins, sentinelLogins } from './logins.js';
+import { assumeSentinelLogins, keepLogins, sentinelLogins } from './logins.js';
 
 /** The time beyond the timeout that the servers have for an election. */
 const PATIENCE_MS = 2000;
@@ -236,6 +236,7 @@ export class GroupKeeper implements Keeper {
     const saved = context.folder.savedConfig('sentinel');
     const known = savedConfiguration(saved) ??
       newestConfiguration(outlook) ?? { master: leader?.name ?? group.founder, epoch: 0 };
+    assumeSentinelLogins(this.sentinel, context.users);
     this.sentinel.start(
       sentinelLines(context.configurationFacts(), {
         master: known.master,

@@ -14,7 +14,16 @@ export function keepLogins(part: Part<unknown>, kind: PartKind | 'node', context
       ? sentinelLogins(users)
       : [['CONFIG', 'SET', 'masterauth', users.loginOf('replica').password]]),
   ];
-  return commands.map((command) => part.ensure(command.slice(0, 3).join(' '), command)).every(Boolean);
+  return commands.map((command) => part.ensure(subjectOf(command), command)).every(Boolean);
+}
+
+/** A starting sentinel has its logins from its file. To set them again would cut its links, perhaps during an election. */
+export function assumeSentinelLogins(sentinel: Part<unknown>, users: Users): void {
+  for (const command of sentinelLogins(users)) sentinel.assume(subjectOf(command), command);
+}
+
+function subjectOf(command: readonly string[]): string {
+  return command.slice(0, 3).join(' ');
 }
 
 /** These commands also make a sentinel open its links again. */

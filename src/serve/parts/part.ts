@@ -156,6 +156,11 @@ export class Part<View> {
     return false;
   }
 
+  /** Notes that the file of the starting process has the effect of this command, so that {@link ensure} does not send it. */
+  assume(subject: string, command: readonly string[]): void {
+    this.applied.set(subject, { text: command.join(' '), isAccepted: true });
+  }
+
   /** Sends a command. A refusal is logged once. */
   order(command: readonly string[], callback: (problem: string | null) => void = () => undefined): void {
     if (!this.isRunning) return callback(`the ${this.definition.kind} does not run`);
