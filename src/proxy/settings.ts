@@ -51,6 +51,8 @@ export interface ProxySettings extends ProxyBasics {
   readonly firstReservedDescriptor?: number;
   /** Replaces the arguments of a client's accepted AUTH for later links, so that the client outlasts a change of its password. */
   readonly renewLogin?: (login: readonly string[]) => readonly string[];
+  /** Whether one node of the cluster passes this command on to all others, as the members of `vedette serve` do. */
+  readonly isSpreadByNodes?: (args: readonly string[]) => boolean;
   /** Reach the nodes of a cluster by the host names that they announce, because their certificates have these. */
   readonly usesHostNames?: boolean;
   /** The servers of a durable group that elects by itself. Their leader is used whatever the sentinels say. */

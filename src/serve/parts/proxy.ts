@@ -1,5 +1,7 @@
 /** The proxy of a member. It runs in the member's own process. */
+import { isOfGroup } from '../../administration/guards.js';
 import { Proxy } from '../../proxy/proxy.js';
+import { toLowerAscii } from '../../resp/ascii.js';
 import { listeningOnAll } from '../addresses/listening.js';
 import { ServeError } from '../errors.js';
 import { addressOf, dataMembers, type MemberName, type PortKind } from '../member-list.js';
@@ -44,6 +46,7 @@ export function startGroupProxy(
       maxTotalBytes: limits.proxyBytes,
       firstReservedDescriptor: limits.firstReservedDescriptor,
       shutdownTimeoutMs: SHUTDOWN_TIMEOUT_MS,
+      isSpreadByNodes: changesOnlyGroup,
       renewLogin: (login) =>
         login.length === 1 || login[0] === 'default' ? ['default', users.renewalPassword] : login,
     },
@@ -53,6 +56,13 @@ export function startGroupProxy(
     if (error?.code === 'CANNOT_LISTEN') onFailure(new ServeError('PORT_IN_USE', error.message));
   });
   return proxy;
+}
+
+/** A directive of one machine still goes to each node. */
+function changesOnlyGroup(args: readonly string[]): boolean {
+  const name = toLowerAscii(args.slice(0, 2).join('|'));
+  if (name === 'config|set') return args.slice(2).every((word, at) => at % 2 === 1 || isOfGroup(word));
+  return name === 'acl|setuser' || name === 'acl|deluser';
 }
 
 /** A server that is stuck cannot tell the proxies which command it is running, so its member does. */

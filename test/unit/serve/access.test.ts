@@ -225,6 +225,18 @@ describe('a cluster', () => {
     world.kill(hosts[1]);
     expect(textOf(world, 'a', ...APP)).toBe('OK');
     expect(textOf(world, 'a', 'CLUSTER', 'RESET')).toMatch(/refused.*--members/);
+
+    // The proxy makes each change once, and needs no answer from the dead node.
+    const ask = connect(world, 'a', 7379);
+    ask('AUTH', PASSWORD);
+    const commands = [
+      ['ACL', 'SETUSER', 'app', '<word'],
+      ['ACL', 'DELUSER', 'app'],
+      ['CONFIG', 'SET', EVENTS, 'Ex'],
+    ];
+    expect(commands.map((command) => ask(...command))).toEqual(['OK', 1, 'OK']);
+    for (const host of NINE.members.filter((each) => each !== hosts[1]))
+      expect(setting(world, host, EVENTS)).toBe('xE');
   });
 });
 

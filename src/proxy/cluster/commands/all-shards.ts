@@ -77,6 +77,9 @@ function atAvailable(join: Join): Handler {
 
 /** For settings and users, which are not replicated. */
 function atEveryNode(job: Job): void {
+  // A second node would find the change made, and reply 0 or an error.
+  if (job.routing.context.settings.isSpreadByNodes?.(job.args) === true)
+    return job.askOne(ANY_SHARD, false, ({ reply }) => job.end(reply));
   job.withFreshMap(() =>
     job.askEach(job.routing.map.masters, true, (answers) => {
       if (answers.length === 0) return atEveryNode(job);
