@@ -15,7 +15,6 @@ const NO_MEMBER = 'Only members take part in elections. To add one, change --mem
 /** The way for each command that is refused with any arguments. */
 const WAYS: Readonly<Record<string, string>> = {
   [MEMBER_COMMAND]: 'Only the member of this server sends it.',
-  shutdown: 'The member would start this process again. Send SIGTERM to the member.',
   'cluster|meet': CHANGE_THE_LIST,
   'cluster|forget': CHANGE_THE_LIST,
   'cluster|replicate': CHANGE_THE_LIST,

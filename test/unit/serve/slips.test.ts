@@ -1,6 +1,6 @@
 /** Single commands of an operator that must not leave a group of `vedette serve` down or without a spare. */
 import { expect, test } from 'vitest';
-import { DIRECTORY, PASSWORD } from '../../../src/simulator/serve/served-world.js';
+import { DIRECTORY, PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { call, connect, formed, THREE, untilReady } from '../../support/served-calls.js';
 
 test.each([
@@ -24,7 +24,6 @@ test('commands that would break the group are refused', () => {
     6379: [
       'REPLICAOF stranger 7000',
       'SLAVEOF stranger 7000',
-      'SHUTDOWN',
       'CONFIG SET port 0',
       'CONFIG SET timeout 5 bind 127.0.0.1',
       'CONFIG SET requirepass wrong',
@@ -42,7 +41,6 @@ test('commands that would break the group are refused', () => {
       'SENTINEL REMOVE mymaster',
       'SENTINEL SET mymaster quorum 9',
       'ACL SETUSER default off',
-      'SHUTDOWN',
     ],
   };
   for (const [port, commands] of Object.entries(refused)) {
@@ -55,6 +53,20 @@ test('commands that would break the group are refused', () => {
   expect(THREE.members.filter((host) => !world.isReady(host))).toEqual([]);
   expect(call(world, 'c', 'INCR', 'n')).toBe(1);
   expect(call(world, 'a', 'INFO', 'replication')).toContain('durable_survives_failure:1');
+});
+
+test.each([6379, 26379])('after SHUTDOWN at port %i the member starts that part again', (port) => {
+  const world = formed(THREE, new ServedWorld({}, 'notice'));
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  const log: string[] = [];
+  world.virtualWorld.onLogLine = (_process, line) => log.push(line);
+  const ask = connect(world, 'a', port);
+  ask('AUTH', PASSWORD);
+  ask('SHUTDOWN');
+  world.advance(5000);
+  expect(log.join()).toContain(`The ${port === 6379 ? 'server' : 'sentinel'} has ended`);
+  untilReady(world, THREE.members);
+  expect(call(world, 'c', 'INCR', 'n')).toBe(2);
 });
 
 test('a member whose files are deleted asks for a restart, which mends it', () => {
