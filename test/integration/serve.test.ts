@@ -167,6 +167,7 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', LIMIT, () => {
           .filter((line) => / # |ready|master of the group/.test(line))
           .map((line) => line.split(' ')[0]),
       ),
+      log,
     ).toEqual(new Set(['member']));
     expect(log).not.toMatch(/secret|NOPERM|refuses/);
     expect(statSync(join(members.folderOf(1), 'member', 'member.json')).mode & 0o077).toBe(0);

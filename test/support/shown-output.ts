@@ -1,10 +1,11 @@
 /** Compares the output that a page shows with that of a real run. */
 import { codeBlocks, textOf } from './documentation.js';
 
-/** Times, sizes, ids and the choice among the members differ from run to run, and so does the place where a line breaks. */
+/** Times, sizes, ids and the choice among the members differ from run to run, and so do the path of the program and the place where a line breaks. */
 function general(text: string): string {
   return text
     .replaceAll(/\b[0-9a-f]{40}\b/g, 'ID')
+    .replaceAll(/\$ \S+\/vedette /g, '$ vedette ')
     .replaceAll(/\d\d [A-Z][a-z]{2} \d{4}/g, 'DATE')
     .replaceAll(/\b\w\.example\b(:\d+)?|\b\d+(\.\d+){3}(:\d+)?/g, 'MEMBER')
     .replaceAll(/ \(or [^)]*\)| and \d+ more/g, '')
