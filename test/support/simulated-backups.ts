@@ -27,6 +27,8 @@ export class SimulatedBackups {
   constructor(
     private readonly world: VirtualWorld,
     readonly place: Place,
+    /** For the servers and sentinels of the source. */
+    private readonly credentials: Source['serverCredentials'] = {},
   ) {
     this.machine = world.createProcess('backups');
   }
@@ -126,7 +128,7 @@ export class SimulatedBackups {
     source: Named,
     use: (masters: Masters) => Promise<Result>,
   ): Promise<Result> {
-    const logins = { serverCredentials: {}, sentinelCredentials: {} };
+    const logins = { serverCredentials: this.credentials, sentinelCredentials: this.credentials };
     const masters = await findMasters(this.machine, { ...source, ...logins, name: null, timeoutMs: 1000 });
     return await use(masters).finally(() => masters.close());
   }
