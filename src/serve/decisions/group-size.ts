@@ -56,7 +56,8 @@ function mayAcknowledgeBy(wanted: number, outlook: Outlook): boolean {
   // Without that mode the sentinels say who starts as the master, so they must know of this one before it writes alone.
   if (wanted === 0)
     return (
-      (isMaster && own.sentinel?.master === own.name) || servers.some(({ server }) => server?.isLeading === true && server.acknowledgements === 0)
+      (isMaster && own.sentinel?.master === own.name) ||
+      servers.some(({ server }) => server?.isLeading === true && server.acknowledgements === 0)
     );
   const followsPlainMaster = ({ server }: Report): boolean =>
     servers.some((other) => other.name === server?.master && other.server?.acknowledgements === 0);

@@ -37,11 +37,7 @@ test('commands that would break the group are refused', () => {
       'ACL SETUSER vedette-member -@all',
     ],
     16379: ['REPLCONF PREPARE 9', 'MEMBER WAIT 0', 'PSYNC ? -1 FAILOVER'],
-    26379: [
-      'SENTINEL REMOVE mymaster',
-      'SENTINEL SET mymaster quorum 9',
-      'ACL SETUSER default off',
-    ],
+    26379: ['SENTINEL REMOVE mymaster', 'SENTINEL SET mymaster quorum 9', 'ACL SETUSER default off'],
   };
   for (const [port, commands] of Object.entries(refused)) {
     const ask = connect(world, 'a', Number(port));
