@@ -165,7 +165,7 @@ describe('with a topology', () => {
     });
     const status = await run(runVedette, ['status', ...atSentinel(), ...flags], environment);
     expect(status.text).toContain(`127.0.0.1:${port}`);
-    expect(status.text).not.toMatch(/NOAUTH|WRONGPASS|--password/);
+    expect(status.text).not.toMatch(/NOAUTH|WRONGPASS|Give\s+the\s+password|sécret/);
     expect(await cliAt(port, [...flags, 'PING'], environment)).toEqual({ status: 0, text: 'PONG\n' });
   }
 

@@ -3,7 +3,7 @@ import { maxOf } from '../../platform/arrays.js';
 import { addressIn, listedReplicas, numberIn, type Fields } from '../reading/member-text.js';
 import type { Answer, Readings, SentinelView } from '../reading/reading.js';
 import { candidateOf } from './replica-facts.js';
-import { flagsOf, isPingRefused, isReached, viewOf } from './sentinel-views.js';
+import { flagsOf, isPingRefused, isReached, viewOf, SUSPECTS_MASTER } from './sentinel-views.js';
 import {
   answersById,
   commonest,
@@ -267,7 +267,7 @@ function infoFrom(known: Fields): Fields {
 function disagreementOf({ view }: Witness, master: Server): string | null {
   if (view.master !== master.address) return `names ${view.master} as the master`;
   const isBlind = flagsOf(view.fields).includes('s_down') && addressIn(view.fields) === master.address;
-  return isBlind && master.answer !== null ? 'holds the master to be down' : null;
+  return isBlind && master.answer !== null ? SUSPECTS_MASTER : null;
 }
 
 function roleDisagreement({ answer, info }: Server, master: Server): string | null {

@@ -8,6 +8,9 @@ const OVERDUE_PING_MS = 3000;
 /** Sentinels send PING at least once a second. */
 const TWO_PINGS_MS = 2000;
 
+/** The disagreement of a sentinel with a master that answers. */
+export const SUSPECTS_MASTER = 'holds the master to be down';
+
 export function viewOf({ answer }: Peer, name: string): SentinelView | undefined {
   return answer?.masters.find((view) => view.name === name);
 }

@@ -22,6 +22,10 @@ const SOURCES = ['src', 'test']
   .filter((name) => name.endsWith('.ts'))
   .map((name) => readFileSync(join(ROOT, name), 'utf8'))
   .join('\n');
+/** Each flag of `vedette serve` is also a variable. */
+const SERVE_VARIABLES = [...textOf('src/tool/serve/serve-command.ts').matchAll(/'--([a-z-]+)/g)].map(
+  ([, flag]) => `VEDETTE_${flag!.toUpperCase().replaceAll('-', '_')}`,
+);
 const scripts = Object.keys(
   (JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { scripts: object }).scripts,
 );
@@ -61,7 +65,9 @@ describe.each(['README.md', ...USER_PAGES, ...INTERNALS])('%s', (page) => {
 
   test('shows only commands that a test runs', () => {
     const hasCommands = blocks.some(({ language }) => language === 'sh');
-    expect(hasCommands && !itsTests.some((text) => /shellBlocks|codeBlocks/.test(text))).toBe(false);
+    expect(hasCommands && !itsTests.some((text) => /shellBlocks|codeBlocks|shownCommands/.test(text))).toBe(
+      false,
+    );
   });
 
   test('shows only programs that a test runs', () => {
@@ -84,7 +90,8 @@ describe.each(['README.md', ...USER_PAGES, ...INTERNALS])('%s', (page) => {
   });
 
   test('names only environment variables that exist', () => {
-    for (const [name] of textOf(page).matchAll(/VEDETTE_[A-Z_]+/g)) expect(SOURCES).toContain(name);
+    const names = textOf(page).match(/VEDETTE_[A-Z_]+/g) ?? [];
+    expect(names.filter((name) => !SOURCES.includes(name) && !SERVE_VARIABLES.includes(name))).toEqual([]);
   });
 
   test('names only npm scripts and files that exist', () => {

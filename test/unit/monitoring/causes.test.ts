@@ -4,7 +4,7 @@ import type { Status } from '../../../src/monitoring/model/status.js';
 import { Bench, NAME, type Layout } from '../../simulation/verdict/bench.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { printed } from '../../support/printed-status.js';
-import { call, connect, formed } from '../../support/served-calls.js';
+import { call, connect, formed, LIMIT_MS } from '../../support/served-calls.js';
 
 const flat = (status: Status): string => printed(status).replace(/\s+/g, ' ');
 
@@ -35,7 +35,7 @@ describe('vedette serve', () => {
     expect(status.members).toHaveLength(6);
 
     world.losePower('c');
-    world.advance(5000);
+    world.until(() => world.notesOf('b').some((note) => note.includes('accept-loss')), LIMIT_MS);
     const { causes } = await statusAt(world, 'b');
     expect(causes).toMatchObject([
       { severity: 'down', title: 'a and c are down', commands: ['vedette group accept-loss b'] },

@@ -160,11 +160,13 @@ function absentVoters({ voters, limits }: Group): Peer[] {
 /** None for a replica that could take over but for the state of other members. */
 function blamesForReplica(replica: Candidate, group: Group, shell: Shell): Blame[] {
   const { master, voters } = group;
+  // A replica that refuses the sentinels is suspected too, so this comes first.
+  const refused = voters.filter((voter) => refusingLogin(voter, group).includes(replica));
+  if (refused.length > 0 && replica.facts.priority !== 0)
+    return refused.map((voter) => blame(voter, 'passwords-differ'));
   if (blameFaulty([replica]).length > 0 || replica.facts.priority === 0) return [blame(replica)];
   if (mendReplica(replica, group, shell).length === 0) return [];
   if (!master.isAlive && replica.isLinked === false) return [blame(master)];
-  const refused = voters.filter((voter) => refusingLogin(voter, group).includes(replica));
-  if (refused.length > 0) return refused.map((voter) => blame(voter, 'passwords-differ'));
   return [blame(replica, 'broken-replication', 'order-refused', 'passwords-differ', 'unwritable-file')];
 }
 

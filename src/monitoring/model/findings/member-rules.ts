@@ -3,10 +3,10 @@ import { fieldsOfValue } from '../../../client/info.js';
 import { formatDuration } from '../../format.js';
 import { addressIn, numberIn, partsOf } from '../../reading/member-text.js';
 import { certificateEnds } from '../certificates.js';
-import { isPingRefused, viewOf } from '../sentinel-views.js';
+import { isPingRefused, SUSPECTS_MASTER, viewOf } from '../sentinel-views.js';
 import type { Peer } from '../topology.js';
 import { isOverloaded } from './client-rules.js';
-import { allServers, blameFaulty, type Observation, type Rule, type Scene } from './rule.js';
+import { allServers, blameFaulty, type Blame, type Observation, type Rule, type Scene } from './rule.js';
 import { advice, PASSWORD, NEW_CERTIFICATE, type Shell, type Step } from './shell.js';
 import { leftOverIn } from './voter-rules.js';
 
@@ -144,7 +144,15 @@ function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<
     causedBy: blameFaulty([member]),
   });
   for (const sentinel of topology.sentinels) {
-    if (sentinel.disagreement !== null) yield finding(sentinel, shell.at(sentinel, 'SENTINEL', 'MASTERS'));
+    if (sentinel.disagreement === null) continue;
+    const own = finding(sentinel, shell.at(sentinel, 'SENTINEL', 'MASTERS'));
+    // A sentinel is right to suspect a master that takes no writes.
+    const outages = groups
+      .filter(({ verdict, voters }) => verdict.outage !== null && voters.includes(sentinel))
+      .map(({ master }): Blame => ({ address: master.address, codes: ['master-down'] }));
+    yield sentinel.disagreement === SUSPECTS_MASTER && outages.length > 0
+      ? { ...own, causedBy: outages }
+      : own;
   }
   if (readings.mode === 'cluster') {
     for (const node of allServers(topology)) {
