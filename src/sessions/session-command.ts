@@ -18,68 +18,72 @@ const FLAGS: readonly CommandFlag[] = ['no_auth', 'noscript', 'no_multi', 'skip_
 const LINK_FLAGS: readonly CommandFlag[] = [...FLAGS, 'loading', 'stale', 'allow_busy'];
 
 export function sessionCommand(sessions: Sessions): CommandSpec {
+  const subcommands: CommandSpec[] = [
+    subcommand(
+      'open',
+      'Numbers the following commands and keeps their replies.',
+      2,
+      ['may_replicate'],
+      (client) => open(sessions, client),
+    ),
+    // With `may_replicate` the answer waits for the replicas of a durable group, and for the end of a hand-over.
+    subcommand('resume', 'Stops a session and tells its outcome.', 4, ['may_replicate'], (client, request) =>
+      resume(sessions, client, request),
+    ),
+    subcommand('forget', 'Drops a session whose outcome the proxy knows.', 3, [], (client, request) =>
+      forget(sessions, client, request),
+    ),
+    subcommand(
+      'version',
+      'Chooses the version of the sessions of this connection.',
+      3,
+      [],
+      (client, request) => chooseVersion(sessions, client, request),
+    ),
+    {
+      ...declare('links', 'Tells the state of connections by their ids.', -3, [...FLAGS, 'loading', 'stale']),
+      handler: links,
+    },
+    {
+      ...declare('shares', 'Tells whether this connection could become a shared link.', 3, LINK_FLAGS),
+      handler: (client, request) => void answerShare(client, request),
+    },
+    {
+      ...declare('share', 'Makes this connection a link for many clients.', 3, LINK_FLAGS),
+      handler: (client, request) => {
+        if (answerShare(client, request)) client.server.sharedLinks.share(client);
+      },
+    },
+    {
+      ...declare('watch', 'Asks for notices about the commands that may stall this server.', -4, [
+        ...FLAGS,
+        'loading',
+        'stale',
+        'allow_busy',
+      ]),
+      handler: watch,
+    },
+    {
+      ...declare('fence', 'Refuses the commands that follow a redirection.', 3, LINK_FLAGS),
+      handler: fence,
+    },
+    subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
+    subcommand('end', 'Drops the session of this connection.', 2, [], refuseNotice),
+  ];
   return {
     ...declare('session', 'Lets a proxy learn the outcome of its commands after a failover.', -2, []),
-    subcommands: [
-      subcommand(
-        'open',
-        'Numbers the following commands and keeps their replies.',
-        2,
-        ['may_replicate'],
-        (client) => open(sessions, client),
-      ),
-      // With `may_replicate` the answer waits for the replicas of a durable group, and for the end of a hand-over.
-      subcommand(
-        'resume',
-        'Stops a session and tells its outcome.',
-        4,
-        ['may_replicate'],
-        (client, request) => resume(sessions, client, request),
-      ),
-      subcommand('forget', 'Drops a session whose outcome the proxy knows.', 3, [], (client, request) =>
-        forget(sessions, client, request),
-      ),
-      subcommand(
-        'version',
-        'Chooses the version of the sessions of this connection.',
-        3,
-        [],
-        (client, request) => chooseVersion(sessions, client, request),
-      ),
-      {
-        ...declare('links', 'Tells the state of connections by their ids.', -3, [
-          ...FLAGS,
-          'loading',
-          'stale',
-        ]),
-        handler: links,
-      },
-      {
-        ...declare('shares', 'Tells whether this connection could become a shared link.', 3, LINK_FLAGS),
-        handler: (client, request) => void answerShare(client, request),
-      },
-      {
-        ...declare('share', 'Makes this connection a link for many clients.', 3, LINK_FLAGS),
-        handler: (client, request) => {
-          if (answerShare(client, request)) client.server.sharedLinks.share(client);
-        },
-      },
-      {
-        ...declare('watch', 'Asks for notices about the commands that may stall this server.', -4, [
-          ...FLAGS,
-          'loading',
-          'stale',
-          'allow_busy',
-        ]),
-        handler: watch,
-      },
-      {
-        ...declare('fence', 'Refuses the commands that follow a redirection.', 3, LINK_FLAGS),
-        handler: fence,
-      },
-      subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
-      subcommand('end', 'Drops the session of this connection.', 2, [], refuseNotice),
-    ],
+    subcommands: subcommands.map((spec) => asProxyCommand(sessions, spec)),
+  };
+}
+
+/** Keeps the command out of the count of applications' commands. */
+function asProxyCommand(sessions: Sessions, spec: CommandSpec): CommandSpec {
+  return {
+    ...spec,
+    handler: (client, request) => {
+      spec.handler!(client, request);
+      sessions.server.clients.applications.onProxyCommand(client);
+    },
   };
 }
 

@@ -60,7 +60,7 @@ export class Sessions implements RecorderOwner {
   private readonly counts = { opened: 0, resumed: 0, unknown: 0, expired: 0, evicted: 0 };
 
   constructor(
-    private readonly server: Server,
+    readonly server: Server,
     private readonly replication: Replication,
     { snapshots }: Persistence,
   ) {

@@ -159,6 +159,12 @@ export interface Roster {
   readonly isFormed: boolean;
   readonly members: readonly ListedMember[];
   readonly notes: readonly MemberNote[];
+  /** The members whose list is not the usual one, and a sentence with the list of each. */
+  readonly otherLists?: {
+    readonly members: readonly string[];
+    readonly text: string;
+    readonly usual: string;
+  };
   /** The name of the member that has its server, its sentinel or its port for clients at this address. */
   nameAt(address: string, part: 'server' | 'sentinel' | 'clients'): string;
 }

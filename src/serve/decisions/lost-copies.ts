@@ -38,8 +38,8 @@ export function lostCopiesNote(
   ].join(' ');
   const best = bestCopy(holders) ?? undefined;
   if (best === undefined && silent.length > 0) return `${facts} The group waits for a member with its data.`;
-  // Damaged files may be repaired, and their member tells how.
-  if (best === undefined && reports.some(({ trouble }) => trouble !== undefined)) return facts;
+  // A member with damaged files or a full disk may have later writes, and tells how to get them back.
+  if (reports.some(({ trouble }) => trouble !== undefined)) return facts;
   const command = `vedette group accept-loss ${best?.name ?? copies.toSorted()[0]}`;
   if (best === undefined) return `${facts} To go on without data: ${command}`;
   const condition = silent.length === 0 ? 'To' : 'Start the silent members. If they are lost for ever, to';

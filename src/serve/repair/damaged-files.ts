@@ -13,6 +13,8 @@ import type { MemberSettings } from '../settings.js';
 /** A server that cannot write does not start either, but its files are sound. */
 const FAILING_DISK = /No space left on device|Disk quota exceeded|Read-only file system|Too many open files/;
 
+const MOST_LINE_LENGTH = 160;
+
 export interface Damage {
   /** The files to set aside together with the data. A sound vote stays, because a voter must not forget its promises. */
   readonly paths: readonly string[];
@@ -85,7 +87,7 @@ export class DamagedFiles {
       if (isSystemError(error)) return null;
       throw error;
     }
-    return 'text' in read && read.text !== '' ? textFromBytes(read.text).replaceAll('\n', '; ') : null;
+    return 'text' in read && read.text !== '' ? summaryOf(textFromBytes(read.text)) : null;
   }
 
   private problemOf(path: string, isSound: (text: string) => boolean): string | null {
@@ -118,4 +120,18 @@ export class DamagedFiles {
       throw error;
     }
   }
+}
+
+/** The server's words in one line. They may quote the damaged bytes, and the member gives its own advice. */
+function summaryOf(problem: string): string {
+  return problem
+    .replace(/: make a backup of your AOF file.*/, '')
+    .replaceAll(/(\\x[0-9a-f]{2}){5,}/g, (bytes) => `${bytes.slice(0, 16)}...`)
+    .split('\n')
+    .map((line) =>
+      line.length > MOST_LINE_LENGTH && !FAILING_DISK.test(line)
+        ? `${line.slice(0, MOST_LINE_LENGTH)}...`
+        : line,
+    )
+    .join('; ');
 }

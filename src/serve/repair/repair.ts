@@ -81,7 +81,7 @@ export class Repair {
     if (this.damage === null) return null;
     const cause = `${self} has damaged files: ${this.damage.problem.replace(/\.$/, '')}.`;
     const waiting =
-      'It keeps them until the group works, because they may be the last copy of some writes. Start the missing members.';
+      'It keeps them until the group works, because they may be the last copy of some writes. Start each member that is stopped.';
     const text = this.hasOtherCopies
       ? `${cause} ${waiting} If no other copy is left, ${this.lastResort(this.damage)}`
       : `${cause} They are the only copy, so ${this.lastResort(this.damage)}`;
@@ -163,7 +163,9 @@ export class Repair {
     const repair = folder.hasLog
       ? `copy the folder, and cut the damage off with \`vedette-check-aof --fix ${manifest}\``
       : `replace ${manifest}`;
-    return `${repair}. Or empty the folder, and restore a backup.`;
+    return this.hasOtherCopies
+      ? `${repair}. Or give these data up, and start with an empty folder. \`vedette status\` then tells how to go on.`
+      : `${repair}. Or empty the folder, and restore a backup.`;
   }
 
   private get nowMs(): number {

@@ -10,7 +10,7 @@ import type { Client } from './client.js';
 const NO_USERS: readonly string[] = [];
 
 export class Applications {
-  /** Sent by the group's own clients that have closed. */
+  /** Sent by the group's own clients that have closed, and by proxies beside those of applications. */
   private pastOwnCommands = 0;
   /** Left out of `total_commands_processed` by CONFIG RESETSTAT. */
   private forgottenCommands = 0;
@@ -34,6 +34,12 @@ export class Applications {
   onClose(client: Client): void {
     const users = this.ownUsers;
     if (users.length > 0 && isOwn(client, users)) this.pastOwnCommands += client.totalCommands;
+  }
+
+  /** A proxy sends commands of its own on the link of an application. */
+  onProxyCommand(client: Client): void {
+    if (this.server.config.values['maxclients-exempt-users'] !== '' && !isOwn(client, this.ownUsers))
+      this.pastOwnCommands++;
   }
 
   beforeReset(): void {

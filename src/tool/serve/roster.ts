@@ -4,7 +4,14 @@ import { line } from '../../monitoring/model/findings/shell.js';
 import { partsOf, printable } from '../../monitoring/reading/member-text.js';
 import type { ListedMember, MemberNote, Roster } from '../../monitoring/reading/reading.js';
 import { bytesFromText } from '../../resp/ascii.js';
-import { addressOf, nameAt, shortName, type MemberList, type MemberName } from '../../serve/member-list.js';
+import {
+  addressOf,
+  describeList,
+  nameAt,
+  shortName,
+  type MemberList,
+  type MemberName,
+} from '../../serve/member-list.js';
 import { kindOfNote, missingIn, splitNote } from '../../serve/note-kinds.js';
 import { sentenceOf, type Report } from '../../serve/report.js';
 
@@ -17,7 +24,14 @@ export interface OrderWords {
 export const PLAIN_ORDERS: OrderWords = { program: ['vedette'], options: [] };
 
 export function rosterOf(list: MemberList, reports: readonly Report[], words: OrderWords): Roster {
-  const names = new Set([...list.names, ...reports.map(({ name }) => name)]);
+  const active = reports.filter(
+    ({ phase, trouble, group }) => phase === 'running' && trouble === undefined && group !== null,
+  );
+  const usual = usualList(active) ?? list;
+  const odd = active.filter((report) => describeList(report.list) !== describeList(usual));
+  // A silent name that only another list has is no member that is down.
+  const names = new Set([...(odd.length === 0 ? list : usual).names, ...reports.map(({ name }) => name)]);
+  const isOfOtherList = (name: MemberName): boolean => odd.length > 0 && !names.has(name);
   return {
     isFormed:
       reports.length === 0 || reports.some(({ group, trouble }) => group !== null || trouble !== undefined),
@@ -27,9 +41,42 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
       isWitness: list.witnesses.includes(name),
       state: stateOf(reports.find((report) => report.name === name)),
     })),
-    notes: notesIn(reports, words),
+    notes: notesIn(reports, words, (sentence) => {
+      const name =
+        missingIn(sentence)?.name ?? (/^Waiting for (\S+): /.exec(sentence)?.[1] as MemberName | undefined);
+      return (
+        (odd.length > 0 && kindOfNote(sentence) === 'lists-differ') ||
+        (name !== undefined && isOfOtherList(name))
+      );
+    }),
+    otherLists:
+      odd.length === 0
+        ? undefined
+        : {
+            members: odd.map(({ name }) => shortName(name)),
+            text: odd.map((report) => `${shortName(report.name)} has ${flagsOf(report.list)}.`).join(' '),
+            usual: flagsOf(usual),
+          },
     nameAt: (address, part) => shortName(nameAt(partsOf(address), part)),
   };
+}
+
+/** The list that most members have. Among equals it is the one that fits best to those which answer. */
+function usualList(reports: readonly Report[]): MemberList | undefined {
+  const answering = reports.map(({ name }) => name);
+  const holders = (list: MemberList): number =>
+    reports.filter((each) => describeList(each.list) === describeList(list)).length;
+  const misfits = ({ names }: MemberList): number =>
+    names.filter((name) => !answering.includes(name)).length +
+    answering.filter((name) => !names.includes(name)).length;
+  return reports
+    .map(({ list }) => list)
+    .sort((a, b) => holders(b) - holders(a) || misfits(a) - misfits(b))
+    .at(0);
+}
+
+function flagsOf(list: MemberList): string {
+  return shown(describeList(list).replaceAll(/[^ ,]+:\d+/g, (name) => shortName(name as MemberName)));
 }
 
 export function partAddresses(name: MemberName, { isCluster }: MemberList): string[] {
@@ -51,11 +98,15 @@ function stateOf(report: Report | undefined): ListedMember['state'] {
 }
 
 /** Each member tells a difference from its own side, so only the first note of such a kind is kept. */
-function notesIn(reports: readonly Report[], words: OrderWords): MemberNote[] {
+function notesIn(
+  reports: readonly Report[],
+  words: OrderWords,
+  isTold: (sentence: string) => boolean,
+): MemberNote[] {
   const troubles = reports.flatMap(({ trouble }) => (trouble === undefined ? [] : [sentenceOf(trouble)]));
   const notes = new Map<string, MemberNote>();
   for (const { name: author, notes: sentences } of reports) {
-    for (const sentence of sentences.filter((each) => !troubles.includes(each))) {
+    for (const sentence of sentences.filter((each) => !troubles.includes(each) && !isTold(each))) {
       const kind = kindOfNote(sentence);
       const missing = missingIn(sentence);
       const { text, command } = splitNote(sentence);

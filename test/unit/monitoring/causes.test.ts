@@ -1,6 +1,7 @@
 /** What `vedette status` prints: one finding for one cause, members by their names, and no command that needs editing. */
 import { describe, expect, test } from 'vitest';
 import type { Status } from '../../../src/monitoring/model/status.js';
+import { damageFiles, MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import { Bench, NAME, type Layout } from '../../simulation/verdict/bench.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { printed } from '../../support/printed-status.js';
@@ -55,6 +56,59 @@ describe('vedette serve', () => {
     expect(flat(status)).toContain('c replica server up, sentinel down');
     expect(status.causes.map(({ title }) => title)).toEqual(['The sentinel of c is down']);
   });
+
+  test('names damaged files briefly, and offers no stale copy in their place', async () => {
+    const world = formed();
+    world.kill('c');
+    call(world, 'a', 'SET', 'key', 'late');
+    world.advance(1500);
+    for (const host of ['a', 'b']) world.kill(host);
+    for (const host of ['a', 'b']) damageFiles(world, host, /\.manifest$/);
+    for (const host of ['a', 'b', 'c']) world.start(host);
+    world.advance(15_000);
+    const status = await statusAt(world, 'c');
+    expect(status.causes[0]!.title).toBe('A member has damaged files');
+    expect(flat(status)).not.toMatch(/accept-loss|has taken over|(\\x00){5}/);
+  });
+
+  test('offers no stale copy while the last master may come back', async () => {
+    const world = formed();
+    for (const host of ['a', 'b']) world.kill(host);
+    world.advance(12_000);
+    const text = flat(await statusAt(world, 'c'));
+    expect(text).toContain('c may lack the last writes');
+    expect(text).not.toMatch(/accept-loss|has taken over/);
+  });
+
+  test.each([
+    [['a', 'b'], [], /accept-loss|Restart/],
+    [['a'], ['c'], /accept-loss/],
+  ])('full disks at %o, with %o dead, get no other step', async (full, dead, wrong) => {
+    const world = formed();
+    for (const host of dead) world.kill(host);
+    for (const host of full) MISTAKES['full disk'](world, host);
+    call(world, 'b', 'SET', 'key', 'value');
+    world.advance(12_000);
+    const text = flat(await statusAt(world, 'b'));
+    expect(text).toContain('The disk of a takes no writes');
+    expect(text).not.toMatch(wrong);
+  });
+
+  test.each([[['a', 'x', 'c']], [['a', 'b', 'c', 'x', 'typo']]])(
+    'the list %o at one member is the cause',
+    async (members) => {
+      const world = formed();
+      world.kill('c');
+      for (const host of members) world.virtualWorld.host(host);
+      world.start('c', { members });
+      world.advance(15_000);
+      const status = await statusAt(world, 'a');
+      expect(flat(status)).toMatch(
+        /^AT RISK: c has another list of members\..*restart c with --members a,b,c\./,
+      );
+      expect(status.causes.map(({ title }) => title)).toEqual(['c has another list of members']);
+    },
+  );
 
   test('counts only the clients and the commands of applications', async () => {
     const world = formed();

@@ -2,7 +2,8 @@
 import { counted } from '../../format.js';
 import type { MemberNote } from '../../reading/reading.js';
 import { advice, type Step } from '../findings/shell.js';
-import type { Scene } from '../findings/rule.js';
+import { LIST_SETTING } from '../findings/member-rules.js';
+import { addressesOf, serversOf, type Scene } from '../findings/rule.js';
 import type { ServedMembers } from '../served-members.js';
 import type { FindingCode } from '../status.js';
 import { absorbing, type Draft } from './draft.js';
@@ -18,17 +19,20 @@ const OF_SMALL_GROUP: readonly FindingCode[] = [
 ];
 const LEAST_MEMBERS = 3;
 
-export function withMemberNotes(
-  causes: readonly Draft[],
-  { readings }: Scene,
-  served: ServedMembers,
-): Draft[] {
+export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
+  const { readings } = scene;
   const { isFormed, notes, members } = served.roster;
-  if (!isFormed) return [unformedGroup(causes, notes)];
+  if (!isFormed) return [unformedGroup(seen, notes)];
+  const causes = withOtherLists(withTroubles(seen, scene), served);
   const ofKind = (kind: MemberNote['kind']): MemberNote[] => notes.filter((note) => note.kind === kind);
   const isDown = causes.some(({ severity }) => severity === 'down');
+  const hasTrouble = (readings.served?.troubles?.() ?? []).length > 0;
   const losses = isDown ? ofKind('lost-copies') : [];
-  let drafts = losses.length === 0 ? [...causes] : withLostCopies(causes, losses, served);
+  // A note without a command only repeats what follows from a trouble.
+  const told = losses
+    .filter(({ command }) => command !== null || !hasTrouble)
+    .map((note) => withoutRashStep(note, scene, served));
+  let drafts = told.length === 0 ? causes : withLostCopies(causes, told, served);
   if (readings.mode === 'sentinel' && members.length < LEAST_MEMBERS)
     drafts = withSmallGroup(drafts, members.length);
   const concerned = new Set(drafts.flatMap((draft) => draft.members.map((each) => served.nameOf(each))));
@@ -43,6 +47,60 @@ export function withMemberNotes(
     ...ofKind('other'),
   ];
   return [...drafts, ...untold.map(draftOfNote)];
+}
+
+/** The trouble of a member stands for all that is seen of the outage of its group. */
+function withTroubles(causes: readonly Draft[], { groups, readings }: Scene): Draft[] {
+  const troubled = readings.served?.troubles?.().flatMap(({ addresses }) => addresses) ?? [];
+  let drafts = [...causes];
+  for (const group of groups.filter(({ verdict }) => verdict.outage !== null)) {
+    const own = addressesOf([...serversOf(group), ...(readings.mode === 'sentinel' ? group.voters : [])]);
+    const trouble = drafts.find(
+      ({ code, members: [address] }) =>
+        code === 'member-trouble' && troubled.includes(address) && own.includes(address),
+    );
+    if (trouble === undefined) continue;
+    const effects = drafts.filter(
+      ({ code, isAbsence, members }) =>
+        isAbsence !== true && OF_LOST_COPIES.includes(code) && members.some((each) => own.includes(each)),
+    );
+    drafts = replacing(drafts, trouble, effects);
+  }
+  return drafts;
+}
+
+/** A member derives settings from its list. */
+function withOtherLists(causes: readonly Draft[], served: ServedMembers): Draft[] {
+  const names = served.roster.otherLists?.members ?? [];
+  const cause = causes.find(({ setting }) => setting === LIST_SETTING);
+  if (cause === undefined) return [...causes];
+  const effects = causes.filter(
+    ({ code, members, setting }) =>
+      code === 'settings-differ' &&
+      setting !== LIST_SETTING &&
+      members.every((each) => names.includes(served.nameOf(each))),
+  );
+  return replacing(causes, cause, effects);
+}
+
+function replacing(causes: readonly Draft[], cause: Draft, effects: readonly Draft[]): Draft[] {
+  return causes
+    .filter((each) => !effects.includes(each))
+    .map((each) => (each === cause ? absorbing(cause, effects) : each));
+}
+
+/** While the last master is away, the remaining copy may be stale. Then no command is offered that gives its writes up. */
+function withoutRashStep(note: MemberNote, { groups }: Scene, served: ServedMembers): MemberNote {
+  const group = groups.find((each) =>
+    serversOf(each).some(({ address }) => served.nameOf(address) === note.member),
+  );
+  const isAway = served.absent.some(
+    ({ name }) => group !== undefined && name === served.nameOf(group.master.address),
+  );
+  if (!isAway || note.command === null) return note;
+  const step =
+    'lost for ever, start them with empty folders, and ask again (docs/production.md has the steps).';
+  return { ...note, text: note.text.replace(/lost for ever, .*/, step), command: null };
 }
 
 function unformedGroup(causes: readonly Draft[], notes: readonly MemberNote[]): Draft {

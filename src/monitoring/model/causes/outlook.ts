@@ -16,9 +16,13 @@ function outage({ groups, readings, topology }: Scene): string {
       ? 'Some slots take no writes.'
       : `Clients find no ${isCluster ? 'node' : 'master'}.`;
   }
-  const successors = stopped.flatMap(({ master, verdict }) =>
-    !master.isAlive || master.isSuspected ? (verdict.successor ?? []) : [],
-  );
+  const successors = stopped.flatMap(({ master, replicas, limits, verdict }) => {
+    // In durable mode a copy that is away, or the master's own, may have writes that the best replica lacks.
+    const isReplaced = limits.membersOnly
+      ? !master.isAlive && replicas.every(({ isAlive }) => isAlive)
+      : !master.isAlive || master.isSuspected;
+    return isReplaced ? (verdict.successor ?? []) : [];
+  });
   const until = successors.length === stopped.length ? ` until ${enumerated(successors)} has taken over` : '';
   if (stopped.length === groups.length && (isCluster || groups.length === 1))
     return `The ${isCluster ? 'cluster' : 'group'} takes no writes${until}.`;

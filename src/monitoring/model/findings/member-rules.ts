@@ -1,6 +1,6 @@
 /** Findings about single members: down, not reachable, of another opinion, with a certificate near its end. */
 import { fieldsOfValue } from '../../../client/info.js';
-import { formatDuration } from '../../format.js';
+import { enumerated, formatDuration } from '../../format.js';
 import { addressIn, numberIn, partsOf } from '../../reading/member-text.js';
 import { certificateEnds } from '../certificates.js';
 import { isPingRefused, SUSPECTS_MASTER, viewOf } from '../sentinel-views.js';
@@ -13,10 +13,13 @@ import { leftOverIn } from './voter-rules.js';
 export const MEMBER_RULES: readonly Rule[] = [
   absentMembers,
   hangingMembers,
+  otherLists,
   disagreements,
   brokenReplication,
   certificates,
 ];
+
+export const LIST_SETTING = '--members';
 
 const CERTIFICATE_NOTICE_MS = 14 * 24 * 60 * 60 * 1000;
 
@@ -105,6 +108,24 @@ function* hangingMembers({ served }: Scene): Iterable<Observation> {
   }
 }
 
+function* otherLists({ served }: Scene): Iterable<Observation> {
+  const lists = served?.roster.otherLists;
+  if (lists === undefined) return;
+  const names = enumerated(lists.members);
+  yield {
+    code: 'settings-differ',
+    severity: 'at-risk',
+    title: `${names} ${lists.members.length === 1 ? 'has' : 'have'} another list of members`,
+    members: lists.members,
+    reason: `${lists.text} The others have ${lists.usual}.`,
+    commands: [
+      advice(`If that is a mistake, restart ${names} with ${lists.usual}.`),
+      advice('If you are changing the list, restart the others with the new one, one by one.'),
+    ],
+    setting: LIST_SETTING,
+  };
+}
+
 function setSentinelPassword(sentinel: Peer, shell: Shell): Step {
   return shell.inWords(
     `Give ${sentinel.address} the password of the other sentinels.`,
@@ -148,7 +169,10 @@ function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<
     const own = finding(sentinel, shell.at(sentinel, 'SENTINEL', 'MASTERS'));
     // A sentinel is right to suspect a master that takes no writes.
     const outages = groups
-      .filter(({ verdict, voters }) => verdict.outage !== null && voters.includes(sentinel))
+      .filter(
+        ({ verdict, voters }) =>
+          verdict.outage !== null && voters.some(({ address }) => address === sentinel.address),
+      )
       .map(({ master }): Blame => ({ address: master.address, codes: ['master-down'] }));
     yield sentinel.disagreement === SUSPECTS_MASTER && outages.length > 0
       ? { ...own, causedBy: outages }
