@@ -2,10 +2,10 @@
  * Measures the table of the README: the same client and the same fault for Redis, Valkey and Vedette. Each trial starts new
  * processes, lets ioredis push numbers to lists at full speed, kills the master, and reads the lists from its successor.
  *
- *   npm run bench:headline -- [--seconds 270] [--write]
+ *   npm run bench:headline -- [--kills 20] [--rows serve,sentinel,cluster] [--port 12500] [--write]
  *
- * All rows get as many trials as fit into the time, and at least one.
- * `--write` puts the table into README.md and docs/performance.md. The stock programs are those of `npm run fetch-oracles`.
+ * `--write` puts the table into README.md and docs/performance.md, with the measured rows alone, and needs 20 kills.
+ * The stock programs are those of `npm run fetch-oracles`.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
@@ -15,6 +15,7 @@ import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topo
 import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
 import { productOf } from '../../dist/topologies/stock-programs.js';
 import { oracleProgramPath } from '../../scripts/oracles.mjs';
+import { ServedMembers } from '../support/served-members.mjs';
 import { median, platform, readOptions, sum, until, using } from './support/harness.mjs';
 
 const TIMEOUT_MS = 1000;
@@ -28,7 +29,17 @@ const LOAD_MS = { least: 500, most: 1500 };
 const TAG = '{b}';
 const PAGES = ['README.md', 'docs/performance.md'];
 
-const options = readOptions({ seconds: 270, write: false });
+const LEAST_KILLS = 20;
+const THREE = [1, 2, 3];
+
+const options = readOptions({
+  kills: LEAST_KILLS,
+  rows: ['serve', 'sentinel', 'cluster'],
+  port: 12_500,
+  write: false,
+});
+if (options.kills < (options.write ? LEAST_KILLS : 1))
+  throw new Error(`--kills must be at least 1, and ${LEAST_KILLS} with --write`);
 
 class Writer {
   acknowledged = [];
@@ -72,7 +83,38 @@ class Writer {
 
 const retrying = { retryStrategy: () => RETRY_MS, maxRetriesPerRequest: null };
 
+/** Three members with their defaults. The clients use a member that stays, and the master's whole member is killed. */
+async function startMembers() {
+  const members = new ServedMembers(options.port);
+  const addressOf = (number) => ({ host: members.hostOf(number), port: members.port, password: 'secret' });
+  try {
+    for (const number of THREE) members.start(number, THREE);
+    await members.untilReady(...THREE);
+    const redis = new Redis(addressOf(1));
+    const pid = Number(
+      /process_id:(\d+)/.exec(await redis.info('server').finally(() => redis.disconnect()))[1],
+    );
+    const master = THREE.find((number) => members.pidsOf(number).includes(pid));
+    const pids = members.pidsOf(master);
+    return {
+      address: addressOf((master % THREE.length) + 1),
+      kill: () => pids.toReversed().forEach((each) => process.kill(each, 'SIGKILL')),
+      // An orderly stop would wait for hand-overs that nobody needs.
+      close: () =>
+        Promise.all(THREE.map((number) => members.stop(number, 'SIGKILL'))).then(() => members.close()),
+    };
+  } catch (error) {
+    await members.close();
+    throw error;
+  }
+}
+
 const KINDS = {
+  Serve: {
+    start: startMembers,
+    masterOf: (group) => group,
+    connect: ({ address }) => new Redis({ ...retrying, ...address }),
+  },
   Sentinel: {
     start: (engine, isBest) =>
       startSentinelTopology(platform, {
@@ -142,15 +184,17 @@ async function stockRow(oracle) {
 function tableOf(rows, load) {
   const lines = rows.map(({ kind, name, trials }) => {
     const total = (field) => sum(trials.map((each) => each[field]));
-    const pauseMs = Math.round(median(trials, (each) => each.pauseMs));
-    return `| ${kind} | ${name} | ${pauseMs} ms | ${total('lost')} | ${total('twice')} |`;
+    const pauses = trials.map(({ pauseMs }) => Math.round(pauseMs));
+    const range = `${Math.min(...pauses)} to ${Math.max(...pauses)} ms`;
+    return `| ${kind} | ${name} | ${Math.round(median(pauses))} ms | ${range} | ${total('lost')} | ${total('twice')} |`;
   });
   return [
-    `The master is killed while ioredis writes at full speed, with a timeout of ${TIMEOUT_MS} ms. The pause is the median, and the counts`,
-    `are sums. Kills for each row: ${rows[0].trials.length}. Load average of the machine before the run: ${load.toFixed(1)}.`,
+    `The master is killed while ioredis writes at full speed. \`vedette serve\` runs as shipped, with its log on disk, and loses a whole member.`,
+    `The others have no persistence and a timeout of ${TIMEOUT_MS} ms. The counts are sums.`,
+    `Kills for each row: ${rows[0].trials.length}. Load average of the machine before the run: ${load.toFixed(1)}.`,
     '',
-    '| | servers | pause | lost writes | commands run twice |',
-    '|---|---|---|---|---|',
+    '| | servers | pause, median | range | lost writes | commands run twice |',
+    '|---|---|---|---|---|---|',
     ...lines,
   ].join('\n');
 }
@@ -158,24 +202,23 @@ function tableOf(rows, load) {
 const usual = [await stockRow('redis8'), await stockRow('valkey9'), { name: 'Vedette', engine: 'vedette' }];
 const best = { engine: 'vedette', isBest: true };
 const rows = [
+  { kind: 'Serve', name: '**`vedette serve`, three members**' },
   ...usual.map((row) => ({ ...row, kind: 'Sentinel' })),
   { ...best, kind: 'Sentinel', name: '**Vedette, durable, `down-when-refused`, proxy**' },
   ...usual.map((row) => ({ ...row, kind: 'Cluster' })),
   { ...best, kind: 'Cluster', name: '**Vedette, durable, `down-when-refused`, no election delay**' },
-].map((row) => ({ ...row, trials: [] }));
+]
+  .filter(({ kind }) => options.rows.includes(kind.toLowerCase()))
+  .map((row) => ({ ...row, trials: [] }));
+if (rows.length === 0) throw new Error('--rows takes serve, sentinel and cluster');
 
 const [load] = loadavg();
 // The rows take turns, so that a change of the machine's load meets all of them.
-for (
-  let longestRoundMs = 0;
-  longestRoundMs === 0 || performance.now() + longestRoundMs < options.seconds * 1000;
-) {
-  const begunMs = performance.now();
+for (let kill = 0; kill < options.kills; kill++) {
   for (const row of rows) {
     row.trials.push(await trial(row));
     console.error(row.kind, row.name, JSON.stringify(row.trials.at(-1)));
   }
-  longestRoundMs = Math.max(longestRoundMs, performance.now() - begunMs);
 }
 const table = tableOf(rows, load);
 console.log(table);
