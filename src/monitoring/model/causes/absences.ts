@@ -67,6 +67,9 @@ function absentMembers({ readings }: Scene, served: ServedMembers): Absence[] {
   const { absent } = served;
   return served.all.flatMap((member): Absence[] => {
     const { name, addresses, parts } = member;
+    // The sentinel of a member with another list knows the names of that list.
+    if (absent.includes(member) && member.state === 'unlisted' && served.roster.otherLists !== undefined)
+      return [];
     if (!absent.includes(member)) return absentParts(member, served);
     const problem =
       parts.at(0)?.problem ?? addresses.map((each) => readings.byAddress.get(each)?.problem).find(Boolean);

@@ -174,7 +174,7 @@ function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<
           verdict.outage !== null && voters.some(({ address }) => address === sentinel.address),
       )
       .map(({ master }): Blame => ({ address: master.address, codes: ['master-down'] }));
-    yield sentinel.disagreement === SUSPECTS_MASTER && outages.length > 0
+    yield sentinel.disagreement.endsWith(SUSPECTS_MASTER) && outages.length > 0
       ? { ...own, causedBy: outages }
       : own;
   }
