@@ -62,6 +62,7 @@ const SEEDS_OF_FAULTS: readonly [RunKind, string, string][] = [
 ];
 
 const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
+  ['replication', '7110061', 'a master was lost before it knew its own host, and nobody saw its replacement'],
   ['replication', '26', 'a replica executed writes after its final snapshot, while it saved its group file'],
   ['replication', '900645', 'a replaced member stayed beside its successor, and later masters waited for it'],
   ['cluster', '1500020', 'a master deleted the keys of a lost slot during the last fsync of its shutdown'],
