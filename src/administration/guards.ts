@@ -37,6 +37,11 @@ export function refusalOf(client: Client, command: Command, request: Request): s
   return `ERR ${toUpperAscii(command.fullName.replace('|', ' '))} is refused under \`vedette serve\`. ${way}`;
 }
 
+/** With the members' login for replicas, a user could read all data after it was deleted. */
+export function isHiddenFrom(client: Client, directive: string): boolean {
+  return directiveNameOf(directive) === 'masterauth' && !isOwnPart(client);
+}
+
 /** Whether a command changes a user or a directive of the group. */
 export function changesGroup({ fullName }: Command, request: Request): boolean {
   if (fullName === 'acl|setuser' || fullName === 'acl|deluser') return true;
@@ -52,6 +57,7 @@ export function isOfGroup(directive: string): boolean {
 export const SENTINEL_GUARD: Administration = {
   intercept: (client, command, request) =>
     command.isAdmin && !isOwnPart(client) && (refusalOf(client, command, request) ?? false),
+  hides: () => false,
   acknowledge: (_client, _kind, _names, writeReply) => writeReply(),
 };
 

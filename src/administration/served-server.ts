@@ -21,7 +21,7 @@ import { Batches } from './batches.js';
 import { CHANGES_FILE, changesShape, subjectOf, type Assignment } from './changes.js';
 import { Doubt } from './doubt.js';
 import { GroupValues } from './group-values.js';
-import { changesGroup, isOfGroup, isOwnPart, refusalOf } from './guards.js';
+import { changesGroup, isOfGroup, isHiddenFrom, isOwnPart, refusalOf } from './guards.js';
 import {
   instructionShape,
   LONGEST_WAIT_MS,
@@ -102,6 +102,10 @@ export class ServedServer implements Administration {
     const verdict = doubt.number !== 0 && doubt.intercept(client, command, request);
     if (verdict !== false) return verdict;
     return isChange(client, command, request) && this.batches.intercept(client, request);
+  }
+
+  hides(client: Client, directive: string): boolean {
+    return isHiddenFrom(client, directive);
   }
 
   acknowledge(

@@ -12,7 +12,9 @@ import { writeHelp } from './help.js';
 
 function get(client: Client, request: Request): void {
   const { reply, server } = client;
-  const found = server.config.get(request.texts(2));
+  const found = server.config
+    .get(request.texts(2))
+    .filter(([name]) => server.administration?.hides(client, name) !== true);
   reply.mapHeader(found.length);
   for (const [name, value] of found) {
     reply.bulk(name);

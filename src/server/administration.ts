@@ -6,6 +6,8 @@ import type { Command } from './dispatch/command.js';
 export interface Administration {
   /** Called before a command is queued or executed. Returns an error text, true if it has postponed the command, or false. */
   intercept(client: Client, command: Command, request: Request): string | boolean;
+  /** Whether CONFIG GET leaves out the directive for this client. */
+  hides(client: Client, directive: string): boolean;
   /** The running command has set these users or directives. Its reply is written when the group has the change. */
   acknowledge(
     client: Client,

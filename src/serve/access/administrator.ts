@@ -16,13 +16,13 @@ import type { Logger } from '../../log/logger.js';
 import type { Platform, Timer } from '../../platform/platform.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { Lasting } from '../keepers/lasting.js';
-import { majorityOf, type MemberName } from '../member-list.js';
+import { dataMembers, majorityOf, type MemberName } from '../member-list.js';
 import type { Part } from '../parts/part.js';
 import type { OwnServer } from '../parts/views.js';
 import type { Peers } from '../peers/peers.js';
 import type { AccessReport } from '../report.js';
 import { Commit } from './commit.js';
-import { changesByEdits, fingerprintOf, linesAbout } from './files.js';
+import { changesByEdits, changesByLostLines, fingerprintOf, linesAbout } from './files.js';
 import type { Ledger } from './ledger.js';
 import { hasAllChanges, hasSureMaster, hasTried, heardIn, ownQuorum, type Quorum } from './quorums.js';
 import { ServerLink } from './server-link.js';
@@ -125,6 +125,7 @@ export class Administrator {
     if (outlook !== null) {
       this.lookAtCommits(outlook);
       this.forgetOld(outlook);
+      if (status?.doubt === 0) this.takeLostLines(outlook);
     }
     const { work, keptReplicas } = this;
     const isCutOff = outlook !== null && status?.doubt === 0 && !status.isMaster && isCutOffIn(outlook);
@@ -203,6 +204,21 @@ export class Administrator {
       log.notice(`The file of --config has changed the ${subject} for the group.`);
     // One write has both, so an edit is neither lost nor repeated.
     ledger.update({ files, changes: withChanges(changes, edits, this.context.self, platform.clock.nowMs()) });
+  }
+
+  private takeLostLines(outlook: Outlook): void {
+    const { ledger, platform, log, self } = this.context;
+    const names = dataMembers(outlook.list);
+    if (names.toSorted()[0] !== self) return;
+    const { changes } = ledger.content;
+    const deletions = changesByLostLines(
+      changes,
+      names.map((name) => outlook.reportOf(name)),
+    );
+    if (deletions.length === 0) return;
+    for (const { subject } of deletions)
+      log.notice(`No file of --config has the ${subject} any more, so it is deleted.`);
+    ledger.update({ changes: withChanges(changes, deletions, self, platform.clock.nowMs()) });
   }
 
   private advance(outlook: Outlook | null, status: ServerStatus): void {

@@ -25,6 +25,26 @@ export function linesAbout(subject: Subject, reports: readonly Report[]): string
   return [...new Set(lines.map(([, fingerprint]) => fingerprint))];
 }
 
+/**
+ * The deletions of users whose line is in no file any more. A member on a new disk does not know its former file, so it sees no edit.
+ * @param reports those of all members with data
+ */
+export function changesByLostLines(
+  changes: Changes,
+  reports: readonly (Report | undefined)[],
+): Pick<Change, 'subject' | 'words' | 'overrides'>[] {
+  const known = reports.flatMap((report) => (Array.isArray(report?.access?.files) ? [report] : []));
+  if (known.length < reports.length) return [];
+  return changes.list.flatMap(({ subject, words, overrides }) =>
+    overrides.length > 0 &&
+    partsOf(subject).kind === 'user' &&
+    (words?.length ?? 0) > 0 &&
+    linesAbout(subject, known).length === 0
+      ? [{ subject, words: [], overrides: [] }]
+      : [],
+  );
+}
+
 /** The changes with which the edits of a file replace those of commands. Other edits need none, because the server has read the file. */
 export function changesByEdits(
   hash: Hashing,

@@ -198,6 +198,26 @@ describe('the file of --config', () => {
     expect(world.order('c', 'revert', 'user leaked')).toBeNull();
     expect(state('c')).toEqual(['300', 'WRONGPASS', 'OK']);
   });
+
+  test('deletes a changed user whose line is gone, also if all members start on new disks', () => {
+    const world = formed({ ...THREE, directives: [LEAKED] });
+    call(world, 'a', 'ACL', 'SETUSER', 'leaked', '-flushall');
+    for (const host of THREE.members) {
+      expect(login(world, host, 'leaked', 'old')).toBe('OK');
+      world.kill(host);
+      world.loseDisk(host);
+      world.start(host, THREE);
+      untilReady(world, THREE.members);
+      world.advance(3000);
+    }
+    for (const host of THREE.members) expect(login(world, host, 'leaked', 'old')).toBe('WRONGPASS');
+  });
+});
+
+test('a client cannot read the login of the replicas', () => {
+  const shown = call(formed(), 'a', 'CONFIG', 'GET', 'master*');
+  expect(shown).toContain('masteruser');
+  expect(shown).not.toContain('masterauth');
 });
 
 describe('a cluster', () => {
