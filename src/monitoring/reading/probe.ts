@@ -94,7 +94,7 @@ export class Probe {
     return connection;
   }
 
-  private async attempt(isBrief: boolean): Promise<void> {
+  private async attempt(isBrief: boolean, isRepeated = false): Promise<void> {
     const { address, kind } = this.options;
     const earlier = this.reading?.answer ?? null;
     const atMs = this.platform.clock.monotonicMs();
@@ -117,7 +117,9 @@ export class Probe {
       const problem = problemOf(error, sinceMs, this.options.timeoutMs, wasConnected);
       this.connection?.close();
       // Sentinels disconnect the clients of a server whose role they change. That is no failure of the server.
-      if (wasConnected && problem.kind === 'refused' && !this.isClosed) return this.attempt(false);
+      const wasClosed = !isRepeated && error instanceof ClientError && error.code === 'CLOSED';
+      if ((wasConnected || wasClosed) && problem.kind === 'refused' && !this.isClosed)
+        return this.attempt(false, true);
       this.reading = { address, kind, answer: null, problem, lastAnswer: this.reading?.lastAnswer ?? null };
     }
   }
