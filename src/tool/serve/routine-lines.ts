@@ -31,6 +31,10 @@ const PASSING = new RegExp(
       'Diskless rdb transfer, last replica dropped',
       'Cluster state changed',
     ],
+    ...[
+      'This server does not lead its durable group',
+      'This master cannot (reach enough|acknowledge writes)',
+    ],
     ...['The write of the durable-group-file does not end', 'There is a child ', 'Manual failover timed out'],
   ].join('|')})`,
 );
