@@ -63,7 +63,10 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
 
 /** The list that most members have. Among equals it is the one that fits best to those which answer. */
 function usualList(reports: readonly Report[]): MemberList | undefined {
-  const answering = reports.map(({ name }) => name);
+  // This program asks only the members of one list, which may be the wrong one.
+  const answering = [
+    ...new Set(reports.flatMap((report) => [report, ...(report.reachedRuns ?? [])]).map(({ name }) => name)),
+  ];
   const holders = (list: MemberList): number =>
     reports.filter((each) => describeList(each.list) === describeList(list)).length;
   const misfits = ({ names }: MemberList): number =>
