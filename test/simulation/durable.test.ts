@@ -173,6 +173,13 @@ describe('no rule is broken by the seed that found a fault:', () => {
   });
 });
 
+it.each(['1', '2'])('the proxy of a cluster breaks no rule while slots move (seed %s)', (seed) =>
+  expectNothingBroken(
+    withOperator(drawDurablePlan('cluster', seed, 'promised'), ['proxy', 'resharding']),
+    `--kind cluster --seed ${seed} --durable promised --operator proxy,resharding`,
+  ),
+);
+
 it.each(['1', '2', '3'])(
   'a client of a plain master that is cut off reads the past and loses writes (seed %s)',
   (seed) => {

@@ -15,6 +15,7 @@ import { mutations } from './mutations.js';
 import { outageMutations } from './outage-mutations.js';
 import { refusalMutations } from './refusal-mutations.js';
 import { reshardingMutations } from './resharding-mutations.js';
+import { routerMutations } from './router-mutations.js';
 import { serveMutations } from './serve-mutations.js';
 import { sessionMutations } from './session-mutations.js';
 
@@ -42,6 +43,7 @@ const chosen = [
   ...fileMutations,
   ...reshardingMutations,
   ...sessionMutations,
+  ...routerMutations,
   ...serveMutations,
 ].filter(({ isSlow }) => isSlow !== true || process.env.VEDETTE_ALL_MUTATIONS !== undefined);
 

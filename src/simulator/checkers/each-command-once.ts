@@ -4,11 +4,14 @@
  * - No dataset ever has a write twice, or after a later one. No read sees a later write.
  * - In a group that keeps acknowledged writes, every reply is the true one: the list at the end has each answered write in the
  *   place that its reply names, each read saw the write before it, and no outcome is unknown.
+ *   A command that the proxy splits over the slots of a cluster gets the reply of one server.
  * - The proxy disconnects no client.
  *
  * A write whose outcome is unknown may take effect at any time, but only once.
  */
 import { ReplyError } from '../../client/reply.js';
+import type { Slot } from '../../cluster/view/slots.js';
+import { keySlot } from '../../resp/key-slot.js';
 import { TypeCode } from '../../keyspace/value.js';
 import { typeOf } from '../../value-types/index.js';
 import type { DataService } from '../../launch/data-server.js';
@@ -32,6 +35,13 @@ export function checkEachCommandOnce(scene: Scene): void {
     answered.set(command.key, commands);
     commands.push(command);
   });
+  let falseSplit: string | null = null;
+  scene.on('split', ({ args, expected, reply }) => {
+    const [got, due] = [reply instanceof ReplyError ? reply.message : reply, expected].map((each) =>
+      JSON.stringify(each),
+    );
+    if (got !== due) falseSplit ??= `${args.join(' ')} got ${got} instead of ${due}`;
+  });
   scene.on('ending', look);
   scene.on('fault', () => scene.world.members.forEach(look));
   scene.on('settled', () => {
@@ -40,9 +50,13 @@ export function checkEachCommandOnce(scene: Scene): void {
       report(scene, 'each-command-once', `${key} at ${server}`, findRepeated(list));
       report(scene, 'program-order', `${key} at ${server}`, findOvertaken(list, answered.get(key)!));
     }
-    const master = scene.dataServers.find(({ service }) => isMaster(service));
+    if (keepsAllWrites(scene)) report(scene, 'true-replies', 'a command with several keys', falseSplit);
     for (const [key, commands] of answered) {
       report(scene, 'program-order', key, findReadOfFuture(commands));
+      const master = scene.dataServers.find(
+        ({ service }) =>
+          isMaster(service) && service.cluster?.view.myself.slots.has(keySlot(key) as Slot) !== false,
+      );
       if (master === undefined || !keepsAllWrites(scene)) continue;
       report(scene, 'true-replies', key, findFalseReply(listAt(master.service, key), commands));
       const unknown = commands.find(isUnknown);

@@ -132,7 +132,12 @@ export type ReplicationPlan = Conditions & {
   readonly kind: 'replication';
   readonly topology: PlannedServers;
 };
-export type ClusterPlan = Conditions & { readonly kind: 'cluster'; readonly topology: PlannedCluster };
+export type ClusterPlan = Conditions & {
+  readonly kind: 'cluster';
+  readonly topology: PlannedCluster;
+  /** The number of further clients, which reach the shards through a proxy; absent: there is no proxy. */
+  readonly proxyClients?: number;
+};
 export type ServedPlan = Conditions & {
   readonly kind: 'serve';
   readonly topology: PlannedMembers;

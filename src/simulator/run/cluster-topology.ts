@@ -4,10 +4,12 @@ import type { Slot } from '../../cluster/view/slots.js';
 import { keySlot } from '../../resp/key-slot.js';
 import type { LogLevel } from '../../log/logger.js';
 import { durabilityLines, guardLines, persistenceLines, type ClusterPlan } from '../plan/plan.js';
-import type { WorkloadClient } from '../workload/client.js';
+import type { RunClient } from '../workload/client.js';
 import { ClusterClient, TAGS } from '../workload/cluster-client.js';
 import { PROBER } from '../workload/key-prober.js';
+import { ProxyClients } from '../workload/proxy-clients.js';
 import { NODE_PORT, SimulatedCluster } from '../world/simulated-cluster.js';
+import { SimulatedProxy } from '../world/simulated-proxy.js';
 import { ClusterManager } from './cluster-manager.js';
 import { LossAcceptance } from './loss-acceptance.js';
 import type { Scene } from './scene.js';
@@ -28,6 +30,8 @@ export class SimulatedClusterTopology implements SimulatedTopology {
   /** By the number of the shard. */
   private readonly lossAcceptances: ReadonlyMap<string, LossAcceptance>;
   private readonly manager: ClusterManager;
+  private proxy: SimulatedProxy | null = null;
+  private proxyClients: ProxyClients | null = null;
   private scene: Scene | null = null;
 
   constructor(
@@ -75,15 +79,24 @@ export class SimulatedClusterTopology implements SimulatedTopology {
     this.world.form(this.masterNames, this.replicas);
   }
 
-  clients(scene: Scene): WorkloadClient[] {
-    const { workload, durability, faults } = this.plan;
+  clients(scene: Scene): RunClient[] {
+    const { workload, durability, faults, proxyClients } = this.plan;
     this.scene = scene;
     const names = Array.from({ length: workload.clients }, (_, index) => `client-${index + 1}`);
     if (durability !== undefined && faults.some(({ kind }) => kind === 'slot-fix')) names.push(PROBER);
-    return names.map((name) => {
+    const direct = names.map((name) => {
       const process = this.world.virtualWorld.createProcess(name);
       return new ClusterClient(scene, process, this.nodeNames, this.tags());
     });
+    if (proxyClients === undefined) return direct;
+    const cluster = this.nodeNames.map((name) => ({ host: this.world.hostOf(name), port: NODE_PORT }));
+    this.proxy = new SimulatedProxy(this.world, { cluster }, this.logLevel);
+    this.proxyClients = new ProxyClients(scene, this.proxy.address, proxyClients, this.tags());
+    return [...direct, ...this.proxyClients.pipelining];
+  }
+
+  rotateProxyPassword(isProxyFirst: boolean): (() => void) | null {
+    return this.proxy?.rotatePassword(isProxyFirst) ?? null;
   }
 
   /** Whether the node's shard has enough replicas to acknowledge writes. The other shards are plain. */
@@ -186,7 +199,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
         return `${name} has another history than ${behind}`;
       }
     }
-    return null;
+    return this.proxyClients?.findProblem() ?? null;
   }
 
   private get nodeNames(): string[] {

@@ -18,6 +18,7 @@ import type { SentChange } from '../workload/administering-client.js';
 import type { ProbedKey } from '../workload/key-prober.js';
 import { OperationLog } from '../workload/operation-log.js';
 import type { ProxiedCommand } from '../workload/pipelining-client.js';
+import type { SplitCommand } from '../workload/splitting-client.js';
 import type { Write } from '../workload/write-ledger.js';
 import { WriteLedger } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -58,6 +59,8 @@ export interface SceneEvents {
   mixed: (command: readonly string[], reply: Reply) => void;
   /** A client of the proxy got the reply to a command or a transaction. */
   proxied: (command: ProxiedCommand) => void;
+  /** A client of a cluster's proxy got the reply to a command with several keys. */
+  split: (command: SplitCommand) => void;
   /** A client got +OK for a write. */
   acknowledged: (write: Write) => void;
   /** A client got the reply to WAIT for its latest write. */

@@ -7,7 +7,7 @@ import { DiscoveringClient } from '../workload/discovering-client.js';
 import { ProxyClients } from '../workload/proxy-clients.js';
 import { OtherMasters } from '../world/other-masters.js';
 import { SimulatedProxy } from '../world/simulated-proxy.js';
-import { MASTER_NAME, SERVER_PORT, SimulatedSentinels } from '../world/simulated-sentinels.js';
+import { MASTER_NAME, SENTINEL_PORT, SERVER_PORT, SimulatedSentinels } from '../world/simulated-sentinels.js';
 import { LossAcceptance } from './loss-acceptance.js';
 import type { Scene } from './scene.js';
 import { addReplica, replicationProblem, startServers, startOtherGroup } from './servers.js';
@@ -102,7 +102,11 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
     });
     const { proxyClients } = this.plan;
     if (proxyClients === undefined) return direct;
-    this.proxy = new SimulatedProxy(this.world, this.sentinelNames, this.logLevel);
+    const sentinels = this.sentinelNames.map((name) => ({
+      host: this.world.hostOf(name),
+      port: SENTINEL_PORT,
+    }));
+    this.proxy = new SimulatedProxy(this.world, { sentinels, name: MASTER_NAME }, this.logLevel);
     this.proxyClients = new ProxyClients(scene, this.proxy.address, proxyClients);
     return [...direct, ...this.proxyClients.pipelining];
   }

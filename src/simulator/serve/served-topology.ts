@@ -105,6 +105,7 @@ export class ServedTopology implements SimulatedTopology {
       scene,
       { host: this.world.address(PROXY), port: CLIENT_PORT },
       proxyClients,
+      roster.isCluster ? FIRST_SHARD_TAGS : undefined,
     );
     return [...direct, ...this.proxyClients.pipelining];
   }

@@ -7,7 +7,7 @@ import { CommandLink } from '../../client/command-link.js';
 import type { Timer } from '../../platform/platform.js';
 import type { VirtualProcess } from '../../platform/virtual/index.js';
 import type { Scene } from '../run/scene.js';
-import { logIn } from './pipelining-client.js';
+import { logIn } from './proxy-user.js';
 
 const CHANNEL = 'idle';
 const PUBLISH_INTERVAL_MS = 500;

@@ -1,17 +1,13 @@
 /**
- * A client that knows only the proxy. It keeps one connection, sends pipelines, and never sends a command again.
+ * A client of the proxy that has a list of its own, or one in each of several slots.
  *
- * Each of its commands has a number. A write appends its number to the client's own list, and a read returns the last element.
- * So the list shows how often each write ran, and in which order.
+ * The commands for a list have numbers. A write appends its number, and a read returns the last element. So the list shows how
+ * often each write ran, and in which order.
  */
-import type { HostAndPort } from '../../client/address.js';
-import { CommandLink } from '../../client/command-link.js';
+import type { CommandLink } from '../../client/command-link.js';
 import type { Reply } from '../../client/reply.js';
-import type { Timer } from '../../platform/platform.js';
-import type { VirtualProcess } from '../../platform/virtual/index.js';
-import { between, oneOf } from '../plan/draw.js';
-import type { Scene } from '../run/scene.js';
-import type { RunClient } from './client.js';
+import { oneOf } from '../plan/draw.js';
+import { ProxyUser } from './proxy-user.js';
 
 export interface ProxiedCommand {
   /** The name of the client's list. */
@@ -24,70 +20,17 @@ export interface ProxiedCommand {
 
 const FORMS = ['read', 'read', 'write', 'write', 'transaction', 'script'] as const;
 const SCRIPT = "return redis.call('RPUSH', KEYS[1], ARGV[1])";
-const LONGEST_PIPELINE = 6;
-/** With this many replies outstanding the client sends no further pipeline. */
-const MOST_PENDING = 24;
+const TWO_KEYS_SHARE = 0.3;
 
-export function logIn({ world }: Scene, link: CommandLink): void {
-  if (world.clientPassword !== null) link.send(['AUTH', world.clientPassword], null);
-}
+export class PipeliningClient extends ProxyUser {
+  /** By list: the number of the last command. */
+  private readonly sent = new Map<string, number>();
 
-export class PipeliningClient implements RunClient {
-  acknowledgedCount = 0;
-  private readonly key: string;
-  private link: CommandLink | null = null;
-  private timer: Timer | null = null;
-  private sent = 0;
-
-  constructor(
-    private readonly scene: Scene,
-    private readonly process: VirtualProcess,
-    private readonly proxy: HostAndPort,
-  ) {
-    this.key = `list-of-${process.name}`;
-  }
-
-  get name(): string {
-    return this.process.name;
-  }
-
-  get awaitsLastReplies(): boolean {
-    return this.timer === null && this.link !== null && this.link.pendingCount > 0;
-  }
-
-  start(): void {
-    const onClose = (): void => this.scene.violate('proxy-errors', `the proxy has disconnected ${this.name}`);
-    const link = new CommandLink(
-      this.process.network,
-      this.proxy,
-      {},
-      { onConnect: () => undefined, onClose },
-    );
-    this.link = link;
-    logIn(this.scene, link);
-    this.think(link);
-  }
-
-  stop(): void {
-    this.timer?.cancel();
-    this.timer = null;
-  }
-
-  private think(link: CommandLink): void {
-    const { random, timers } = this.process;
-    this.timer = timers.after(between(random, 1, 2 * this.scene.plan.workload.thinkMs), () => {
-      if (link.pendingCount < MOST_PENDING) {
-        link.cork();
-        for (let left = between(random, 1, LONGEST_PIPELINE); left > 0; left--) this.send(link);
-        link.uncork();
-      }
-      this.think(link);
-    });
-  }
-
-  private send(link: CommandLink): void {
-    const { key } = this;
-    const number = ++this.sent;
+  protected send(link: CommandLink): void {
+    const { tags } = this;
+    const key = `${tags.length === 1 ? tags[0] : oneOf(this.process.random, tags)}list-of-${this.name}`;
+    const number = (this.sent.get(key) ?? 0) + 1;
+    this.sent.set(key, number);
     const form = oneOf(this.process.random, FORMS);
     const isWrite = form !== 'read';
     const report = (reply: Reply): void => {
@@ -101,6 +44,9 @@ export class PipeliningClient implements RunClient {
       case 'write':
         return link.send(push, report);
       case 'script':
+        // While the slot moves key by key, a script that also names a missing key gets TRYAGAIN, and later commands would not.
+        if (tags.length > 1 && this.process.random.fraction() < TWO_KEYS_SHARE)
+          return link.send(['EVAL', SCRIPT, '2', key, `${key}-missing`, String(number)], report);
         return link.send(['EVAL', SCRIPT, '1', key, String(number)], report);
       case 'transaction':
         link.send(['MULTI'], null);

@@ -3,19 +3,30 @@ import type { HostAndPort } from '../../client/address.js';
 import type { Scene } from '../run/scene.js';
 import { IdleSubscriber } from './idle-subscriber.js';
 import { PipeliningClient } from './pipelining-client.js';
+import type { ProxyUser } from './proxy-user.js';
+import { SplittingClient } from './splitting-client.js';
 
 export class ProxyClients {
-  readonly pipelining: readonly PipeliningClient[];
+  readonly pipelining: readonly ProxyUser[];
   private readonly subscriber: IdleSubscriber;
 
-  constructor(scene: Scene, proxy: HostAndPort, count: number) {
+  /** @param tags before a cluster: the hash tags of the keys */
+  constructor(scene: Scene, proxy: HostAndPort, count: number, tags?: readonly string[]) {
     const { virtualWorld } = scene.world;
     this.subscriber = new IdleSubscriber(scene, virtualWorld.createProcess('subscriber'), proxy);
-    this.pipelining = Array.from(
+    const pipelining: ProxyUser[] = Array.from(
       { length: count },
       (_, index) =>
-        new PipeliningClient(scene, virtualWorld.createProcess(`proxy-client-${index + 1}`), proxy),
+        new PipeliningClient(
+          scene,
+          virtualWorld.createProcess(`proxy-client-${index + 1}`),
+          proxy,
+          tags ?? [''],
+        ),
     );
+    if (tags !== undefined)
+      pipelining.push(new SplittingClient(scene, virtualWorld.createProcess('splitter'), proxy, tags));
+    this.pipelining = pipelining;
   }
 
   findProblem(): string | null {

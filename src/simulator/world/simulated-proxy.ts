@@ -2,9 +2,9 @@
 import type { HostAndPort } from '../../client/address.js';
 import { createLogger, type LogLevel } from '../../log/logger.js';
 import { Proxy } from '../../proxy/proxy.js';
+import type { ProxySettings } from '../../proxy/settings.js';
 import { PROXY } from '../plan/server-names.js';
 import type { SimulatedMember } from './simulated-member.js';
-import { MASTER_NAME, SENTINEL_PORT } from './simulated-sentinels.js';
 import type { SimulatedWorld } from './simulated-world.js';
 
 const PORT = 6380;
@@ -12,7 +12,7 @@ const PORT = 6380;
 const MAX_WAIT_MS = 600_000;
 const USER = 'proxy';
 /** The rights that the manual names. */
-const RIGHTS = ['+role', '+info', '+script|load', '+client|unblock', '+client|list'];
+const RIGHTS = ['+role', '+info', '+script|load', '+client|unblock', '+client|list', '+cluster|nodes'];
 
 export class SimulatedProxy {
   /** The address for clients. */
@@ -24,17 +24,16 @@ export class SimulatedProxy {
 
   constructor(
     private readonly world: SimulatedWorld,
-    sentinelNames: readonly string[],
+    target: Pick<ProxySettings, 'sentinels' | 'name' | 'cluster'>,
     level: LogLevel,
   ) {
     world.members.forEach((member) => this.defineUser(member));
     world.onComposed.push((member) => this.defineUser(member));
     const platform = world.virtualWorld.createProcess(PROXY);
-    const sentinels = sentinelNames.map((name) => ({ host: world.hostOf(name), port: SENTINEL_PORT }));
     const log = createLogger({ platform, level, file: '', role: 'M', format: 'redis' });
     const settings = { host: '0.0.0.0', port: PORT, protectedMode: false, maxWaitMs: MAX_WAIT_MS };
     const login = { masterUsername: USER, masterPassword: () => `password-${this.password}` };
-    const proxy = new Proxy(platform, { ...settings, ...login, sentinels, name: MASTER_NAME }, log);
+    const proxy = new Proxy(platform, { ...settings, ...login, ...target }, log);
     proxy.start((error) => {
       if (error !== null) throw error;
     });

@@ -1,34 +1,53 @@
-/** A proxy in front of a group with sentinels, clients that send pipelines through it, and the events around it. */
+/** A proxy in front of a group with sentinels or of a cluster, clients that send pipelines through it, and the events around it. */
+import { pushAll } from '../../../platform/arrays.js';
 import type { SeededRandom } from '../../../platform/virtual/index.js';
-import { DECIDERS, MASTER, type Fault, type FaultDetail } from '../../faults/fault.js';
+import { ACTIVE_MASTER, DECIDERS, MASTER, type Fault, type FaultDetail } from '../../faults/fault.js';
 import { between, oneOf } from '../draw.js';
-import type { SentinelPlan } from '../plan.js';
+import type { ClusterPlan, SentinelPlan } from '../plan.js';
 import { PROXY } from '../server-names.js';
-import { drawTimes, withFaults, type Family } from './family.js';
+import { drawTimes, serversOf, withFaults, type Family } from './family.js';
 
 export const proxy: Family = {
   name: 'proxy',
   // Only on request, because its clients make a run slower.
   share: 0,
   add(plan, random) {
-    if (plan.kind !== 'sentinel') return plan;
+    if (plan.kind === 'replication') return plan;
     const faults = Array.from({ length: between(random, 2, 8) }, () => drawFault(random, plan));
+    if (plan.kind === 'cluster') pushAll(faults, drawBreaksInMoves(random, plan));
     return withFaults({ ...plan, proxyClients: between(random, 1, 3) }, faults);
   },
 };
 
-function drawFault(random: SeededRandom, plan: SentinelPlan): Fault {
+function drawFault(random: SeededRandom, plan: SentinelPlan | ClusterPlan): Fault {
   const times = drawTimes(random, plan);
-  const detail = drawDetail(random);
-  if (detail.kind === 'new-sentinels') return { ...detail, ...times, forMs: 0 };
+  const detail = drawDetail(random, plan.kind === 'cluster' ? ACTIVE_MASTER : MASTER);
+  if (detail.kind === 'new-sentinels')
+    return plan.kind === 'cluster' ? drawFault(random, plan) : { ...detail, ...times, forMs: 0 };
+  const timeoutMs = plan.kind === 'cluster' ? plan.topology.nodeTimeoutMs : plan.topology.downAfterMs;
   // A machine that reboots before it is suspected stays the master.
-  if (detail.kind === 'power-loss')
-    return { ...detail, ...times, forMs: between(random, 1, plan.topology.downAfterMs >> 1) };
+  if (detail.kind === 'power-loss') return { ...detail, ...times, forMs: between(random, 1, timeoutMs >> 1) };
   return { ...detail, ...times };
 }
 
-function drawDetail(random: SeededRandom): FaultDetail {
-  const [left, right] = [[PROXY], [MASTER]];
+/** The proxy's links break just after a slot has begun to move, so that redirections are lost. */
+function drawBreaksInMoves(random: SeededRandom, plan: ClusterPlan): Fault[] {
+  const [left, right] = [[PROXY], serversOf({ ...plan, durability: undefined })];
+  return plan.faults
+    .filter(({ kind }) => kind === 'slot-move' || kind === 'whole-slot-move')
+    .filter(() => random.chance(0.5))
+    .flatMap((move): Fault[] => {
+      const atMs = move.atMs + between(random, 0, oneOf(random, [10, 100]));
+      const forMs = between(random, 5, 300);
+      return [
+        { kind: 'one-way', from: right, to: left, atMs, forMs },
+        { kind: 'cut', left, right, atMs: atMs + forMs - 1, forMs: 0 },
+      ];
+    });
+}
+
+function drawDetail(random: SeededRandom, target: string): FaultDetail {
+  const [left, right] = [[PROXY], [target]];
   return oneOf<FaultDetail>(random, [
     { kind: 'cut', left, right },
     { kind: 'cut', left, right, isOneSided: true },
@@ -40,10 +59,10 @@ function drawDetail(random: SeededRandom): FaultDetail {
     { kind: 'drop', left, right: [DECIDERS] },
     { kind: 'new-sentinels' },
     { kind: 'password-rotation', isProxyFirst: random.chance(0.5) },
-    { kind: 'power-loss', target: MASTER, torn: true },
-    { kind: 'shutdown', target: MASTER, how: 'SIGTERM' },
-    { kind: 'kill', target: MASTER },
-    { kind: 'pause', target: MASTER },
-    { kind: 'command', target: MASTER, args: ['CLIENT', 'KILL', 'TYPE', 'normal'] },
+    { kind: 'power-loss', target, torn: true },
+    { kind: 'shutdown', target, how: 'SIGTERM' },
+    { kind: 'kill', target },
+    { kind: 'pause', target },
+    { kind: 'command', target, args: ['CLIENT', 'KILL', 'TYPE', 'normal'] },
   ]);
 }

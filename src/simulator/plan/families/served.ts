@@ -142,7 +142,6 @@ const proxy: Family<ServedPlan> = {
   name: 'proxy',
   share: 0.1,
   add(plan, random) {
-    if (plan.topology.shape === 'cluster') return plan;
     const [left, right] = [[PROXY], [MASTER]];
     const faults = Array.from({ length: between(random, 0, 3) }, (): Fault => ({
       ...oneOf<FaultDetail>(random, [
@@ -189,7 +188,7 @@ const carelessClients: Family<ServedPlan> = {
   name: 'careless-clients',
   share: 0.1,
   add(plan, random) {
-    // A lost master leaves the other shapes without a spare copy, and a cluster has no proxy.
+    // A lost master leaves the other shapes without a spare copy, and these clients know only groups.
     if (plan.topology.shape !== 'three' && plan.topology.shape !== 'five') return plan;
     const name = oneOf(random, Object.keys(CLIENT_MISTAKES) as ClientMistakeName[]);
     return { ...plan, trials: [{ kind: 'procedure', name, atMs: 0, forMs: 0 }, ...(plan.trials ?? [])] };
