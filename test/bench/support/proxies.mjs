@@ -16,6 +16,11 @@ export function startProxy(pool, group) {
   return startProgram(pool, (port) => [executablePath('vedette'), 'proxy', ...sentinels, '--port', port]);
 }
 
+export function startClusterProxy(pool, { nodes: [{ address }] }) {
+  const seed = ['--cluster', `127.0.0.1:${address.port}`];
+  return startProgram(pool, (port) => [executablePath('vedette'), 'proxy', ...seed, '--port', port]);
+}
+
 /** It shares one link among all clients, and knows no transactions, blocking commands, subscriptions or failovers. */
 export function startTwemproxy(pool, group, statisticsPort) {
   return startProgram(pool, (port) => {
