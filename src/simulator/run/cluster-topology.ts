@@ -89,7 +89,10 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       return new ClusterClient(scene, process, this.nodeNames, this.tags());
     });
     if (proxyClients === undefined) return direct;
-    const cluster = this.nodeNames.map((name) => ({ host: this.world.hostOf(name), port: NODE_PORT }));
+    // Where all addresses may change at once, only names lead a proxy back to the cluster.
+    const hostOf = (name: string): string =>
+      this.plan.hasHostnames === true ? name : this.world.hostOf(name);
+    const cluster = this.nodeNames.map((name) => ({ host: hostOf(name), port: NODE_PORT }));
     this.proxy = new SimulatedProxy(this.world, { cluster }, this.logLevel);
     this.proxyClients = new ProxyClients(scene, this.proxy.address, proxyClients, this.tags());
     return [...direct, ...this.proxyClients.pipelining];
