@@ -17,8 +17,10 @@ export function writeCommonJs(path, bundled) {
   let code = bundled.replace(/[^\0-\x7f]/g, escape);
   // The bundler declares classes as variables, which V8 has to read and check at every use.
   // It may append other variables without a value, which a `const` cannot have.
-  code = code.replace(/^var ([\w$]+ = class\b(?:.*\{\}|[^]*?^\}))(?:;|, ([\w$, ]+);)$/gm, (_, declaration, others) =>
-    others === undefined ? `const ${declaration};` : `const ${declaration}; var ${others};`,
+  code = code.replace(
+    /^var ([\w$]+ = class\b(?:.*\{\}|[^]*?^\}))(?:;|, ([\w$, ]+);)$/gm,
+    (_, declaration, others) =>
+      others === undefined ? `const ${declaration};` : `const ${declaration}; var ${others};`,
   );
   const hash = createHash('sha256').update(code).digest('hex').slice(0, 16);
   write(path, `// ${hash}\n${code}`);
