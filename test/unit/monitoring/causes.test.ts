@@ -107,6 +107,7 @@ describe('vedette serve', () => {
         /^AT RISK: c has another list of members\..*restart c with --members a,b,c\./,
       );
       expect(status.causes.map(({ title }) => title)).toEqual(['c has another list of members']);
+      expect(flat(await statusAt(world, 'c'))).toContain('restart c with --members a,b,c.');
     },
   );
 
