@@ -1,7 +1,12 @@
 /** The public interface of the package. */
 export * from './client/index.js';
 export { startCluster, startSentinelTopology, startServer } from './embedding/start.js';
-export { startProxy, type ProxyOptions, type StartedProxy } from './embedding/start-proxy.js';
+export {
+  startProxy,
+  type ClusterProxyOptions,
+  type ProxyOptions,
+  type StartedProxy,
+} from './embedding/start-proxy.js';
 export type { ProxyCounters } from './proxy/counters.js';
 export { ProxyError, type ProxyErrorCode } from './proxy/errors.js';
 export type {

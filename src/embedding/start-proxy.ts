@@ -19,7 +19,7 @@ import { Proxy } from '../proxy/proxy.js';
 import { LEAST_REPLICA_LAG_MS, type ProxyBasics } from '../proxy/settings.js';
 import { textFromBytes } from '../resp/ascii.js';
 
-export interface ProxyOptions extends ProxyBasics {
+interface AnyProxyOptions extends ProxyBasics {
   /** Use TLS for the connections to servers and sentinels. `true` is TLS with the authorities that Node knows. */
   readonly tls?: TlsOptions | boolean;
   /** Other TLS options for the sentinels, or `false` for sentinels without TLS. Default: those in `tls`. */
@@ -30,10 +30,20 @@ export interface ProxyOptions extends ProxyBasics {
   readonly log?: (line: string) => void;
 }
 
+/** For a group with sentinels. */
+export interface ProxyOptions extends AnyProxyOptions {
+  readonly sentinels: readonly HostAndPort[];
+  readonly name: string;
+}
+
+export interface ClusterProxyOptions extends AnyProxyOptions {
+  readonly cluster: readonly HostAndPort[];
+}
+
 /** Node's timers do not wait longer. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
-const OPTIONS: OptionReaders<ProxyOptions> = {
+const OPTIONS: OptionReaders<AnyProxyOptions> = {
   sentinels: addresses,
   name: text,
   cluster: addresses,
@@ -106,8 +116,8 @@ export class StartedProxy {
  * @throws {TlsError} for a certificate or key in `listenTls` that cannot be used
  * @throws {ProxyError} CANNOT_LISTEN
  */
-export async function startProxy(given: ProxyOptions): Promise<StartedProxy> {
-  const options = readOptions('startProxy', given, OPTIONS);
+export async function startProxy(given: ProxyOptions | ClusterProxyOptions): Promise<StartedProxy> {
+  const options = readOptions<AnyProxyOptions>('startProxy', given, OPTIONS);
   if (options.cluster !== undefined) {
     const other = GROUP_OPTIONS.find((name) => options[name] !== undefined);
     if (other !== undefined)
@@ -123,7 +133,7 @@ export async function startProxy(given: ProxyOptions): Promise<StartedProxy> {
 }
 
 /** {@link startProxy} on a given platform. */
-export async function startProxyOn(platform: Platform, options: ProxyOptions): Promise<StartedProxy> {
+export async function startProxyOn(platform: Platform, options: AnyProxyOptions): Promise<StartedProxy> {
   const { tls: serverTls, sentinelTls, listenTls: listenOptions, log, ...basics } = options;
   const listenSettings = listenOptions === undefined ? null : serverSettingsOf(listenOptions);
   if (listenSettings !== null) platform.tls.check(listenSettings);
