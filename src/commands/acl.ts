@@ -226,7 +226,9 @@ function dryRun(client: Client, request: Request): void {
 
 function saveFile(client: Client): void {
   const { reply, server } = client;
-  if (server.config.values.aclfile === '') reply.error(NO_ACL_FILE);
+  // Tools save after each change. A group of `vedette serve` has saved it before its reply.
+  if (server.administration !== null && server.mode !== 'sentinel') reply.ok();
+  else if (server.config.values.aclfile === '') reply.error(NO_ACL_FILE);
   else if (server.acl.saveFile()) reply.ok();
   else reply.error(SAVE_FAILED);
 }

@@ -214,6 +214,10 @@ describe('the file of --config', () => {
   });
 });
 
+test('ACL SAVE succeeds, because the group has saved its users', () => {
+  expect(call(formed(), 'a', 'ACL', 'SAVE')).toBe('OK');
+});
+
 test('a client cannot read the login of the replicas', () => {
   const shown = call(formed(), 'a', 'CONFIG', 'GET', 'master*');
   expect(shown).toContain('masteruser');
