@@ -57,6 +57,19 @@ describe('vedette serve', () => {
     expect(status.causes.map(({ title }) => title)).toEqual(['The sentinel of c is down']);
   });
 
+  test('offers no accept-loss while a member only hangs', async () => {
+    const world = formed();
+    const [master] = world.masters;
+    const [frozen, dead] = ['a', 'b', 'c'].filter((host) => host !== master);
+    world.freeze(frozen);
+    world.kill(dead);
+    world.until(() => world.notesOf(master).some((note) => note.includes('accept-loss')), LIMIT_MS);
+    const status = await statusAt(world, master, [frozen]);
+    expect(status.health).toBe('down');
+    expect(flat(status)).toContain('the process hangs');
+    expect(flat(status)).not.toContain('accept-loss');
+  });
+
   test('names damaged files briefly, and offers no stale copy in their place', async () => {
     const world = formed();
     world.kill('c');

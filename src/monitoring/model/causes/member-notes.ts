@@ -89,7 +89,10 @@ function replacing(causes: readonly Draft[], cause: Draft, effects: readonly Dra
     .map((each) => (each === cause ? absorbing(cause, effects) : each));
 }
 
-/** While the last master is away, the remaining copy may be stale. Then no command is offered that gives its writes up. */
+/**
+ * While the last master is away, the remaining copy may be stale. A member that only hangs still has its data. Then no command is
+ * offered that gives writes up.
+ */
 function withoutRashStep(note: MemberNote, { groups }: Scene, served: ServedMembers): MemberNote {
   const group = groups.find((each) =>
     serversOf(each).some(({ address }) => served.nameOf(address) === note.member),
@@ -97,7 +100,8 @@ function withoutRashStep(note: MemberNote, { groups }: Scene, served: ServedMemb
   const isAway = served.absent.some(
     ({ name }) => group !== undefined && name === served.nameOf(group.master.address),
   );
-  if (!isAway || note.command === null) return note;
+  const hangs = served.absent.some(({ parts }) => parts.some(({ problem }) => problem?.isReached === true));
+  if (!(isAway || hangs) || note.command === null) return note;
   const step =
     'lost for ever, start them with empty folders, and ask again (docs/production.md has the steps).';
   return { ...note, text: note.text.replace(/lost for ever, .*/, step), command: null };
