@@ -188,12 +188,14 @@ describe.each([
     expect(commands).toContainEqual(expect.stringContaining(`CONFIG SET ${setting[0]}`));
   });
 
-  test.runIf(kind.mode === 'sentinel')('a host with a server and a sentinel is one cause', async () => {
+  if (kind.mode !== 'sentinel') return;
+
+  test('a host with a server and a sentinel is one cause', async () => {
     const bench = started({ hosts: 3 });
     expect(await added(bench, () => bench.hostOf('server-2').powerLoss())).toHaveLength(1);
   });
 
-  test.runIf(kind.mode === 'sentinel')('a wrong password of the sentinels is one cause', async () => {
+  test('a wrong password of the sentinels is one cause', async () => {
     const bench = started();
     const change = () =>
       bench.voters.forEach((name) => bench.call(name, 'SENTINEL', 'SET', NAME, 'auth-pass', 'x'));
