@@ -18,7 +18,7 @@ export interface Status {
   readonly findings: readonly Finding[];
   /** The findings as people get them: one for each cause, the gravest first. */
   readonly causes: readonly Cause[];
-  /** What clients get now, and what a further failure would do, in one sentence. */
+  /** One sentence that says whether clients are served now, and whether a further member may fail. */
   readonly outlook: string;
   /** Only for `vedette serve`: its members, which run the servers and sentinels of `members`. */
   readonly served?: readonly ServedMemberStatus[];

@@ -187,7 +187,7 @@ export interface MemberNote {
   readonly command: string | null;
 }
 
-/** What a member has in its `--config` and its password file. */
+/** The lines of a member's `--config`, and whether its password file is out of date. */
 export interface MemberFiles {
   readonly name: string;
   /** The fingerprint of each user and directive of the group; null if the member has not read them. */

@@ -79,7 +79,7 @@ export function hasOtherListener(lockPath: string, own: OwnSocket | null): boole
   return dead.length < names.length;
 }
 
-/** None in a folder that cannot be read. Its user finds that out, and tells it. */
+/** Returns no sockets if the folder cannot be read. The code that uses the folder next reports that error. */
 function socketsIn(folder: string): string[] {
   try {
     return readdirSync(folder, { withFileTypes: true }).flatMap((entry) =>

@@ -1,5 +1,5 @@
 /**
- * A client of a cluster's proxy whose commands have keys in several slots, and several keys in one slot. Nobody else uses its
+ * This client sends a cluster's proxy commands with several keys, in one slot and in different ones. No other client uses its
  * keys, so it knows the reply that one server would give.
  */
 import type { CommandLink } from '../../client/command-link.js';

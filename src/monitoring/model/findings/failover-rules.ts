@@ -157,7 +157,7 @@ function absentVoters({ voters, limits }: Group): Peer[] {
   return voters.filter(({ isAlive }) => !isAlive && limits.membersOnly);
 }
 
-/** None for a replica that could take over but for the state of other members. */
+/** Returns no blame if the replica is sound, and only other members keep it from taking over. */
 function blamesForReplica(replica: Candidate, group: Group, shell: Shell): Blame[] {
   const { master, voters } = group;
   // A replica that refuses the sentinels is suspected too, so this comes first.

@@ -1,5 +1,5 @@
 /**
- * What a client gets without asking: messages, the lines of MONITOR, and invalidations.
+ * Passes on what nodes push to a client: messages, the lines of MONITOR, and invalidations.
  *
  * Ordinary channels are subscribed at one shard, because the cluster sends each message to all nodes. Keyspace events, MONITOR and
  * BCAST are local to a node, so they need every master. A shard channel follows its slot.
