@@ -57,6 +57,10 @@ export class CommandLink {
     return this.state === 'connected';
   }
 
+  get isTls(): boolean {
+    return this.connection.isTls;
+  }
+
   /** The peer has accepted the connection, but has not completed the TLS handshake. */
   get isShakingHands(): boolean {
     return this.state === 'connecting' && this.connection.isTls && this.connection.remoteAddress !== '';

@@ -12,6 +12,7 @@ import type { Address, Platform, Timer } from '../platform/platform.js';
 import { formatAddress } from './address.js';
 import { CommandLink } from './command-link.js';
 import type { Credentials } from './credentials.js';
+import { Deadline, TLS_TURNS } from './deadline.js';
 import { ClientError } from './errors.js';
 import { ReplyError, type Reply } from './reply.js';
 
@@ -70,14 +71,6 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     super();
     this.address = options.address;
     const connectTimeoutMs = options.connectTimeoutMs ?? DEFAULT_CONNECT_TIMEOUT_MS;
-    this.connectDeadline = platform.timers.after(connectTimeoutMs, () =>
-      this.close(
-        new ClientError(
-          'TIMEOUT',
-          `No connection to ${formatAddress(this.address)} in ${connectTimeoutMs} ms`,
-        ),
-      ),
-    );
     const first = setupCommands(options);
     this.link = new CommandLink(platform.network, options.address, sourceOf(options), {
       onConnect: () => {
@@ -86,6 +79,10 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
       onClose: (error) => this.close(error),
       onMessage: (reply) => this.emit('message', reply),
     });
+    this.connectDeadline = this.closeAfter(
+      connectTimeoutMs,
+      `No connection to ${formatAddress(this.address)} in ${connectTimeoutMs} ms`,
+    );
     if (options.formerPassword === undefined) this.sendSetup(first);
     else this.logInWithEither(first, options.formerPassword);
   }
@@ -135,7 +132,13 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     this.pending.add(command);
     if (timeoutMs === undefined) return;
     const text = `No reply to ${args[0]} from ${formatAddress(this.address)} in ${timeoutMs} ms`;
-    command.deadline = this.platform.timers.after(timeoutMs, () =>
+    command.deadline = this.closeAfter(timeoutMs, text);
+  }
+
+  /** @internal Closes the connection with a `TIMEOUT` error, unless the timer is cancelled before. */
+  closeAfter(limitMs: number, text: string): Timer {
+    const turns = this.link.isTls ? TLS_TURNS : 0;
+    return new Deadline(this.platform.timers, limitMs, turns, () =>
       this.close(new ClientError('TIMEOUT', text)),
     );
   }

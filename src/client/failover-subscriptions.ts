@@ -131,7 +131,7 @@ class Subscription {
       ...credentials,
       connectTimeoutMs: timeoutMs,
     });
-    this.subscribeDeadline = platform.timers.after(timeoutMs, () => this.failUnresponsive());
+    this.subscribeDeadline = this.connection.closeAfter(timeoutMs, this.silence);
     this.connection.on('ready', () => this.connection.subscribe(this.channels));
     this.connection.on('message', (message) => this.handleMessage(message));
     this.connection.on('close', (reason) => {
@@ -168,16 +168,15 @@ class Subscription {
 
   private probe(): void {
     if (this.unansweredPings === MAX_UNANSWERED_PINGS) {
-      this.failUnresponsive();
+      this.connection.close(new ClientError('TIMEOUT', this.silence));
       return;
     }
     this.unansweredPings++;
     this.connection.sendSubscribed(['PING']);
   }
 
-  private failUnresponsive(): void {
-    const text = `No message from ${formatAddress(this.address)}`;
-    this.connection.close(new ClientError('TIMEOUT', text));
+  private get silence(): string {
+    return `No message from ${formatAddress(this.address)}`;
   }
 
   /**

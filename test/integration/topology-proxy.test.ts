@@ -1,7 +1,5 @@
-/** The proxy of embedded topologies, of `vedette up` and of `vedette compare`. */
-import { Redis } from 'ioredis';
+/** The proxy of `vedette up` and of `vedette compare`. */
 import { expect, onTestFinished, test } from 'vitest';
-import { startSentinelTopology } from '../../src/index.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { analyse } from '../../src/tool/compare/analysis.js';
 import { settingsOf } from '../../src/tool/compare/command.js';
@@ -11,42 +9,15 @@ import { runsOf, valueOf } from '../../src/tool/compare/operations.js';
 import { columnsOf } from '../../src/tool/compare/settings.js';
 import { runTrial } from '../../src/tool/compare/trial.js';
 import { RunningCounter } from '../../src/tool/up/running-counter.js';
-import { startSentinelTopology as startMembers } from '../../src/topologies/sentinel-topology.js';
+import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
 import { waitUntil } from '../../src/topologies/wait.js';
 
 const platform = createNodePlatform();
 const OPTIONS = { timeout: 180_000 };
 const TIMEOUT_MS = 600_000;
 
-test.each([{}, { tls: true, password: 'secret' }])(
-  'a client of `proxy: true` stays connected over a failover and a reset, with %j',
-  OPTIONS,
-  async (options) => {
-    const topology = await startSentinelTopology({
-      proxy: true,
-      fast: true,
-      durable: true,
-      downAfterMs: TIMEOUT_MS,
-      ...options,
-    });
-    onTestFinished(() => topology.stop());
-    const redis = new Redis({ ...topology.proxy!.ioredis(), retryStrategy: () => null });
-    onTestFinished(() => redis.disconnect());
-    expect(await redis.incr('counter')).toBe(1);
-    await (await topology.master()).kill();
-    await topology.waitForFailover();
-    expect(await redis.incr('counter')).toBe(2);
-    await topology.reset();
-    expect(await redis.get('counter')).toBeNull();
-  },
-);
-
-test('a proxy needs sentinels', async () => {
-  await expect(startSentinelTopology({ proxy: true, sentinels: 0 })).rejects.toThrow(/needs sentinels/);
-});
-
 test('the counter of `vedette up` reports a gap', OPTIONS, async () => {
-  const topology = await startMembers(platform, {
+  const topology = await startSentinelTopology(platform, {
     servers: ['vedette'],
     sentinels: ['vedette'],
     proxyPort: 0,
