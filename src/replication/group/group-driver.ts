@@ -104,7 +104,7 @@ export class GroupDriver {
         );
       }
       case 'hang-up':
-        return this.links.close();
+        return this.links.hangUp();
       case 'vote':
         return reply(this.votes, action.request, action.answer);
       case 'campaign-ended':

@@ -9,14 +9,20 @@ import {
 } from '../../failover/durable/group-record.js';
 import type { AskResult } from '../../failover/durable/steps.js';
 import { formatTerm, type Term } from '../../failover/durable/term.js';
+import type { Timer } from '../../platform/platform.js';
 import type { Server } from '../../server/server.js';
 import { openPeerLink } from '../peer-link.js';
+
+/** How long a link is kept whose TLS handshake has outlasted a poll. */
+const SLOW_LINK_MS = 10_000;
 
 type AnswerCallback = (result: AskResult, peerHost?: string) => void;
 
 interface MemberLink {
   readonly link: CommandLink;
   readonly waiting: AnswerCallback[];
+  /** Ends a slow link; null for any other. */
+  expiry: Timer | null;
 }
 
 export class MemberLinks {
@@ -36,20 +42,41 @@ export class MemberLinks {
     });
   }
 
+  /**
+   * Ends a poll. On a busy machine, or to a distant member, a handshake can take longer than any poll. Such a link stays for the
+   * next polls, because no election would ever end otherwise. It may still answer its old questions.
+   */
+  hangUp(): void {
+    for (const [name, member] of this.links) {
+      if (member.link.isShakingHands)
+        member.expiry ??= this.server.platform.timers.after(SLOW_LINK_MS, () => this.lose(name));
+      else if (member.expiry === null) this.drop(name);
+    }
+  }
+
   /** The callbacks of open questions are not called. */
   close(): void {
-    for (const { link } of this.links.values()) link.close();
-    this.links.clear();
+    for (const name of this.links.keys()) this.drop(name);
+  }
+
+  private lose(name: string): void {
+    for (const done of this.drop(name)) done('unreachable');
+  }
+
+  /** Returns the callbacks of the open questions. */
+  private drop(name: string): readonly AnswerCallback[] {
+    const member = this.links.get(name);
+    this.links.delete(name);
+    member?.expiry?.cancel();
+    member?.link.close();
+    return member?.waiting ?? [];
   }
 
   private connect(address: MemberAddress): MemberLink {
     const name = formatAddress(address);
-    const waiting: AnswerCallback[] = [];
-    const link = openPeerLink(this.server, address, () => {
-      this.links.delete(name);
-      for (const done of waiting) done('unreachable');
-    });
-    this.links.set(name, { link, waiting });
-    return { link, waiting };
+    const link = openPeerLink(this.server, address, () => this.lose(name));
+    const member = { link, waiting: [], expiry: null };
+    this.links.set(name, member);
+    return member;
   }
 }
