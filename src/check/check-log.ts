@@ -6,6 +6,7 @@
 import { dirname } from 'node:path';
 import { CommandReader } from '../persistence/aof/command-reader.js';
 import { filesToLoad, ManifestError, parseManifest } from '../persistence/aof/manifest.js';
+import { describeWrongLength } from '../persistence/aof/wrong-length.js';
 import type { Platform } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import { beginsWithSnapshot } from '../rdb/magic.js';
@@ -268,9 +269,12 @@ class CommandScan {
   end(): void {
     if (this.isOver) return;
     const { reader } = this;
-    if (reader.missing !== null) {
-      const { offset, wanted, got } = reader.missing;
-      this.problem = { offset, reason: `Expected to read ${wanted} bytes, got ${got} bytes` };
+    const { unfinishedString } = reader;
+    if (unfinishedString !== null) {
+      const { offset, length, rest } = unfinishedString;
+      const missing = `Expected to read ${length + 2} bytes, got ${rest.length} bytes`;
+      const damage = describeWrongLength(unfinishedString);
+      this.problem = { offset, reason: damage === null ? missing : `${missing}\n${damage}` };
     } else if (this.isInTransaction) {
       this.problem = { offset: reader.wholeBytes, reason: 'Reached EOF before reading EXEC for MULTI' };
     }

@@ -22,6 +22,8 @@ export interface Malformation {
 
 /** The string inside which a file ends. */
 export interface UnfinishedString {
+  /** Where its bytes begin in the file. */
+  readonly offset: number;
   /** The length that its header announces. */
   readonly length: number;
   /** The checksum of the file before its command. */
@@ -107,16 +109,11 @@ export class CommandReader {
     return this.remaining > 0 || this.position < this.end;
   }
 
-  /** If the file ends inside a string: its offset, the bytes it should have, and the bytes that are there. */
-  get missing(): { readonly offset: number; readonly wanted: number; readonly got: number } | null {
-    if (this.bulkLength < 0 || this.remaining === 0) return null;
-    return { offset: this.offset, wanted: this.bulkLength + 2, got: this.end - this.position };
-  }
-
   /** At the end of the file; null unless it ends inside a string. The bytes are valid until the reader is called again. */
   get unfinishedString(): UnfinishedString | null {
     if (this.bulkLength < 0 || this.remaining === 0) return null;
     return {
+      offset: this.offset,
       length: this.bulkLength,
       checksum: this.wholeChecksum,
       before: this.partial.buffer.subarray(0, this.partial.length),

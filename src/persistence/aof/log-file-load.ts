@@ -19,7 +19,7 @@ import { CommandReader } from './command-reader.js';
 import type { LoadedPosition } from './position-marks.js';
 import type { Replay } from './replay.js';
 import { UnmarkedCommands, type LoggedCommand } from './unmarked-commands.js';
-import { trueLengthOf } from './wrong-length.js';
+import { describeWrongLength } from './wrong-length.js';
 import { EMPTY_CHECKSUM } from './checksum.js';
 
 /** How a file ended. `checksum` is that of its valid part. */
@@ -237,11 +237,8 @@ export class LogFileLoad {
       if (outcome !== null) return outcome;
     }
     const { unfinishedString, wholeBytes: offset } = this.commands;
-    const trueLength = unfinishedString === null ? null : trueLengthOf(unfinishedString);
-    if (unfinishedString !== null && trueLength !== null) {
-      const reason = `The length $${unfinishedString.length} in this command is damaged. With $${trueLength} further writes follow.`;
-      return { kind: 'malformed', offset, reason };
-    }
+    const reason = describeWrongLength(unfinishedString);
+    if (reason !== null) return { kind: 'malformed', offset, reason };
     const { unmarked } = this;
     if (unmarked.count > 0) {
       if (this.commands.isInsideItem || unmarked.endsInTransaction) return this.dropUnmarked();

@@ -10,8 +10,16 @@ const BLOCK_BYTES = 1024 * 1024;
 const CR = 13;
 const LF = 10;
 
+/** The damage in words; null if the file only ends early. */
+export function describeWrongLength(unfinished: UnfinishedString | null): string | null {
+  if (unfinished === null) return null;
+  const trueLength = trueLengthOf(unfinished);
+  if (trueLength === null) return null;
+  return `The length $${unfinished.length} in this command is damaged. With $${trueLength} further writes follow.`;
+}
+
 /** The length that differs in one digit and makes the rest of the file valid; null if there is none. */
-export function trueLengthOf(unfinished: UnfinishedString): number | null {
+function trueLengthOf(unfinished: UnfinishedString): number | null {
   const { rest } = unfinished;
   const digits = String(unfinished.length);
   for (let place = 0; place < digits.length; place++) {

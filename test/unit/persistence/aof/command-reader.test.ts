@@ -102,7 +102,7 @@ describe('the reader of an append-only file', () => {
   it('memory is not allocated for content that is only announced', () => {
     const { found, reader } = read('*1\r\n$500000000\r\nabc');
     expect(found).toEqual([]);
-    expect(reader.missing).toEqual({ offset: 16, wanted: 500000002, got: 3 });
+    expect(reader.unfinishedString).toMatchObject({ offset: 16, length: 500000000, rest: { length: 3 } });
   });
 
   it('random bytes cause no other error', () => {
