@@ -7,9 +7,7 @@ const LIMIT_MS = 500;
 
 /** A connection with a command that waits. Each turn of its event loop takes `turnMs`. */
 function connect(isTls: boolean, turnMs: number) {
-  const network = new ScriptedNetwork();
-  const open = network.connect.bind(network);
-  network.connect = (...args) => Object.assign(open(...args), { isTls });
+  const network = new ScriptedNetwork({ isTls });
   const waiting = new Set<{ dueMs: number; callback: () => void }>();
   const state = { nowMs: 0, told: [] as string[] };
   const after = (delayMs: number, callback: () => void) => {

@@ -16,7 +16,6 @@ export class ScriptedConnection implements Connection {
   localAddress = '';
   localPort = 0;
   readonly isLocalSocket = false;
-  readonly isTls = false;
   readonly descriptor = -1;
   readonly bufferedBytes = 0;
   /** All written bytes, as latin1. */
@@ -27,6 +26,7 @@ export class ScriptedConnection implements Connection {
     readonly address: Address,
     readonly options: ConnectOptions,
     public handler: ConnectionHandler,
+    readonly isTls = false,
   ) {}
 
   establish(): void {
@@ -68,6 +68,11 @@ export class ScriptedConnection implements Connection {
 
 export class ScriptedNetwork implements Network {
   readonly connections: ScriptedConnection[] = [];
+  private readonly isTls: boolean;
+
+  constructor({ isTls = false } = {}) {
+    this.isTls = isTls;
+  }
 
   get last(): ScriptedConnection {
     const connection = this.connections.at(-1);
@@ -76,7 +81,7 @@ export class ScriptedNetwork implements Network {
   }
 
   connect(address: Address, options: ConnectOptions, handler: ConnectionHandler): Connection {
-    const connection = new ScriptedConnection(address, options, handler);
+    const connection = new ScriptedConnection(address, options, handler, this.isTls);
     this.connections.push(connection);
     return connection;
   }

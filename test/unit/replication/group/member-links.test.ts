@@ -6,9 +6,7 @@ import type { Server } from '../../../../src/server/server.js';
 import { ScriptedNetwork } from '../../client/scripted-network.js';
 
 function linksWith(isTls: boolean) {
-  const network = new ScriptedNetwork();
-  const open = network.connect.bind(network);
-  network.connect = (...args) => Object.assign(open(...args), { isTls });
+  const network = new ScriptedNetwork({ isTls });
   const timers = new Set<() => void>();
   const after = (_delayMs: number, callback: () => void) => {
     timers.add(callback);
