@@ -52,8 +52,9 @@ export function killClients(client: Client, request: Request): void {
   // Sentinels disconnect all clients of a type so that they look for the master again. A proxy does that for its clients.
   const isByType = args.every((word, at) => at < 2 || at % 2 === 1 || /^(?:type|skipme)$/i.test(word));
   let killed = 0;
-  for (const other of [...client.server.clients.all()]) {
-    if (!matches(other)) continue;
+  const { clients } = client.server;
+  for (const other of [...clients.all()]) {
+    if (!matches(other) || (isByType && clients.isSpared?.(client, other) === true)) continue;
     kill(client, other, isByType);
     killed++;
   }

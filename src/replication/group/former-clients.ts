@@ -8,6 +8,7 @@ import type { Client } from '../../server/clients/client.js';
 import { GateRank, type Gate } from '../../server/dispatch/gates.js';
 import { tellsOfData } from '../../server/clients/plain-replies.js';
 import type { Server } from '../../server/server.js';
+import { isSentinel } from './acknowledgement-gate.js';
 
 const READONLY = "READONLY You can't write against a read only replica.";
 const NOTLEADING = 'NOTLEADING This server is not the master any more.';
@@ -47,23 +48,28 @@ export class FormerClients {
 
   /** A restart makes a replica of a master too, and proxies may miss it. */
   onFollowing(): void {
-    const { mode, config, gates } = this.server;
-    if (mode === 'standalone' && config.values['min-replicas-to-acknowledge'] > 0) gates.add(this.gate);
+    this.server.clients.isSpared = null;
+    if (this.isDurable) this.server.gates.add(this.gate);
   }
 
   onDemoted(): void {
     const clients = this.clientsOfMaster();
-    this.lastId = maxOf(
-      clients.map(({ id }) => id),
-      0,
-    );
+    this.lastId = lastIdOf(clients);
     this.causeId = clients.find(({ isReplying }) => isReplying)?.id ?? 0;
     this.server.gates.add(this.gate);
     disconnectDataClients(this.server);
   }
 
+  /**
+   * A sentinel disconnects the clients of a promoted replica, so that its readers look for another one. In a durable group that
+   * order comes after the promotion. It must not hit the replicas and proxies that the first write is waiting for.
+   */
   onPromoted(): void {
-    this.server.gates.remove(this.gate);
+    const { gates, clients } = this.server;
+    gates.remove(this.gate);
+    const lastReaderId = lastIdOf([...clients.all()]);
+    clients.isSpared = (sender, { id, usesData }) =>
+      this.isDurable && isSentinel(sender) && (id > lastReaderId || !usesData);
   }
 
   /**
@@ -77,9 +83,21 @@ export class FormerClients {
     }
   }
 
+  private get isDurable(): boolean {
+    const { mode, config } = this.server;
+    return mode === 'standalone' && config.values['min-replicas-to-acknowledge'] > 0;
+  }
+
   private clientsOfMaster(): readonly Client[] {
     const { mode, clients } = this.server;
     if (mode !== 'standalone') return [];
     return [...clients.all()].filter(({ kind, connection }) => kind === 'normal' && connection !== null);
   }
+}
+
+function lastIdOf(clients: readonly Client[]): number {
+  return maxOf(
+    clients.map(({ id }) => id),
+    0,
+  );
 }

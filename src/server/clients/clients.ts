@@ -37,6 +37,8 @@ export class Clients {
   memoryBytes = 0;
   /** True if a limit depends on the clients' memory. Each change of it is measured then. */
   measuresMemory = false;
+  /** Names the clients that CLIENT KILL TYPE leaves connected. */
+  isSpared: ((sender: Client, target: Client) => boolean) | null = null;
   readonly admission: Admission;
   readonly applications: Applications;
   private nextId = 1;
