@@ -11,15 +11,15 @@ import type { CompareResults } from '../../src/tool/compare/results.js';
 import { ELECTION_DELAYS, whySkipped } from '../../src/tool/compare/settings.js';
 import { startSubject } from '../../src/tool/compare/subject.js';
 import { runVedette } from '../../src/tool/program.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
 import { exampleResults } from '../support/comparison.js';
 import { shellBlocks } from '../support/documentation.js';
 import { oracleProgram } from '../support/oracles.js';
+import { platformInOneSession } from '../support/one-session.js';
 import { needs, needsEngines } from '../support/programs.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
 const run = promisify(execFile);
-const platform = createNodePlatform();
+const platform = platformInOneSession();
 let directory = '';
 
 beforeAll(() => {

@@ -18,9 +18,15 @@ import { pathOf } from '../support/programs.js';
 import { OUR_CLI } from '../support/running-server.js';
 
 const run = promisify(execFile);
-const LIMIT_MS = 60_000;
-/** A handshake takes much more of the processor than a plain connection, and other tests run at the same time. */
-const TIMEOUTS = { sentinel: { downAfterMs: 2000 }, cluster: { nodeTimeoutMs: 5000 } };
+const LIMIT_MS = 120_000;
+/**
+ * A master that is only slow must not be replaced, because a plain group can lose writes then. So the timeouts are long, and the
+ * killed master is recognised by its closed port.
+ */
+const TIMEOUTS = {
+  sentinel: { fast: true, downAfterMs: 30_000, failoverTimeoutMs: 10_000 },
+  cluster: { fast: true, nodeTimeoutMs: 15_000 },
+};
 /** The first topology inside this process compiles the servers' code. */
 const START = { tls: true };
 const closers: (() => unknown)[] = [];

@@ -1,6 +1,5 @@
 /** The proxy of `vedette up` and of `vedette compare`. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createNodePlatform } from '../../src/platform/node/index.js';
 import { analyse } from '../../src/tool/compare/analysis.js';
 import { settingsOf } from '../../src/tool/compare/command.js';
 import { findEngines } from '../../src/tool/compare/engines.js';
@@ -11,8 +10,9 @@ import { runTrial } from '../../src/tool/compare/trial.js';
 import { RunningCounter } from '../../src/tool/up/running-counter.js';
 import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
 import { waitUntil } from '../../src/topologies/wait.js';
+import { platformInOneSession } from '../support/one-session.js';
 
-const platform = createNodePlatform();
+const platform = platformInOneSession();
 const OPTIONS = { timeout: 180_000 };
 const TIMEOUT_MS = 600_000;
 

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { runVedette } from '../../src/tool/program.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import { platformInOneSession } from '../support/one-session.js';
 import { freeFirstPort } from '../support/ports.js';
 import { needsEngines } from '../support/programs.js';
 import { RunningServer } from '../support/running-server.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
-const platform = createNodePlatform();
+const platform = platformInOneSession();
 const ENGINES = ['vedette', 'stock'] as const;
 const SMALL = ['--replicas', '1', '--sentinels', '3', '--down-after', '500'];
 /** For tests without a failover. A single sentinel does not wait for hello messages. */

@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { createNodePlatform } from '../../src/platform/node/index.js';
 import { runVedette } from '../../src/tool/program.js';
+import { platformInOneSession } from '../support/one-session.js';
 import { freeFirstPort } from '../support/ports.js';
 import { needsEngines } from '../support/programs.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
@@ -22,7 +22,7 @@ afterEach(() => rmSync(root, { recursive: true }));
 async function up(command: string, ...options: readonly string[]): Promise<string> {
   const terminal = new ScriptedTerminal(false);
   const file = join(root, 'output');
-  const status = await runVedette(createNodePlatform(), terminal, [
+  const status = await runVedette(platformInOneSession(), terminal, [
     'up',
     ...options,
     '--exec',

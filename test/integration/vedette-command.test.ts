@@ -7,13 +7,13 @@ import { FAULTS } from '../../src/tool/compare/settings.js';
 import { runVedette } from '../../src/tool/program.js';
 import { startSentinelTopology, type SentinelTopology } from '../../src/topologies/sentinel-topology.js';
 import { waitUntil } from '../../src/topologies/wait.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
 import { clusterEngines } from '../support/cluster-engines.js';
+import { platformInOneSession } from '../support/one-session.js';
 import { freeFirstPort } from '../support/ports.js';
 import { needsEngines } from '../support/programs.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
-const platform = createNodePlatform();
+const platform = platformInOneSession();
 
 /** The first of three free ports for a master and two replicas; the ports 20000 above are free for the sentinels. */
 const freeSentinelPort = (): Promise<number> => freeFirstPort(3, 20_000);
