@@ -212,6 +212,17 @@ export class MonitoredMaster extends ServerInstance {
     return [this, ...this.replicas.values()].some((other) => isStrangerTo(durable, other.durable));
   }
 
+  /**
+   * Whether a report is that of a second group beside this master's, which lacks its writes. Two groups can form if durable mode is
+   * switched on while two servers are masters.
+   */
+  isOfSecondGroup({ group }: DurableReport): boolean {
+    const own = this.durable?.group;
+    if (group === own) return false;
+    // The master's last report alone may be from before the mode was switched off and on.
+    return [...this.replicas.values()].some(({ durable }) => isFormed(durable) && durable?.group === own);
+  }
+
   /** Whether replicas are members of another group than this server, and that group may be the one with the data. */
   private hasRivalGroup(leader: Replica): boolean {
     for (const { durable, suspected } of this.replicas.values()) {

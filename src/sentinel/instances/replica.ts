@@ -148,7 +148,13 @@ export class Replica extends ServerInstance {
         ? 0
         : lineage.generationOf(this.replicationIds, this.wasSynchronised || this.refusesMaster),
       promotionRefused: refused !== null && nowMs - refused.atMs < memoryMs ? refused.text : null,
-      durable: this.master.isStranger(this) ? STRANGER : this.durable,
+      durable: this.durableData,
     };
+  }
+
+  private get durableData(): DurableData | null {
+    const { master, durable } = this;
+    if (master.isStranger(this)) return STRANGER;
+    return durable !== null && master.isOfSecondGroup(durable) ? { ...durable, isMember: false } : durable;
   }
 }

@@ -65,6 +65,23 @@ describe('a master of a durable group that is lost', () => {
     expect(group.published.filter(({ channel }) => channel === '+selected-slave')).toHaveLength(1);
   });
 
+  it('it is not replaced by a member of a second group, whose history is longer', () => {
+    const group = SentinelWorld.of(5, 3);
+    group.call('server-4', 'REPLICAOF', 'NO', 'ONE');
+    group.call('server-5', 'REPLICAOF', group.address('server-4'), 6379);
+    for (let i = 5; i >= 1; i--) group.call(`server-${i}`, 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 1);
+    group.until(() => group.call('server-4', 'SET', 'key', 'other') === 'OK');
+    group.call('server-4', 'FAILOVER');
+    group.until(() => group.call('server-5', 'SET', 'key', 'other') === 'OK');
+    group.advance(30_000);
+    expect(group.masterAt('sentinel-1')).toBe('server-1');
+    expect(group.call('server-1', 'SET', 'key', 'value')).toBe('OK');
+    group.kill('server-1');
+    const master = untilReplaced(group, 'server-1');
+    group.advance(1000);
+    expect(group.call(master, 'GET', 'key')).toBe('value');
+  });
+
   it('it is replaced when it is only frozen, and follows the new master when it goes on', () => {
     const group = durableGroup();
     group.pause('server-1');
