@@ -27,8 +27,7 @@ export class GroupConfirmation {
 
   /** Whether enough members have the stream up to this offset. */
   hasReached(offset: number): boolean {
-    const { group, acknowledged } = this.replication;
-    return group.isLeading && acknowledged.reachedOffset >= offset;
+    return this.replication.acknowledged.hasReached(offset);
   }
 
   /**

@@ -4,6 +4,7 @@ import { SlotTargetCopies } from '../../src/cluster/open-slots/target-copies.js'
 import { ForeignKeys } from '../../src/cluster/slot-migration/foreign-keys.js';
 import { RecordedGrant } from '../../src/cluster/slot-migration/recorded-grant.js';
 import type { Slot } from '../../src/cluster/view/slots.js';
+import { AcknowledgedStream } from '../../src/replication/group/acknowledged-stream.js';
 import type { Fault } from '../../src/simulator/faults/fault.js';
 import type { Plan } from '../../src/simulator/plan/plan.js';
 import { ALL_STEPS, SlotOperator } from '../../src/simulator/run/slot-move.js';
@@ -43,6 +44,25 @@ const sourceDiesInMigrate = durable([
 ]);
 
 export const reshardingMutations: readonly Mutation[] = [
+  {
+    name: 'a source that has come back empty grants its slots without a replica',
+    apply: () =>
+      patch(
+        AcknowledgedStream,
+        'hasReached',
+        () =>
+          function (this: AcknowledgedStream, offset) {
+            return this.group.isLeading && this.reachedOffset >= offset;
+          },
+      ),
+    plan: durable([
+      at(450, 400, { kind: 'partition', left: ['m1'], right: ['r1-1', 'r1-2'] }),
+      at(460, 10, { kind: 'replacement', target: 'm1' }),
+      { ...WHOLE_MOVE, atMs: 600 },
+    ]),
+    seeds: 1,
+    rules: RULES,
+  },
   {
     name: 'the successor of a source does not know that its slot is open',
     apply: () => patch(OpenSlots, 'takeOver', () => NOTHING),

@@ -118,6 +118,11 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     return this.lease.confirmedMs;
   }
 
+  /** Whether enough members have the stream up to this offset. At the start of a stream the offsets alone prove nothing. */
+  hasReached(offset: number): boolean {
+    return this.group.isLeading && this.members.canConfirmReads && this.reachedOffset >= offset;
+  }
+
   /** The first bytes of this turn were appended to the stream. */
   noteAppended(): void {
     if (!this.isActive) return;
