@@ -13,8 +13,10 @@ import { DurableGroup } from '../../src/replication/group/durable-group.js';
 import { Lease } from '../../src/replication/group/lease.js';
 import { MemberOffsets } from '../../src/replication/group/member-offsets.js';
 import { ReplicaSession } from '../../src/replication/master/replica-session.js';
+import { MonitoredMaster } from '../../src/sentinel/instances/master.js';
 import { ServerInstance } from '../../src/sentinel/instances/server-instance.js';
 import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
+import { withOperator } from '../../src/simulator/plan/families/index.js';
 import {
   cutOffScenario,
   durableScenario,
@@ -82,6 +84,14 @@ type TakeReport = ServerInstance['takeReport'];
 type Description = ReturnType<MemberState['describe']>;
 
 export const durableMutations: readonly Mutation[] = [
+  {
+    name: 'sentinels promote a member of a second group',
+    apply: () => patch(MonitoredMaster, 'isOfSecondGroup', () => () => false),
+    // Durable mode is switched on in the middle of a failover, with five servers and one acknowledgement.
+    plan: () => withOperator(drawDurablePlan('sentinel', '7110001', 'promised')),
+    seeds: 1,
+    rules: RULES,
+  },
   {
     name: 'a member of a durable group answers a candidate and goes on acknowledging',
     apply: () =>
