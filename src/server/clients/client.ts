@@ -285,10 +285,15 @@ export class Client implements ConnectionHandler {
         `Closing client that reached max query buffer length: ${this.server.clients.describe(this)}`,
       );
       this.server.clients.dismiss(this, 'client-query-buffer-limit');
-    } else if (!this.mayProceed() && this.decoder.unreturnedBytes > READ_AHEAD_BYTES) {
+    } else if (this.decoder.unreturnedBytes > READ_AHEAD_BYTES && !this.needsInput()) {
       this.readingStopped = true;
       this.connection?.pause();
     }
+  }
+
+  /** The end of a connection shows only behind its input. A client that has ended unnoticed would still take an element. */
+  private needsInput(): boolean {
+    return this.mayProceed() || this.blocked?.kind === 'keys';
   }
 
   /** Lets other clients be served before more is read. Node would read megabytes from one fast sender in a turn. */
@@ -367,7 +372,7 @@ export class Client implements ConnectionHandler {
     if (postponed !== null) this.server.dispatcher.process(this, postponed);
     this.processInput();
     this.decoder.retain();
-    if (this.readingStopped && this.mayProceed()) {
+    if (this.readingStopped && this.needsInput()) {
       this.readingStopped = false;
       this.connection?.resume();
     }
