@@ -67,9 +67,9 @@ const STATE_NAMES = {
 } as const;
 
 /**
- * The time that the new master of a durable group has for its reply. Giving up is safe there, because the old master
- * campaigns before it leads again. So it is before a shutdown, where the old master takes no write again. Otherwise a plain
- * master waits for FAILOVER ABORT, as in Redis.
+ * The time that the new master of a durable group has for its reply, and for each advance while it catches up. Giving up is safe
+ * there, because the old master campaigns before it leads again. So it is before a shutdown, where the old master takes no write
+ * again. Otherwise a plain master waits for FAILOVER ABORT, as in Redis.
  */
 const REPLY_TIMEOUT_MS = 5000;
 
@@ -78,6 +78,8 @@ const NONE: FailoverState = { kind: 'none' };
 export class CoordinatedFailover {
   private state: FailoverState = NONE;
   private shutdown: FailoverOptions['shutdown'];
+  /** The greatest offset of a possible target, and when it was first seen. */
+  private advance = { offset: -1, atMs: 0 };
 
   constructor(
     private readonly server: Server,
@@ -108,6 +110,7 @@ export class CoordinatedFailover {
     if (askedAt !== null) this.role.requestAcks();
     this.state = { kind: 'waiting', options, timer, askedAt };
     this.shutdown = options.shutdown;
+    this.advance = { offset: -1, atMs: this.server.steadyClock.nowMs() };
     this.server.pause.begin('failover', Infinity, true);
   }
 
@@ -128,14 +131,18 @@ export class CoordinatedFailover {
     const { options, askedAt } = this.state;
     const { target } = options;
     const needed = askedAt === null ? this.role.offset : Math.max(askedAt, this.role.lastWriteOffset);
+    const nowMs = this.server.steadyClock.nowMs();
     for (const session of this.replicas.all()) {
+      if (target !== null && this.replicas.find(target.host, target.port) !== session) continue;
+      if (session.ackOffset > this.advance.offset) this.advance = { offset: session.ackOffset, atMs: nowMs };
       if (!session.hasApplied(needed) || this.shutdown?.choose(session) === false) continue;
       const found = this.role.addressOf(session);
-      if (target !== null && this.replicas.find(target.host, target.port) !== session) continue;
       this.server.log.notice(`Failover target ${found.host}:${found.port} is synced, failing over.`);
       this.handOver(target ?? found);
       return;
     }
+    if (this.isDurable && this.shutdown === undefined && nowMs - this.advance.atMs >= REPLY_TIMEOUT_MS)
+      this.abort('Replica has stopped catching up');
   }
 
   /**

@@ -347,3 +347,20 @@ describe('A durable group', () => {
     expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
   });
 });
+
+describe('a hand-over to a replica that hangs before it has all writes', () => {
+  it.each([[[]], [['TIMEOUT', '600000']]])(
+    'is given up after five seconds, with the options %j',
+    (options) => {
+      const group = new Group(['a', 'b', 'c']);
+      group.pause('b');
+      group.call('a', 'SET', 'key', 'first');
+      expect(group.call('a', 'FAILOVER', 'TO', group.address('b'), '6379', ...options)).toBe('OK');
+      group.advance(4000);
+      expect(group.info('a').master_failover_state).toBe('waiting-for-sync');
+      group.advance(3000);
+      expect(group.info('a').master_failover_state).toBe('no-failover');
+      expect(group.call('a', 'SET', 'key', 'second')).toBe('OK');
+    },
+  );
+});
