@@ -5,6 +5,7 @@
 import type { Request } from '../../resp/request.js';
 import { isWord } from '../../resp/ascii.js';
 import type { Client } from '../../server/clients/client.js';
+import { addressOf } from '../../server/clients/clients.js';
 import { integerArgument, timeoutMsArgument } from '../arguments.js';
 import { nameProblem } from '../client-name.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
@@ -102,8 +103,21 @@ export function pauseClients(client: Client, request: Request): void {
   }
   const timeoutMs = timeoutMsArgument(client, timeout);
   if (Number.isNaN(timeoutMs)) return;
-  server.pause.begin('client', timeoutMs, writesOnly);
+  const longestMs = longestPauseMs(client);
+  if (timeoutMs > longestMs) {
+    server.log.warning(
+      `CLIENT PAUSE from ${addressOf(client.connection, 'remote')} will end after ${longestMs} ms, because the durable group needs this server.`,
+    );
+  }
+  server.pause.begin('client', Math.min(timeoutMs, longestMs), writesOnly);
   reply.ok();
+}
+
+/** A group with its own elections goes on without a paused server. If it has none to spare, the pause must end instead. */
+function longestPauseMs({ server }: Client): number {
+  const { values } = server.config;
+  const timeoutMs = values['min-replicas-to-acknowledge'] > 0 ? values['durable-election-timeout'] : 0;
+  return timeoutMs > 0 ? 2 * timeoutMs : Infinity;
 }
 
 export function unpauseClients(client: Client): void {

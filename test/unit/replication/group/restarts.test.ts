@@ -182,6 +182,17 @@ describe('with durable-election-timeout', () => {
     },
   );
 
+  it.each([
+    ['a', 'ALL'],
+    ['b', 'WRITE'],
+  ])('a long pause of %s (%s) ends while the third server is down', (name, mode) => {
+    const group = safeGroup(ELECTING);
+    group.kill('c');
+    expect(group.call(name, 'CLIENT', 'PAUSE', '600000', mode)).toBe('OK');
+    group.advance(4000);
+    expect(['a', 'b'].map((each) => group.call(each, 'SET', 'key', 'later'))).toContain('OK');
+  });
+
   it('the lower replica-priority wins among equals, and priority 0 never', () => {
     for (const [priorities, winner] of [
       [[10, 50], 'b'],
