@@ -5,17 +5,13 @@
  * conditions have lasted, so a member can be killed at any moment.
  */
 import { formatAddress } from '../client/address.js';
-import { ClientConnection } from '../client/connection.js';
-import { ReplyError } from '../client/reply.js';
 import type { Logger } from '../log/logger.js';
-import { isError } from '../platform/is-error.js';
 import type { Listener, Timer } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import type { Proxy } from '../proxy/proxy.js';
 import { Administrator } from './access/administrator.js';
-import { firstKeyring, stampOf, type Keyring } from './access/keyring.js';
+import { stampOf, type Keyring } from './access/keyring.js';
 import { Ledger } from './access/ledger.js';
-import { listChanges } from './access/listing.js';
 import { membersIn, SecretKeeper } from './access/secret-keeper.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
 import { listeningOnAll } from './addresses/listening.js';
@@ -35,13 +31,13 @@ import { Lasting } from './keepers/lasting.js';
 import { addressOf, type MemberName } from './member-list.js';
 import { MoveIn } from './move-in.js';
 import { Notes } from './notes.js';
+import { carryOut, type OrderContext } from './orders.js';
 import { tellStalls } from './parts/proxy.js';
 import { ServerWatch } from './parts/server-watch.js';
 import { Passwords } from './passwords.js';
-import { decideEntry } from './peers/entry.js';
+import { Exchange } from './peers/exchange.js';
 import { PeerPort } from './peers/peer-port.js';
 import { PEER_TIMEOUT_MS, Peers } from './peers/peers.js';
-import { askMember, type Order, type PeerAnswer, type PeerRequest } from './peers/protocol.js';
 import { UNLIMITED_PROCESS } from './process-limits.js';
 import { Repair } from './repair/repair.js';
 import { sentenceOf, type AccessReport, type Group, type Report, type Trouble } from './report.js';
@@ -55,10 +51,6 @@ const CONFLICT_MS = 1500;
 const READY_GRACE_MS = 5000;
 /** A member rests for this time when its proxy has lost the master. Its questions and reports would slow the failover down. */
 const FAILOVER_REST_MS = 1000;
-const PROOF_MS = 1500;
-
-/** Takes the reason against an order, or null and the order's results. */
-type OrderDone = (refusal: string | null, results?: Pick<PeerAnswer, 'changes' | 'remarks'>) => void;
 
 export class Member {
   isReady = false;
@@ -77,6 +69,7 @@ export class Member {
   private readonly notes: Notes;
   private readonly groupLog: GroupLog;
   private readonly peers: Peers;
+  private readonly exchange: Exchange;
   private readonly port: PeerPort;
   private readonly serverWatch: ServerWatch;
   private readonly admitter: Admitter;
@@ -96,9 +89,6 @@ export class Member {
   private appliedKeyring: Keyring | null = null;
   private isLookScheduled = false;
   private hasEnded = false;
-  private revision = 0;
-  private announced = '';
-  private announcedLedger = '';
   /** The proxy's count of pauses at the last look, and the end of the last rest. */
   private seenPauses = 0;
   private restEndMs = -Infinity;
@@ -128,14 +118,14 @@ export class Member {
     const { portConnections } = settings.limits ?? UNLIMITED_PROCESS;
     this.port = new PeerPort(
       platform.timers,
-      (request, reply) => this.answer(request, reply),
+      (request, reply) => this.exchange.answer(request, reply),
       portConnections,
       () => this.keeper?.witness ?? null,
     );
-    const owner = { request: () => this.request(), onChange: () => this.lookSoon() };
+    const owner = { request: () => this.exchange.request(), onChange: () => this.lookSoon() };
     this.peers = new Peers(
       { timers: platform.timers, network },
-      { ...owner, take: (answer) => this.take(answer) },
+      { ...owner, take: (answer) => this.exchange.take(answer) },
     );
     this.administrator = new Administrator({
       platform,
@@ -143,10 +133,19 @@ export class Member {
       log: this.log,
       ledger: this.ledger,
       peers: this.peers,
-      askLeads: (name, callback) => this.askLeads(name, callback),
+      askLeads: (name, callback) => this.exchange.askLeads(name, callback),
       onChange: owner.onChange,
     });
-    const context = { machine, settings, folder: this.folder, log: this.log, onChange: owner.onChange };
+    const { runId, folder, users, passwords, ledger, administrator, peers } = this;
+    this.exchange = new Exchange(
+      { machine, settings, runId, folder, users, passwords, ledger, administrator, peers },
+      {
+        report: () => this.report,
+        hasParts: () => this.keeper !== null,
+        carryOut: (order, subject, done) => carryOut(this.orderContext(), order, subject, done),
+      },
+    );
+    const context = { machine, settings, folder, log: this.log, onChange: owner.onChange };
     const onSecretChange = (): void => {
       this.peers.watch([]);
       this.lookSoon();
@@ -256,7 +255,7 @@ export class Member {
     this.isReady = false;
     this.timer?.cancel();
     this.ending?.cancel();
-    this.announce();
+    this.exchange.announce();
     const finish = (): void => {
       this.listener?.close();
       this.port.close();
@@ -304,11 +303,10 @@ export class Member {
   private look(): void {
     if (this.hasEnded) return;
     this.administer();
-    if (this.phase === 'stopping') return this.announce();
+    if (this.phase === 'stopping') return this.exchange.announce();
     this.watchServer();
     if (this.isResting()) {
-      if (this.announcedLedger !== `${this.ledger.digest} ${this.accessReport.appliedLedger}`)
-        this.announce();
+      this.exchange.announceLedger();
       // A rollout must not take the next member while this one lacks a part.
       return this.setReady(this.isReady && this.keeper?.hasAllParts === true);
     }
@@ -316,7 +314,7 @@ export class Member {
     if (group === null) this.form();
     else this.keep(group);
     this.addresses.follow(this.peers.contacts);
-    this.announce();
+    this.exchange.announce();
   }
 
   /** Clients wait for this work, so it goes on during a rest and a stop. */
@@ -550,144 +548,11 @@ export class Member {
     };
   }
 
-  // The other members
-
-  /** Tells the others if the report has changed. The offset changes with each write, and can wait for the next question. */
-  private announce(): void {
-    const text = JSON.stringify(this.report, (key, value: unknown) =>
-      key === 'offset' || key === 'notes' || key === 'newestMs' ? undefined : value,
-    );
-    this.announcedLedger = `${this.ledger.digest} ${this.accessReport.appliedLedger}`;
-    if (text === this.announced) return;
-    this.announced = text;
-    this.revision++;
-    this.peers.askAll();
-  }
-
-  private get stamp(): string {
-    return `${this.runId} ${this.revision}`;
-  }
-
-  private request(): PeerRequest {
-    const { group, names } = this.folder.state;
-    const { keyring } = this.folder;
-    return {
-      groupToken: group === null ? null : this.users.peerToken,
-      groupId: group?.id,
-      passwordTokens: this.passwords.ownTokens,
-      wantsSecret: this.keeper === null,
-      sender: { name: this.settings.self, stamp: this.stamp },
-      order: null,
-      keyring: {
-        origin: keyring.origin,
-        serial: keyring.serial,
-        stamp: stampOf(this.machine.platform.hash, keyring),
-      },
-      ledger: this.ledger.digest,
-      isNew: names === undefined && !this.folder.state.wasListed,
-      wantsTurn: this.administrator.turns.isWanted,
-    };
-  }
-
-  private take(answer: PeerAnswer): PeerAnswer {
-    const { report, ledger, secret } = answer;
-    const { group } = this.folder.state;
-    if (group === null || report.group?.id !== group.id) return answer;
-    if (ledger !== undefined) this.ledger.merge(ledger);
-    const keyring =
-      answer.keyring ?? (secret === null ? null : firstKeyring(this.machine.platform.hash, secret));
-    // Another secret of the same origin is an earlier or later one, and no sign of a separation.
-    return keyring?.origin === this.folder.keyring.origin ? { ...answer, secret: null } : answer;
-  }
-
-  private askLeads(name: MemberName, callback: (leads: boolean) => void): void {
-    const { platform, network } = this.machine;
-    const connection = new ClientConnection(
-      { timers: platform.timers, network },
-      { address: addressOf(name, 'peers') },
-    );
-    askMember(connection, { ...this.request(), sender: null, order: 'prove-lead' }, PROOF_MS, (answer) => {
-      connection.close();
-      callback(!isError(answer) && answer.report.name === name);
-    });
-  }
-
-  private answer(request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void): void {
-    const { folder, ledger, settings } = this;
-    const { group } = folder.state;
-    const { keyring } = folder;
-    const { hash } = this.machine.platform;
-    const { groupToken, sender, order } = request;
-    const entry = decideEntry(request, {
-      groupId: group?.id ?? null,
-      keyring,
-      hasRotated: folder.hasRotated,
-      names: group === null ? [] : [...membersIn({ list: settings.list, group }), ...keyring.names],
-      hasParts: this.keeper !== null,
-      hasSecret: groupToken !== null && this.users.accepts('peer', groupToken),
-      hasPassword: this.passwords.accepts(request.passwordTokens),
-    });
-    if ('refusal' in entry) return reply(new ReplyError(entry.refusal));
-    const { isFellow, getsKeyring, getsSecret } = entry;
-    const hasOtherLedger = request.ledger !== undefined && request.ledger !== ledger.digest;
-    const grantsTurn =
-      isFellow &&
-      sender !== null &&
-      this.administrator.turns.onRequest(sender.name, request.wantsTurn === true);
-    const answer: OrderDone = (refusal, results) =>
-      reply(
-        refusal !== null
-          ? new ReplyError(`REFUSED ${refusal}`)
-          : {
-              report: this.report,
-              stamp: this.stamp,
-              secret: getsSecret ? keyring.secret : null,
-              keyring: getsKeyring && request.keyring?.stamp !== stampOf(hash, keyring) ? keyring : undefined,
-              ledger: isFellow && hasOtherLedger ? ledger.shared : undefined,
-              grantsTurn,
-              outcome: order === null ? null : 'OK',
-              ...results,
-            },
-      );
-    if (sender !== null) this.peers.onVisit(sender);
-    if (order === null) answer(null);
-    else this.carryOut(order, request.subject ?? '', answer);
-  }
-
-  private carryOut(order: Order, subject: string, done: OrderDone): void {
-    const { keeper, moveIn, folder, ledger, administrator } = this;
-    const { group } = folder.state;
-    if (order === 'prove-lead') {
-      if (administrator.link === null) return done('this member has no server');
-      return administrator.link.askLeads((leads) => done(leads ? null : 'its server is not the master'));
-    }
-    if (order === 'list-changes') {
-      const { changes, files } = ledger.content;
-      return done(null, { changes: listChanges(changes, files ?? [], [this.report, ...this.otherReports]) });
-    }
-    this.log.notice(`The operator orders ${order}.`);
-    if (this.phase !== 'running' || folder.pending !== null)
-      return done('this member is busy or has ended; try again');
-    if (order === 'revert' || order === 'rotate-secret') {
-      if (keeper === null || group === null) return done('this member takes no part in a group');
-      if (order === 'revert') return administrator.revert(subject, done);
-      return this.secretKeeper.rotate(new Outlook(this.report, group, this.peers.contacts), done);
-    }
-    if (order === 'separate') {
-      if (keeper !== null || group === null) return done('this member is no copy');
-      return done(this.admitter.separateByOrder(new Outlook(this.report, group, this.peers.contacts)));
-    }
-    if (order === 'accept-loss') {
-      if (this.trouble !== undefined) return done(sentenceOf(this.trouble));
-      if (keeper === null || group === null) return done('this member has no group yet');
-      return keeper.acceptLoss(new Outlook(this.report, group, this.peers.contacts), done);
-    }
-    if (moveIn === null || folder.state.hasMovedIn)
-      return done('this member follows no server of --replicate-from');
-    if (order === 'inspect-source') return moveIn.inspect(done, (remarks) => done(null, { remarks }));
-    const formation = decideFormation(this.report, this.peers.contacts, () => '');
-    if (formation.kind === 'wait') return done(`the group could not be formed. ${formation.notes.join(' ')}`);
-    moveIn.takeOver(order === 'take-over', done);
+  private orderContext(): OrderContext {
+    const { report, keeper, moveIn, log, folder, ledger, peers, administrator, secretKeeper, admitter } =
+      this;
+    const state = { report, keeper, moveIn, isRunning: this.phase === 'running' };
+    return { ...state, log, folder, ledger, peers, administrator, secretKeeper, admitter };
   }
 }
 

@@ -67,6 +67,9 @@ export interface PeerAnswer {
   readonly remarks?: readonly string[];
 }
 
+/** Takes the reason against an order, or null and the order's results. */
+export type OrderDone = (refusal: string | null, results?: Pick<PeerAnswer, 'changes' | 'remarks'>) => void;
+
 export const requestShape: Shape<PeerRequest> = v.object({
   groupToken: v.nullable(hex),
   groupId: v.optional(hex),

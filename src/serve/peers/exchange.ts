@@ -1,0 +1,159 @@
+/** A member's side of protocol.ts: the content of its requests and answers, and the use of the answers that it gets. */
+import { ClientConnection } from '../../client/connection.js';
+import { ReplyError } from '../../client/reply.js';
+import { isError } from '../../platform/is-error.js';
+import type { Administrator } from '../access/administrator.js';
+import { firstKeyring, stampOf } from '../access/keyring.js';
+import type { Ledger } from '../access/ledger.js';
+import { membersIn } from '../access/secret-keeper.js';
+import type { Folder } from '../folder.js';
+import { addressOf, type MemberName } from '../member-list.js';
+import type { Passwords } from '../passwords.js';
+import type { Report } from '../report.js';
+import type { Machine, MemberSettings } from '../settings.js';
+import type { Users } from '../users.js';
+import { decideEntry } from './entry.js';
+import type { Peers } from './peers.js';
+import { askMember, type Order, type OrderDone, type PeerAnswer, type PeerRequest } from './protocol.js';
+
+const PROOF_MS = 1500;
+
+interface ExchangeContext {
+  readonly machine: Machine;
+  readonly settings: MemberSettings;
+  readonly runId: string;
+  readonly folder: Folder;
+  readonly users: Users;
+  readonly passwords: Passwords;
+  readonly ledger: Ledger;
+  readonly administrator: Administrator;
+  readonly peers: Peers;
+}
+
+interface ExchangeOwner {
+  report(): Report;
+  hasParts(): boolean;
+  carryOut(order: Order, subject: string, done: OrderDone): void;
+}
+
+export class Exchange {
+  private revision = 0;
+  private announced = '';
+  private announcedLedger = '';
+
+  constructor(
+    private readonly context: ExchangeContext,
+    private readonly owner: ExchangeOwner,
+  ) {}
+
+  /** Tells the others if the report has changed. The offset changes with each write, and can wait for the next question. */
+  announce(): void {
+    const text = JSON.stringify(this.owner.report(), (key, value: unknown) =>
+      key === 'offset' || key === 'notes' || key === 'newestMs' ? undefined : value,
+    );
+    this.announcedLedger = this.ledgerState;
+    if (text === this.announced) return;
+    this.announced = text;
+    this.revision++;
+    this.context.peers.askAll();
+  }
+
+  /** Clients wait for news of the ledger, so a member that rests still tells those. */
+  announceLedger(): void {
+    if (this.announcedLedger !== this.ledgerState) this.announce();
+  }
+
+  private get ledgerState(): string {
+    const { ledger, administrator } = this.context;
+    return `${ledger.digest} ${administrator.report.appliedLedger}`;
+  }
+
+  private get stamp(): string {
+    return `${this.context.runId} ${this.revision}`;
+  }
+
+  request(): PeerRequest {
+    const { machine, settings, folder, users, passwords, ledger, administrator } = this.context;
+    const { group, names } = folder.state;
+    const { keyring } = folder;
+    return {
+      groupToken: group === null ? null : users.peerToken,
+      groupId: group?.id,
+      passwordTokens: passwords.ownTokens,
+      wantsSecret: !this.owner.hasParts(),
+      sender: { name: settings.self, stamp: this.stamp },
+      order: null,
+      keyring: {
+        origin: keyring.origin,
+        serial: keyring.serial,
+        stamp: stampOf(machine.platform.hash, keyring),
+      },
+      ledger: ledger.digest,
+      isNew: names === undefined && !folder.state.wasListed,
+      wantsTurn: administrator.turns.isWanted,
+    };
+  }
+
+  take(answer: PeerAnswer): PeerAnswer {
+    const { machine, folder } = this.context;
+    const { report, ledger, secret } = answer;
+    const { group } = folder.state;
+    if (group === null || report.group?.id !== group.id) return answer;
+    if (ledger !== undefined) this.context.ledger.merge(ledger);
+    const keyring = answer.keyring ?? (secret === null ? null : firstKeyring(machine.platform.hash, secret));
+    // Another secret of the same origin is an earlier or later one, and no sign of a separation.
+    return keyring?.origin === folder.keyring.origin ? { ...answer, secret: null } : answer;
+  }
+
+  askLeads(name: MemberName, callback: (leads: boolean) => void): void {
+    const { platform, network } = this.context.machine;
+    const connection = new ClientConnection(
+      { timers: platform.timers, network },
+      { address: addressOf(name, 'peers') },
+    );
+    askMember(connection, { ...this.request(), sender: null, order: 'prove-lead' }, PROOF_MS, (answer) => {
+      connection.close();
+      callback(!isError(answer) && answer.report.name === name);
+    });
+  }
+
+  answer(request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void): void {
+    const { machine, settings, folder, users, passwords, ledger, administrator } = this.context;
+    const { group } = folder.state;
+    const { keyring } = folder;
+    const { hash } = machine.platform;
+    const { groupToken, sender, order } = request;
+    const entry = decideEntry(request, {
+      groupId: group?.id ?? null,
+      keyring,
+      hasRotated: folder.hasRotated,
+      names: group === null ? [] : [...membersIn({ list: settings.list, group }), ...keyring.names],
+      hasParts: this.owner.hasParts(),
+      hasSecret: groupToken !== null && users.accepts('peer', groupToken),
+      hasPassword: passwords.accepts(request.passwordTokens),
+    });
+    if ('refusal' in entry) return reply(new ReplyError(entry.refusal));
+    const { isFellow, getsKeyring, getsSecret } = entry;
+    const hasOtherLedger = request.ledger !== undefined && request.ledger !== ledger.digest;
+    const grantsTurn =
+      isFellow && sender !== null && administrator.turns.onRequest(sender.name, request.wantsTurn === true);
+    const answer: OrderDone = (refusal, results) =>
+      reply(
+        refusal !== null
+          ? new ReplyError(`REFUSED ${refusal}`)
+          : {
+              report: this.owner.report(),
+              stamp: this.stamp,
+              secret: getsSecret ? keyring.secret : null,
+              keyring: getsKeyring && request.keyring?.stamp !== stampOf(hash, keyring) ? keyring : undefined,
+              ledger: isFellow && hasOtherLedger ? ledger.shared : undefined,
+              grantsTurn,
+              outcome: order === null ? null : 'OK',
+              ...results,
+            },
+      );
+    if (sender !== null) this.context.peers.onVisit(sender);
+    if (order === null) answer(null);
+    else this.owner.carryOut(order, request.subject ?? '', answer);
+  }
+}
