@@ -76,7 +76,7 @@ Under \`vedette serve\` each directive, also one of Redis, has one of three owne
 
 | owner | \`CONFIG SET\` | directives |
 |---|---|---|
-| the group | [changes it at all members](production.md#users-and-settings), for good | all that this section does not name |
+| the group | [changes it at all members](production.md#users-and-settings), for good, unless the value is [harmful](production.md#harmful-values) | all that this section does not name |
 | one machine | changes it at one server, until that server restarts | ${ofMachine.join(', ')} |
 | the members | refuses another value | those of the next table |
 

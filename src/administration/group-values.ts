@@ -1,6 +1,7 @@
 /** Gives a server the users and directives of its group: the group's changes, and otherwise the values of its own files. */
 import { DIRECTIVES } from '../config/directives/index.js';
 import type { ConfigLine } from '../config/errors.js';
+import { DEFAULT_USER } from '../server/acl/acl.js';
 import type { Client } from '../server/clients/client.js';
 import type { Server } from '../server/server.js';
 import {
@@ -15,6 +16,7 @@ import {
   type Subject,
   type Words,
 } from './changes.js';
+import { isPasswordRule } from './default-user.js';
 import { isOfGroup } from './guards.js';
 import { OWN_USER_PREFIX } from './protocol.js';
 
@@ -35,14 +37,17 @@ export class GroupValues {
     const settingsOf = (directives: readonly string[]): Subject[] =>
       directives.filter(isOfGroup).map((name) => subjectOf('setting', name));
     const read = (subject: Subject): Assignment => [subject, this.read(subject)];
-    this.atStart = new Map([...users, ...settingsOf(Object.keys(DIRECTIVES))].map(read));
+    this.atStart = new Map(
+      [subjectOf('user', DEFAULT_USER), ...users, ...settingsOf(Object.keys(DIRECTIVES))].map(read),
+    );
     this.files = [...users, ...settingsOf(server.config.includedNames)].sort().map(read);
   }
 
   read(subject: Subject): Words {
     const { kind, name } = partsOf(subject);
     if (kind === 'setting') return this.server.config.get([name]).map(([, value]) => value);
-    return this.server.acl.find(name)?.rules() ?? [];
+    const rules = this.server.acl.find(name)?.rules() ?? [];
+    return name === DEFAULT_USER ? rules.filter((rule) => !isPasswordRule(rule)) : rules;
   }
 
   /** Merges these changes with the known ones, and applies the new ones. */
@@ -74,14 +79,26 @@ export class GroupValues {
   private apply(subject: Subject, changed: Words | null): void {
     const { kind, name } = partsOf(subject);
     const words = changed ?? this.atStart.get(subject) ?? [];
-    if (kind === 'user' && name !== 'default' && !name.startsWith(OWN_USER_PREFIX)) {
-      if (!isSameWords(words, this.read(subject))) this.setUser(name, words);
+    if (kind === 'user' && !name.startsWith(OWN_USER_PREFIX)) {
+      if (isSameWords(words, this.read(subject))) return;
+      if (name === DEFAULT_USER) this.setDefaultRights(words);
+      else this.setUser(name, words);
     } else if (kind === 'setting' && isOfGroup(name) && words.length === 1) {
       this.setDirective(name, words[0]);
       // A size that was set has switched this directive off.
       if (name === 'repl-backlog-size' && changed === null)
         this.apply(subjectOf('setting', 'repl-backlog-follows-maxmemory'), null);
     }
+  }
+
+  private setDefaultRights(rules: Words): void {
+    const { acl, log } = this.server;
+    const problem = acl.restoreUser(DEFAULT_USER, [
+      ...rules,
+      ...acl.defaultUser.rules().filter(isPasswordRule),
+    ]);
+    if (problem !== null)
+      log.warning(`This server cannot take the group's rights of the user default: ${problem}`);
   }
 
   private setUser(name: string, rules: Words): void {

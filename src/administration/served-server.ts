@@ -21,7 +21,7 @@ import { Batches } from './batches.js';
 import { CHANGES_FILE, changesShape, subjectOf, type Assignment } from './changes.js';
 import { Doubt } from './doubt.js';
 import { GroupValues } from './group-values.js';
-import { changesGroup, isOfGroup, isHiddenFrom, isOwnPart, refusalOf } from './guards.js';
+import { isOfGroup, isHiddenFrom, isOwnPart, refusalOf, shareOfGroup } from './guards.js';
 import {
   instructionShape,
   LONGEST_WAIT_MS,
@@ -224,4 +224,8 @@ function isChange({ transaction }: Client, command: Command, request: Request): 
   for (let i = 0; i < commands.length; i++)
     if (commands[i].isAdmin && changesGroup(commands[i], transaction.requestAt(i))) return true;
   return false;
+}
+
+function changesGroup({ fullName }: Command, request: Request): boolean {
+  return shareOfGroup(fullName, () => request.texts(2)) !== 'none';
 }

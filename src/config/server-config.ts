@@ -219,13 +219,15 @@ export class ServerConfig {
 
   /** The reason why CONFIG SET would not parse a value; null if it would. Not for `dir`, whose parser enters the folder. */
   problemOfValue(name: string, value: string): string | null {
-    const found = BY_NAME.get(toLowerAscii(name));
-    if (found === undefined) return 'unknown directive';
-    const parsed = this.parse(found, wordsOfValue(found.directive, value), {
-      atStart: false,
-      repeated: false,
-    });
+    const parsed = this.parseValue(name, value);
     return 'refusal' in parsed ? parsed.refusal : null;
+  }
+
+  /** The value that CONFIG SET would give a directive. Not for `dir`, whose parser enters the directory. */
+  parseValue(name: string, value: string): Parsed<unknown> {
+    const found = BY_NAME.get(toLowerAscii(name));
+    if (found === undefined) return { refusal: 'unknown directive' };
+    return this.parse(found, wordsOfValue(found.directive, value), { atStart: false, repeated: false });
   }
 
   /** Whether logs must not show the directive's value. */

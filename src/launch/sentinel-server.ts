@@ -1,6 +1,6 @@
 /** Composes a sentinel: the server core with the commands of a sentinel, and the monitoring of masters. */
 
-import { SENTINEL_GUARD } from '../administration/guards.js';
+import { sentinelGuard } from '../administration/sentinel-guard.js';
 import { aclCommand } from '../commands/acl.js';
 import { sentinelClientCommand } from '../commands/client/index.js';
 import { commandCommand } from '../commands/command-introspection.js';
@@ -40,8 +40,9 @@ export function composeSentinelServer({ platform, config, log, lines }: ServiceP
   const server = new Server({ platform, config, log, mode: 'sentinel' });
   server.commands.register(sharedCommands);
   addProcessSections(server);
-  if (memberDirectoryOf(config, platform.disk) !== null) server.administration = SENTINEL_GUARD;
   const sentinel = createSentinel({ server, lines: lines.sentinel });
+  if (memberDirectoryOf(config, platform.disk) !== null)
+    server.administration = sentinelGuard((name) => sentinel.masters.get(name)?.settings.quorum);
   server.acl.loadAtStart(lines.users);
   renameCommands(server, lines.renamedCommands);
   return {

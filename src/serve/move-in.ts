@@ -4,6 +4,7 @@
  * At the operator's order the member takes over the source's users and settings. The source is made to refuse writes, and this server gets the last ones. Then it ends, and its files
  * become the data of the group.
  */
+import { FENCE } from '../administration/harmful-values.js';
 import { partsOf } from '../administration/changes.js';
 import { formatAddress } from '../client/address.js';
 import { ClientConnection } from '../client/connection.js';
@@ -22,8 +23,6 @@ import type { Source } from './settings.js';
 const TIMEOUT_MS = 5000;
 const CATCH_UP_MS = 15_000;
 const CHECK_MS = 20;
-/** No master has so many replicas, so the source refuses all writes with NOREPLICAS. */
-const FENCE = ['min-replicas-to-write', '1000000', 'min-replicas-max-lag', '10'];
 
 type Done = (refusal: string | null) => void;
 

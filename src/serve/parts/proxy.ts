@@ -1,5 +1,5 @@
 /** The proxy of a member. It runs in the member's own process. */
-import { isOfGroup } from '../../administration/guards.js';
+import { shareOfGroup } from '../../administration/guards.js';
 import { Proxy } from '../../proxy/proxy.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import { listeningOnAll } from '../addresses/listening.js';
@@ -46,7 +46,9 @@ export function startGroupProxy(
       maxTotalBytes: limits.proxyBytes,
       firstReservedDescriptor: limits.firstReservedDescriptor,
       shutdownTimeoutMs: SHUTDOWN_TIMEOUT_MS,
-      isSpreadByNodes: changesOnlyGroup,
+      // A directive of one machine still goes to each node.
+      isSpreadByNodes: (args) =>
+        shareOfGroup(toLowerAscii(args.slice(0, 2).join('|')), () => args.slice(2)) === 'all',
       renewLogin: (login) =>
         login.length === 1 || login[0] === 'default' ? ['default', users.renewalPassword] : login,
     },
@@ -56,13 +58,6 @@ export function startGroupProxy(
     if (error?.code === 'CANNOT_LISTEN') onFailure(new ServeError('PORT_IN_USE', error.message));
   });
   return proxy;
-}
-
-/** A directive of one machine still goes to each node. */
-function changesOnlyGroup(args: readonly string[]): boolean {
-  const name = toLowerAscii(args.slice(0, 2).join('|'));
-  if (name === 'config|set') return args.slice(2).every((word, at) => at % 2 === 1 || isOfGroup(word));
-  return name === 'acl|setuser' || name === 'acl|deluser';
 }
 
 /** A server that is stuck cannot tell the proxies which command it is running, so its member does. */

@@ -23,7 +23,7 @@ import { hasBlanks, joinSelectors, quotedIfNeeded } from './rule-words.js';
 import type { Denial } from './selector.js';
 import { User, type RuleContext } from './user.js';
 
-const DEFAULT_USER = 'default';
+export const DEFAULT_USER = 'default';
 const ACL_FILE_MODE = 0o644;
 
 /** The users could not be loaded at the start. The text goes to the log, and the server must not start. */
@@ -86,7 +86,12 @@ export class Acl {
    * @returns the error text, or null
    */
   setUser(name: string, words: readonly string[]): string | null {
-    return this.storeIfValid(this.userAfter(this.users.get(name), name, words, this.ruleContext()));
+    return this.storeIfValid(this.changedCopy(name, words));
+  }
+
+  /** The user that {@link setUser} would store, or its error text. */
+  changedCopy(name: string, words: readonly string[]): User | string {
+    return this.userAfter(this.users.get(name), name, words, this.ruleContext());
   }
 
   /** Gives a user exactly the rules that {@link User.rules} has listed, also at another server. Returns the error text, or null. */

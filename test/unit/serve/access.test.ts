@@ -158,7 +158,7 @@ describe('a change by command', () => {
     expect(textsIn(`${DIRECTORY}/member`)).not.toContain('hidden-word');
   });
 
-  test.each(['maxclients 1', 'maxmemory-clients 1', 'maxmemory 1', 'min-replicas-to-write 9', 'timeout 1'])(
+  test.each(['maxclients 1', 'maxmemory-clients 1', 'maxmemory 1', 'min-replicas-to-write 1', 'timeout 1'])(
     '%s can be taken back',
     (line) => {
       const world = formed();
