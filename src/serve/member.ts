@@ -204,6 +204,7 @@ export class Member {
       appliedKeyring: this.appliedKeyring && stampOf(hash, this.appliedKeyring),
       isChangingSecret: keyring.step !== 'settled',
       hasOldPassword: this.passwords.hasGivenUpPassword,
+      arePasswordsDisputed: this.passwords.areDisputed,
     };
   }
 
@@ -414,7 +415,12 @@ export class Member {
     if (condition.hasLogins) this.noteLogins(outlook);
     this.secretKeeper.look(outlook);
     repair.look(outlook, keeper.server, keeper.hasAllParts);
-    this.tell([...condition.notes, ...admitter.notes, ...disagreements(outlook)]);
+    this.tell([
+      ...condition.notes,
+      ...admitter.notes,
+      ...disagreements(outlook),
+      ...this.exchange.visitors.notes(outlook),
+    ]);
     this.groupLog.look(outlook, keeper.proxy?.counters.pausedMs ?? 0);
     this.judgeReadiness(outlook, condition, keeper.hasAllParts && !repair.hasFailingDisk);
     if (!folder.state.wasListed && outlook.agreementOn(settings.list) !== null)

@@ -8,12 +8,15 @@
 import type { Platform } from '../platform/platform.js';
 import type { Ledger, PasswordRecord } from './access/ledger.js';
 import type { Outlook } from './decisions/outlook.js';
+import { Lasting } from './keepers/lasting.js';
 import { majorityOf, type MemberName } from './member-list.js';
 import type { Report } from './report.js';
 import type { AccessSettings } from './settings.js';
 import { passwordHash, passwordToken } from './users.js';
 
-/** The passwords of a silent member stay for this time, which covers its restart. */
+/** A Kubernetes Secret reaches all pods within this time. */
+export const ROTATION_MS = 120_000;
+/** The passwords of a silent member stay for this time, which covers its restart, unless the others have removed them. */
 const KEPT_MS = 10_000;
 /** The news that a password has returned can arrive before the report of the member that has it. */
 const RETURN_MS = 3000;
@@ -21,11 +24,16 @@ const RETURN_MS = 3000;
 const NOBODY = '0'.repeat(64);
 
 export class Passwords {
+  /** For longer than a rotation takes, the group has accepted a password that only some members have. */
+  areDisputed = false;
+  private readonly lasting: Lasting<'disputed'>;
   private readonly others = new Map<
     MemberName,
     { readonly hashes: readonly string[]; readonly heardAtMs: number }
   >();
   private formerOwnHashes: readonly string[];
+  /** The passwords that this member has had while they were in use, by their hash and version. */
+  private readonly onceOwn = new Set<string>();
   /** Since when no member has had a password that has returned, by its hash and version. */
   private readonly missedSinceMs = new Map<string, number>();
 
@@ -36,6 +44,7 @@ export class Passwords {
     private readonly ledger: Ledger | null,
   ) {
     this.formerOwnHashes = this.ownHashes;
+    this.lasting = new Lasting(platform.clock);
   }
 
   get ownHashes(): string[] {
@@ -72,6 +81,14 @@ export class Passwords {
     for (const [name, { heardAtMs }] of this.others)
       if (nowMs - heardAtMs > KEPT_MS) this.others.delete(name);
     this.ledger?.notePasswords(this.newRecords(outlook, nowMs));
+    const { all } = outlook;
+    const inUse = all.flatMap(({ passwordHashes }) => passwordHashes).filter((hash) => !this.isGivenUp(hash));
+    // A member with an old file is reported as such.
+    const differ = all.some(
+      ({ passwordHashes, access }) =>
+        access?.hasOldPassword !== true && inUse.some((hash) => !passwordHashes.includes(hash)),
+    );
+    this.areDisputed = this.lasting.hasHeld('disputed', differ, ROTATION_MS);
   }
 
   private newRecords(outlook: Outlook, nowMs: number): PasswordRecord[] {
@@ -84,12 +101,18 @@ export class Passwords {
       listed.filter(({ passwordHashes }) => passwordHashes.includes(hash)).length >= majorityOf(names.length);
     const isDropped = ({ hash, version }: PasswordRecord): boolean => {
       const key = `${hash} ${version}`;
-      if (heldHashes.includes(hash) || !outlook.hasMajority || !outlook.hasAskedAll) {
+      if (ownHashes.includes(hash)) this.onceOwn.add(key);
+      const wasOwn = this.onceOwn.has(key);
+      const isHeld = wasOwn
+        ? ownHashes.includes(hash) ||
+          outlook.others.some(({ passwordHashes }) => passwordHashes.includes(hash))
+        : heldHashes.includes(hash);
+      if (isHeld || !outlook.hasMajority || !outlook.hasAskedAll) {
         this.missedSinceMs.delete(key);
         return false;
       }
       if (!this.missedSinceMs.has(key)) this.missedSinceMs.set(key, nowMs);
-      return version === 1 || nowMs - (this.missedSinceMs.get(key) ?? nowMs) >= RETURN_MS;
+      return wasOwn || version === 1 || nowMs - (this.missedSinceMs.get(key) ?? nowMs) >= RETURN_MS;
     };
     return [
       ...ownHashes

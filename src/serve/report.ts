@@ -95,6 +95,8 @@ export interface AccessReport {
   readonly isChangingSecret: boolean;
   /** The member's settings have a password that the group has given up. */
   readonly hasOldPassword: boolean;
+  /** The passwords of the members have differed for longer than a rotation takes. */
+  readonly arePasswordsDisputed?: boolean;
 }
 
 export interface Report {
@@ -183,6 +185,7 @@ const accessShape: Shape<AccessReport> = v.object({
   appliedKeyring: v.nullable(hex),
   isChangingSecret: v.boolean(),
   hasOldPassword: v.boolean(),
+  arePasswordsDisputed: v.optional(v.boolean()),
 });
 
 export const reportShape: Shape<Report> = v.object({

@@ -1,7 +1,9 @@
 /** After each mistake at members of `vedette serve`, the status names the cause, and its verdict comes true. */
 import { describe, expect, test } from 'vitest';
+import { ROTATION_MS } from '../../src/serve/passwords.js';
 import { CLIENT_MISTAKES, type ClientMistakeName } from '../../src/simulator/serve/client-mistakes.js';
 import { MISTAKES, type MistakeName } from '../../src/simulator/serve/mistakes.js';
+import { PASSWORD } from '../../src/simulator/serve/served-world.js';
 import { call, formed } from '../support/served-calls.js';
 import { clientContradictions, servedContradictions, statusAt } from './verdict/served-experiment.js';
 
@@ -19,6 +21,23 @@ describe.each(['master', 'replica'] as const)('at the %s', (at) => {
       expect(await clientContradictions(name, at)).toEqual([]);
     },
   );
+});
+
+test('the status names password files that stay different, and a member that nobody lists', async () => {
+  const world = formed();
+  const seen = async () => {
+    const { health, causes } = await statusAt(world, 'a');
+    return [health, ...causes.map(({ title, reason }) => `${title} ${reason}`)].join('\n');
+  };
+  world.machine('c').passwords = ['mistyped'];
+  world.advance(1000);
+  expect(await seen()).toMatch(/^healthy.*another password/s);
+  world.start('d', { members: ['a', 'b', 'd'] });
+  world.advance(ROTATION_MS);
+  expect(await seen()).toMatch(/^at-risk.*one file at a\S* b\S* another at c/s);
+  world.machine('c').passwords = [PASSWORD];
+  world.advance(1000);
+  expect(await seen()).toMatch(/^healthy.*^d\S* takes part in the group, but no other member lists it/ms);
 });
 
 test('beside a witness a stale copy is not named as the successor', async () => {

@@ -193,6 +193,10 @@ export interface MemberFiles {
   /** The fingerprint of each user and directive of the group; null if the member has not read them. */
   readonly lines: ReadonlyMap<string, string> | null;
   readonly hasOldPassword: boolean;
+  /** Members with the same passwords have the same number. */
+  readonly passwordFile: number;
+  /** This member has seen the passwords differ for longer than a rotation takes. */
+  readonly arePasswordsDisputed: boolean;
 }
 
 export interface Served {

@@ -15,6 +15,7 @@ import type { Users } from '../users.js';
 import { decideEntry } from './entry.js';
 import type { Peers } from './peers.js';
 import { askMember, type Order, type OrderDone, type PeerAnswer, type PeerRequest } from './protocol.js';
+import { Visitors } from './visitors.js';
 
 const PROOF_MS = 1500;
 
@@ -37,6 +38,7 @@ interface ExchangeOwner {
 }
 
 export class Exchange {
+  readonly visitors: Visitors;
   private revision = 0;
   private announced = '';
   private announcedLedger = '';
@@ -44,7 +46,9 @@ export class Exchange {
   constructor(
     private readonly context: ExchangeContext,
     private readonly owner: ExchangeOwner,
-  ) {}
+  ) {
+    this.visitors = new Visitors(context.machine.platform.clock);
+  }
 
   /** Tells the others if the report has changed. The offset changes with each write, and can wait for the next question. */
   announce(): void {
@@ -153,6 +157,7 @@ export class Exchange {
             },
       );
     if (sender !== null) this.context.peers.onVisit(sender);
+    if (sender !== null && isFellow && !request.wantsSecret) this.visitors.onVisit(sender.name);
     if (order === null) answer(null);
     else this.owner.carryOut(order, request.subject ?? '', answer);
   }

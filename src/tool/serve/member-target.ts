@@ -49,7 +49,8 @@ function troubleIn({ name, list, trouble }: Report, words: OrderWords): MemberTr
 }
 
 function filesOf(reports: readonly Report[]): MemberFiles[] {
-  return reports.flatMap(({ name, phase, access }) =>
+  const passwords = reports.map(({ passwordHashes }) => [...new Set(passwordHashes)].sort().join());
+  return reports.flatMap(({ name, phase, access }, index) =>
     access === undefined || phase === 'retired'
       ? []
       : {
@@ -57,6 +58,8 @@ function filesOf(reports: readonly Report[]): MemberFiles[] {
           lines:
             access.files && new Map(access.files.map(([subject, line]) => [textFromBytes(subject), line])),
           hasOldPassword: access.hasOldPassword,
+          passwordFile: passwords.indexOf(passwords[index]),
+          arePasswordsDisputed: access.arePasswordsDisputed === true,
         },
   );
 }

@@ -214,6 +214,21 @@ describe('the file of --config', () => {
   });
 });
 
+test('the rights of the user default belong to the group, and its passwords to the files', () => {
+  const world = formed();
+  expect(call(world, 'b', 'ACL', 'SETUSER', 'default', 'on', `>${PASSWORD}`, '-flushall')).toBe('OK');
+  for (const host of THREE.members) world.machine(host).passwords = ['new'];
+  restart(world, 'a');
+  const logins = () =>
+    THREE.members.flatMap((host) =>
+      [PASSWORD, 'new'].filter((word) => login(world, host, 'default', word, 16379) === 'OK'),
+    );
+  const ask = connect(world, 'a');
+  expect([ask('AUTH', 'new'), ask('FLUSHALL'), logins()]).toEqual(['OK', 'NOPERM', ['new', 'new', 'new']]);
+  expect(world.order('b', 'revert', 'user default')).toBeNull();
+  expect([ask('FLUSHALL'), logins()]).toEqual(['OK', ['new', 'new', 'new']]);
+});
+
 test('ACL SAVE succeeds, because the group has saved its users', () => {
   expect(call(formed(), 'a', 'ACL', 'SAVE')).toBe('OK');
 });
@@ -346,6 +361,27 @@ describe('the secret of the members', () => {
 describe('a password that the group has given up', () => {
   const accepted = (world: ServedWorld, password: string) =>
     THREE.members.map((host) => login(world, host, 'default', password, 16379) === 'OK');
+
+  test('does not stay with a member that returns right after the change', () => {
+    const world = formed();
+    world.kill('c');
+    for (const host of ['a', 'b']) world.machine(host).passwords = ['new'];
+    world.advance(1000);
+    world.start('c');
+    untilReady(world, THREE.members);
+    expect(accepted(world, PASSWORD)).toEqual([false, false, false]);
+  });
+
+  test('is not the new one of a member that restarts, but a mistyped one after its correction', () => {
+    const world = formed();
+    restart(world, 'c', undefined, ['other']);
+    world.kill('c');
+    world.advance(2000);
+    expect(accepted(world, 'other')).toEqual([true, true, false]);
+    world.start('c', undefined, [PASSWORD]);
+    untilReady(world, THREE.members);
+    expect(accepted(world, 'other')).toEqual([false, false, false]);
+  });
 
   test('does not return with an old file, but when it is written again or most members have it', () => {
     const world = formed();

@@ -10,18 +10,24 @@ export const differentFiles: Rule = function* ({ readings }) {
     files.some(({ lines }) => lines.get(subject) !== files[0].lines.get(subject)),
   );
   if (differing.length > 0) {
-    const namesByFile = new Map<string, string[]>();
-    for (const { name, lines } of files) {
-      const key = differing.map((subject) => lines.get(subject)).join();
-      namesByFile.set(key, [...(namesByFile.get(key) ?? []), name].sort());
-    }
-    const camps = [...namesByFile.values()].map((names) => names.join(', ')).sort();
+    const camps = campsOf(files, ({ lines }) => differing.map((subject) => lines.get(subject)).join());
     yield {
       code: 'settings-differ',
       severity: 'advice',
       title: 'The files of --config differ',
       members: [],
       reason: `They disagree on ${listed(differing, 6)}, so a failover can change that. There is one file at ${camps.join('; another at ')}. Make the files equal, and restart the members whose file has changed.`,
+      commands: [],
+    };
+  }
+  const passwordCamps = campsOf(members, ({ passwordFile }) => passwordFile);
+  if (passwordCamps.length > 1 && members.some(({ arePasswordsDisputed }) => arePasswordsDisputed)) {
+    yield {
+      code: 'passwords-differ',
+      severity: 'at-risk',
+      title: 'The password files differ',
+      members: [],
+      reason: `There is one file at ${passwordCamps.join('; another at ')}, for longer than a rotation takes. The group accepts the passwords of all, and loses one with the last member that has it. Make the files equal.`,
       commands: [],
     };
   }
@@ -36,3 +42,13 @@ export const differentFiles: Rule = function* ({ readings }) {
     };
   }
 };
+
+/** The names of the members, in one text for each key. */
+function campsOf<Member extends { readonly name: string }>(
+  members: readonly Member[],
+  keyOf: (member: Member) => string | number,
+): string[] {
+  const namesWith = (key: string | number): string[] =>
+    members.filter((member) => keyOf(member) === key).map(({ name }) => name);
+  return [...new Set(members.map(keyOf))].map((key) => namesWith(key).sort().join(', ')).sort();
+}
