@@ -1,30 +1,26 @@
 /** A place is a storage whose methods reject with a BackupError: `MISSING` for an object that is absent, otherwise `PLACE`. */
-import { FolderStorage } from '../platform/node/storage/folder.js';
-import { S3Storage } from '../platform/node/storage/s3.js';
-import type { Platform } from '../platform/platform.js';
-import { StorageError, type ByteRange, type Storage } from '../platform/storage.js';
+import type { Hashing } from '../platform/platform.js';
+import { StorageError, type ByteRange, type Storage, type StoragePlatform } from '../platform/storage.js';
 import { BackupError, PlaceFull } from './errors.js';
 
-export type Place = Storage;
+/** `hash` makes the checksums of its objects. */
+export type Place = Storage & { readonly hash: Hashing };
 
-/**
- * Does not touch the storage, and does not load AWS's SDK.
- * @param ending after it a storage that fails gets only a few more seconds
- * @throws BackupError
- */
-export function openPlace(platform: Platform, text: string, ending?: AbortSignal): Promise<Place> {
-  const open = (): Storage => {
-    if (text.startsWith('s3://')) return new S3Storage(platform, text, ending);
+/** Does not touch the storage. @throws BackupError */
+export function openPlace(platform: StoragePlatform, text: string, ending?: AbortSignal): Promise<Place> {
+  const open = (): Place => {
+    if (text.startsWith('s3://')) return placeIn(platform.storage.bucket(text, ending), platform.hash);
     // A tool that joins paths makes `s3:/` of `s3://`.
     if (text === '' || /^(s3:|[a-z][a-z0-9+.-]*:\/\/)/i.test(text))
       throw new BackupError('PLACE', 'A place is a folder or s3://BUCKET/PREFIX.');
-    return new FolderStorage(platform.disk.absolutePath(text), platform);
+    return placeIn(platform.storage.folder(text), platform.hash);
   };
-  return Promise.resolve().then(open).then(placeIn, explain);
+  return Promise.resolve().then(open).catch(explain);
 }
 
-function placeIn(storage: Storage): Place {
+function placeIn(storage: Storage, hash: Hashing): Place {
   return {
+    hash,
     description: storage.description,
     list: (folder, after, through) => storage.list(folder, after, through).catch(explain),
     create: (name, bytes, isOwnName) => storage.create(name, bytes, isOwnName).catch(explain),

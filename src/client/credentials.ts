@@ -53,3 +53,11 @@ export function credentialsFromText(
     },
   };
 }
+
+/** The same login with `isOptional`. A spread would freeze its passwords. */
+export function optionalLogin(credentials: Credentials): Credentials {
+  return Object.defineProperties<Credentials>(
+    { isOptional: true },
+    Object.getOwnPropertyDescriptors(credentials),
+  );
+}

@@ -26,3 +26,7 @@ export function keyCountsIn(info: InfoFields): Map<number, number> {
     lines.map(([name, value]) => [Number(name.slice(2)), Number(fieldsOfValue(value).get('keys'))]),
   );
 }
+
+export function keyCountIn(info: InfoFields): number {
+  return [...keyCountsIn(info).values()].reduce((sum, count) => sum + count, 0);
+}

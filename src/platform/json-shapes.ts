@@ -3,6 +3,10 @@ import * as v from 'valibot';
 
 export type Shape<Value> = v.GenericSchema<Value>;
 
+/** The type of the values that a shape accepts. */
+export type Shaped<Schema extends v.GenericSchema> = Frozen<v.InferOutput<Schema>>;
+type Frozen<Value> = { readonly [Key in keyof Value]: Frozen<Value[Key]> };
+
 export const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 /** An id or a digest. It may stand in a configuration file without quotes. */
 export const hex = v.pipe(v.string(), v.regex(/^[0-9a-f]{1,64}$/));

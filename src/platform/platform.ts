@@ -469,6 +469,14 @@ export interface Hashing {
   sha256Hex(bytes: string): string;
   /** The 20 bytes of the SHA-1. For comparing datasets and naming scripts. */
   sha1(bytes: string | Buffer): Buffer;
+  /** Begins the SHA-256 of bytes that arrive in pieces. For backups. */
+  sha256(): Digest;
+}
+
+export interface Digest {
+  add(bytes: Buffer): Digest;
+  /** Ends the digest. */
+  hex(): string;
 }
 
 /** All interfaces to the machine. */

@@ -1,4 +1,32 @@
 /** A storage for backups: a folder or a bucket. Servers never load one. */
+import type { Platform } from './platform.js';
+
+/** A backup has all data of the servers, so other users may not read it. */
+export const PRIVATE_FILE_MODE = 0o600;
+export const PRIVATE_FOLDER_MODE = 0o700;
+
+/** The platform of the commands for backups. */
+export interface StoragePlatform extends Platform {
+  readonly storage: StorageAccess;
+}
+
+export interface StorageAccess {
+  folder(path: string): Storage;
+  /** Does not load AWS's SDK yet. @param ending after it a bucket that fails gets only a few more seconds @throws StorageError */
+  bucket(url: string, ending?: AbortSignal): Storage;
+  /** Copies a pipe into a temporary file. @param path `-` for standard input @throws the system's error */
+  spool(path: string): Promise<Spool>;
+  /** Expands gzip, and passes other bytes on. The code of an error of the compression begins with `Z_`. */
+  uncompressed(blocks: AsyncIterable<Buffer>): AsyncIterable<Buffer>;
+  /** Gives a file that root has written to the owner of a folder. */
+  giveToOwnerOf(folder: string, path: string): Promise<void>;
+}
+
+export interface Spool {
+  readonly sha256: string;
+  /** May be called several times. */
+  read(): AsyncIterable<Buffer>;
+}
 
 /** An object appears whole or not at all, and never changes. Names are paths with `/`. Methods reject with a {@link StorageError}. */
 export interface Storage {

@@ -6,6 +6,7 @@ import { readCatalog } from '../../src/backup/format/catalog.js';
 import { timelineOf, type Window } from '../../src/backup/format/timeline.js';
 import { openPlace } from '../../src/backup/place.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
+import { withStorage } from '../../src/platform/node/storage/index.js';
 import { MemoryPlace } from '../support/memory-place.js';
 import { digest, RealServers } from '../support/real-servers.js';
 import { nameOf, vedette } from '../support/restores.js';
@@ -42,7 +43,7 @@ describe.each(RELEASES.filter((release) => existsSync(join(filesOf(release), 'ar
 
     // The recorded addresses may be those of other programs by now, so this network is a virtual one.
     test('is continued by a server that has restarted, and pruned', async () => {
-      const [stored, place] = [await openPlace(createNodePlatform(), folder), new MemoryPlace()];
+      const [stored, place] = [await openPlace(withStorage(createNodePlatform()), folder), new MemoryPlace()];
       for (const name of await stored.list('')) place.objects.set(name, readFileSync(join(folder, name)));
       const recorded = [...place.objects.keys()];
       const world = new SentinelWorld({ seed: 1, startMs: moments.at(-1)!.untilMs + 60_000 });

@@ -1,10 +1,12 @@
 /** A place of backups in memory. */
 import { BackupError } from '../../src/backup/errors.js';
 import type { Place } from '../../src/backup/place.js';
+import { NodeHashing } from '../../src/platform/node/hashing.js';
 import type { ByteRange } from '../../src/platform/storage.js';
 
 export class MemoryPlace implements Place {
   readonly description = 'memory';
+  readonly hash = new NodeHashing();
   readonly objects = new Map<string, Buffer>();
 
   async list(folder: string, after = '', through = '~'): Promise<string[]> {

@@ -8,6 +8,7 @@ import { vi } from 'vitest';
 import { MINIO } from '../../scripts/oracles.mjs';
 import { openPlace } from '../../src/backup/place.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
+import { withStorage } from '../../src/platform/node/storage/index.js';
 import type { Platform } from '../../src/platform/platform.js';
 import { freePorts } from './ports.js';
 
@@ -74,7 +75,7 @@ export class Minio {
       env: { ...settings, HOME: directory, PATH: process.env.PATH },
       stdio: 'ignore',
     });
-    const place = await openPlace(this.platform(), `s3://${BUCKET}`);
+    const place = await openPlace(withStorage(this.platform()), `s3://${BUCKET}`);
     await vi.waitFor(() => place.list('any/'), { timeout: 60_000, interval: 100 });
   }
 

@@ -1,6 +1,4 @@
-import type { Platform } from '../../platform/platform.js';
-import type { Place } from '../place.js';
-import type { Masters } from '../taking/masters.js';
+import type { Claimant } from '../ownership.js';
 import type { Notes } from './notes.js';
 
 export interface FollowerSettings {
@@ -12,10 +10,7 @@ export interface FollowerSettings {
 }
 
 /** The things that all parts of a follower share. */
-export interface FollowerContext extends FollowerSettings {
-  readonly machine: Pick<Platform, 'clock' | 'timers' | 'random'>;
-  readonly masters: Masters;
-  readonly place: Place;
+export interface FollowerContext extends FollowerSettings, Claimant {
   readonly archive: string;
   readonly notes: Notes;
 }

@@ -51,11 +51,8 @@ export class Follower {
         await delay(machine.timers, LOOK_INTERVAL_MS, signal);
         continue;
       }
-      const texts = [
-        claim.warning ?? [],
-        catalog.problems.slice(0, 1).map(({ error }) => `${error.message} (left out)`),
-      ];
-      for (const text of texts.flat()) notes.tell({ event: 'problem', text });
+      if (claim.warning !== null) notes.warn(claim.warning);
+      if (catalog.problems.length > 0) notes.warn(`${catalog.problems[0].error.message} (left out)`);
       notes.newestMs = timelineOf(catalog).windows.at(-1)?.toMs ?? null;
       if (signal.aborted) break;
       let reason: StopReason;
@@ -123,7 +120,7 @@ export class Follower {
       if (error.code === 'PLACE') return false;
     }
     const text = `${ARCHIVE_NAME} in ${place.description} was deleted or replaced. Older backups may be lost too`;
-    notes.tell({ event: 'problem', text });
+    notes.warn(text);
     return true;
   }
 
@@ -172,7 +169,7 @@ export class Follower {
       });
       if (snapshots + segments > 0) notes.tell({ event: 'deleted', snapshots, segments });
       // The archive is current all the same, so this is no lasting problem.
-      if (refusal !== null && !hasToldRefusal) notes.tell({ event: 'problem', text: refusal });
+      if (refusal !== null && !hasToldRefusal) notes.warn(refusal);
       hasToldRefusal = refusal !== null;
       notes.clear('claim');
       await writeIndexes(place, catalog, nowMs);

@@ -31,10 +31,15 @@ export class Notes {
     return { event: 'progress', newestMs, isStandby, problem: [...this.problems.values()].at(0) ?? null };
   }
 
+  /** Tells a problem that does not last. */
+  warn(text: string): void {
+    this.tell({ event: 'problem', text });
+  }
+
   /** Tells a problem once, however often an attempt fails. The names of objects differ between attempts. */
   problem(subject: string, text: string): void {
     const reasonOf = (whole: string | undefined): string | undefined => whole?.split(': ').at(-1);
-    if (reasonOf(this.problems.get(subject)) !== reasonOf(text)) this.tell({ event: 'problem', text });
+    if (reasonOf(this.problems.get(subject)) !== reasonOf(text)) this.warn(text);
     this.problems.set(subject, text);
   }
 

@@ -18,7 +18,6 @@ import { SegmentQueue } from './segment-queue.js';
 import { ShardSnapshots } from './shard-snapshots.js';
 import { shardStates } from './shard-states.js';
 import { ShardStream } from './shard-stream.js';
-import type { Collected } from './stream-scanner.js';
 
 const CHECKPOINT_INTERVAL_MS = 250;
 const SEGMENT_INTERVAL_MS = 2000;
@@ -61,20 +60,16 @@ export class Recorder {
     contents: Contents,
     system: string,
   ) {
-    const { machine, place, notes } = context;
+    const { machine, notes } = context;
     this.writer = machine.clock.nowMs().toString(16).padStart(11, '0') + machine.random.hex(5);
     this.manifests = contents.manifests;
     this.summaries = [...contents.summaries];
     this.checkpoints = new CheckpointLog(this.writer);
-    this.queue = new SegmentQueue(machine.timers, place, notes, (summary) => this.onStored(summary));
+    this.queue = new SegmentQueue(context, (summary) => this.onStored(summary));
     this.snapshots = new ShardSnapshots(context, system, (manifest) => {
       if (suddenlyEmpty([...this.manifests, manifest]).includes(manifest))
-        notes.tell({
-          event: 'problem',
-          text: `The snapshot ${manifest.id} is empty, and the one before it is not`,
-        });
-      if (isMidRestore(manifest))
-        notes.tell({ event: 'problem', text: `The snapshot ${manifest.id} ${MID_RESTORE_TEXT}` });
+        notes.warn(`The snapshot ${manifest.id} is empty, and the one before it is not`);
+      if (isMidRestore(manifest)) notes.warn(`The snapshot ${manifest.id} ${MID_RESTORE_TEXT}`);
       this.manifests = [...this.manifests, manifest];
       this.lookedUp = new WeakSet();
     });
@@ -165,18 +160,7 @@ export class Recorder {
           : isBroken
             ? null
             : master.offset;
-        const { clock, timers } = context.machine;
-        stream = new ShardStream(
-          {
-            clock,
-            timers,
-            servers: context.masters.servers,
-            notes: context.notes,
-            isReplayable: this.isReplayable,
-          },
-          replid,
-          first,
-        );
+        stream = new ShardStream(context, this.isReplayable, replid, first);
         streams.set(replid, stream);
         if (pause !== undefined) this.snapshots.begin(master, masters);
       }
@@ -257,11 +241,9 @@ export class Recorder {
   }
 
   private seal(): void {
-    const { machine, archive } = this.context;
+    const { machine, place, archive } = this.context;
     this.settle();
-    const collected = [...this.streams.values()].flatMap(
-      ({ scanner }): Collected | [] => scanner?.take() ?? [],
-    );
+    const collected = [...this.streams.values()].flatMap(({ scanner }) => scanner?.take() ?? []);
     const checkpoints = this.checkpoints.take();
     if (collected.length === 0 && checkpoints.length === 0) return;
     const pieces = collected.map(({ piece }) => piece);
@@ -278,14 +260,8 @@ export class Recorder {
     const name = segmentName(idOf(this.nameMs, this.writer));
     const summary = summaryOf(name, name, header);
     this.summaries.push(summary);
-    this.queue.add(
-      summary,
-      encodeSegment(
-        archive,
-        header,
-        collected.map(({ bytes }) => bytes),
-      ),
-    );
+    const bytes = collected.map((some) => some.bytes);
+    this.queue.add(summary, encodeSegment(place.hash, archive, header, bytes));
   }
 
   private onStored(summary: Summary): void {

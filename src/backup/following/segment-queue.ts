@@ -1,10 +1,8 @@
 /** Stores segments in their order, and keeps them while the storage fails. */
 import { delay } from '../../platform/delay.js';
-import type { Timers } from '../../platform/platform.js';
 import { BackupError } from '../errors.js';
 import type { Summary } from '../format/types.js';
-import type { Place } from '../place.js';
-import type { Notes } from './notes.js';
+import type { FollowerContext } from './context.js';
 
 const RETRY_DELAY_MS = 1000;
 
@@ -15,9 +13,7 @@ export class SegmentQueue {
   private readonly ending = new AbortController();
 
   constructor(
-    private readonly timers: Timers,
-    private readonly place: Place,
-    private readonly notes: Notes,
+    private readonly context: FollowerContext,
     private readonly onStored: (summary: Summary) => void,
   ) {}
 
@@ -43,17 +39,17 @@ export class SegmentQueue {
       const isLastAttempt = this.ending.signal.aborted;
       try {
         // The name is this process's own, so an existing object is from an attempt whose reply was lost.
-        await this.place.create(summary.through, bytes, true);
+        await this.context.place.create(summary.through, bytes, true);
       } catch (error) {
         if (!(error instanceof BackupError)) throw error;
-        this.notes.problem('storage', error.message);
+        this.context.notes.problem('storage', error.message);
         if (isLastAttempt) return;
-        await delay(this.timers, RETRY_DELAY_MS, this.ending.signal);
+        await delay(this.context.machine.timers, RETRY_DELAY_MS, this.ending.signal);
         continue;
       }
       this.waiting.shift();
       this.waitingBytes -= bytes.length;
-      this.notes.clear('storage');
+      this.context.notes.clear('storage');
       this.onStored(summary);
     }
   }

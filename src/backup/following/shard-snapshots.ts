@@ -3,12 +3,11 @@ import { formatAddress } from '../../client/address.js';
 import { delay } from '../../platform/delay.js';
 import { BackupError } from '../errors.js';
 import { idOf } from '../format/names.js';
-import { writeManifest, writeSnapshot } from '../format/snapshots.js';
+import { writeManifest } from '../format/snapshots.js';
 import type { Manifest, Origin, Position } from '../format/types.js';
 import { originOf } from '../ownership.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
-import { beginShardSnapshot } from '../taking/snapshot-source.js';
-import { withoutSessions } from '../taking/without-sessions.js';
+import { beginShardSnapshot, storeWhole } from '../taking/snapshot-source.js';
 import type { FollowerContext } from './context.js';
 
 /** A snapshot costs a stock server a fork, so attempts become rare while they fail. */
@@ -82,26 +81,14 @@ export class ShardSnapshots {
   private async take(master: ServerState, job: Job): Promise<void> {
     const { machine, masters, place, archive, notes } = this.context;
     const snapshot = await beginShardSnapshot(masters.servers, master, this.tried, this.ending.signal);
-    try {
-      const { position, server } = snapshot;
-      job.position = position;
-      const atMs = machine.clock.nowMs();
-      const id = idOf(atMs, machine.random.hex(8));
-      const file = await writeSnapshot(
-        place,
-        id,
-        'dump.rdb',
-        withoutSessions(snapshot.bytes),
-        snapshot.expectedBytes,
-      );
-      const files = [{ ...file, position, slots: null, keys: snapshot.keys }];
-      const manifest = { id, atMs, isWhole: !isNode(master), files, origin: job.origin };
-      await writeManifest(place, archive, manifest);
-      this.tried.clear();
-      notes.tell({ event: 'snapshot', server, id, sizeBytes: file.sizeBytes });
-      this.onStored(manifest);
-    } finally {
-      snapshot.close();
-    }
+    job.position = snapshot.position;
+    const atMs = machine.clock.nowMs();
+    const id = idOf(atMs, machine.random.hex(8));
+    const file = await storeWhole(place, id, snapshot);
+    const manifest = { id, atMs, isWhole: !isNode(master), files: [file], origin: job.origin };
+    await writeManifest(place, archive, manifest);
+    this.tried.clear();
+    notes.tell({ event: 'snapshot', server: snapshot.server, id, sizeBytes: file.sizeBytes });
+    this.onStored(manifest);
   }
 }

@@ -8,15 +8,15 @@
 import type { WireConnection } from '../../client/wire/wire-connection.js';
 import { SyncReply } from '../../client/wire/sync-reply.js';
 import { formatAddress } from '../../client/address.js';
-import type { Platform, Timer } from '../../platform/platform.js';
+import type { Timer } from '../../platform/platform.js';
 import type { Request } from '../../resp/request.js';
 import { BackupError } from '../errors.js';
 import type { Base } from '../format/histories.js';
 import { openFollowerLink } from '../taking/follower-link.js';
 import { currentReplica } from '../taking/replica-choice.js';
 import { readServer, type ServerState } from '../taking/server-state.js';
-import { sourceError, type Servers } from '../taking/servers.js';
-import type { Notes } from './notes.js';
+import { sourceError } from '../taking/servers.js';
+import type { FollowerContext } from './context.js';
 import { InvalidStream, StreamScanner } from './stream-scanner.js';
 
 const ACK_INTERVAL_MS = 500;
@@ -24,12 +24,6 @@ const RETRY_DELAY_MS = 500;
 const LAG_LIMIT_MS = 2000;
 /** The time before the stream returns from the master to a replica. */
 const RETURN_DELAY_MS = 5000;
-
-export interface StreamContext extends Pick<Platform, 'clock' | 'timers'> {
-  readonly servers: Servers;
-  readonly notes: Notes;
-  readonly isReplayable: (request: Request) => boolean;
-}
 
 interface Link {
   readonly connection: WireConnection;
@@ -60,11 +54,13 @@ export class ShardStream {
 
   /** @param firstOffset the offset to continue from; null for the present one */
   constructor(
-    private readonly context: StreamContext,
+    private readonly context: FollowerContext,
+    private readonly isReplayable: (request: Request) => boolean,
     readonly replid: string,
     public firstOffset: number | null,
   ) {
-    this.scanner = firstOffset === null ? null : new StreamScanner(replid, firstOffset, context.isReplayable);
+    this.scanner =
+      firstOffset === null ? null : new StreamScanner(context.place.hash, replid, firstOffset, isReplayable);
   }
 
   get hasBase(): boolean {
@@ -74,7 +70,7 @@ export class ShardStream {
   /** Links, or changes the source. Called with each new state of the master. */
   tend(master: ServerState): void {
     const { link } = this;
-    const nowMs = this.context.clock.monotonicMs();
+    const nowMs = this.context.machine.clock.monotonicMs();
     if (link !== null && this.mustLeave(link, master, nowMs)) this.unlink();
     if (this.isBusy || this.isInvalid || master.backlogFrom === null) return;
     if (this.link === null && nowMs >= this.retryAtMs) void this.work(() => this.connect(master));
@@ -102,12 +98,7 @@ export class ShardStream {
     if (link.awaited === null || offset >= link.awaited.offset)
       link.awaited = offset >= master.offset ? null : { offset: master.offset, sinceMs: nowMs };
     const { source, awaited, isHidden } = link;
-    if (
-      source.isMaster &&
-      !isHidden &&
-      (countsReplicas(master) || (isShuttingDown(master) && awaited === null))
-    )
-      return true;
+    if (source.isMaster && !isHidden && mindsReplicas(master, awaited === null)) return true;
     if (awaited === null || nowMs - awaited.sinceMs < LAG_LIMIT_MS) return false;
     // If this process is the slow one, only the present source still has the next bytes.
     const isSilent = nowMs - link.heardAtMs >= LAG_LIMIT_MS;
@@ -129,7 +120,7 @@ export class ShardStream {
   }
 
   private async returnToReplica(master: ServerState): Promise<void> {
-    this.returnAtMs = this.context.clock.monotonicMs() + RETURN_DELAY_MS;
+    this.returnAtMs = this.context.machine.clock.monotonicMs() + RETURN_DELAY_MS;
     if ((await this.findReplica(master)) === null) return;
     this.unlink();
     await this.connect(master);
@@ -141,7 +132,7 @@ export class ShardStream {
     const offset = Math.max(master.offset, this.scanner?.offset ?? 0);
     const isUsable = (replica: ServerState): boolean =>
       formatAddress(replica.address) !== avoided && this.canContinueAt(replica);
-    return await currentReplica(this.context.servers, { ...master, offset }, isUsable);
+    return await currentReplica(this.context.masters.servers, { ...master, offset }, isUsable);
   }
 
   private canContinueAt({ backlogFrom }: ServerState): boolean {
@@ -149,7 +140,8 @@ export class ShardStream {
   }
 
   private async connect(master: ServerState): Promise<void> {
-    const { servers, clock } = this.context;
+    const { servers } = this.context.masters;
+    const { clock } = this.context.machine;
     const source = (await this.findReplica(master)) ?? (await readServer(servers, master.address));
     if (source.replid !== this.replid || this.isClosed) return;
     // A refused PSYNC would cost the server a snapshot.
@@ -157,10 +149,7 @@ export class ShardStream {
     if (this.isBroken || source.offset < (this.scanner?.offset ?? 0)) return;
     this.avoided = formatAddress(source.address);
     const { connection, isHidden } = await openFollowerLink(servers, source, 'stream');
-    if (
-      this.isClosed ||
-      (source.isMaster && !isHidden && (countsReplicas(source) || isShuttingDown(source)))
-    ) {
+    if (this.isClosed || (source.isMaster && !isHidden && mindsReplicas(source, true))) {
       connection.close();
       // A replica that came later lacks the next bytes. Waiting for them would let the gap grow.
       this.isBroken =
@@ -172,14 +161,20 @@ export class ShardStream {
       );
     }
     this.firstOffset ??= source.offset;
-    this.scanner ??= new StreamScanner(this.replid, source.offset, this.context.isReplayable);
+    this.scanner ??= new StreamScanner(
+      this.context.place.hash,
+      this.replid,
+      source.offset,
+      this.isReplayable,
+    );
     this.returnAtMs = clock.monotonicMs() + RETURN_DELAY_MS;
     this.link = { connection, source, isHidden, acks: null, heardAtMs: clock.monotonicMs(), awaited: null };
     this.listen(this.link, this.scanner);
   }
 
   private listen(link: Link, scanner: StreamScanner): void {
-    const { clock, timers, notes } = this.context;
+    const { notes } = this.context;
+    const { clock, timers } = this.context.machine;
     const { connection, source } = link;
     const lose = (reason: string): void => {
       if (this.link !== link) return;
@@ -221,15 +216,12 @@ export class ShardStream {
   }
 
   private fail(error: BackupError): void {
-    this.retryAtMs = this.context.clock.monotonicMs() + RETRY_DELAY_MS;
+    this.retryAtMs = this.context.machine.clock.monotonicMs() + RETRY_DELAY_MS;
     if (!this.isClosed) this.context.notes.problem(this.replid, error.message);
   }
 }
 
-function countsReplicas({ info }: ServerState): boolean {
-  return info.has('min_slaves_good_slaves');
-}
-
-function isShuttingDown({ info }: ServerState): boolean {
-  return info.has('shutdown_in_milliseconds');
+/** @param mayYield the stream awaits no bytes, so it need not delay a shutdown */
+function mindsReplicas({ info }: ServerState, mayYield: boolean): boolean {
+  return info.has('min_slaves_good_slaves') || (mayYield && info.has('shutdown_in_milliseconds'));
 }

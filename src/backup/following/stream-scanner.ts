@@ -1,4 +1,5 @@
 /** Collects the stream of one history in whole transactions, and notes their times, flushes and restores. Pure. */
+import type { Hashing } from '../../platform/platform.js';
 import { CommandScanner } from '../../proxy/framing/command-scanner.js';
 import { INCOMPLETE, INVALID } from '../../proxy/framing/scanner.js';
 import { SESSION_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
@@ -46,6 +47,7 @@ export class StreamScanner {
 
   /** @param from the offset before the first byte */
   constructor(
+    private readonly hash: Hashing,
     private readonly replid: string,
     private from: number,
     private readonly isReplayable: (request: Request) => boolean = () => true,
@@ -94,12 +96,8 @@ export class StreamScanner {
     this.moveTo(whole, Math.max(FIRST_BYTES, this.length));
     this.from += whole;
     [this.marks, this.restores, this.arrivals] = [[], [], []];
-    return {
-      piece: { replid, from, to: this.from, sha256: sha256Of(bytes), arrivals },
-      bytes,
-      marks,
-      restores,
-    };
+    const piece = { replid, from, to: this.from, sha256: sha256Of(this.hash, bytes), arrivals };
+    return { piece, bytes, marks, restores };
   }
 
   private moveTo(start: number, capacity: number): void {

@@ -145,7 +145,7 @@ export async function writeIndexes(
       Math.min(MOST_INDEXED, loose.filter(({ through }) => through < next).length),
     );
     const index = { ...joinSummaries(taken), after };
-    await place.create(indexName(index.through), encodeDocument('index', archive, index));
+    await place.create(indexName(index.through), encodeDocument(place.hash, 'index', archive, index));
     after = index.through;
   }
 }

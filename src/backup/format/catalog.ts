@@ -1,11 +1,10 @@
 /** Reads the table of contents of a place: its manifests, its indexes, and the headers of the segments without an index. */
-import * as v from 'valibot';
 import type { Platform } from '../../platform/platform.js';
 import { UNLISTED } from '../../platform/storage.js';
 import { BackupError, hasCode } from '../errors.js';
 import { inParallel } from '../../platform/in-parallel.js';
-import { readWhole, type Place } from '../place.js';
-import { decodeDocument, encodeDocument } from './documents.js';
+import type { Place } from '../place.js';
+import { encodeDocument, readDocument } from './documents.js';
 import type { Contents } from './histories.js';
 import {
   ARCHIVE_NAME,
@@ -19,14 +18,7 @@ import {
 import { readSegment } from './segments.js';
 import { readManifest } from './snapshots.js';
 import { summaryOf } from './summaries.js';
-import {
-  isArchive,
-  isManifest,
-  isSummary,
-  type Archive,
-  type SourceDescription,
-  type Summary,
-} from './types.js';
+import type { Archive, SourceDescription, Summary } from './types.js';
 
 export const READS_AT_ONCE = 16;
 
@@ -45,13 +37,7 @@ export interface Problem {
 /** The manifests stand in for an archive.json that is damaged or unreadable. @throws BackupError */
 export async function readArchive(place: Place, problems: Problem[] = []): Promise<Archive> {
   const read = async (name: string): Promise<Archive> => {
-    const { archive, createdAtMs, source } = decodeDocument(
-      'archive',
-      isArchive,
-      null,
-      name,
-      await readWhole(place, name),
-    );
+    const { archive, createdAtMs, source } = await readDocument(place, 'archive', null, name);
     return { archive, createdAtMs, source };
   };
   const found = await readListed(place, ARCHIVE_NAME, read, problems);
@@ -80,7 +66,7 @@ export async function openArchive(
     if (!hasCode(error, 'MISSING')) throw error;
     const content = { createdAtMs: clock.nowMs(), source };
     const id = (await archiveInManifests(place))?.archive ?? formerId ?? random.hex(32);
-    await place.create(ARCHIVE_NAME, encodeDocument('archive', id, content));
+    await place.create(ARCHIVE_NAME, encodeDocument(place.hash, 'archive', id, content));
     return await readArchive(place);
   });
   const { kind, name } = found.source;
@@ -98,9 +84,7 @@ export async function openArchive(
 /** The archive as the newest manifest that can be read tells it. */
 async function archiveInManifests(place: Place): Promise<Archive | null> {
   const read = async (name: string): Promise<Archive> => {
-    const bytes = await readWhole(place, name);
-    const { archive } = decodeDocument('manifest', v.object({ archive: v.string() }), null, name, bytes);
-    const { atMs, origin, isWhole, files } = decodeDocument('manifest', isManifest, archive, name, bytes);
+    const { archive, atMs, origin, isWhole, files } = await readDocument(place, 'manifest', null, name);
     const isCluster = !isWhole || files.some(({ slots }) => slots !== null);
     return {
       archive,
@@ -139,10 +123,9 @@ export async function readCatalog(place: Place): Promise<Catalog> {
     return names.filter((name) => pattern.test(name));
   };
 
-  const indexes = await readAll(await list(INDEXES, INDEX_NAME), async (name) =>
-    decodeDocument('index', isSummary, archive, name, await readWhole(place, name)),
+  const indexes = await readAll(await list(INDEXES, INDEX_NAME), (name) =>
+    readDocument(place, 'index', archive, name),
   );
-  const summaries: Summary[] = [...indexes];
   // The segments of a lost index are read one by one.
   const hasHole =
     problems.length > 0 || indexes.some(({ after }, at) => at > 0 && after > indexes[at - 1].through);
@@ -153,7 +136,7 @@ export async function readCatalog(place: Place): Promise<Catalog> {
   const loose = await readAll(names, async (name) =>
     summaryOf(name, justBefore(name), await readSegment(place, archive, name)),
   );
-  for (const summary of loose) summaries.push(summary);
+  const summaries = [...indexes, ...loose];
   const manifests = await readAll(await list(SNAPSHOTS, MANIFEST_NAME), (name) =>
     readManifest(place, archive, name),
   );

@@ -1,41 +1,44 @@
 /**
  * Encodes and decodes the JSON documents of an archive. Each has `format`, `version` and `archive`, and ends with `checksum`:
- * the SHA-256 of the compact JSON of all other fields. Pure.
+ * the SHA-256 of the compact JSON of all other fields.
  */
 import * as v from 'valibot';
-import { count, type Shape } from '../../platform/json-shapes.js';
-import { Sha256 } from '../../platform/node/hashing.js';
+import { count, type Shaped } from '../../platform/json-shapes.js';
+import type { Hashing } from '../../platform/platform.js';
 import { BackupError } from '../errors.js';
-import { FORMAT_VERSION } from './types.js';
+import { readWhole, type Place } from '../place.js';
+import { DOCUMENTS, FORMAT_VERSION } from './types.js';
 
-export type DocumentKind = 'archive' | 'manifest' | 'segment' | 'index';
+type DocumentKind = keyof typeof DOCUMENTS;
+type Document<Kind extends DocumentKind> = Shaped<(typeof DOCUMENTS)[Kind]> & { readonly archive: string };
 
 const versioned = v.object({ format: v.string(), version: count });
 const sealed = v.object({ archive: v.string(), checksum: v.string() });
 
-export function sha256Of(bytes: Buffer): string {
-  return new Sha256().add(bytes).hex();
+export function sha256Of(hash: Hashing, bytes: Buffer): string {
+  return hash.sha256().add(bytes).hex();
 }
 
 /** The documents that people read are indented. The others are one line. */
-export function encodeDocument(kind: DocumentKind, archive: string, content: object): Buffer {
+export function encodeDocument(hash: Hashing, kind: DocumentKind, archive: string, content: object): Buffer {
   const fields = { format: `vedette-backup-${kind}`, version: FORMAT_VERSION, archive, ...content };
   const indent = kind === 'archive' || kind === 'manifest' ? 2 : 0;
-  return Buffer.from(`${JSON.stringify({ ...fields, checksum: checksumOf(fields) }, null, indent)}\n`);
+  return Buffer.from(`${JSON.stringify({ ...fields, checksum: checksumOf(hash, fields) }, null, indent)}\n`);
 }
 
 /**
  * @param archive the id that the document must have; null for any
- * @param name for errors
+ * @param head the document's bytes, if it is only the start of its object
  * @throws BackupError
  */
-export function decodeDocument<Content>(
-  kind: DocumentKind,
-  shape: Shape<Content>,
+export async function readDocument<Kind extends DocumentKind>(
+  place: Place,
+  kind: Kind,
   archive: string | null,
   name: string,
-  bytes: Buffer,
-): Content {
+  head?: Buffer,
+): Promise<Document<Kind>> {
+  const bytes = head ?? (await readWhole(place, name));
   let parsed: unknown;
   try {
     parsed = JSON.parse(bytes.toString());
@@ -51,17 +54,17 @@ export function decodeDocument<Content>(
     );
   if (!v.is(sealed, parsed)) throw damaged(name, 'it has no checksum');
   const { checksum, ...fields } = parsed;
-  if (checksum !== checksumOf(fields)) throw damaged(name, 'its checksum is wrong');
+  if (checksum !== checksumOf(place.hash, fields)) throw damaged(name, 'its checksum is wrong');
   if (archive !== null && parsed.archive !== archive)
     throw new BackupError('FOREIGN', `${name} belongs to another archive.`);
-  if (!v.is(shape, parsed)) throw damaged(name, 'a field is missing or invalid');
-  return parsed;
+  if (!v.is(DOCUMENTS[kind], parsed)) throw damaged(name, 'a field is missing or invalid');
+  return parsed as Document<Kind>;
 }
 
 export function damaged(name: string, reason: string): BackupError {
   return new BackupError('DAMAGED', `${name} is damaged: ${reason}.`);
 }
 
-function checksumOf(fields: object): string {
-  return sha256Of(Buffer.from(JSON.stringify(fields)));
+function checksumOf(hash: Hashing, fields: object): string {
+  return sha256Of(hash, Buffer.from(JSON.stringify(fields)));
 }

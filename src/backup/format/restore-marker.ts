@@ -1,6 +1,4 @@
 /** Finds the key that a restore keeps in its target until it is complete. Data with this key may lack any of their keys. */
-import { EntryScanner } from '../../persistence/rdb/entry-scanner.js';
-import { RdbError } from '../../rdb/errors.js';
 
 export const MARKER_KEY = 'vedette:restore';
 
@@ -23,30 +21,5 @@ export class MarkerSearch {
     const border = Buffer.concat([this.tail, chunk.subarray(0, length)]);
     this.mayHaveMarker ||= border.includes(MARKER_BYTES) || chunk.includes(MARKER_BYTES);
     this.tail = Buffer.from((chunk.length > length ? chunk : border).subarray(-length));
-  }
-}
-
-/** Tells a key from the same bytes in a value. In a snapshot whose entries cannot be read, the bytes count as the key. */
-export async function isMarkerAKey(snapshot: AsyncIterable<Buffer>): Promise<boolean> {
-  let isFound = false;
-  const skip = (): void => undefined;
-  const scanner = new EntryScanner(
-    {
-      onEntry: ({ key }) => void (isFound ||= isMarker(key.bytes, key.start, key.end)),
-      onFunction: skip,
-      onModuleAux: skip,
-    },
-    false,
-  );
-  try {
-    for await (const chunk of snapshot) {
-      scanner.push(chunk);
-      if (isFound) return true;
-    }
-    scanner.end();
-    return isFound;
-  } catch (error) {
-    if (error instanceof RdbError) return true;
-    throw error;
   }
 }

@@ -1,7 +1,8 @@
 /** A segment is one line of JSON, and then the bytes of its pieces as the servers sent them. */
+import type { Hashing } from '../../platform/platform.js';
 import { readWhole, type Place } from '../place.js';
-import { damaged, decodeDocument, encodeDocument, sha256Of } from './documents.js';
-import { isSegmentHeader, type Piece, type SegmentHeader } from './types.js';
+import { damaged, encodeDocument, readDocument, sha256Of } from './documents.js';
+import type { Piece, SegmentHeader } from './types.js';
 
 const LF = 10;
 const FIRST_READ_BYTES = 64 * 1024;
@@ -18,8 +19,13 @@ export interface StoredPiece extends Piece {
   readonly start: number;
 }
 
-export function encodeSegment(archive: string, header: SegmentHeader, pieces: readonly Buffer[]): Buffer {
-  return Buffer.concat([encodeDocument('segment', archive, header), ...pieces]);
+export function encodeSegment(
+  hash: Hashing,
+  archive: string,
+  header: SegmentHeader,
+  bytes: Buffer[],
+): Buffer {
+  return Buffer.concat([encodeDocument(hash, 'segment', archive, header), ...bytes]);
 }
 
 /** Reads the header. @throws BackupError */
@@ -29,7 +35,7 @@ export async function readSegment(place: Place, archive: string, name: string): 
     let end = bytes.indexOf(LF) + 1;
     if (end === 0 && bytes.length < length) break;
     if (end === 0) continue;
-    const header = decodeDocument('segment', isSegmentHeader, archive, name, bytes.subarray(0, end));
+    const header = await readDocument(place, 'segment', archive, name, bytes.subarray(0, end));
     const pieces = header.pieces.map((piece) => {
       const start = end;
       end += piece.to - piece.from;
@@ -45,6 +51,6 @@ export async function readPiece(place: Place, piece: StoredPiece): Promise<Buffe
   const length = piece.to - piece.from;
   const bytes = await readWhole(place, piece.segment, { start: piece.start, length });
   if (bytes.length < length) throw damaged(piece.segment, 'it is cut off');
-  if (sha256Of(bytes) !== piece.sha256) throw damaged(piece.segment, 'its checksum is wrong');
+  if (sha256Of(place.hash, bytes) !== piece.sha256) throw damaged(piece.segment, 'its checksum is wrong');
   return bytes;
 }

@@ -1,11 +1,12 @@
 /** Writes and reads the RDB files of an archive and their manifests. */
-import { Sha256 } from '../../platform/node/hashing.js';
 import { BackupError } from '../errors.js';
-import { readWhole, type Place } from '../place.js';
-import { damaged, decodeDocument, encodeDocument } from './documents.js';
+import type { Place } from '../place.js';
+import { walkPart } from '../restoring/dataset.js';
+import { RestoreError } from '../restoring/errors.js';
+import { damaged, encodeDocument, readDocument } from './documents.js';
 import { manifestName, snapshotName } from './names.js';
-import { isMarkerAKey, MarkerSearch } from './restore-marker.js';
-import { isManifest, type Manifest, type SnapshotFile } from './types.js';
+import { MarkerSearch } from './restore-marker.js';
+import type { Manifest, SnapshotFile } from './types.js';
 
 /** A file with the facts of its manifest. */
 export interface StoredSnapshot extends SnapshotFile {
@@ -35,7 +36,7 @@ export async function writeSnapshot(
   expectedBytes?: number,
 ): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256' | 'isMidRestore'>> {
   const search = new MarkerSearch();
-  const digest = new Sha256();
+  const digest = place.hash.sha256();
   let sizeBytes = 0;
   async function* counted(): AsyncIterable<Buffer> {
     for await (const chunk of bytes) {
@@ -47,14 +48,22 @@ export async function writeSnapshot(
   }
   await place.upload(snapshotName(id, name), counted(), expectedBytes);
   const file = { name, sizeBytes, sha256: digest.hex() };
-  const hasMarker = search.mayHaveMarker && (await isMarkerAKey(place.read(snapshotName(id, name))));
+  const hasMarker = search.mayHaveMarker && (await isMarkerAKey(place, snapshotName(id, name)));
   return hasMarker ? { ...file, isMidRestore: true } : file;
+}
+
+/** Tells a key from the same bytes in a value. In a snapshot whose entries cannot be read, the bytes count as the key. */
+function isMarkerAKey(place: Place, name: string): Promise<boolean> {
+  return walkPart({ name, isChecked: true, read: () => place.read(name) }).then(
+    ({ hasMarker }) => hasMarker,
+    (error: Error) => error instanceof RestoreError || Promise.reject(error),
+  );
 }
 
 /** The bytes of a file. Damage is only known at the end: the iteration throws a BackupError after the last bytes. */
 export async function* readSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<Buffer> {
   const name = snapshotName(file.id, file.name);
-  const digest = new Sha256();
+  const digest = place.hash.sha256();
   let sizeBytes = 0;
   for await (const chunk of place.read(name)) {
     digest.add(chunk);
@@ -67,12 +76,13 @@ export async function* readSnapshot(place: Place, file: StoredSnapshot): AsyncIt
 }
 
 export async function writeManifest(place: Place, archive: string, manifest: Manifest): Promise<void> {
+  const bytes = encodeDocument(place.hash, 'manifest', archive, manifest);
   // The id is this process's own, so an existing object is from an attempt whose reply was lost.
-  await place.create(manifestName(manifest.id), encodeDocument('manifest', archive, manifest), true);
+  await place.create(manifestName(manifest.id), bytes, true);
 }
 
 export async function readManifest(place: Place, archive: string, name: string): Promise<Manifest> {
-  const manifest = decodeDocument('manifest', isManifest, archive, name, await readWhole(place, name));
+  const manifest = await readDocument(place, 'manifest', archive, name);
   if (manifestName(manifest.id) !== name)
     throw new BackupError('FOREIGN', `${name} belongs to the backup ${manifest.id}.`);
   return manifest;

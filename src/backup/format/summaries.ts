@@ -4,16 +4,8 @@ import type { Checkpoint, Fork, SegmentHeader, Span, StreamRange, Summary } from
 /** @param after the name of the segment before, or any name between the two */
 export function summaryOf(name: string, after: string, header: SegmentHeader): Summary {
   const { pieces, checkpoints, forks, marks, restores } = header;
-  const ranges = joinRanges(pieces);
-  return {
-    after,
-    through: name,
-    ranges,
-    spans: joinSpans(checkpoints.map(spanOf), true),
-    forks,
-    marks,
-    restores,
-  };
+  const spans = joinSpans(checkpoints.map(spanOf), true);
+  return { after, through: name, ranges: joinRanges(pieces), spans, forks, marks, restores };
 }
 
 /** @param summaries at least one, in the order of their names */

@@ -5,244 +5,145 @@
  * at offset N has the bytes 1 to N of its history. A shard has no name of its own; its history identifies it.
  */
 import * as v from 'valibot';
-import { count, type Shape } from '../../platform/json-shapes.js';
+import { count, type Shaped } from '../../platform/json-shapes.js';
 
 export const FORMAT_VERSION = 1;
 
-/** Ranges of slots, with both ends included. */
-export type SlotRanges = readonly (readonly [first: number, last: number])[];
+const text = v.string();
+const texts = v.array(text);
+const sha256 = v.pipe(text, v.regex(/^[0-9a-f]{64}$/));
+const pairs = v.array(v.strictTuple([count, count]));
 
-export interface Position {
-  readonly replid: string;
-  readonly offset: number;
-}
+/** The first and the last slot of each range. */
+export type SlotRanges = Shaped<typeof pairs>;
+
+export type Position = Shaped<typeof position>;
+const position = v.object({ replid: text, offset: count });
+
+/** `name` is that of the master at the sentinels. */
+export type SourceDescription = Shaped<typeof source>;
+const source = v.object({ kind: v.picklist(['server', 'sentinel', 'cluster']), name: v.nullable(text) });
 
 /** The first object of a place. All other documents carry its id. */
-export interface Archive {
-  readonly archive: string;
-  readonly createdAtMs: number;
-  readonly source: SourceDescription;
-}
-
-export interface SourceDescription {
-  readonly kind: 'server' | 'sentinel' | 'cluster';
-  /** The name of the master at the sentinels. */
-  readonly name: string | null;
-}
+export type Archive = Shaped<typeof archive>;
+const archive = v.object({ archive: text, createdAtMs: count, source });
 
 /** A plain RDB file. */
-export interface SnapshotFile {
+export type SnapshotFile = Shaped<typeof snapshotFile>;
+const snapshotFile = v.object({
   /** The name in the folder of the manifest. */
-  readonly name: string;
-  readonly sizeBytes: number;
-  readonly sha256: string;
+  name: v.pipe(text, v.regex(/^\w[\w.-]*$/)),
+  sizeBytes: count,
+  sha256,
   /** The stream continues the file from here; null if no stream can. */
-  readonly position: Position | null;
+  position: v.nullable(position),
   /** The file has keys of these slots only; null if the file is as its server sent it. */
-  readonly slots: SlotRanges | null;
+  slots: v.nullable(pairs),
   /** Unless the file was filtered, as its server counted when the snapshot had begun. Early releases wrote none. */
-  readonly keys?: number;
+  keys: v.optional(count),
   /** True if a restore into the servers was incomplete, so keys may be missing. Early releases did not note it. */
-  readonly isMidRestore?: boolean;
-}
+  isMidRestore: v.optional(v.boolean()),
+});
 
 /** The source of a backup. */
-export interface Origin extends SourceDescription {
+export type Origin = Shaped<typeof origin>;
+const origin = v.object({
+  ...source.entries,
   /** Equal in the backups of one system. */
-  readonly system: string;
+  system: text,
   /** The retention with which the backup was taken. */
-  readonly keepMs: number | null;
-  readonly masters: readonly string[];
+  keepMs: v.nullable(count),
+  masters: texts,
   /** Those of the masters, replicas and sentinels. One on loopback ends with `@` and the name of the machine. */
-  readonly addresses: readonly string[];
+  addresses: texts,
   /** The replication ids, run ids and node ids of the masters. */
-  readonly ids: readonly string[];
-}
+  ids: texts,
+});
 
 /** Written after its files, so files without a manifest are no backup. */
-export interface Manifest {
-  readonly id: string;
+export type Manifest = Shaped<typeof manifest>;
+const manifest = v.object({
+  id: text,
   /** The moment of the data; with several files that of the last one. */
-  readonly atMs: number;
+  atMs: count,
   /** The files together have each key exactly once. False for the snapshot of one shard, which only a stream continues. */
-  readonly isWhole: boolean;
-  readonly files: readonly SnapshotFile[];
+  isWhole: v.boolean(),
+  files: v.array(snapshotFile),
   /** Early releases wrote none. */
-  readonly origin?: Origin;
-}
+  origin: v.optional(origin),
+});
 
-/** A history that shares the bytes up to `offset` with its parent. */
-export interface Fork extends Position {
-  readonly parent: string;
-  /** The address of the master of the new history. */
-  readonly master: string;
-  /** When the fork was first seen. */
-  readonly atMs: number;
-}
+/** `master` is the address of the history's master. */
+export type MasterPosition = Shaped<typeof masterPosition>;
+const masterPosition = v.object({ ...position.entries, master: text });
+
+/** A history that shares the bytes up to `offset` with its parent. It was first seen at `atMs`. */
+export type Fork = Shaped<typeof fork>;
+const fork = v.object({ ...masterPosition.entries, parent: text, atMs: count });
 
 /** The bytes of a history after offset `from`, up to `to`. */
-export interface StreamRange {
-  readonly replid: string;
-  readonly from: number;
-  readonly to: number;
-}
+export type StreamRange = Shaped<typeof range>;
+const range = v.object({ replid: text, from: count, to: count });
 
-/** Bytes of the stream in a segment. They begin and end between transactions. */
-export interface Piece extends StreamRange {
-  readonly sha256: string;
-  /** The offsets that had arrived at some times, in ascending order. */
-  readonly arrivals: readonly (readonly [atMs: number, offset: number])[];
-}
+/** Whole transactions of the stream in a segment. `arrivals` has ascending times, each with the offset that had arrived. */
+export type Piece = Shaped<typeof piece>;
+const piece = v.object({ ...range.entries, sha256, arrivals: pairs });
 
-export interface MasterPosition extends Position {
-  /** The address of the master. */
-  readonly master: string;
-}
-
-export interface ShardState extends MasterPosition {
+export type ShardState = Shaped<typeof shardState>;
+const shardState = v.object({
+  ...masterPosition.entries,
   /** The slots whose keys count at `offset`; null outside of a cluster. */
-  readonly slots: SlotRanges | null;
+  slots: v.nullable(pairs),
   /**
    * Slots that are moving to this shard. Their keys count at an offset that was read after the `offset` of all shards, so a
    * key that has left its source has arrived. If the source still has a key, its copy counts.
    */
-  readonly arriving: { readonly offset: number; readonly slots: SlotRanges } | null;
-}
+  arriving: v.nullable(v.object({ offset: count, slots: pairs })),
+});
 
-/** The state of all masters at a time, as they reported it. */
-export interface Checkpoint {
-  readonly atMs: number;
-  /** Checkpoints of one period follow each other closely, have the same histories, and no byte is missing between them. */
-  readonly period: string;
-  readonly shards: readonly ShardState[];
-}
+/**
+ * The state of all masters at a time, as they reported it. Checkpoints of one period follow each other closely, have the same
+ * histories, and no byte is missing between them.
+ */
+export type Checkpoint = Shaped<typeof checkpoint>;
+const checkpoint = v.object({ atMs: count, period: text, shards: v.array(shardState) });
 
 /** A command that emptied databases. Its offset is the one before its transaction. */
-export interface Mark extends Position {
+export type Mark = Shaped<typeof mark>;
+const mark = v.object({
+  ...position.entries,
   /** When the command arrived. A restore to the millisecond before has all earlier writes, and not this one. */
-  readonly atMs: number;
-  readonly command: 'FLUSHALL' | 'FLUSHDB';
+  atMs: count,
+  command: v.picklist(['FLUSHALL', 'FLUSHDB']),
   /** Null for FLUSHALL, and if the stream has not named its database yet. */
-  readonly database: number | null;
-}
+  database: v.nullable(count),
+});
 
 /** A restore into the servers has set or deleted its marker. The data of the moments between the two are incomplete. */
-export interface RestoreMark {
-  readonly atMs: number;
-  readonly isEnd: boolean;
-}
+export type RestoreMark = Shaped<typeof restoreMark>;
+const restoreMark = v.object({ atMs: count, isEnd: v.boolean() });
 
-/** A few seconds of all shards. The bytes of the pieces follow the header in the same order. */
-export interface SegmentHeader {
-  readonly pieces: readonly Piece[];
-  /** Begins with the last checkpoint of the writer's previous segment, if the period goes on. */
-  readonly checkpoints: readonly Checkpoint[];
-  readonly forks: readonly Fork[];
-  readonly marks: readonly Mark[];
-  readonly restores?: readonly RestoreMark[];
-}
+const events = { forks: v.array(fork), marks: v.array(mark), restores: v.optional(v.array(restoreMark)) };
 
-/** A part of a period. */
-export interface Span {
-  readonly period: string;
-  readonly fromMs: number;
-  readonly toMs: number;
-  /** The positions that a restore to `toMs` needs. */
-  readonly ends: readonly MasterPosition[];
-}
+/**
+ * A few seconds of all shards. The bytes of the pieces follow the header in the same order. The checkpoints begin with the last
+ * one of the writer's previous segment, if the period goes on.
+ */
+export type SegmentHeader = Shaped<typeof segment>;
+const segment = v.object({ pieces: v.array(piece), checkpoints: v.array(checkpoint), ...events });
+
+/** A part of a period. A restore to `toMs` needs the positions in `ends`. */
+export type Span = Shaped<typeof span>;
+const span = v.object({ period: text, fromMs: count, toMs: count, ends: v.array(masterPosition) });
 
 /** The contents of the segments whose names are greater than `after`, up to `through`. An index stores one. */
-export interface Summary {
-  readonly after: string;
-  readonly through: string;
-  readonly ranges: readonly StreamRange[];
-  readonly spans: readonly Span[];
-  readonly forks: readonly Fork[];
-  readonly marks: readonly Mark[];
-  readonly restores?: readonly RestoreMark[];
-}
-
-const text = v.string();
-const pair = v.strictTuple([count, count]);
-const sha256 = v.pipe(text, v.regex(/^[0-9a-f]{64}$/));
-const slots = v.array(pair);
-const position = { replid: text, offset: count };
-const masterPosition = { ...position, master: text };
-const range = { replid: text, from: count, to: count };
-const forks = v.array(v.object({ ...masterPosition, parent: text, atMs: count }));
-const marks = v.array(
-  v.object({
-    ...position,
-    atMs: count,
-    command: v.picklist(['FLUSHALL', 'FLUSHDB']),
-    database: v.nullable(count),
-  }),
-);
-const restores = v.optional(v.array(v.object({ atMs: count, isEnd: v.boolean() })));
-
-const source = { kind: v.picklist(['server', 'sentinel', 'cluster']), name: v.nullable(text) };
-const texts = v.array(text);
-
-export const isArchive: Shape<Archive> = v.object({
-  archive: text,
-  createdAtMs: count,
-  source: v.object(source),
-});
-
-export const isManifest: Shape<Manifest> = v.object({
-  id: text,
-  atMs: count,
-  isWhole: v.boolean(),
-  files: v.array(
-    v.object({
-      name: v.pipe(text, v.regex(/^\w[\w.-]*$/)),
-      sizeBytes: count,
-      sha256,
-      position: v.nullable(v.object(position)),
-      slots: v.nullable(slots),
-      keys: v.optional(count),
-      isMidRestore: v.optional(v.boolean()),
-    }),
-  ),
-  origin: v.optional(
-    v.object({
-      ...source,
-      system: text,
-      keepMs: v.nullable(count),
-      masters: texts,
-      addresses: texts,
-      ids: texts,
-    }),
-  ),
-});
-
-const shardState = v.object({
-  ...masterPosition,
-  slots: v.nullable(slots),
-  arriving: v.nullable(v.object({ offset: count, slots })),
-});
-
-export const isSegmentHeader: Shape<SegmentHeader> = v.object({
-  pieces: v.array(v.object({ ...range, sha256, arrivals: v.array(pair) })),
-  checkpoints: v.array(v.object({ atMs: count, period: text, shards: v.array(shardState) })),
-  forks,
-  marks,
-  restores,
-});
-
-export const isSummary: Shape<Summary> = v.object({
+export type Summary = Shaped<typeof index>;
+const index = v.object({
   after: text,
   through: text,
-  ranges: v.array(v.object(range)),
-  spans: v.array(
-    v.object({
-      period: text,
-      fromMs: count,
-      toMs: count,
-      ends: v.array(v.object(masterPosition)),
-    }),
-  ),
-  forks,
-  marks,
-  restores,
+  ranges: v.array(range),
+  spans: v.array(span),
+  ...events,
 });
+
+export const DOCUMENTS = { archive, manifest, segment, index };

@@ -16,7 +16,7 @@ import { momentAtOrBefore, timelineOf, type Timeline, type Window } from '../for
 import type { Manifest, Mark, RestoreMark } from '../format/types.js';
 import { inParallel } from '../../platform/in-parallel.js';
 import type { Place } from '../place.js';
-import { walk } from '../restoring/dataset.js';
+import { walkPart } from '../restoring/dataset.js';
 import { RestoreError } from '../restoring/errors.js';
 
 const MOST_COUNTED_BYTES = 64 * 1024;
@@ -25,15 +25,10 @@ export const MID_RESTORE_TEXT =
   'was taken during an incomplete restore, so keys may be missing, and it replaces no complete backup. ' +
   `Finish that restore, or delete the key ${MARKER_KEY} if the data are right`;
 
-export interface Restore extends RestoreMark {
-  /** The last restorable moment before it; null without one. */
-  readonly beforeMs: number | null;
-}
-
-export interface Flush extends Mark {
-  /** The last restorable moment before it; null without one. A flush that blocks its master for long lies in a gap. */
-  readonly beforeMs: number | null;
-}
+/** With the last restorable moment before it; null without one. A flush that blocks its master for long lies in a gap. */
+type Placed<Event> = Event & { readonly beforeMs: number | null };
+export type Restore = Placed<RestoreMark>;
+export type Flush = Placed<Mark>;
 
 export interface Overview extends Timeline {
   readonly marks: readonly Flush[];
@@ -103,12 +98,7 @@ function endsMidRestore({ manifests, summaries }: Contents): boolean {
 async function withKeys(place: Place, manifest: Manifest): Promise<Manifest> {
   const files = await inParallel(snapshotsOf(manifest), 1, async (file) => {
     if (file.keys !== undefined || file.sizeBytes > MOST_COUNTED_BYTES) return file;
-    const parts = [{ name: file.name, slots: null, isChecked: true, read: () => readSnapshot(place, file) }];
-    const counting = walk(
-      { identity: '', timeMs: null, parts },
-      { pattern: null, nowMs: -Infinity },
-      { onEntry: () => undefined },
-    );
+    const counting = walkPart({ name: file.name, isChecked: true, read: () => readSnapshot(place, file) });
     // A verification tells what is wrong with a file that cannot be counted.
     const isFault = (error: unknown): boolean =>
       error instanceof BackupError || error instanceof RestoreError;

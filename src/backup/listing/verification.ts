@@ -9,12 +9,10 @@ import { readSnapshot, type StoredSnapshot } from '../format/snapshots.js';
 import { inParallel } from '../../platform/in-parallel.js';
 import type { Place } from '../place.js';
 import { replay } from '../restoring/archive-source.js';
-import { walk } from '../restoring/dataset.js';
+import { walkPart } from '../restoring/dataset.js';
 import { RestoreError } from '../restoring/errors.js';
 import { decode } from '../restoring/target-checks.js';
 import type { Overview } from './overview.js';
-
-const ALL_KEYS = { pattern: null, nowMs: -Infinity };
 
 export class Verification {
   readonly problems = new Set<string>();
@@ -63,10 +61,8 @@ export class Verification {
 
   private async decodeSnapshot(snapshot: StoredSnapshot): Promise<void> {
     const name = snapshotName(snapshot.id, snapshot.name);
-    const part = { name, slots: null, isChecked: false, read: () => readSnapshot(this.place, snapshot) };
-    const { hasMarker } = await walk({ identity: '', timeMs: null, parts: [part] }, ALL_KEYS, {
-      onEntry: decode,
-    });
+    const part = { name, isChecked: false, read: () => readSnapshot(this.place, snapshot) };
+    const { hasMarker } = await walkPart(part, decode);
     // The listing cannot mark the backups of early releases.
     if (hasMarker && snapshot.isMidRestore !== true)
       this.problems.add(`${name} was taken during an incomplete restore, so keys may be missing.`);

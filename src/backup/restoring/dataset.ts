@@ -49,7 +49,7 @@ export interface Selection {
 export interface Visitor {
   onEntry(entry: RawEntry): void;
   /** Called after each chunk. The walk waits for it. */
-  afterChunk?(): Promise<void>;
+  afterChunk?(): Promise<unknown> | void;
 }
 
 /** The result of a walk. Keys that the pattern leaves out are not counted. */
@@ -71,7 +71,7 @@ export class Contents {
 
 /** Passes the selected keys to a visitor. @param contents grows during the walk @throws RestoreError */
 export async function walk(
-  dataset: Dataset,
+  dataset: Pick<Dataset, 'parts' | 'isMidRestore'>,
   selection: Selection,
   visitor: Visitor,
   contents = new Contents(),
@@ -99,6 +99,15 @@ export async function walk(
     contents.hasChecksums &&= part.isChecked || scanner.hasChecksum;
   }
   return contents;
+}
+
+/** Walks one snapshot, also over its expired keys. @throws RestoreError */
+export function walkPart(
+  part: Omit<Part, 'slots'>,
+  onEntry: Visitor['onEntry'] = () => undefined,
+  pattern: string | null = null,
+): Promise<Contents> {
+  return walk({ parts: [{ ...part, slots: null }] }, { pattern, nowMs: -Infinity }, { onEntry });
 }
 
 /** For a second walk, which need not calculate the checksums of the snapshots again. */

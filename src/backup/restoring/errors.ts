@@ -20,3 +20,7 @@ export class RestoreError extends Error {
     super(message);
   }
 }
+
+export function unfit(reason: string): never {
+  throw new RestoreError('UNFIT', reason);
+}

@@ -2,8 +2,9 @@
 import { dirname } from 'node:path';
 import { RawWriter } from '../../persistence/rdb/raw-writer.js';
 import { writeFunction } from '../../persistence/rdb/writer.js';
-import { giveToOwnerOf, PRIVATE_FILE_MODE } from '../../platform/node/owners.js';
-import type { FileHandle, Platform } from '../../platform/platform.js';
+import { maxOf } from '../../platform/arrays.js';
+import type { FileHandle } from '../../platform/platform.js';
+import { PRIVATE_FILE_MODE, type StoragePlatform } from '../../platform/storage.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import {
   removeLeftovers,
@@ -15,19 +16,14 @@ import { dialectOf } from '../../rdb/dialect.js';
 import { DEFAULT_RDB_VERSION } from '../../rdb/format.js';
 import { magicOf } from '../../rdb/magic.js';
 import { versionOf } from '../../persistence/rdb/conversion.js';
-import { asChecked, Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
-import { RestoreError } from './errors.js';
-import {
-  refuseIncomplete,
-  type RestoreObserver,
-  type RestoreRequest,
-  type RestoreResult,
-} from './request.js';
-import { decode } from './target-checks.js';
+import { asChecked, Contents, walk } from './dataset.js';
+import { RestoreError, unfit } from './errors.js';
+import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
+import { checkDataset } from './target-checks.js';
 
 /** @throws RestoreError */
 export async function restoreToFile(
-  platform: Platform,
+  platform: StoragePlatform,
   path: string,
   request: RestoreRequest,
   observer: RestoreObserver,
@@ -37,17 +33,21 @@ export async function restoreToFile(
   const dataset = await request.source.open(request.untilMs);
   // The file keeps expired keys. The server that loads it decides by its own clock.
   const selection = { pattern: request.pattern, nowMs: -Infinity };
-  const contents = new Contents();
-  const version = await checkVersion(dataset, selection, contents, observer);
-  refuseIncomplete(request, contents);
+  const versions = new Set<number>([DEFAULT_RDB_VERSION]);
+  const contents = await checkDataset(request, observer, dataset, selection, (entry) =>
+    versions.add(versionOf(entry)),
+  );
+  const dialects = [...versions].map(dialectOf);
+  if (dialects.includes('redis') && dialects.includes('valkey'))
+    unfit('the backup has types of both Redis and Valkey, which no file holds. Restore it into a server.');
   if (!request.isDryRun) {
     await publish(platform, path, async (file) => {
       const [written, writer] = [new Contents(), new RawWriter()];
-      writer.output.rawText(magicOf(version));
+      writer.output.rawText(magicOf(maxOf(versions)));
       for (const source of contents.functions.values()) writeFunction(writer.output, source);
-      const afterChunk = (): Promise<void> => {
+      const afterChunk = (): void => {
         file.writeSync(writer.take());
-        return Promise.resolve(observer.onProgress(written, contents));
+        observer.onProgress(written, contents);
       };
       await walk(
         asChecked(dataset),
@@ -61,31 +61,8 @@ export async function restoreToFile(
   return { timeMs: dataset.timeMs, contents, targets: [path], replacedKeys: 0, isRepeated: false };
 }
 
-/** Reads the whole dataset, and returns the version that it needs. */
-async function checkVersion(
-  dataset: Dataset,
-  selection: Selection,
-  contents: Contents,
-  observer: RestoreObserver,
-): Promise<number> {
-  const versions = new Set<number>([DEFAULT_RDB_VERSION]);
-  const visitor: Visitor = {
-    onEntry: (entry) => void versions.add(versionOf(entry)),
-    afterChunk: () => Promise.resolve(observer.onProgress(contents, null)),
-  };
-  await walk(dataset, selection, visitor, contents);
-  if (!contents.hasChecksums) await walk(dataset, selection, { onEntry: decode });
-  const dialects = [...versions].map(dialectOf);
-  if (dialects.includes('redis') && dialects.includes('valkey'))
-    throw new RestoreError(
-      'UNFIT',
-      'the backup has types of both Redis and Valkey, which no file holds. Restore it into a server.',
-    );
-  return [...versions].reduce((a, b) => Math.max(a, b));
-}
-
 async function publish(
-  platform: Platform,
+  platform: StoragePlatform,
   path: string,
   write: (file: FileHandle) => Promise<void>,
 ): Promise<void> {
@@ -102,7 +79,7 @@ async function publish(
         file.close((error) => (error === null ? resolve() : reject(error))),
       );
     }
-    await giveToOwnerOf(dirname(path), temporary);
+    await platform.storage.giveToOwnerOf(dirname(path), temporary);
     disk.publishFileSync(temporary, path);
   } catch (error) {
     if (disk.statusSync(temporary) !== null) disk.unlinkSync(temporary);

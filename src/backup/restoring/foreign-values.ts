@@ -23,10 +23,13 @@ export class ForeignValues {
         if (!isForeign(entry.type)) return writer.copy(entry);
         const bytes = Buffer.from(entry.bytes.subarray(entry.valueStart, entry.end));
         const index = this.values.push({ type: entry.type, bytes }) - 1;
-        writer.beginEntry(entry.database, entry.expiresAtMs);
-        writer.output.byte(ValueTypeCode.String);
-        writer.output.string(entry.keyText);
-        writer.output.string(this.prefix + String(index).padStart(INDEX_DIGITS, '0'));
+        const output = writer.beginValue(
+          entry.database,
+          entry.expiresAtMs,
+          ValueTypeCode.String,
+          entry.keyText,
+        );
+        output.string(this.prefix + String(index).padStart(INDEX_DIGITS, '0'));
       },
     });
   }
@@ -41,10 +44,8 @@ export class ForeignValues {
         const name = mayBeName ? entry.bytes.latin1Slice(entry.end - length, entry.end) : '';
         if (!name.startsWith(this.prefix)) return writer.copy(entry);
         const { type, bytes } = this.values[Number(name.slice(-INDEX_DIGITS))];
-        writer.beginEntry(entry.database, entry.expiresAtMs);
-        writer.output.byte(type);
-        writer.output.string(entry.keyText);
-        writer.output.raw(bytes);
+        const output = writer.beginValue(entry.database, entry.expiresAtMs, type, entry.keyText);
+        output.raw(bytes);
       },
     });
   }

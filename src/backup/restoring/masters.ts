@@ -1,13 +1,13 @@
 /** The connections to the present masters of a server, a Sentinel group or a cluster. */
 import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
-import { infoFields, type InfoFields } from '../../client/info.js';
+import type { InfoFields } from '../../client/info.js';
 import { keySlot, SLOT_COUNT } from '../../resp/key-slot.js';
 import { hasCode } from '../errors.js';
 import type { Masters as MasterFinder, Source as RestoreTarget } from '../taking/masters.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
 import { NO_OWNER, ownersOf } from '../../client/slot-owners.js';
 import { RestoreError } from './errors.js';
-import { TargetLink, textOf } from './target-link.js';
+import { TargetLink } from './target-link.js';
 
 export type { MasterFinder, RestoreTarget };
 
@@ -45,7 +45,7 @@ export class Masters {
         const link = await TargetLink.open(finder.servers, address).catch(unavailable);
         const info = new Map<string, string>();
         masters.all.push({ address, link, slot: masters.indexBySlot.indexOf(index), info });
-        for (const [name, value] of infoFields(textOf(await link.call('INFO')))) info.set(name, value);
+        for (const [name, value] of await link.info()) info.set(name, value);
       }
       return masters;
     } catch (error) {
@@ -95,7 +95,7 @@ function unavailable(error: unknown): never {
 
 /** A proxy keeps the connection over a failover, so only the server behind it can tell of one. */
 export async function expectSameHistory({ link, info }: Pick<Master, 'link' | 'info'>): Promise<void> {
-  const now = infoFields(textOf(await link.call('INFO', 'server', 'replication')));
+  const now = await link.info('server', 'replication');
   const isSame = (field: string): boolean => now.get(field) === info.get(field);
   // A master takes a new id without a fork when it makes or frees its backlog.
   const hasForked = !isSame('master_replid') && now.get('second_repl_offset') !== '-1';

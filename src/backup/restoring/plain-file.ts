@@ -2,39 +2,34 @@
 import { fileBlocks } from '../../check/file-blocks.js';
 import type { RawEntry } from '../../persistence/rdb/entry-scanner.js';
 import { isError } from '../../platform/is-error.js';
-import { spool, uncompressed } from '../../platform/node/input-streams.js';
-import type { Disk } from '../../platform/platform.js';
+import type { StoragePlatform } from '../../platform/storage.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import { quoteBytes } from '../../resp/ascii.js';
 import { BytesMap } from '../../resp/bytes-map.js';
 import { SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
-import { walk, type Part, type Selection, type Source } from './dataset.js';
+import { walkPart, type Part, type Source } from './dataset.js';
 import { RestoreError } from './errors.js';
 
 /** The search for repeated keys reads the files again for each so many keys, which bounds its memory. */
 const KEYS_AT_ONCE = 2_000_000;
 
 /** @param paths `-` is standard input @param pattern only keys that match it must differ between the files */
-export function plainFiles(disk: Disk, paths: readonly string[], pattern: string | null = null): Source {
+export function plainFiles(
+  platform: StoragePlatform,
+  paths: readonly string[],
+  pattern: string | null = null,
+): Source {
+  const names = paths.map((path) => platform.disk.absolutePath(path));
   return {
-    name: paths
-      .map((path) => disk.absolutePath(path))
-      .sort()
-      .join('\n'),
+    name: names.sort().join('\n'),
     async open(untilMs) {
       if (untilMs !== null)
         throw new RestoreError('SOURCE', `${paths[0]} holds one moment only. Leave out --until.`);
       const parts: FilePart[] = [];
-      for (const path of paths) parts.push(await partOf(disk, path));
-      if (parts.length > 1) await refuseRepetitions(parts, { pattern, nowMs: -Infinity });
-      return {
-        identity: parts
-          .map(({ version }) => version)
-          .sort()
-          .join(' '),
-        timeMs: null,
-        parts,
-      };
+      for (const path of paths) parts.push(await partOf(platform, path));
+      if (parts.length > 1) await refuseRepetitions(parts, pattern);
+      const versions = parts.map(({ version }) => version);
+      return { identity: versions.sort().join(' '), timeMs: null, parts };
     },
   };
 }
@@ -43,7 +38,7 @@ interface FilePart extends Part {
   readonly version: string;
 }
 
-async function partOf(disk: Disk, path: string): Promise<FilePart> {
+async function partOf({ disk, storage }: StoragePlatform, path: string): Promise<FilePart> {
   const name = path === '-' ? 'The standard input' : path;
   const explain = (error: unknown): never => {
     const isCompression = isError(error) && 'code' in error && String(error.code).startsWith('Z_');
@@ -52,7 +47,7 @@ async function partOf(disk: Disk, path: string): Promise<FilePart> {
   };
   // A restore reads its source twice, and a pipe can be read only once.
   const isPipe = path === '-' || disk.statusSync(path)?.isFile === false;
-  const copy = isPipe ? await spool(path).catch(explain) : null;
+  const copy = isPipe ? await storage.spool(path).catch(explain) : null;
   const version = copy?.sha256 ?? disk.versionSync(path);
   if (version === null) throw new RestoreError('SOURCE', `${path}: No such file or directory`);
   async function* read(): AsyncIterable<Buffer> {
@@ -60,7 +55,7 @@ async function partOf(disk: Disk, path: string): Promise<FilePart> {
     if (copy === null && disk.versionSync(path) !== version)
       throw new RestoreError('SOURCE', `${path} has changed during the restore`);
     try {
-      yield* uncompressed(copy?.read() ?? fileBlocks(disk, path));
+      yield* storage.uncompressed(copy?.read() ?? fileBlocks(disk, path));
     } catch (error) {
       explain(error);
     }
@@ -69,15 +64,14 @@ async function partOf(disk: Disk, path: string): Promise<FilePart> {
 }
 
 /** Only the keys of slots that several files have are compared. The files of a cluster have few of them. */
-async function refuseRepetitions(parts: readonly Part[], selection: Selection): Promise<void> {
+async function refuseRepetitions(parts: readonly Part[], pattern: string | null): Promise<void> {
   const slotOf = ({ key }: RawEntry): number => slotOfRange(key.bytes, key.start, key.end);
-  const walkPart = (part: Part, onEntry: (entry: RawEntry) => void) =>
-    walk({ identity: '', timeMs: null, parts: [part] }, selection, { onEntry });
+  const walk = (part: Part, onEntry: (entry: RawEntry) => void) => walkPart(part, onEntry, pattern);
   const [keyCounts, partCounts] = [new Float64Array(SLOT_COUNT), new Float64Array(SLOT_COUNT)];
   const libraries = new Map<string, string>();
   for (const part of parts) {
     const has = new Uint8Array(SLOT_COUNT);
-    const { functions } = await walkPart(part, (entry) => {
+    const { functions } = await walk(part, (entry) => {
       const slot = slotOf(entry);
       keyCounts[slot]++;
       has[slot] = 1;
@@ -97,7 +91,7 @@ async function refuseRepetitions(parts: readonly Part[], selection: Selection): 
     for (; end < SLOT_COUNT && count < KEYS_AT_ONCE; end++) if (partCounts[end] > 1) count += keyCounts[end];
     const owners = new BytesMap<Part>();
     for (const part of count === 0 ? [] : parts)
-      await walkPart({ ...part, isChecked: true }, (entry) => {
+      await walk({ ...part, isChecked: true }, (entry) => {
         const slot = slotOf(entry);
         if (slot < first || slot >= end || partCounts[slot] < 2) return;
         const { database, keyText } = entry;

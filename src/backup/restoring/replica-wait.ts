@@ -1,5 +1,4 @@
 /** Waits until the replicas of a master have the data of a restore. Until then a failover could lose them. */
-import { infoFields } from '../../client/info.js';
 import { counted } from '../../monitoring/format.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { delay } from '../../platform/delay.js';
@@ -28,7 +27,7 @@ export async function waitForReplicas(
     if (reply.type === 'error') await delay(timers, ROUND_MS);
     else if (Number(textOf(reply)) >= wanted.size) return;
     await expectSameHistory({ link, info });
-    const now = infoFields(textOf(await link.call('INFO', 'replication')));
+    const now = await link.info('replication');
     goal ??= Number(now.get('master_repl_offset'));
     const confirmed = new Set<string>();
     let isCopying = false;

@@ -1,7 +1,5 @@
 /** The input and the result of a restore, whatever its target. */
-import { MARKER_KEY } from '../format/restore-marker.js';
 import type { Contents, Source } from './dataset.js';
-import { RestoreError } from './errors.js';
 
 export interface RestoreRequest {
   readonly source: Source;
@@ -13,16 +11,6 @@ export interface RestoreRequest {
   readonly isDryRun: boolean;
   /** Data that were backed up during an incomplete restore are taken as they are. */
   readonly allowsIncomplete?: boolean;
-}
-
-/** @throws RestoreError */
-export function refuseIncomplete({ allowsIncomplete }: RestoreRequest, { hasMarker }: Contents): void {
-  if (!hasMarker || allowsIncomplete === true) return;
-  throw new RestoreError(
-    'SOURCE',
-    `these data were backed up during an incomplete restore (the key ${MARKER_KEY} marks it), so keys may be missing. ` +
-      'Choose a moment before or after that restore; vedette backups lists them. With --allow-incomplete they are restored as they are.',
-  );
 }
 
 export interface RestoreObserver {

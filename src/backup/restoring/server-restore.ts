@@ -5,7 +5,7 @@
  * The dataset is read twice: once to check it, and once to send it. A marker key in the target names the restore until it is
  * complete. The same restore may therefore run again on its own remains.
  */
-import { infoFields } from '../../client/info.js';
+import { keyCountIn } from '../../client/info.js';
 import { counted } from '../../monitoring/format.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { encodeFunctionsPayload } from '../../persistence/rdb/dump-payload.js';
@@ -15,26 +15,20 @@ import { hasCode } from '../errors.js';
 import { findMasters } from '../taking/masters.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
-import { RestoreError } from './errors.js';
+import { RestoreError, unfit } from './errors.js';
 import { KeySender } from './key-sender.js';
 import { textOf, type TargetLink } from './target-link.js';
 import { Masters, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
 import { waitForReplicas } from './replica-wait.js';
-import {
-  refuseIncomplete,
-  type RestoreObserver,
-  type RestoreRequest,
-  type RestoreResult,
-} from './request.js';
+import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
 import {
   acceptedVersions,
   checkDataset,
   checkMaster,
   checkMemory,
-  countKeys,
   isFull,
   scanKeys,
-  type Needs,
+  Needs,
 } from './target-checks.js';
 import { checkCommands, checkDatasetKeys, checkKeys, hasKeyPatterns, SOME_KEY } from './target-rights.js';
 
@@ -67,12 +61,9 @@ export class ServerRestore {
 
   /** @throws RestoreError, BackupError */
   async run(): Promise<RestoreResult> {
-    const finder = await findMasters(this.platform, this.target);
-    try {
-      return await this.checkAndWrite(finder);
-    } finally {
-      finder.close();
-    }
+    return await closing(await findMasters(this.platform, this.target), (finder) =>
+      this.checkAndWrite(finder),
+    );
   }
 
   private async checkAndWrite(finder: MasterFinder): Promise<RestoreResult> {
@@ -90,11 +81,9 @@ export class ServerRestore {
     const isRepeated = marker === this.markerOf(dataset);
     const needsEmptyTarget = !isRepeated && !request.replaces;
     if (needsEmptyTarget) refuseData(first, request.pattern);
-    const isCluster = finder.description.kind === 'cluster';
-    const checked = await checkDataset(dataset, this.selection, { versions, isCluster }, (read) =>
-      observer.onProgress(read, null),
-    );
-    refuseIncomplete(request, checked.contents);
+    const checked = new Needs(versions, finder.description.kind === 'cluster');
+    const add = checked.add.bind(checked);
+    await checkDataset(request, observer, dataset, this.selection, add, checked.contents);
     // The check may take long. Meanwhile masters change, idle connections time out, and clients write.
     return await closing(await this.reopen(finder, 0), async (masters) => {
       if (first.libraries + checked.contents.functions.size > 0)
@@ -283,15 +272,11 @@ export class ServerRestore {
   }
 }
 
-async function closing<Result>(
-  masters: Masters,
-  use: (masters: Masters) => Promise<Result>,
+function closing<Open extends { close(): void }, Result>(
+  open: Open,
+  use: (open: Open) => Promise<Result>,
 ): Promise<Result> {
-  try {
-    return await use(masters);
-  } finally {
-    masters.close();
-  }
+  return use(open).finally(() => open.close());
 }
 
 function isPassing(error: unknown): error is RestoreError {
@@ -301,6 +286,10 @@ function isPassing(error: unknown): error is RestoreError {
 /** Empty without a marker. */
 async function readMarker(masters: Masters): Promise<string> {
   return textOf(await masters.linkOf(MARKER_KEY).call('GET', MARKER_KEY));
+}
+
+async function countKeys(link: TargetLink): Promise<number> {
+  return keyCountIn(await link.info('keyspace'));
 }
 
 function countLibraries(link: TargetLink): Promise<number> {
@@ -315,14 +304,11 @@ function refuseData({ keys, libraries }: PresentData, pattern: string | null): v
 }
 
 async function infoNumber(link: TargetLink, section: string, field: string): Promise<number> {
-  return Number(infoFields(textOf(await link.call('INFO', section))).get(field) ?? 0);
+  return Number((await link.info(section)).get(field) ?? 0);
 }
 
 async function refuseEvictions({ link, info }: Master): Promise<void> {
   const evicted = (await infoNumber(link, 'stats', 'evicted_keys')) - Number(info.get('evicted_keys'));
   if (evicted > 0)
-    throw new RestoreError(
-      'UNFIT',
-      `${link.name} has evicted ${counted(evicted, 'key')}, because its maxmemory is too small`,
-    );
+    unfit(`${link.name} has evicted ${counted(evicted, 'key')}, because its maxmemory is too small`);
 }

@@ -1,5 +1,5 @@
 /** The checks before a restore changes anything: the dataset is whole, and the masters can hold it. */
-import { infoFields, keyCountsIn, type InfoFields } from '../../client/info.js';
+import { keyCountsIn, type InfoFields } from '../../client/info.js';
 import { formatBytes } from '../../monitoring/format.js';
 import { withFooter } from '../../persistence/rdb/dump-payload.js';
 import { NEWEST_CLASSIC_VERSION, VALKEY_VERSION } from '../../rdb/dialect.js';
@@ -12,9 +12,10 @@ import { Conversion, isForeign, withValue } from '../../persistence/rdb/conversi
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
 import type { RawEntry } from '../../persistence/rdb/entry-scanner.js';
-import { RestoreError } from './errors.js';
+import { RestoreError, unfit } from './errors.js';
 import { isSentPlain, payloadOf } from './key-sender.js';
 import { MemoryNeed } from './memory-need.js';
+import type { RestoreObserver, RestoreRequest } from './request.js';
 import { SOME_KEY, unusedKey } from './target-rights.js';
 import { itemsOf, textOf, type TargetLink } from './target-link.js';
 import type { Master, Masters } from './masters.js';
@@ -47,12 +48,19 @@ export class Needs {
   longestWordBytes = 0;
   /** The keys that cannot expire. */
   lastingKeys = 0;
+  readonly conversion: Conversion;
 
-  constructor(readonly conversion: Conversion) {}
+  /** @param versions see {@link acceptedVersions} */
+  constructor(
+    versions: readonly number[],
+    private readonly isCluster: boolean,
+  ) {
+    this.conversion = new Conversion(versions, unfit);
+  }
 
-  add(slot: number, entry: RawEntry): void {
+  add(entry: RawEntry): void {
     const { conversion, samples } = this;
-    this.memory.add(slot, entry);
+    this.memory.add(this.isCluster ? slotOfRange(entry.key.bytes, entry.key.start, entry.key.end) : 0, entry);
     if (!conversion.isAcceptedAsItIs(entry)) return this.addConverted(entry);
     if (entry.expiresAtMs === -1) this.lastingKeys++;
     this.addWord(isSentPlain(entry) ? entry.stringBytes : 1 + entry.end - entry.valueStart + FOOTER_BYTES);
@@ -93,26 +101,28 @@ export class Needs {
   }
 }
 
-/** Reads the whole dataset. @param versions see {@link acceptedVersions} @throws RestoreError */
+/** Reads the whole dataset, and refuses a damaged or incomplete one. @throws RestoreError */
 export async function checkDataset(
+  request: RestoreRequest,
+  observer: RestoreObserver,
   dataset: Dataset,
   selection: Selection,
-  { versions, isCluster }: { readonly versions: readonly number[]; readonly isCluster: boolean },
-  onProgress: (contents: Contents) => void,
-): Promise<Needs> {
-  const needs = new Needs(
-    new Conversion(versions, (reason) => {
-      throw new RestoreError('UNFIT', reason);
-    }),
+  onEntry: Visitor['onEntry'],
+  contents = new Contents(),
+): Promise<Contents> {
+  await walk(
+    dataset,
+    selection,
+    { onEntry, afterChunk: () => observer.onProgress(contents, null) },
+    contents,
   );
-  const visitor: Visitor = {
-    onEntry: (entry) =>
-      needs.add(isCluster ? slotOfRange(entry.key.bytes, entry.key.start, entry.key.end) : 0, entry),
-    afterChunk: () => Promise.resolve(onProgress(needs.contents)),
-  };
-  await walk(dataset, selection, visitor, needs.contents);
-  if (!needs.contents.hasChecksums) await walk(dataset, selection, { onEntry: decode });
-  return needs;
+  if (!contents.hasChecksums) await walk(dataset, selection, { onEntry: decode });
+  if (!contents.hasMarker || request.allowsIncomplete === true) return contents;
+  throw new RestoreError(
+    'SOURCE',
+    `these data were backed up during an incomplete restore (the key ${MARKER_KEY} marks it), so keys may be missing. ` +
+      'Choose a moment before or after that restore; vedette backups lists them. With --allow-incomplete they are restored as they are.',
+  );
 }
 
 /** Checks that a master can hold the types, the databases and the longest value. @throws RestoreError */
@@ -124,10 +134,7 @@ export async function checkMaster(
   if (slot === -1) return;
   for (const [type, { key, payload }] of samples) {
     if (await accepts(master, payload)) continue;
-    throw new RestoreError(
-      'UNFIT',
-      `the key ${quoteBytes(key)} has the type ${type}, which ${link.name} cannot hold`,
-    );
+    unfit(`the key ${quoteBytes(key)} has the type ${type}, which ${link.name} cannot hold`);
   }
   for (const database of [...contents.databases].filter((index) => index > 0)) {
     const [reply] = await link.askAll([
@@ -135,27 +142,22 @@ export async function checkMaster(
       ['SELECT', '0'],
     ]);
     if (reply.type === 'error')
-      throw new RestoreError(
-        'UNFIT',
-        `the backup has keys in database ${database}, and ${link.refusal(reply.text, 'it').message}`,
-      );
+      unfit(`the backup has keys in database ${database}, and ${link.refusal(reply.text, 'it').message}`);
   }
   if (longestWordBytes > LEAST_BULK_LIMIT_BYTES) await checkLength(link, longestWordBytes);
 }
 
 async function checkLength(link: TargetLink, bytes: number): Promise<void> {
-  const unfit = (reason: string): never => {
-    throw new RestoreError('UNFIT', `the backup has a value of ${formatBytes(bytes)}, and ${reason}`);
-  };
+  const refuse = (reason: string) => unfit(`the backup has a value of ${formatBytes(bytes)}, and ${reason}`);
   for (const name of ['proto-max-bulk-len', 'client-query-buffer-limit']) {
     const limitBytes = Number(textOf(itemsOf(await link.ask(['CONFIG', 'GET', name])).at(1)));
-    if (limitBytes > 0 && limitBytes < bytes) unfit(`${name} of ${link.name} is ${formatBytes(limitBytes)}`);
+    if (limitBytes > 0 && limitBytes < bytes) refuse(`${name} of ${link.name} is ${formatBytes(limitBytes)}`);
     if (limitBytes > 0) continue;
     // Hosted servers deny CONFIG. A server closes the connection after a word that is too long, and PING takes only one word.
     await link
       .ask(['PING', 'x'.repeat(bytes), ''])
       .then(() => link.call('PING'))
-      .catch(() => unfit(`${link.name} does not take so long a word`));
+      .catch(() => refuse(`${link.name} does not take so long a word`));
     return;
   }
 }
@@ -186,7 +188,7 @@ export async function checkMemory(
       pattern === null ? 0 : number('used_memory') - ownBytes - (await bytesOfKeys(link, pattern));
     if (neededBytes + Math.max(0, otherBytes) <= limitBytes) return;
     const sizes = `${formatBytes(neededBytes + Math.max(0, otherBytes))} at ${link.name}, and ${limit} there is ${formatBytes(limitBytes)}`;
-    throw new RestoreError('UNFIT', `the data need about ${sizes}`);
+    unfit(`the data need about ${sizes}`);
   });
 }
 
@@ -222,7 +224,7 @@ export async function acceptedVersions(masters: Masters): Promise<number[]> {
       if (!isFull(error)) throw error;
       return versionsByName(master.info);
     }
-    if (accepted.length === 0) throw new RestoreError('UNFIT', `${master.link.name} is older than Redis 7.0`);
+    if (accepted.length === 0) unfit(`${master.link.name} is older than Redis 7.0`);
     return accepted;
   });
   return lists[0].filter((version) => lists.every((list) => list.includes(version)));
@@ -248,15 +250,6 @@ export function isFull(error: unknown): boolean {
   return error instanceof RestoreError && error.message.includes(': OOM ');
 }
 
-export async function countKeys(link: TargetLink): Promise<number> {
-  return [...(await keyCounts(link)).values()].reduce((sum, count) => sum + count, 0);
-}
-
-/** The numbers of keys by database. */
-async function keyCounts(link: TargetLink): Promise<Map<number, number>> {
-  return keyCountsIn(infoFields(textOf(await link.call('INFO', 'keyspace'))));
-}
-
 /** Calls back with the keys that match a pattern, while their database is selected. A key may come twice. */
 export async function scanKeys(
   link: TargetLink,
@@ -264,7 +257,7 @@ export async function scanKeys(
   onKeys: (keys: string[]) => unknown,
 ): Promise<void> {
   let selected = 0;
-  for (const database of (await keyCounts(link)).keys()) {
+  for (const database of keyCountsIn(await link.info('keyspace')).keys()) {
     if (database !== selected) link.send(['SELECT', String((selected = database))]);
     let cursor = '0';
     do {

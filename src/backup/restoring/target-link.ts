@@ -1,5 +1,6 @@
 /** The pipeline of a restore to one master. The first error among the replies to its writes ends it. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
+import { infoFields, type InfoFields } from '../../client/info.js';
 import type { WireConnection } from '../../client/wire/wire-connection.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import { CommandWriter } from '../../resp/command-writer.js';
@@ -34,7 +35,7 @@ export class TargetLink {
 
   /** @throws BackupError */
   static async open(servers: Servers, address: HostAndPort): Promise<TargetLink> {
-    return new TargetLink(formatAddress(address), await servers.openOwn(address));
+    return await servers.openOwn(address, (connection) => new TargetLink(formatAddress(address), connection));
   }
 
   /** Adds a command whose reply is only checked for an error. */
@@ -70,6 +71,10 @@ export class TargetLink {
     const reply = await this.ask(words);
     if (reply.type === 'error') throw this.refusal(reply.text, words[0]);
     return reply;
+  }
+
+  async info(...sections: Words): Promise<InfoFields> {
+    return infoFields(textOf(await this.call('INFO', ...sections)));
   }
 
   /** The error for an error reply. */

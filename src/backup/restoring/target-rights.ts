@@ -24,16 +24,8 @@ export async function checkCommands({ link, slot }: Master, commands: readonly W
   const tried = usable.map((words) => words.map((word) => (word === SOME_KEY ? key : word)));
   const isQueuing =
     !DENIAL.test(textOf(await link.ask(['DISCARD']))) && textOf(await link.ask(['MULTI'])) === 'OK';
-  if (isQueuing) await expectNoDenial(link, [...tried, ['DISCARD']], ([name]) => name);
-  else await checkWithoutTransaction(link, tried, key);
-}
-
-/** A server checks the rights before it looks at the arguments. These forms are invalid, or find no key. */
-async function checkWithoutTransaction(
-  link: TargetLink,
-  tried: readonly Words[],
-  key: string,
-): Promise<void> {
+  if (isQueuing) return await expectNoDenial(link, [...tried, ['DISCARD']], ([name]) => name);
+  // Otherwise it checks them before it looks at the arguments. These forms are invalid, or find no key.
   const harmless = [
     ['FLUSHALL', '?'],
     ['SET', key, '', '?'],
@@ -68,8 +60,7 @@ export async function checkDatasetKeys(
   const waiting = new Map(masters.all.map(({ link }): [TargetLink, string[]] => [link, []]));
   await walk(dataset, selection, {
     onEntry: ({ keyText }) => waiting.get(masters.linkOf(keyText))?.push(keyText),
-    afterChunk: async () =>
-      void (await masters.each(({ link }) => checkKeys(link, waiting.get(link)?.splice(0) ?? []))),
+    afterChunk: () => masters.each(({ link }) => checkKeys(link, waiting.get(link)?.splice(0) ?? [])),
   });
 }
 

@@ -5,7 +5,6 @@ import type { Credentials } from '../../client/credentials.js';
 import { DiscoveryError } from '../../client/discovery.js';
 import { MasterDiscovery } from '../../client/master-discovery.js';
 import { fieldsOf } from '../../client/reply.js';
-import { machineName } from '../../platform/node/machine.js';
 import type { Platform } from '../../platform/platform.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import { BackupError } from '../errors.js';
@@ -38,27 +37,26 @@ export interface Masters {
 
 const UNREACHABLE_FOR_MS = 30_000;
 
-/** @throws BackupError */
+/** @param machineName this machine's name, which a backup notes and a restore does not need @throws BackupError */
 export async function findMasters(
   platform: ClientPlatform & Pick<Platform, 'clock'>,
   source: Source,
+  machineName = '',
 ): Promise<Masters> {
   const servers = new Servers(platform, source.serverCredentials, source.timeoutMs);
   const { mode, seeds } = source;
+  const name = mode === 'sentinel' ? (source.name ?? (await onlyName(platform, source))) : null;
+  const common = { description: { kind: mode, name }, servers, seeds, machineName };
+  if (name !== null) return { ...common, ...groupMaster(servers, source, name) };
   const finder =
     mode === 'server'
       ? new NamedServer(servers, platform.clock, seeds[0])
-      : mode === 'cluster'
-        ? new ClusterMasters(servers, seeds)
-        : new GroupMaster(servers, source, source.name ?? (await onlyName(platform, source)));
-  return Object.assign(finder, { seeds, machineName: machineName() });
+      : new ClusterMasters(servers, seeds);
+  return { ...common, read: () => finder.read(), close: () => servers.close() };
 }
 
-type Finder = Omit<Masters, 'seeds' | 'machineName'>;
-
 /** A named replica stands for its master. */
-class NamedServer implements Finder {
-  readonly description = { kind: 'server', name: null } as const;
+class NamedServer {
   private masterUnreachableUntilMs = -Infinity;
   private hasReachedMaster = false;
 
@@ -92,59 +90,43 @@ class NamedServer implements Finder {
     this.masterUnreachableUntilMs = this.clock.monotonicMs() + UNREACHABLE_FOR_MS;
     return [named];
   }
-
-  close(): void {
-    this.servers.close();
-  }
 }
 
-class GroupMaster implements Finder {
-  readonly description: SourceDescription;
-  private readonly discovery: MasterDiscovery;
-
-  constructor(
-    readonly servers: Servers,
-    { seeds, serverCredentials, sentinelCredentials, timeoutMs }: Source,
-    name: string,
-  ) {
-    const text = (bytes: string | undefined): string | undefined =>
-      bytes === undefined ? undefined : textFromBytes(bytes);
-    const password = (login: Credentials) =>
-      login.password === undefined ? undefined : () => text(login.password);
-    this.description = { kind: 'sentinel', name };
-    this.discovery = new MasterDiscovery(servers.platform, {
-      sentinels: seeds,
-      name,
-      sentinelTimeoutMs: timeoutMs,
-      masterUsername: text(serverCredentials.username),
-      masterPassword: password(serverCredentials),
-      sentinelUsername: text(sentinelCredentials.username),
-      sentinelPassword: password(sentinelCredentials),
-      optionalLogin: true,
-    });
-    this.discovery.start();
-  }
-
-  async read(): Promise<ServerState[]> {
-    const { discovery } = this;
+function groupMaster(servers: Servers, source: Source, name: string): Pick<Masters, 'read' | 'close'> {
+  const { seeds, serverCredentials, sentinelCredentials, timeoutMs } = source;
+  const text = (bytes: string | undefined): string | undefined =>
+    bytes === undefined ? undefined : textFromBytes(bytes);
+  const password = (login: Credentials) =>
+    login.password === undefined ? undefined : () => text(login.password);
+  const discovery = new MasterDiscovery(servers.platform, {
+    sentinels: seeds,
+    name,
+    sentinelTimeoutMs: timeoutMs,
+    masterUsername: text(serverCredentials.username),
+    masterPassword: password(serverCredentials),
+    sentinelUsername: text(sentinelCredentials.username),
+    sentinelPassword: password(sentinelCredentials),
+    optionalLogin: true,
+  });
+  discovery.start();
+  const read = async (): Promise<ServerState[]> => {
     try {
       const { address } = discovery.master ?? (await discovery.resolve());
-      const master = await readServer(this.servers, address);
+      const master = await readServer(servers, address);
       if (!master.isMaster) throw sourceError(address, 'it is no master any more');
       return [master];
     } catch (error) {
       throw error instanceof DiscoveryError ? new BackupError('SOURCE', error.message) : error;
     }
-  }
-
-  close(): void {
-    this.discovery.stop();
-    this.servers.close();
-  }
+  };
+  const close = (): void => {
+    discovery.stop();
+    servers.close();
+  };
+  return { read, close };
 }
 
-class ClusterMasters implements Finder {
-  readonly description = { kind: 'cluster', name: null } as const;
+class ClusterMasters {
   /** The nodes that answered last. Their views name the masters. */
   private views: readonly NodeState[] = [];
 
@@ -170,10 +152,6 @@ class ClusterMasters implements Finder {
       throw sourceError(stranger.address, `it is not in the cluster of ${formatAddress(serving[0].address)}`);
     this.views = views.length > 0 ? views : await Promise.all(attempts);
     return await this.readMasters();
-  }
-
-  close(): void {
-    this.servers.close();
   }
 
   private async readMasters(): Promise<NodeState[]> {

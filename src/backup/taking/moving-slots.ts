@@ -164,12 +164,8 @@ export class MovingSlots {
   private add(database: number, key: string, payload: Buffer, expiresAtMs: number): void {
     const version = payload.readUInt16LE(payload.length - FOOTER_BYTES);
     const file = this.files.get(version) ?? { writer: new RawWriter(), sizeBytes: 0, keys: 0 };
-    const { output } = file.writer;
-    if (file.sizeBytes === 0) output.raw(Buffer.from(magicOf(version), 'latin1'));
-    file.writer.beginEntry(database, expiresAtMs);
-    output.byte(payload[0]);
-    output.string(key);
-    output.raw(payload.subarray(1, -FOOTER_BYTES));
+    if (file.sizeBytes === 0) file.writer.output.rawText(magicOf(version));
+    file.writer.beginValue(database, expiresAtMs, payload[0], key).raw(payload.subarray(1, -FOOTER_BYTES));
     file.sizeBytes += key.length + payload.length;
     file.keys++;
     this.files.set(version, file);

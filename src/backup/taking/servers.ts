@@ -1,7 +1,9 @@
 /** The connections over which a backup asks servers about their state. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
-import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
-import type { Credentials } from '../../client/credentials.js';
+import type { ClientPlatform } from '../../client/connection.js';
+import { optionalLogin, type Credentials } from '../../client/credentials.js';
+import { KeptConnection } from '../../client/kept-connection.js';
+import { QueryPool } from '../../client/query-pool.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { WireConnection } from '../../client/wire/wire-connection.js';
 import { printable } from '../../monitoring/reading/member-text.js';
@@ -14,7 +16,9 @@ const SILENCE_LIMIT_MS = 60_000;
 export type Words = readonly string[];
 
 export class Servers {
-  private readonly connections = new Map<string, ClientConnection>();
+  private readonly connections = new QueryPool(
+    (address) => new KeptConnection(this.platform, address, optionalLogin(this.credentials), this.timeoutMs),
+  );
   private isClosed = false;
 
   constructor(
@@ -30,7 +34,7 @@ export class Servers {
     timeoutMs = this.timeoutMs,
   ): Promise<Reply[]> {
     if (this.isClosed) throw sourceError(address, 'the backup has ended');
-    const connection = this.connectionTo(address);
+    const connection = this.connections.of(address).open();
     const ask = (words: Words): Promise<Reply> =>
       new Promise((resolve, reject) => {
         const settle = (error: Error | null, reply: Reply): void =>
@@ -48,48 +52,36 @@ export class Servers {
     return replies;
   }
 
-  /** Opens a connection for the caller alone, and logs in. If the server refuses that, the next command says so. @throws BackupError */
-  async openOwn(address: HostAndPort): Promise<WireConnection> {
+  /**
+   * Opens a connection for the caller alone, logs in, and lets the caller greet the server within the same time limit. If the server
+   * refuses the login, the next command says so. @throws BackupError
+   */
+  async openOwn<Link>(
+    address: HostAndPort,
+    greet: (own: WireConnection) => Link | Promise<Link>,
+  ): Promise<Link> {
     const { platform, credentials, timeoutMs } = this;
     const { username, password, formerPassword } = credentials;
+    const connection = await WireConnection.open(platform, address, SILENCE_LIMIT_MS).catch(
+      (error: unknown) => Promise.reject(sourceError(address, systemErrorText(error))),
+    );
+    const limit = platform.timers.after(4 * timeoutMs, () => connection.lose('it does not answer'));
+    const auth = username === undefined ? ['AUTH'] : ['AUTH', username];
     try {
-      const connection = await WireConnection.open(platform, address, SILENCE_LIMIT_MS);
-      const limit = platform.timers.after(4 * timeoutMs, () => connection.lose('it does not answer'));
-      try {
-        for (const word of [password, formerPassword].filter((given) => given !== undefined))
-          if (
-            (await connection.ask(['AUTH', ...(username === undefined ? [] : [username]), word])).type !==
-            'error'
-          )
-            break;
-      } finally {
-        limit.cancel();
-      }
-      return connection;
+      for (const word of [password, formerPassword])
+        if (word !== undefined && (await connection.ask([...auth, word])).type !== 'error') break;
+      return await greet(connection);
     } catch (error) {
-      throw sourceError(address, systemErrorText(error));
+      connection.close();
+      throw error instanceof BackupError ? error : sourceError(address, systemErrorText(error));
+    } finally {
+      limit.cancel();
     }
   }
 
   close(): void {
     this.isClosed = true;
-    for (const connection of [...this.connections.values()]) connection.close();
-  }
-
-  private connectionTo(address: HostAndPort): ClientConnection {
-    const name = formatAddress(address);
-    const known = this.connections.get(name);
-    if (known !== undefined) return known;
-    const options = {
-      ...this.credentials,
-      isOptional: true,
-      address,
-      connectTimeoutMs: this.timeoutMs,
-    } as const;
-    const connection = new ClientConnection(this.platform, options);
-    connection.on('close', () => this.connections.delete(name));
-    this.connections.set(name, connection);
-    return connection;
+    this.connections.close();
   }
 }
 

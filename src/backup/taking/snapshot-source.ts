@@ -1,12 +1,16 @@
 /** Begins a snapshot of a shard that has every write which its master had before. */
 import { formatAddress } from '../../client/address.js';
-import { infoFields, keyCountsIn, type InfoFields } from '../../client/info.js';
+import { infoFields, keyCountIn, type InfoFields } from '../../client/info.js';
 import { delay } from '../../platform/delay.js';
+import { writeSnapshot } from '../format/snapshots.js';
+import type { SnapshotFile } from '../format/types.js';
+import type { Place } from '../place.js';
 import { beginDownload, type Download } from './download.js';
 import { answersOf } from './masters.js';
 import { currentReplica } from './replica-choice.js';
 import type { ServerState } from './server-state.js';
 import { sourceError, type Servers } from './servers.js';
+import { withoutSessions } from './without-sessions.js';
 
 const SAVE_POLL_MS = 200;
 /** Each replica that joins may begin a snapshot just before ours. */
@@ -45,13 +49,8 @@ export async function beginShardSnapshot(
     const isOther = master.backlogFrom !== null && replid !== master.replid;
     if (!isOther && (replid !== master.replid || offset >= master.offset)) {
       const info = (await answersOf([readInfo()])).at(0);
-      const keys = info && [...keyCountsIn(info).values()].reduce((sum, count) => sum + count, 0);
-      return {
-        ...download,
-        server: formatAddress(address),
-        keys,
-        expectedBytes: Number(info?.get('used_memory') ?? 0),
-      };
+      const expectedBytes = Number(info?.get('used_memory') ?? 0);
+      return { ...download, server: formatAddress(address), keys: info && keyCountIn(info), expectedBytes };
     }
     download.close();
     if (isOther) throw sourceError(address, 'its history changed before the snapshot began');
@@ -61,4 +60,11 @@ export async function beginShardSnapshot(
     do await delay(servers.platform.timers, SAVE_POLL_MS, signal);
     while (!signal.aborted && (await readInfo()).get('rdb_bgsave_in_progress') === '1');
   }
+}
+
+/** Stores all keys of a snapshot, so that a stream can continue it, and ends its download. @throws BackupError */
+export async function storeWhole(place: Place, id: string, snapshot: ShardSnapshot): Promise<SnapshotFile> {
+  const { bytes, expectedBytes, position, keys } = snapshot;
+  const writing = writeSnapshot(place, id, 'dump.rdb', withoutSessions(bytes), expectedBytes);
+  return { ...(await writing.finally(() => snapshot.close())), position, slots: null, keys };
 }

@@ -1,6 +1,5 @@
 /** Takes one backup: the snapshots of all shards, and then the manifest. */
 import { delay } from '../../platform/delay.js';
-import type { Platform } from '../../platform/platform.js';
 import { keySlot, SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
 import { RdbError } from '../../rdb/errors.js';
 import { hasCode, PlaceFull } from '../errors.js';
@@ -19,8 +18,7 @@ import { answersOf, type Masters } from './masters.js';
 import { isNode, readNode, type NodeState, type ServerState } from './server-state.js';
 import { sourceError } from './servers.js';
 import { assignedSlots, rangesIn, settledSlots, type SlotMask } from '../../client/slot-owners.js';
-import { beginShardSnapshot, type ShardSnapshot } from './snapshot-source.js';
-import { withoutSessions } from '../taking/without-sessions.js';
+import { beginShardSnapshot, storeWhole, type ShardSnapshot } from './snapshot-source.js';
 
 /** After a failure of a source the backup begins again. The pauses give a failover time. */
 const RETRY_DELAYS_MS = [500, 2000, 5000, 10_000];
@@ -39,8 +37,6 @@ export interface TakenBackup {
   /** The older backups that had expired. */
   readonly deletedCount: number;
 }
-
-type Machine = Pick<Platform, 'clock' | 'timers' | 'random'>;
 
 /**
  * @param keepMs null: nothing expires
@@ -137,7 +133,7 @@ class Attempt {
   private receivedBytes = 0;
 
   constructor(
-    private readonly machine: Machine,
+    private readonly machine: Claimant['machine'],
     private readonly masters: Masters,
     private readonly place: Place,
     private readonly listener: BackupListener,
@@ -192,19 +188,7 @@ class Attempt {
   }
 
   private async copyServer(master: ServerState): Promise<void> {
-    const snapshot = await this.begin(master);
-    try {
-      const file = await writeSnapshot(
-        this.place,
-        this.id,
-        'dump.rdb',
-        withoutSessions(this.counted(snapshot)),
-        snapshot.expectedBytes,
-      );
-      this.files.push({ ...file, position: snapshot.position, slots: null, keys: snapshot.keys });
-    } finally {
-      snapshot.close();
-    }
+    this.files.push(await storeWhole(this.place, this.id, await this.begin(master)));
   }
 
   /** A snapshot has a slot whole if the master had it settled both before and after the snapshot's offset. */
@@ -230,7 +214,7 @@ class Attempt {
       slots.forEach((isOwn, slot) => (this.taken[slot] |= isOwn));
       let keys = 0;
       // A node may also have keys of slots that arrive or have left.
-      const bytes = rewritten(this.counted(snapshot), {
+      const bytes = rewritten(snapshot.bytes, {
         onEntry(entry, writer) {
           if (slots[slotOfRange(entry.key.bytes, entry.key.start, entry.key.end)] === 0) return;
           writer.copy(entry);
@@ -283,7 +267,7 @@ class Attempt {
     const snapshot = await beginShardSnapshot(this.masters.servers, master, this.tried, this.abort.signal);
     this.atMs = this.machine.clock.nowMs();
     this.servers.push(snapshot.server);
-    return snapshot;
+    return { ...snapshot, bytes: this.counted(snapshot) };
   }
 
   private async *counted({ bytes }: ShardSnapshot): AsyncIterable<Buffer> {

@@ -28,6 +28,14 @@ export class RawWriter {
     this.output.raw(bytes.subarray(start, end));
   }
 
+  /** Writes an entry up to its value. The caller writes that to the returned output. */
+  beginValue(database: number, expiresAtMs: number, type: number, key: string): RdbOutput {
+    this.beginEntry(database, expiresAtMs);
+    this.output.byte(type);
+    this.output.string(key);
+    return this.output;
+  }
+
   /** The bytes since the last call. */
   take(): Buffer {
     const bytes = this.output.take();

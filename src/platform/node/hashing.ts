@@ -1,6 +1,6 @@
 /** Digests by Node's crypto module. They depend only on their input, so the virtual platform uses them too. */
 import { createHash } from 'node:crypto';
-import type { Hashing } from '../platform.js';
+import type { Digest, Hashing } from '../platform.js';
 
 /** Node.js accepts less than 2 GiB in one call. */
 const MOST_BYTES_PER_CALL = 1024 * 1024 * 1024;
@@ -8,6 +8,10 @@ const MOST_BYTES_PER_CALL = 1024 * 1024 * 1024;
 export class NodeHashing implements Hashing {
   sha256Hex(bytes: string): string {
     return createHash('sha256').update(bytes, 'latin1').digest('hex');
+  }
+
+  sha256(): Digest {
+    return new Sha256();
   }
 
   sha1(bytes: string | Buffer): Buffer {
@@ -20,8 +24,7 @@ export class NodeHashing implements Hashing {
   }
 }
 
-/** The SHA-256 of bytes that arrive in pieces. */
-export class Sha256 {
+class Sha256 implements Digest {
   private readonly hash = createHash('sha256');
 
   add(bytes: Buffer): this {
@@ -31,7 +34,6 @@ export class Sha256 {
     return this;
   }
 
-  /** Ends the digest. */
   hex(): string {
     return this.hash.digest('hex');
   }

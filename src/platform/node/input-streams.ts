@@ -6,21 +6,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
+import type { Spool } from '../storage.js';
 
 const BLOCK_BYTES = 256 * 1024;
 const GZIP_MAGIC = 0x1f8b;
 
-export interface Spool {
-  readonly sha256: string;
-  /** May be called several times. */
-  read(): AsyncIterable<Buffer>;
-}
-
-/**
- * Copies a pipe into a temporary file. The file has no name, so it goes with this process, however that ends.
- * @param path `-` for standard input
- * @throws the system's error
- */
+/** The temporary file has no name, so it goes with this process, however that ends. */
 export async function spool(path: string): Promise<Spool> {
   const temporary = join(tmpdir(), `vedette-input-${randomUUID()}`);
   const file = await open(temporary, 'wx+', 0o600);
@@ -43,7 +34,6 @@ export async function spool(path: string): Promise<Spool> {
   return { sha256: hash.digest('hex'), read };
 }
 
-/** Expands gzip, and passes other bytes on. The code of an error of the compression begins with `Z_`. */
 export async function* uncompressed(blocks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
   const rest = blocks[Symbol.asyncIterator]();
   const first = await rest.next();

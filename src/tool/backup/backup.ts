@@ -9,6 +9,8 @@ import { openPlace, type Place } from '../../backup/place.js';
 import { findMasters, type Masters } from '../../backup/taking/masters.js';
 import { takeBackup } from '../../backup/taking/take-backup.js';
 import { counted, formatBytes, formatDuration, listed } from '../../monitoring/format.js';
+import { machineName } from '../../platform/node/machine.js';
+import { withStorage } from '../../platform/node/storage/index.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Screen } from '../screen.js';
 import { onAskedToEnd, statusOfSignal } from '../signals.js';
@@ -48,11 +50,9 @@ export async function backup(
   });
   let masters: Masters | null = null;
   try {
-    const place = await openPlace(platform, flags.to, ending.signal);
-    masters = await findMasters(machine, {
-      ...servers,
-      timeoutMs: isPatient ? PATIENT_TIMEOUT_MS : servers.timeoutMs,
-    });
+    const place = await openPlace(withStorage(platform), flags.to, ending.signal);
+    const timeoutMs = isPatient ? PATIENT_TIMEOUT_MS : servers.timeoutMs;
+    masters = await findMasters(machine, { ...servers, timeoutMs }, machineName());
     const run = { machine, masters, place, screen, flags, signal: ending.signal };
     if (!flags.follow) return await once(run);
     await follow(run);

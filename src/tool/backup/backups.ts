@@ -16,6 +16,7 @@ import {
 import { Verification } from '../../backup/listing/verification.js';
 import { openPlace } from '../../backup/place.js';
 import { counted, formatBytes, formatDuration } from '../../monitoring/format.js';
+import { withStorage } from '../../platform/node/storage/index.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Screen } from '../screen.js';
 
@@ -31,7 +32,7 @@ export async function backups(
   placeText: string,
   verifies: boolean,
 ): Promise<number> {
-  const place = await openPlace(platform, placeText);
+  const place = await openPlace(withStorage(platform), placeText);
   const catalog = await readCatalog(place);
   const overview = await overviewOf(place, catalog);
   if (!screen.isJson) print(screen, place.description, catalog, overview, platform.clock.nowMs());

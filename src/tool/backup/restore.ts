@@ -13,6 +13,7 @@ import { plainFiles } from '../../backup/restoring/plain-file.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from '../../backup/restoring/request.js';
 import { ServerRestore } from '../../backup/restoring/server-restore.js';
 import { counted, formatBytes, formatDuration, listed } from '../../monitoring/format.js';
+import { withStorage } from '../../platform/node/storage/index.js';
 import type { Platform } from '../../platform/platform.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import type { Screen } from '../screen.js';
@@ -54,7 +55,7 @@ export async function restore(
       const { machine, servers } = await serversFrom(platform, flags, command);
       intoServers = new ServerRestore(machine, servers, request, observer);
       result = await intoServers.run();
-    } else result = await restoreToFile(platform, flags.toFile, request, observer);
+    } else result = await restoreToFile(withStorage(platform), flags.toFile, request, observer);
     screen.footer('');
     for (const name of result.contents.skippedModules)
       observer.onWarning(`The data that the module ${name} keeps outside of keys are not restored.`);
@@ -90,7 +91,7 @@ async function sourceAt(
   const place = from.find(
     (text) => text !== '-' && (text.includes('://') || disk.statusSync(text)?.isDirectory === true),
   );
-  if (place === undefined) return plainFiles(disk, from, pattern);
+  if (place === undefined) return plainFiles(withStorage(platform), from, pattern);
   if (from.length > 1)
     throw new RestoreError(
       'SOURCE',
@@ -104,7 +105,7 @@ async function sourceAt(
     );
   return archiveSource(
     platform,
-    await openPlace(platform, place),
+    await openPlace(withStorage(platform), place),
     (text) => observer.onWarning(text),
     dryRun !== true,
   );

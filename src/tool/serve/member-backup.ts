@@ -2,6 +2,7 @@
  * Runs `vedette backup --follow` while it is this member's turn. It is a process of its own, because the member's process
  * serves the clients of the proxy.
  */
+import { withStorage } from '../../platform/node/storage/index.js';
 import { eventText, isWarning } from '../backup/event-text.js';
 import type { FollowerEvent, FollowerProgress } from '../../backup/following/notes.js';
 import { BackupError } from '../../backup/errors.js';
@@ -61,7 +62,12 @@ export class MemberBackup {
     member: Member,
   ): Promise<MemberBackup> {
     try {
-      return new MemberBackup(machine, flags, member, (await openPlace(machine.platform, text)).description);
+      return new MemberBackup(
+        machine,
+        flags,
+        member,
+        (await openPlace(withStorage(machine.platform), text)).description,
+      );
     } catch (error) {
       throw error instanceof BackupError
         ? new ServeError('BAD_SETTING', `--backup: ${error.message}`)

@@ -15,6 +15,7 @@ import { openPlace, type Place } from '../../../src/backup/place.js';
 import { replayTest } from '../../../src/backup/restoring/stream-commands.js';
 import { findMasters, type Source } from '../../../src/backup/taking/masters.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
+import { withStorage } from '../../../src/platform/node/storage/index.js';
 import { requestOf } from '../../../src/resp/command-writer.js';
 import type { Member } from '../../../src/topologies/member.js';
 import type { Engine } from '../../../src/topologies/programs.js';
@@ -36,7 +37,7 @@ let place: Place & { isDown: boolean };
 let servers: RealServers;
 let stops: (() => Promise<unknown>)[];
 beforeEach(async () => {
-  const folder = await openPlace(machine, mkdtempSync(join(tmpdir(), 'vedette-follow-')));
+  const folder = await openPlace(withStorage(machine), mkdtempSync(join(tmpdir(), 'vedette-follow-')));
   const create = (name: string, bytes: Buffer): Promise<boolean> =>
     place.isDown
       ? Promise.reject(new BackupError('PLACE', 'the storage is down'))

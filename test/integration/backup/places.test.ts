@@ -8,6 +8,7 @@ import { inParallel } from '../../../src/platform/in-parallel.js';
 import { openPlace, readWhole, type Place } from '../../../src/backup/place.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
 import * as sdk from '../../../src/platform/node/storage/aws-sdk.js';
+import { withStorage } from '../../../src/platform/node/storage/index.js';
 import { clientsFor } from '../../../src/platform/node/storage/s3-settings.js';
 import { BUCKET, Minio } from '../../support/minio.js';
 import { needs } from '../../support/programs.js';
@@ -58,7 +59,8 @@ describe('a folder', () => {
   let directory: string;
   beforeAll(() => void (directory = mkdtempSync(join(tmpdir(), 'vedette-place-'))));
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
-  const placeOf = (name = 'new/folder') => openPlace(createNodePlatform(), join(directory, name));
+  const placeOf = (name = 'new/folder') =>
+    openPlace(withStorage(createNodePlatform()), join(directory, name));
   keepsThePromises(placeOf);
 
   it('has files that other users cannot read', async () => {
@@ -92,7 +94,7 @@ describe('S3', () => {
   beforeAll(async () => void (minio = await Minio.start()), 90_000);
   afterAll(() => minio?.close());
   const placeOf = (changes = {}, bucket = BUCKET) =>
-    openPlace(minio.platform(changes), `s3://${bucket}/${PREFIX}/`);
+    openPlace(withStorage(minio.platform(changes)), `s3://${bucket}/${PREFIX}/`);
   keepsThePromises(placeOf);
 
   it('lists more names than a page has', async () => {

@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openPlace, readWhole, type Place } from '../../../src/backup/place.js';
+import { withStorage } from '../../../src/platform/node/storage/index.js';
 import type { Member } from '../../../src/topologies/member.js';
 import { BUCKET, Minio } from '../../support/minio.js';
 import { needs } from '../../support/programs.js';
@@ -82,7 +83,7 @@ describe('S3', () => {
     });
     const after = (ms: number, callback: () => void) => platform.timers.after(ms / speed, callback);
     const timers = Object.create(platform.timers, { after: { value: after } }) as typeof platform.timers;
-    return await openPlace({ ...platform, timers }, `s3://${BUCKET}/${++placeCount}`, ending);
+    return await openPlace(withStorage({ ...platform, timers }), `s3://${BUCKET}/${++placeCount}`, ending);
   }
 
   async function expectEverything(place: Place): Promise<void> {
@@ -189,7 +190,7 @@ describe('S3', () => {
       AWS_SECRET_ACCESS_KEY: '',
       AWS_ENDPOINT_URL: `http://127.0.0.1:${await listening(createServer(front))}`,
     });
-    const place = await openPlace(platform, `s3://${BUCKET}/${++placeCount}`);
+    const place = await openPlace(withStorage(platform), `s3://${BUCKET}/${++placeCount}`);
     await place.list('');
     isDown = true;
     expect(await place.list('')).toEqual([]);
@@ -262,7 +263,7 @@ describe('S3', () => {
     vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
     writeKeys('withdrawn');
     const platform = minio.platform({ AWS_ACCESS_KEY_ID: '', AWS_SECRET_ACCESS_KEY: '' });
-    const place = await openPlace(platform, `s3://${BUCKET}/${++placeCount}`);
+    const place = await openPlace(withStorage(platform), `s3://${BUCKET}/${++placeCount}`);
     await expect(place.list('')).rejects.toThrow('InvalidAccessKeyId');
     writeKeys(id);
     expect(await place.list('')).toEqual([]);

@@ -18,6 +18,7 @@ import type { Source } from '../../../src/backup/restoring/dataset.js';
 import { plainFiles } from '../../../src/backup/restoring/plain-file.js';
 import { ServerRestore } from '../../../src/backup/restoring/server-restore.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
+import { withStorage } from '../../../src/platform/node/storage/index.js';
 import type { Member } from '../../../src/topologies/member.js';
 import type { Engine } from '../../../src/topologies/programs.js';
 import { startSentinelTopology } from '../../../src/topologies/sentinel-topology.js';
@@ -57,7 +58,7 @@ function restore(file: string, target: Member, ...flags: string[]) {
 
 /** Restores in this process, and runs a step once, after the first keys have been sent. Resolves to the warnings. */
 async function restoreWith(file: string, target: Member, step: () => Promise<unknown>): Promise<string[]> {
-  const plain = plainFiles(platform.disk, [file]);
+  const plain = plainFiles(withStorage(platform), [file]);
   const dataset = await plain.open(null);
   let passes = 0;
   async function* read(): AsyncIterable<Buffer> {
@@ -328,7 +329,7 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
       serverDirectives: ['enable-debug-command yes'],
     });
     onTestFinished(() => group.close());
-    const plain = plainFiles(platform.disk, [file]);
+    const plain = plainFiles(withStorage(platform), [file]);
     const dataset = await plain.open(null);
     const [part] = dataset.parts;
     const first = await group.master();

@@ -13,6 +13,7 @@ import { readCatalog } from '../../../src/backup/format/catalog.js';
 import { timelineOf } from '../../../src/backup/format/timeline.js';
 import { openPlace } from '../../../src/backup/place.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
+import { withStorage } from '../../../src/platform/node/storage/index.js';
 import { keySlot } from '../../../src/resp/key-slot.js';
 import type { Member } from '../../../src/topologies/member.js';
 import { repeatEngine } from '../../../src/topologies/topology.js';
@@ -121,7 +122,7 @@ class Site {
   }
 
   private async newestAfter(timeMs: number): Promise<number> {
-    const place = await openPlace(this.minio?.platform() ?? platform, this.place);
+    const place = await openPlace(withStorage(this.minio?.platform() ?? platform), this.place);
     return await vi.waitFor(async () => {
       const newestMs = timelineOf(await readCatalog(place)).windows.at(-1)?.toMs ?? 0;
       expect(newestMs, this.log).toBeGreaterThan(timeMs);

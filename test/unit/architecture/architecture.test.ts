@@ -65,6 +65,11 @@ describe('the source tree', () => {
     expect(violations).toEqual([]);
   });
 
+  it('hands backups their platform', () => {
+    const own = files.filter((file) => folderOf(file) === 'backup');
+    expect(own.flatMap(importsOf).filter((path) => path.includes('platform/node/'))).toEqual([]);
+  });
+
   it('has no pattern for numbers that tries every split of a long run of digits', () => {
     const quadratic = /(\\d|\[0-9\])[+*]\\\.\?(\\d|\[0-9\])[+*]/;
     const found = files.filter((file) => quadratic.test(readFileSync(file, 'utf8')));

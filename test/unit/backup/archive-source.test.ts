@@ -18,6 +18,7 @@ import { slotMask, walk, type Dataset } from '../../../src/backup/restoring/data
 import type { RawEntry } from '../../../src/persistence/rdb/entry-scanner.js';
 import { SnapshotFrame } from '../../../src/persistence/snapshot/snapshot-frame.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
+import { withStorage } from '../../../src/platform/node/storage/index.js';
 import { RdbInput } from '../../../src/rdb/input.js';
 import { RdbOutput } from '../../../src/rdb/output.js';
 import { encodeCommands } from '../../../src/resp/command-writer.js';
@@ -34,7 +35,7 @@ let warnings: string[];
 
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'vedette-archive-'));
-  place = await openPlace(platform, directory);
+  place = await openPlace(withStorage(platform), directory);
   ({ archive } = await openArchive(platform, place, { kind: 'server', name: null }));
   [offset, warnings] = [0, []];
 });
@@ -75,10 +76,10 @@ async function addWrites(second: number, ...lines: string[]): Promise<string> {
   });
   const [first, from] = [checkpointAt(at(second - 1)), offset];
   offset += bytes.length;
-  const pieces = [{ replid: REPLID, from, to: offset, sha256: sha256Of(bytes), arrivals: [] }];
+  const pieces = [{ replid: REPLID, from, to: offset, sha256: sha256Of(place.hash, bytes), arrivals: [] }];
   const header = { pieces, checkpoints: [first, checkpointAt(at(second))], forks: [], marks: [] };
   const name = segmentName(idOf(at(second), 'ab'));
-  await place.create(name, encodeSegment(archive, header, [bytes]));
+  await place.create(name, encodeSegment(place.hash, archive, header, [bytes]));
   return join(directory, name);
 }
 

@@ -55,14 +55,14 @@ function segment(
   const bytes = to.map(({ replid }, at) => Buffer.alloc(ends[at] - from[at].offset, replid));
   const pieces = to.map(({ replid }, at) => {
     const arrivals = [[second * SECOND - 500, from[at].offset + 1] as const];
-    return { replid, from: from[at].offset, to: ends[at], sha256: sha256Of(bytes[at]), arrivals };
+    return { replid, from: from[at].offset, to: ends[at], sha256: sha256Of(place.hash, bytes[at]), arrivals };
   });
   const period = to[0].replid;
   const checkpoints = [from, to].map((shards, at) => ({ atMs: (second - 1 + at) * SECOND, period, shards }));
   const name = segmentName(idOf(second * SECOND, period));
   place.objects.set(
     name,
-    encodeSegment(archive, { pieces, checkpoints, forks: [], marks: [], ...more }, bytes),
+    encodeSegment(place.hash, archive, { pieces, checkpoints, forks: [], marks: [], ...more }, bytes),
   );
   return name;
 }
@@ -182,7 +182,7 @@ describe('a catalog', () => {
       place.objects.set(manifestName(id), Buffer.from(change(String(place.objects.get(manifestName(id))))));
     };
     rewrite(changed, (text) => text.replace('"atMs": 1000', '"atMs": 1001'));
-    rewrite(foreign, () => encodeDocument('manifest', 'other', { id: foreign }));
+    rewrite(foreign, () => encodeDocument(place.hash, 'manifest', 'other', { id: foreign }));
     rewrite(later, (text) => text.replace('"version": 1', '"version": 2'));
     const { manifests, problems } = await readCatalog(place);
     expect(manifests.map(({ id }) => id)).toEqual([good]);

@@ -2,10 +2,17 @@
 import { link, mkdir, open, readdir, rename, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Platform } from '../../platform.js';
-import { StorageError, UNLISTED, type ByteRange, type Storage } from '../../storage.js';
+import {
+  PRIVATE_FILE_MODE,
+  PRIVATE_FOLDER_MODE,
+  StorageError,
+  UNLISTED,
+  type ByteRange,
+  type Storage,
+} from '../../storage.js';
 import { codeOf, systemErrorText, unless } from '../../system-errors.js';
 import { machineName } from '../machine.js';
-import { giveToOwnerOf, PRIVATE_FILE_MODE, PRIVATE_FOLDER_MODE } from '../owners.js';
+import { giveToOwnerOf } from '../owners.js';
 
 const UNFINISHED = 'unfinished';
 const LAST_NAME = '\uffff';

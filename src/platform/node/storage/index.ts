@@ -1,0 +1,18 @@
+/** Adds the real machine's storages to a platform. They are no part of each platform, so that servers do not load them. */
+import type { Platform } from '../../platform.js';
+import type { StorageAccess, StoragePlatform } from '../../storage.js';
+import { spool, uncompressed } from '../input-streams.js';
+import { giveToOwnerOf } from '../owners.js';
+import { FolderStorage } from './folder.js';
+import { S3Storage } from './s3.js';
+
+export function withStorage(platform: Platform): StoragePlatform {
+  const storage: StorageAccess = {
+    folder: (path) => new FolderStorage(platform.disk.absolutePath(path), platform),
+    bucket: (url, ending) => new S3Storage(platform, url, ending),
+    spool,
+    uncompressed,
+    giveToOwnerOf,
+  };
+  return { ...platform, storage };
+}
