@@ -40,6 +40,13 @@ test('the status names password files that stay different, and a member that nob
   expect(await seen()).toMatch(/^healthy.*^d\S* takes part in the group, but no other member lists it/ms);
 });
 
+test('a user without any password is no risk', async () => {
+  const world = formed();
+  expect(call(world, 'a', 'ACL', 'SETUSER', 'unused', 'on')).toBe('OK');
+  world.advance(1000);
+  expect((await statusAt(world, 'a')).health).toBe('healthy');
+});
+
 test('beside a witness a stale copy is not named as the successor', async () => {
   const world = formed({ members: ['a', 'b'], witnesses: ['c'] });
   world.kill('b');

@@ -155,7 +155,9 @@ function lockedOutAt(winner: Server, master: Server): string[] {
     const [password, usualPassword] = [winner, master].map((server) => settingOf(server, 'requirepass'));
     return password && usualPassword !== null && password !== usualPassword ? ['default'] : [];
   }
-  const lockedOut = [...usual].filter(([name, { passwordHashes }]) => {
+  const lockedOut = [...usual].filter(([name, { needsPassword, passwordHashes }]) => {
+    // Nobody can log in as this user at the master either.
+    if (needsPassword && passwordHashes.length === 0) return false;
     const user = own.get(name);
     return (
       user === undefined ||
