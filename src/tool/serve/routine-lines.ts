@@ -39,6 +39,10 @@ const PASSING = new RegExp(
   ].join('|')})`,
 );
 
+/** A server quotes an invalid `user` line and the invalid rule, with their passwords or hashes. */
+const QUOTED_USER = /(>>> 'user\s+\S+)\s.*'/i;
+const QUOTED_PASSWORD = /(Error in user declaration '[<>#!]).*':/;
+
 const SHAPES = {
   redis: { line: /^\d+:[A-Z] [^*#]* ([*#]) (.*)/s, warning: ' # ', notice: ' * ' },
   json: {
@@ -58,9 +62,10 @@ export interface LineRules {
 /** The line as the member's log has it; null if it is left out. */
 export function shownLine(
   part: PartName,
-  line: string,
+  written: string,
   { level, format, hasMember }: LineRules,
 ): string | null {
+  const line = written.replace(QUOTED_USER, "$1 ...'").replace(QUOTED_PASSWORD, "$1...':");
   if (level === 'verbose' || part === 'member' || part === 'backup') return line;
   const shape = SHAPES[format === 'json' ? 'json' : 'redis'];
   const match = shape.line.exec(line);

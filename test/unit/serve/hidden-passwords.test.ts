@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { ServedWorld, DIRECTORY } from '../../../src/simulator/serve/served-world.js';
+import { shownLine } from '../../../src/tool/serve/routine-lines.js';
 import { MemoryPlace } from '../../support/memory-place.js';
 import { connect, THREE, untilReady } from '../../support/served-calls.js';
 import { SimulatedBackups } from '../../support/simulated-backups.js';
@@ -92,3 +93,12 @@ test('backups, the log and the stream to a replica have the data, and no passwor
 function hashOf(password: string): string {
   return createHash('sha256').update(password).digest('hex');
 }
+
+test.each([">>> 'user app on >hidden +nonsense'", "Error in user declaration '<hidden': no such password"])(
+  'the log has no password of the line %s',
+  (line) => {
+    expect(shownLine('server', line, { level: 'verbose', format: 'redis', hasMember: true })).toMatch(
+      /^(?!.*hidden).*user/,
+    );
+  },
+);
