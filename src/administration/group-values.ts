@@ -26,7 +26,7 @@ export class GroupValues {
   /** The part of the values at the start that comes from the file of `--config`. */
   readonly files: readonly Assignment[];
   private readonly atStart: ReadonlyMap<Subject, Words>;
-  private changes = NO_CHANGES;
+  changes = NO_CHANGES;
 
   constructor(
     private readonly server: Server,

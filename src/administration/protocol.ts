@@ -3,6 +3,7 @@
  *
  * - `MEMBER TELL json` carries an {@link Instruction}, and the reply is a {@link ServerStatus}. An instruction may be repeated.
  * - `MEMBER WAIT revision` replies when the status has another revision, or after {@link LONGEST_WAIT_MS}.
+ * - `MEMBER CHANGES ALL` comes from a master in doubt. The reply is the server's {@link Changes}, or an error on a new disk.
  */
 import * as v from 'valibot';
 import { count, type Shape } from '../platform/json-shapes.js';

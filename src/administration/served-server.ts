@@ -30,13 +30,14 @@ import {
   type Instruction,
   type ServerStatus,
 } from './protocol.js';
+import { ReplicaInquiry } from './replica-inquiry.js';
 
 /** The others wait two seconds for a member before they go on without it. */
 const STANDSTILL_MS = 1500;
 /** A setting can cut the member's connection. After this silence the server reads the member's file, which may take that setting back. */
 const SILENCE_MS = 1000;
 
-const fileShape = v.object({ changes: changesShape });
+const fileShape = v.object({ changes: changesShape, isInformed: v.boolean() });
 
 /** A member of an earlier release may start a server of this one, and would never confirm it. Only later members have this rule. */
 export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolean {
@@ -48,6 +49,9 @@ export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolea
 export class ServedServer implements Administration {
   private readonly doubt: Doubt;
   private readonly batches: Batches;
+  private readonly inquiry: ReplicaInquiry;
+  /** This copy has once had all acknowledged changes. */
+  private isInformed = false;
   /** Null before the start. */
   private values: GroupValues | null = null;
   private digest = '';
@@ -68,6 +72,9 @@ export class ServedServer implements Administration {
     };
     this.doubt = new Doubt(server, onChange);
     this.batches = new Batches(server, onChange);
+    this.inquiry = new ReplicaInquiry(server, replication, this.doubt, (changes) =>
+      this.values?.take(changes),
+    );
     this.doubt.begin('start');
     server.administration = this;
     server.commands.registerUnlisted({
@@ -132,10 +139,18 @@ export class ServedServer implements Administration {
     client.noEvict = true;
     client.hideArgument(2);
     if (request.isWord(1, 'wait')) return this.wait(client, request.safeInteger(2));
+    if (request.isWord(1, 'changes')) return this.tellChanges(client);
     const instruction = parseJson(textFromBytes(request.text(2)), instructionShape);
     if (instruction === null) reply.error('ERR Invalid instruction');
     else if (this.values === null) reply.error('LOADING The server is starting');
     else reply.bulk(bytesFromText(JSON.stringify(this.follow(instruction, this.values))));
+  }
+
+  private tellChanges({ reply }: Client): void {
+    const { values } = this;
+    if (values !== null) this.readFile(values);
+    if (values === null || !this.isInformed) reply.error('LOADING This server has not got the changes yet');
+    else reply.bulk(bytesFromText(JSON.stringify(values.changes)));
   }
 
   /** The reply is held, because a blocked client would show in INFO. */
@@ -187,6 +202,11 @@ export class ServedServer implements Administration {
   private tick(): void {
     const { server, values } = this;
     if (server.role !== 'master') this.noticeStandstill();
+    // A member that hangs brings no change, and the others go on without it.
+    if (server.role !== 'master' && server.steadyNowMs - this.toldAtMs > LONGEST_WAIT_MS + SILENCE_MS)
+      this.doubt.begin('absence');
+    this.isInformed ||= this.doubt.number === 0;
+    this.inquiry.tick(this.isInformed);
     this.tickedAtMs = server.steadyNowMs;
     if (server.steadyNowMs >= this.waitEndMs) this.endWait?.();
     if (values !== null && this.endWait === null && server.steadyNowMs - this.toldAtMs > SILENCE_MS)
@@ -210,6 +230,7 @@ export class ServedServer implements Administration {
       if (platform.disk.statusSync(path) === null) return;
       const file = parseJson(textOfReplacedFile(platform.disk.readFileSync(path)).toString(), fileShape);
       if (file !== null) values.take(file.changes);
+      this.isInformed ||= file?.isInformed === true;
     } catch (error) {
       if (!isSystemError(error)) throw error;
       log.warning(bytesFromText(`Cannot read ${path}: ${systemErrorText(error)}`));

@@ -45,7 +45,7 @@ export function carryOut(context: OrderContext, order: Order, subject: string, d
     case 'rotate-secret':
       if (keeper === null || outlook === null) return done('this member takes no part in a group');
       return order === 'revert'
-        ? administrator.revert(subject, done)
+        ? administrator.revert(outlook, subject, done)
         : context.secretKeeper.rotate(outlook, done);
     case 'separate':
       if (keeper !== null || outlook === null) return done('this member is no copy');

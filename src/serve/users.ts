@@ -16,13 +16,14 @@ const HELLO = '&__sentinel__:hello';
 
 const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>> = {
   server: {
-    replica: '+ping +psync +replconf',
+    replica: '+ping +psync +replconf +member',
     sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
     proxy: '+ping +role +info +script|load +client|unblock +client|list',
     member: '+info +config|set +acl|setuser +replicaof +failover +member +dbsize +role',
   },
   node: {
-    replica: '+ping +psync +replconf +role +cluster +client|info +client|kill +client|setname +@write ~*',
+    replica:
+      '+ping +psync +replconf +member +role +cluster +client|info +client|kill +client|setname +@write ~*',
     proxy: '+ping +role +info +script|load +client|unblock +client|list +cluster|nodes',
     member: '+info +config|set +acl|setuser +cluster +member +dbsize +role',
   },
@@ -73,8 +74,10 @@ export class Users {
   /** The lines of a configuration file that define the users. */
   lines(part: PartKind | 'node', clientHashes: readonly string[]): string[] {
     const names = usersOf(part).map((user) => this.loginOf(user).username);
+    // With `acl-pubsub-default allchannels` a new user has all channels, and the rule for one would be an error.
     const own = usersOf(part).map(
-      (user, index) => `user ${names[index]} on ${this.passwordRules(user).join(' ')} ${RIGHTS[part][user]}`,
+      (user, index) =>
+        `user ${names[index]} on ${this.passwordRules(user).join(' ')} resetchannels ${RIGHTS[part][user]}`,
     );
     return [
       `user default on ${this.defaultRules(clientHashes).join(' ')} ~* &* +@all`,

@@ -24,7 +24,15 @@ import type { AccessReport } from '../report.js';
 import { Commit } from './commit.js';
 import { changesByEdits, changesByLostLines, fingerprintOf, linesAbout } from './files.js';
 import type { Ledger } from './ledger.js';
-import { hasAllChanges, hasSureMaster, hasTried, heardIn, ownQuorum, type Quorum } from './quorums.js';
+import {
+  hasAllChanges,
+  hasSilentReplica,
+  hasSureMaster,
+  hasTried,
+  heardIn,
+  ownQuorum,
+  type Quorum,
+} from './quorums.js';
 import { ServerLink } from './server-link.js';
 import { Turns } from './turns.js';
 
@@ -62,6 +70,7 @@ export class Administrator {
   private readonly lasting: Lasting<'alone' | 'forget'>;
   private readonly commits = new Map<Commit, (problem: string | null) => void>();
   private runId = '';
+  private hasTakenEdits = false;
   private work: Work | null = null;
   /** The round of questions that began after a doubt. Before its first doubt a member asks in order to be informed. */
   private inquiry: { readonly doubt: number; readonly round: number } | null = null;
@@ -111,6 +120,7 @@ export class Administrator {
     const runId = this.link?.status?.runId ?? '';
     if (runId === this.runId) return;
     this.runId = runId;
+    this.hasTakenEdits = false;
     this.work = this.inquiry = null;
     this.turns.release();
   }
@@ -159,7 +169,8 @@ export class Administrator {
   }
 
   /** Takes a change back, also while the servers let nobody in. The callback gets the problem, or null. */
-  revert(subject: Subject, done: (problem: string | null) => void): void {
+  revert(outlook: Outlook, subject: Subject, done: (problem: string | null) => void): void {
+    if (!outlook.hasMajority) return done('most members do not answer, so nothing was changed');
     if ((bySubject(this.context.ledger.content.changes).get(subject)?.words ?? null) === null)
       return done(`the group has no change of the ${subject}`);
     this.context.log.notice(`Taking back the change of the ${subject}.`);
@@ -176,7 +187,8 @@ export class Administrator {
   private inquire(outlook: Outlook, status: ServerStatus | null): number | undefined {
     const { ledger, peers } = this.context;
     const doubt = status?.doubt ?? 0;
-    if (doubt === 0 && ledger.content.isInformed) return undefined;
+    // A server that has ended its doubt by itself has not compared its file with the changes.
+    if (doubt === 0 && ledger.content.isInformed && (status === null || this.hasTakenEdits)) return undefined;
     if (this.inquiry?.doubt !== doubt) {
       this.inquiry = { doubt, round: peers.beginRound() };
       this.lasting.hasHeld('alone', false, 0);
@@ -184,13 +196,15 @@ export class Administrator {
     const quorum = ownQuorum(outlook);
     const heard = heardIn(outlook, this.inquiry.round);
     const works = outlook.own.server?.counts === true && hasTried(outlook, quorum, this.inquiry.round);
+    const isAlone = !hasSilentReplica(quorum, heard, this.link?.server.view?.replicas ?? []);
     const isSure =
       hasAllChanges(quorum, heard) ||
       (status?.isMaster !== true && hasSureMaster(heard.slice(1))) ||
-      this.lasting.hasHeld('alone', works && status?.isMaster === true, ALONE_MS);
+      this.lasting.hasHeld('alone', works && isAlone && status?.isMaster === true, ALONE_MS);
     if (!isSure) return undefined;
     if (!ledger.content.isInformed) ledger.update({ isInformed: true });
     if (status !== null) this.takeEdits();
+    this.hasTakenEdits = status !== null;
     return doubt;
   }
 
@@ -339,5 +353,5 @@ function describeLack(lacking: readonly Quorum[], isCluster: boolean): string {
   const start = isCluster
     ? `The change is missing at ${shards}`
     : 'The master and most members have not confirmed the change';
-  return `${start}. It is in force at the others, and spreads when the members can be reached.`;
+  return `${start}. It is in force at some members, and spreads when the members can be reached.`;
 }

@@ -42,3 +42,16 @@ export function hasSureMaster(heard: readonly Report[]): boolean {
     ({ server, access }) => server?.isLeading === true && server.counts && access?.isInDoubt !== true,
   );
 }
+
+/**
+ * Whether most members are silent, although the server of one follows this master. Then they are not lost, and may have acknowledged a
+ * change without this member.
+ */
+export function hasSilentReplica(
+  quorum: Quorum,
+  heard: readonly Report[],
+  replicas: readonly MemberName[],
+): boolean {
+  const silent = quorum.filter((name) => !heard.some((report) => report.name === name));
+  return silent.length >= majorityOf(quorum.length) && silent.some((name) => replicas.includes(name));
+}

@@ -24,6 +24,21 @@ const BROUGHT: readonly DirectiveName[] = [
   'tracking-table-max-keys',
 ];
 
+/** They stay behind, but applications may depend on a value above the default. */
+const NAMED = [
+  'maxmemory',
+  'databases',
+  'maxclients',
+  'busy-reply-threshold',
+  'hash-max-listpack-entries',
+  'hash-max-listpack-value',
+  'set-max-intset-entries',
+  'set-max-listpack-entries',
+  'set-max-listpack-value',
+  'zset-max-listpack-entries',
+  'zset-max-listpack-value',
+] as const;
+
 export const SOURCE_QUESTIONS = [
   ['ACL', 'LIST'],
   ['CONFIG', 'GET', '*'],
@@ -98,7 +113,10 @@ function settingsIn(reply: Reply): SourceAccess {
       ? []
       : [[subjectOf('setting', name), [value]]];
   });
-  const remarks = (['maxmemory', 'databases', 'maxclients'] as const).flatMap((name) => {
+  // The group must not promise less than its source. A weaker value stays behind.
+  if (values.get('appendfsync') === 'always')
+    assignments.push([subjectOf('setting', 'appendfsync'), ['always']]);
+  const remarks = NAMED.flatMap((name) => {
     const value = Number(values.get(name));
     return value > DIRECTIVES[name].defaultValue
       ? [`The source has ${name} ${value}. If the group needs that, put it into --config.`]

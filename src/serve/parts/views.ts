@@ -3,6 +3,7 @@ import { parseClusterNodes, rangesOf, type NodeView } from '../../client/cluster
 import { infoFields, type InfoFields } from '../../client/info.js';
 import { fieldsOf, type Reply } from '../../client/reply.js';
 import { parseTerm } from '../../failover/durable/term.js';
+import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { localHostOf } from '../addresses/listening.js';
 import { addressOf, isMemberName, nameAt, type MemberName, type PortKind } from '../member-list.js';
 import type { SentinelView, ServerView } from '../report.js';
@@ -15,6 +16,8 @@ import { Part, type PartContext } from './part.js';
 export interface OwnServer {
   readonly shared: ServerView;
   readonly info: InfoFields;
+  /** The replicas that are connected, by the names that they would have as members. */
+  readonly replicas: readonly MemberName[];
   /** Empty outside a cluster. */
   readonly nodes: readonly NodeView[];
 }
@@ -78,10 +81,11 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     ? count('durable_members_connected') >= count('durable_replicas_needed') &&
       count('durable_isolated') === 0
     : info.get('master_link_status') === 'up';
-  const master = nameAt(
-    { host: info.get('master_host') ?? '', port: count('master_port') },
-    myself === undefined ? 'server' : 'clients',
+  const kind = myself === undefined ? 'server' : 'clients';
+  const replicas = [...listedReplicas(info).values()].map((fields) =>
+    nameAt({ host: fields.get('ip') ?? '', port: Number(fields.get('port')) }, kind),
   );
+  const master = nameAt({ host: info.get('master_host') ?? '', port: count('master_port') }, kind);
   const term = parseTerm(info.get('durable_history_term'));
   const shared: ServerView = {
     master: !isMaster && isMemberName(master) ? master : null,
@@ -95,7 +99,7 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),
     node: myself === undefined ? null : { id: myself.id, slots: slotCount(myself) },
   };
-  return { shared, info, nodes };
+  return { shared, info, replicas, nodes };
 }
 
 export function slotCount(node: NodeView): number {

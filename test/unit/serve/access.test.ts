@@ -97,6 +97,38 @@ describe('a change by command', () => {
     expect(login(world, 'c', 'leaked', 'old', 16379)).toBe('WRONGPASS');
   });
 
+  test('holds at a new master that reaches the other servers, but not their members', () => {
+    const world = formed({ ...THREE, directives: [LEAKED] });
+    world.kill('c');
+    expect(call(world, 'b', 'ACL', 'DELUSER', 'leaked')).toBe(1);
+    for (const host of ['a', 'b']) world.machine(host).process?.pause();
+    world.start('c');
+    world.until(() => world.machine('c').member?.report.server?.counts === true, LIMIT_MS);
+    // A sentinel that has not seen c return would choose another master.
+    world.advance(3000);
+    const ask = connect(world, 'a', 16379);
+    ask('AUTH', PASSWORD);
+    expect(ask('FAILOVER', 'TO', 'c', '16379')).toBe('OK');
+    expect(world.until(() => world.masters.includes('c'), LIMIT_MS)).toBe(true);
+    expect(login(world, 'c', 'leaked', 'old', 16379)).toBe('WRONGPASS');
+  });
+
+  test('holds at a server whose member hangs, as a replica and as the next master', () => {
+    const world = formed({ ...THREE, directives: [LEAKED, 'acl-pubsub-default allchannels'] });
+    world.serverOf('b')?.server.config.assign('replica-priority', 0);
+    world.machine('c').process?.pause();
+    expect([call(world, 'b', 'ACL', 'DELUSER', 'leaked'), call(world, 'b', ...APP)]).toEqual([1, 'OK']);
+    world.advance(1200);
+    expect(login(world, 'c', 'leaked', 'old', 16379)).toBe('LOADING');
+    world.kill('a');
+    expect(call(world, 'b', 'INCR', 'n')).toBe(1);
+    expect(world.serverOf('c')?.server.role).toBe('master');
+    expect([login(world, 'b', 'leaked', 'old'), login(world, 'b', 'app', 'word')]).toEqual([
+      'WRONGPASS',
+      'OK',
+    ]);
+  });
+
   test.each([
     ['DELUSER', 'app'],
     ['SETUSER', 'app', 'off'],
@@ -111,11 +143,13 @@ describe('a change by command', () => {
 
   test('is refused without an effect while most members are away', () => {
     const world = formed();
+    call(world, 'a', 'CONFIG', 'SET', 'timeout', '66');
     for (const host of ['a', 'b']) world.kill(host);
     const ask = connect(world, 'c', 16379);
     ask('AUTH', PASSWORD);
     expect(ask('CONFIG', 'SET', 'timeout', '77')).toBe('TRYAGAIN');
-    expect(setting(world, 'c', 'timeout')).toBe('0');
+    expect(world.order('c', 'revert', 'setting timeout')).toContain('nothing was changed');
+    expect(setting(world, 'c', 'timeout')).toBe('66');
   });
 
   test('works in a transaction and a pipeline, and errors change nothing', () => {
@@ -417,6 +451,7 @@ test('a take-over brings the users and settings of the source, unless the file h
     'user both on >source',
     `${EVENTS} Ex`,
     'timeout 50',
+    'appendfsync always',
   ];
   process.host.disk.put('/plain.conf', [...basicServerLines(null), ...lines, ''].join('\n'));
   const ignore = (): void => undefined;
@@ -433,4 +468,5 @@ test('a take-over brings the users and settings of the source, unless the file h
   world.loseDisk('a');
   expect([login(world, 'b', 'shop', 'word'), login(world, 'b', 'both', 'file')]).toEqual(['OK', 'OK']);
   expect([setting(world, 'c', EVENTS), setting(world, 'c', 'timeout')]).toEqual(['xE', '60']);
+  expect(setting(world, 'c', 'appendfsync')).toBe('always');
 });
