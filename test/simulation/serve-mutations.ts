@@ -1,5 +1,6 @@
 /** Deliberate faults in the members of `vedette serve`. */
 import { NO_CHANGES } from '../../src/administration/changes.js';
+import { ReplicaInquiry } from '../../src/administration/replica-inquiry.js';
 import { LogClaims } from '../../src/failover/durable/log-claim.js';
 import { Lookout } from '../../src/failover/durable/lookout.js';
 import { Poller } from '../../src/failover/durable/poll.js';
@@ -7,6 +8,7 @@ import { QuorumCheck } from '../../src/failover/durable/quorum-check.js';
 import { Commit } from '../../src/serve/access/commit.js';
 import { Ledger } from '../../src/serve/access/ledger.js';
 import { Admitter } from '../../src/serve/copies/admitter.js';
+import { Outlook } from '../../src/serve/decisions/outlook.js';
 import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
 import { Peers, type Contacts, type PeersOwner } from '../../src/serve/peers/peers.js';
@@ -89,6 +91,25 @@ export const serveMutations: readonly Mutation[] = [
         seed,
         ...['node-1', 'node-2', 'node-3'].map((target) => at(1000, 100, { kind: 'kill', target })),
       ),
+    seeds: 1,
+    rules: ['lasting-changes'],
+  },
+  {
+    name: 'a master in doubt ignores the changes of its replicas',
+    apply: () =>
+      patch(
+        ReplicaInquiry,
+        'tick',
+        (original) =>
+          function (this: ReplicaInquiry, isInformed) {
+            Object.assign(this, { take: () => undefined });
+            original.call(this, isInformed);
+          },
+      ),
+    plan: (seed) => ({
+      ...servedScenario(seed, []),
+      trials: [at(0, 0, { kind: 'procedure', name: 'failover to a hung member' })],
+    }),
     seeds: 1,
     rules: ['lasting-changes'],
   },
@@ -194,6 +215,25 @@ export const serveMutations: readonly Mutation[] = [
     }),
     seeds: 3,
     rules: ['durable-writes', 'linearizable'],
+  },
+  {
+    name: 'a master ends durable mode before its sentinel names it',
+    apply: () =>
+      patch(
+        GroupKeeper as unknown as { prototype: { saveProgress(outlook: Outlook): void } },
+        'saveProgress',
+        (original) =>
+          function (this: GroupKeeper, { own, group, contacts }) {
+            const sentinel = own.sentinel && { ...own.sentinel, master: own.name };
+            original.call(this, new Outlook({ ...own, sentinel }, group, contacts));
+          },
+      ),
+    plan: (seed) => ({
+      ...servedScenario(seed, []),
+      trials: [at(0, 0, { kind: 'procedure', name: 'one member and back' })],
+    }),
+    seeds: 1,
+    rules: ['durable-writes'],
   },
   {
     name: 'a replica has no election timer',

@@ -34,7 +34,9 @@ export type OutageCause = 'SIGTERM' | 'kill' | 'power-loss' | 'torn';
 export const FOR_GOOD = Infinity;
 
 export const PROCEDURES = ['rolling restart', 'replacement', 'other size', 'new password'] as const;
-export type Procedure = (typeof PROCEDURES)[number] | MistakeName | ClientMistakeName;
+/** Only explicit plans for three members have these. */
+type ExplicitProcedure = 'one member and back' | 'failover to a hung member';
+export type Procedure = (typeof PROCEDURES)[number] | ExplicitProcedure | MistakeName | ClientMistakeName;
 
 /** Ends a fault. */
 export type Undo = () => void;

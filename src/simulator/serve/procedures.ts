@@ -1,10 +1,12 @@
 /** The procedures of the manual, on a group that is in order. The operator waits for /ready, and each step returns false when a rule was broken. */
+import { ClientConnection } from '../../client/connection.js';
 import type { SeededRandom } from '../../platform/virtual/index.js';
 import type { Procedure } from '../faults/fault.js';
 import { between, oneOf } from '../plan/draw.js';
 import { SHARD_SIZE } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
 import { CLIENT_MISTAKES, isClientMistake, type ClientMistakeName } from './client-mistakes.js';
+import { findLostWrite } from './served-rules.js';
 import type { MemberRoster } from './member-roster.js';
 import { MISTAKES, type MistakeName } from './mistakes.js';
 import { ServedClient } from './served-client.js';
@@ -12,6 +14,7 @@ import type { ServedGroup } from './served-group.js';
 import { STOP_LIMIT_MS } from './served-injection.js';
 import type { ServedWorld } from './served-world.js';
 
+const SERVER_PORT = 16379;
 const LIMIT_MS = 60_000;
 /** How long a mistake lasts at least. */
 const MISTAKE_MS = 4000;
@@ -45,6 +48,10 @@ export class Procedures {
         return this.replace(oneOf(this.random, roster.members));
       case 'other size':
         return this.resize();
+      case 'one member and back':
+        return this.shrinkToOneAndBack();
+      case 'failover to a hung member':
+        return this.failOverToHungMember();
       case 'new password':
         return this.rotatePassword();
       default:
@@ -106,6 +113,80 @@ export class Procedures {
     return this.changeList(
       isSmall ? [...members, ...roster.newMachines(step)] : members.toSpliced(first, step),
     );
+  }
+
+  /** `durable-writes`: a write of the last member outlives the return of the former master, also if its sentinel has missed the hand-over. */
+  private shrinkToOneAndBack(): boolean {
+    const { world, roster, scene } = this;
+    const all = roster.members;
+    const two = all.slice(0, 2);
+    if (!this.changeList(two)) return false;
+    const [last, master] = world.masters.includes(two[0]) ? two.toReversed() : two;
+    const reportOf = (host: string) => world.machine(host).member?.report;
+    const restartWith = (members: readonly string[]): void => {
+      world.kill(last);
+      roster.members = members;
+      roster.start(last);
+    };
+    restartWith([last]);
+    if (!this.expect('liveness', () => reportOf(master)?.phase === 'retired', `${master} does not leave`))
+      return false;
+    world.virtualWorld.process(`${last}/sentinel`)?.pause();
+    if (!this.expect('liveness', () => world.serverOf(master) === null, `${master} does not stop`))
+      return false;
+    world.killPart(last, 'sentinel');
+    if (
+      !this.expect(
+        'liveness',
+        () => reportOf(last)?.server?.acknowledgements === 0,
+        `${last} does not go on alone`,
+      )
+    )
+      return false;
+    const client = new ServedClient(world, `alone at ${world.nowMs}`, () => [last]);
+    client.password = roster.password;
+    if (!this.expect('liveness', () => client.acknowledged.size > 0, `${last} takes no write`)) return false;
+    client.stop();
+    restartWith(two);
+    const isBack = (host: string): boolean =>
+      world.isReady(host) && reportOf(host)?.server?.acknowledgements === 1;
+    if (!this.expect('liveness', () => two.every(isBack), `${master} does not return`)) return false;
+    const loss = findLostWrite(world, client, () => false);
+    if (loss !== null) scene.violate('durable-writes', loss);
+    return loss === null && this.changeList(all);
+  }
+
+  /** `lasting-changes`: a server whose member hangs takes writes as the master, and then has the change that it has missed. */
+  private failOverToHungMember(): boolean {
+    const { world, roster, scene } = this;
+    const [master] = world.masters;
+    const [heir] = roster.members.filter((host) => host !== master);
+    const operator = world.virtualWorld.createProcess(`operator at ${world.nowMs}`);
+    const send = (host: string, ...words: string[]): boolean => {
+      let isDone = false;
+      const connection = new ClientConnection(operator, {
+        address: { host, port: SERVER_PORT },
+        password: roster.password,
+      });
+      connection.ask(words, (_error, reply) => (isDone = reply === 'OK'));
+      return this.expect('liveness', () => isDone, `${host} does not answer ${words[0]} with OK`);
+    };
+    const { process } = world.machine(heir);
+    process?.pause();
+    const leads = (): boolean => world.serverOf(heir)?.replication.group.isLeading === true;
+    const isPromoted =
+      send(master, 'ACL', 'SETUSER', 'missed') &&
+      send(master, 'FAILOVER', 'TO', heir, String(SERVER_PORT)) &&
+      this.expect('liveness', leads, `${heir} does not take over`);
+    const client = new ServedClient(world, `beside ${heir} at ${world.nowMs}`, () => [master]);
+    client.password = roster.password;
+    const hasWritten =
+      isPromoted && this.expect('liveness', () => client.acknowledged.size > 0, `${heir} takes no write`);
+    client.stop();
+    if (hasWritten && world.serverOf(heir)?.server.acl.find('missed') === undefined)
+      scene.violate('lasting-changes', `${heir} takes writes without an acknowledged user`);
+    process?.resume();
+    return scene.violations.length === 0;
   }
 
   private changeList(members: readonly string[]): boolean {
