@@ -2,7 +2,7 @@
  * The client of `npm run test:kubernetes`, which bundles it and runs it in a pod. It increments counters one after the other
  * until its input ends, and judges each reply by the one before.
  *
- * Its argument is JSON: the host, the mode, and the counters as the last client left them. Its output is one line when the
+ * Its argument is JSON: the host, whether that is a proxy, and the counters as the last client left them. Its output is one line when the
  * first write has succeeded, and one with the result.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,20 +11,19 @@ import { Cluster, Redis } from 'ioredis';
 const REST_MS = 5;
 const RECONNECT_MS = 20;
 
-const { host, mode, counters } = JSON.parse(process.argv[2]);
+const { host, isProxy, counters } = JSON.parse(process.argv[2]);
 const password = process.env.PASSWORD;
 const tls = process.env.CA === undefined ? undefined : { ca: process.env.CA, servername: host };
 const result = { counters, writes: 0, pauses: [], errors: [], lost: 0, twice: 0, disconnections: 0 };
 
-/** The client of a group never repeats a command. That of a cluster has to, because redirections and failovers reach it. */
+/** The client of a proxy never repeats a command. That of a cluster's nodes has to, because redirections and failovers reach it. */
 async function connect() {
-  const client =
-    mode === 'group'
-      ? new Redis({ host, password, tls, lazyConnect: true, retryStrategy: null, enableReadyCheck: false })
-      : new Cluster([{ host }], {
-          lazyConnect: true,
-          redisOptions: { password, tls, commandTimeout: 2000, connectTimeout: 2000 },
-        });
+  const client = isProxy
+    ? new Redis({ host, password, tls, lazyConnect: true, retryStrategy: null, enableReadyCheck: false })
+    : new Cluster([{ host }], {
+        lazyConnect: true,
+        redisOptions: { password, tls, commandTimeout: 2000, connectTimeout: 2000 },
+      });
   // A failure also rejects the connection or the command, and is counted there.
   client.on('error', () => undefined);
   await client.connect().catch((error) => {
@@ -53,9 +52,9 @@ async function attempt(command, index) {
     return Number(await client[command](`counter:${index}`));
   } catch (error) {
     // A command that meets the end of its connection must not have run. The next reply shows that.
-    if (error.message !== 'Connection is closed.' || mode !== 'group') result.errors.push(error.message);
+    if (error.message !== 'Connection is closed.' || !isProxy) result.errors.push(error.message);
     // After a timeout ioredis would keep asking the silent node.
-    if (mode === 'cluster') client?.refreshSlotsCache();
+    if (!isProxy) client?.refreshSlotsCache();
     await sleep(RECONNECT_MS);
     return null;
   }

@@ -218,7 +218,7 @@ export const EVENTS = {
         if (await release.isWhole()) return 'without an operator';
         // The status of this command is 2 while no writes are possible.
         const status = await release.order(third, 'status').catch(({ message }) => message);
-        if (!/No data at \S+, \S+ The group waits.*accept-loss/.test(status)) return null;
+        if (!status.includes('vedette group accept-loss')) return null;
         await release.order(third, 'group', 'accept-loss');
         return 'after accept-loss';
       });

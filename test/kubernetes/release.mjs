@@ -25,6 +25,7 @@ export class Release {
     const [mode, tls] = form.split('-');
     Object.assign(this, { namespace, form, mode, image, name: `vedette-${form}`, hasTls: tls !== undefined });
     this.host = `${this.name}.${namespace.name}.${DOMAIN}`;
+    this.proxyHost = mode === 'group' ? this.host : `${this.name}-proxy.${namespace.name}.${DOMAIN}`;
     this.membersDomain = `${this.name}-members.${namespace.name}.${DOMAIN}`;
     this.tlsFlags = this.hasTls ? ['--tls', '--cacert', '/secrets/ca.crt'] : [];
     this.values = [
@@ -37,7 +38,8 @@ export class Release {
   }
 
   async createCertificate(folder) {
-    const stringData = await certificateFor([this.host, `*.${this.membersDomain}`], folder);
+    const hosts = new Set([this.host, this.proxyHost, `*.${this.membersDomain}`]);
+    const stringData = await certificateFor([...hosts], folder);
     const metadata = { name: `${this.name}-tls` };
     await this.namespace.create({ apiVersion: 'v1', kind: 'Secret', metadata, stringData });
   }
@@ -232,7 +234,13 @@ export class Release {
         (each) => isReady(each) && each.spec.nodeName !== avoidedNode,
       ),
     );
-    const task = JSON.stringify({ host: this.host, mode: this.mode, counters: this.counters });
+    // The first chart has no proxies for a cluster.
+    const isProxy = (await this.pods('proxy')).length > 0;
+    const task = JSON.stringify({
+      host: isProxy ? this.proxyHost : this.host,
+      isProxy,
+      counters: this.counters,
+    });
     const child = this.namespace.startKubectl(
       'exec',
       '--stdin',
@@ -256,7 +264,7 @@ export class Release {
       child.stdin.end();
       const result = JSON.parse(await nextLine());
       this.counters = result.counters;
-      return result;
+      return { ...result, isProxy };
     } finally {
       child.kill();
     }

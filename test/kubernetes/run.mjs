@@ -1,5 +1,5 @@
 /**
- * Installs the chart in a namespace of its own, and writes through its Service while pods, nodes and volumes fail. It needs
+ * Installs the chart in a namespace of its own, and writes through its proxies while pods, nodes and volumes fail. It needs
  * kubectl, Helm, git, OpenSSL 3, and a cluster of three nodes that has the image. It cordons one node at a time, and evicts only its own pods.
  *
  *   npm run test:kubernetes -- --context NAME --image REPOSITORY:TAG [--kubeconfig FILE] [--modes group,cluster,group-tls,cluster-tls]
@@ -8,14 +8,17 @@
  *
  * With the event `released`, each mode begins with the chart of `--from` and the image of `--from-image`, and keeps them until that event.
  * The commands of `--cut` and `--mend` get a node's name in $NODE. On kind: --cut 'docker pause $NODE' --mend 'docker unpause $NODE'.
- * The run fails at a lost write. In a group it also fails at an error, a command that ran twice, and a needless disconnection.
+ * The client is a plain one without retries. The run fails at a lost write, an error, a command that ran twice, and a needless
+ * disconnection. A cluster of the first chart has no proxy: it gets a cluster client, and fails only at a lost write.
+ * The logs of an event that fails are kept in a temporary folder. With `--logs`, those of every event are kept in that folder.
  * Pauses are only reported, because they depend on the machine.
  */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { printTable, readOptions } from '../bench/support/harness.mjs';
 import { EVENTS } from './events.mjs';
+import { Logs } from './logs.mjs';
 import { Namespace } from './namespace.mjs';
 import { chartOf } from './preparations.mjs';
 import { Release } from './release.mjs';
@@ -45,33 +48,30 @@ function mistakeIn({ context, image, modes, events, cut, mend }) {
   return (cut === '') === (mend === '') ? null : '--cut and --mend need each other.';
 }
 
-function hasFailed(mode, event, { lost, twice, errors, disconnections, fault }) {
+function hasFailed(event, { isProxy, lost, twice, errors, disconnections, fault }) {
   if (fault !== undefined) return true;
-  if (mode === 'cluster') return lost > 0;
+  if (!isProxy) return lost > 0;
   return lost + twice + errors.length > 0 || (disconnections > 0 && event.replacesProxies !== true);
 }
 
-async function saveLogs(release, label) {
-  if (options.logs === '') return;
-  mkdirSync(options.logs, { recursive: true });
-  const flags = ['--selector', release.selector, '--prefix', '--tail=-1', '--ignore-errors'];
-  writeFileSync(
-    join(options.logs, `${release.form}-${label}.log`),
-    await release.namespace.kubectl('logs', ...flags),
-  );
+async function saveLogs(release, label, logs) {
+  const parent = options.logs || join(tmpdir(), `${release.namespace.name}-logs`);
+  const folder = join(parent, `${release.form}-${label}`);
+  await logs.save(folder);
+  console.log(`Logs: ${folder}`);
 }
 
 async function rowOf(release, event) {
   const skipReason = event.skipReason?.(options) ?? null;
   if (skipReason !== null) return { event: event.title, verdict: `skipped: ${skipReason}` };
   const result = await event.run(release, await release.copies(), options);
-  const isFailed = hasFailed(release.mode, event, result);
+  const isFailed = hasFailed(event, result);
   if (isFailed) process.exitCode = 1;
   return {
     event: event.title,
     verdict: isFailed ? 'FAILED' : 'ok',
     'longest pauses, ms': result.pauses.map(({ ms }) => ms).join(' '),
-    ...(release.mode === 'group' ? { target: event.target } : {}),
+    target: event.target,
     writes: result.writes,
     errors: result.errors.length,
     lost: result.lost,
@@ -86,6 +86,7 @@ async function testMode(namespace, mode, folder) {
   const values = [`labels.test-run=${namespace.name}`, ...(options.set === '' ? [] : [options.set])];
   const release = new Release(namespace, mode, options.image, values);
   const rows = [];
+  let logs = new Logs(release);
   try {
     if (release.hasTls) await release.createCertificate(folder);
     if (options.events.includes('released'))
@@ -99,14 +100,17 @@ async function testMode(namespace, mode, folder) {
     for (const name of options.events) {
       if ((EVENTS[name].onlyMode ?? release.mode) !== release.mode) continue;
       if (isInterrupted) throw new Error('Interrupted.');
+      logs = new Logs(release);
+      logs.follow();
       rows.push(await rowOf(release, EVENTS[name]));
       console.log(`${mode}: ${Object.values(rows.at(-1)).join(' | ')}`);
-      await saveLogs(release, name);
+      logs.stop();
+      if (options.logs !== '' || rows.at(-1).verdict === 'FAILED') await saveLogs(release, name, logs);
     }
     await release.uninstall();
   } catch (error) {
-    console.error(await namespace.kubectl('get', 'pods', '--output', 'wide'));
-    await saveLogs(release, 'failure');
+    logs.stop();
+    await saveLogs(release, 'failure', logs);
     throw error;
   } finally {
     if (rows.length > 0) printTable(`\nmode: ${mode}`, rows);
