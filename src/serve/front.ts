@@ -4,6 +4,7 @@ import type { Proxy } from '../proxy/proxy.js';
 import { firstKeyring, isLater, type Keyring } from './access/keyring.js';
 import type { ServeError } from './errors.js';
 import type { MemberName } from './member-list.js';
+import { waiting, waitingFor } from './note-kinds.js';
 import { Notes } from './notes.js';
 import { startGroupProxy, tellStalls } from './parts/proxy.js';
 import { Passwords } from './passwords.js';
@@ -85,11 +86,10 @@ export class Front {
       contacts.flatMap(([, contact]) => (contact.kind === 'answered' ? [contact.report] : [])),
     );
     this.isReady ||= running?.proxy.isReady === true;
-    const waiting = contacts.map(
-      ([name, contact]) =>
-        `Waiting for ${name}: ${'reason' in contact ? contact.reason : 'it has no group yet'}.`,
+    const notes = contacts.map(([name, contact]) =>
+      'reason' in contact ? waitingFor(name, contact) : waiting(`Waiting for ${name}: it has no group yet.`),
     );
-    this.notes.replace(running === null ? waiting : []);
+    this.notes.replace(running === null ? notes : []);
     if (running !== null)
       running.keyring = keyrings.reduce((a, b) => (isLater(b, a) ? b : a), running.keyring);
     // All members may have been set up anew. Then their secret has another origin.

@@ -30,6 +30,7 @@ import type { Condition, Keeper, KeeperContext } from './keepers/keeper.js';
 import { Lasting } from './keepers/lasting.js';
 import { addressOf, type MemberName } from './member-list.js';
 import { MoveIn } from './move-in.js';
+import type { Note } from './note-kinds.js';
 import { Notes } from './notes.js';
 import { carryOut, type OrderContext } from './orders.js';
 import { tellStalls } from './parts/proxy.js';
@@ -40,7 +41,7 @@ import { PeerPort } from './peers/peer-port.js';
 import { PEER_TIMEOUT_MS, Peers } from './peers/peers.js';
 import { UNLIMITED_PROCESS } from './process-limits.js';
 import { Repair } from './repair/repair.js';
-import { sentenceOf, type AccessReport, type Group, type Report, type Trouble } from './report.js';
+import { noteOf, type AccessReport, type Group, type Report, type Trouble } from './report.js';
 import type { Machine, MemberSettings } from './settings.js';
 import { Users } from './users.js';
 
@@ -169,10 +170,12 @@ export class Member {
       id: state.id,
       runId: this.runId,
       list: settings.list,
+      agreedNames: state.names,
       formerName: state.name === settings.self ? state.formerName : state.name,
       reachedRuns: this.otherReports.map(({ name, runId }) => ({ name, runId })),
       trouble: this.trouble,
       hasFailingDisk: this.repair.hasFailingDisk,
+      hasDamagedFiles: this.repair.isDamaged,
       zone: settings.zone,
       machine: settings.machineName,
       shardLabel: settings.shardLabel,
@@ -185,6 +188,7 @@ export class Member {
       isReady: this.isReady,
       isLeaving: this.isLeaving,
       notes: this.notes.texts,
+      typedNotes: this.notes.all,
       knowsWitnesses: true,
       access: this.accessReport,
       backup: this.backup,
@@ -362,7 +366,7 @@ export class Member {
   }
 
   /** Takes the step of a formation, and returns its notes. */
-  private follow(formation: Formation): readonly string[] {
+  private follow(formation: Formation): readonly Note[] {
     const { folder, log } = this;
     const { self, list, source } = this.settings;
     const announce = (text: string) => (): void => {
@@ -374,7 +378,7 @@ export class Member {
         return [...formation.notes, ...(this.moveIn === null ? [] : [this.moveIn.look()])];
       case 'move-in':
         if (formation.follower !== self || source === null)
-          return [`Waiting for ${formation.follower}, which copies the data.`];
+          return [{ kind: 'information', text: `Waiting for ${formation.follower}, which copies the data.` }];
         this.moveIn ??= new MoveIn(this.keeperContext(), source, this.administrator);
         return [this.moveIn.look()];
       case 'found': {
@@ -453,7 +457,13 @@ export class Member {
     if (!admitter.admits(outlook))
       return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(outlook)] : []);
     if (folder.state.hasLeft === true && !outlook.others.some(({ name }) => listsThis(name)))
-      return this.tell([`${settings.self} has left the group. It returns when the others list it again.`]);
+      return this.tell([
+        {
+          kind: 'problem',
+          text: `${settings.self} has left the group.`,
+          detail: 'It returns when the others list it again.',
+        },
+      ]);
     // The group may have ended durable mode while this member had left. Then it joins as a new one does.
     const size = outlook.others.at(0)?.group?.size;
     const hasShrunk =
@@ -475,9 +485,9 @@ export class Member {
     return this.admitter.objection ?? this.repair.trouble ?? undefined;
   }
 
-  private tell(notes: readonly string[]): void {
+  private tell(notes: readonly Note[]): void {
     const { trouble } = this;
-    this.notes.replace(trouble === undefined ? notes : [sentenceOf(trouble), ...notes]);
+    this.notes.replace(trouble === undefined ? notes : [noteOf(trouble), ...notes]);
   }
 
   private strangerError(): ServeError {

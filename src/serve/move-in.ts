@@ -14,6 +14,7 @@ import { textFromBytes } from '../resp/ascii.js';
 import type { Administrator } from './access/administrator.js';
 import { accessOfSource, SOURCE_QUESTIONS, type SourceAccess } from './access/source-access.js';
 import type { KeeperContext } from './keepers/keeper.js';
+import { waiting, type Note } from './note-kinds.js';
 import { serverLines } from './parts/configuration.js';
 import type { Part } from './parts/part.js';
 import { serverPart, type OwnServer } from './parts/views.js';
@@ -40,7 +41,7 @@ export class MoveIn {
   }
 
   /** Starts the server if it does not run, and returns the note for the operator. */
-  look(): string {
+  look(): Note {
     const { server, context, source } = this;
     if (server.rest !== null && !this.isTakingOver)
       server.start(serverLines(context.configurationFacts(), { kind: 'follower', source }, false));
@@ -48,9 +49,17 @@ export class MoveIn {
     const name = formatAddress(source.address);
     const info = server.view?.info;
     if (info?.get('master_link_status') === 'down' && info.get('master_sync_in_progress') === '0')
-      return `Waiting for a link to ${name}. If that lasts, the log of ${context.settings.self} says why.`;
-    if (!this.isCurrent) return `Copying the data of ${name}.`;
-    return `Following ${name}. To end that and form the group: vedette group take-over ${context.settings.self}`;
+      return waiting(
+        `Waiting for a link to ${name}.`,
+        `If that lasts, the log of ${context.settings.self} says why.`,
+      );
+    if (!this.isCurrent) return { kind: 'information', text: `Copying the data of ${name}.` };
+    return {
+      kind: 'information',
+      text: `Following ${name}.`,
+      detail: 'To end that and form the group:',
+      command: `vedette group take-over ${context.settings.self}`,
+    };
   }
 
   /** @param fences false if the operator has stopped the writers, because the source does not allow CONFIG SET */

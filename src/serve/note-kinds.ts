@@ -1,47 +1,91 @@
-/** Recognises the notes of members. Reports have them as sentences, also those of older releases. Pure. */
-import type { MemberName } from './member-list.js';
+/** A note tells of something that a member waits for or objects to. The log and `vedette status` treat it by its kind and fields. Pure. */
+import * as v from 'valibot';
+import type { Shape } from '../platform/json-shapes.js';
+import { memberName, type MemberName } from './member-list.js';
 
-export type NoteKind =
-  /** Another member does not answer. */
-  | 'missing'
-  | 'lost-copies'
-  | 'only-copy'
-  /** A normal step of a start or a change, unless it lasts. */
-  | 'waiting'
-  | 'lists-differ'
-  | 'passwords-differ'
-  /** A state that may last. */
-  | 'information'
-  | 'problem';
+const NOTE_KINDS = [
+  // Another member does not answer.
+  'missing',
+  'lost-copies',
+  'only-copy',
+  // A normal step of a start or a change, unless it lasts.
+  'waiting',
+  'lists-differ',
+  'passwords-differ',
+  // A state that may last.
+  'information',
+  // A problem that a member mends by itself, if the others work.
+  'repairable',
+  'problem',
+] as const;
 
-const MISSING = /^(\S+) is missing: (.*)\.$/s;
-/** The first match counts. */
-const KINDS: readonly (readonly [NoteKind, RegExp])[] = [
-  ['missing', MISSING],
-  ['lost-copies', /^No (data at|answer from) /],
-  ['only-copy', /^Only the copy of /],
-  ['lists-differ', /^The lists of members differ/],
-  ['passwords-differ', /^\S+ has another password than /],
-  ['problem', /^Waiting for \S+ it (has another password|belongs to another group)/],
-  [
-    'information',
-    /^(Following|Copying the data of|Waiting for \S+ which copies|\S+ is a spare,) |They are separate groups/,
-  ],
-  ['waiting', /^Waiting |^The shard of |, and waits for |\. (It waits until|Waiting for) /],
-];
+export type NoteKind = (typeof NOTE_KINDS)[number];
 
-export function kindOfNote(text: string): NoteKind {
-  return KINDS.find(([, pattern]) => pattern.test(text))?.[0] ?? 'problem';
+/** The copies that a group or a shard lacks. */
+export interface Loss {
+  readonly empty: readonly MemberName[];
+  /** They have copied the data, and have no vote yet. */
+  readonly newcomers: readonly MemberName[];
+  readonly silent: readonly MemberName[];
+  /** The copy to go on with. */
+  readonly best: MemberName | null;
 }
 
-/** Null for a note of another kind. */
-export function missingIn(text: string): { readonly name: MemberName; readonly reason: string } | null {
-  const match = MISSING.exec(text);
-  return match === null ? null : { name: match[1] as MemberName, reason: match[2] };
+export interface Note {
+  readonly kind: NoteKind;
+  /** The fact, in whole sentences. */
+  readonly text: string;
+  /** Its result, or the next step. Before a command it ends with a colon. */
+  readonly detail?: string;
+  readonly command?: string;
+  /** The other member that is missing or awaited, and why it gives no report. */
+  readonly absent?: { readonly name: MemberName; readonly reason: string; readonly refuses?: Refusal };
+  readonly loss?: Loss;
 }
 
-/** Takes the order for the operator off the end of a note. */
-export function splitNote(text: string): { readonly text: string; readonly command: string | null } {
-  const match = /^(.*:) (vedette group \S+ \S+)$/s.exec(text);
-  return match === null ? { text, command: null } : { text: match[1], command: match[2] };
+const REFUSALS = ['wrong-password', 'other-group'] as const;
+type Refusal = (typeof REFUSALS)[number];
+
+const names = v.array(memberName);
+
+export const noteShape: Shape<Note> = v.object({
+  // A later release may have more kinds.
+  kind: v.fallback(v.picklist(NOTE_KINDS), 'problem'),
+  text: v.string(),
+  detail: v.optional(v.string()),
+  command: v.optional(v.string()),
+  absent: v.optional(
+    v.object({
+      name: memberName,
+      reason: v.string(),
+      refuses: v.fallback(v.optional(v.picklist(REFUSALS)), undefined),
+    }),
+  ),
+  loss: v.optional(v.object({ empty: names, newcomers: names, silent: names, best: v.nullable(memberName) })),
+});
+
+export function wordsOf({ text, detail, command }: Note): string {
+  return [text, detail, command].filter((part) => part !== undefined).join(' ');
+}
+
+export function waiting(text: string, detail?: string): Note {
+  return { kind: 'waiting', text, detail };
+}
+
+/** A contact without a report (peers/peers.ts). */
+interface Failure {
+  readonly kind: Refusal | 'absent' | 'removed';
+  readonly reason: string;
+}
+
+export function missing(name: MemberName, { kind, reason }: Failure): Note {
+  const refuses = REFUSALS.find((each) => each === kind);
+  return { kind: 'missing', text: `${name} is missing: ${reason}.`, absent: { name, reason, refuses } };
+}
+
+/** A refusal does not end by waiting. */
+export function waitingFor(name: MemberName, failure: Failure): Note {
+  const { absent } = missing(name, failure);
+  const kind = absent?.refuses === undefined ? 'waiting' : 'problem';
+  return { kind, text: `Waiting for ${name}: ${failure.reason}.`, absent };
 }

@@ -1,18 +1,21 @@
 /** Logs each sentence about a lasting condition once, when it has lasted long enough to matter. */
 import type { Logger } from '../log/logger.js';
 import type { Clock } from '../platform/platform.js';
-import { kindOfNote, type NoteKind } from './note-kinds.js';
+import { wordsOf, type Note, type NoteKind } from './note-kinds.js';
 
 /** Members that start together need not report that they wait for each other. */
 export const QUIET_MS = 500;
 /** A start, a restart or a change of settings normally ends within this time. After it somebody should look. */
 export const PATIENCE_MS = 60_000;
+/** A member has begun its repair after this time, unless it needs the operator. */
+const REPAIR_MS = 10_000;
 
 /** The time after which a note is a notice, and that after which it is a warning. */
 const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: number]>> = {
   // See group-log.ts.
   missing: [Infinity, Infinity],
   'lost-copies': [Infinity, QUIET_MS],
+  repairable: [Infinity, REPAIR_MS],
   problem: [Infinity, QUIET_MS],
   'only-copy': [QUIET_MS, PATIENCE_MS],
   waiting: [QUIET_MS, PATIENCE_MS],
@@ -21,14 +24,14 @@ const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: nu
   information: [QUIET_MS, Infinity],
 };
 
-interface Note {
+interface Entry {
   readonly sinceMs: number;
-  readonly kind: NoteKind;
+  readonly note: Note;
   logged: 'nothing' | 'notice' | 'warning';
 }
 
 export class Notes {
-  private readonly present = new Map<string, Note>();
+  private readonly present = new Map<string, Entry>();
 
   constructor(
     private readonly clock: Clock,
@@ -39,18 +42,30 @@ export class Notes {
     return [...this.present.keys()];
   }
 
-  replace(texts: readonly string[]): void {
+  get all(): Note[] {
+    return [...this.present.values()].map(({ note }) => note);
+  }
+
+  replace(notes: readonly Note[]): void {
     const nowMs = this.clock.monotonicMs();
-    for (const text of this.present.keys()) if (!texts.includes(text)) this.present.delete(text);
-    for (const text of texts) {
-      const note = this.present.get(text) ?? { sinceMs: nowMs, kind: kindOfNote(text), logged: 'nothing' };
-      this.present.set(text, note);
+    const byText = new Map(notes.map((note) => [wordsOf(note), note]));
+    for (const text of this.present.keys()) if (!byText.has(text)) this.present.delete(text);
+    for (const [text, note] of byText) {
+      const entry = this.present.get(text) ?? { sinceMs: nowMs, note, logged: 'nothing' };
+      this.present.set(text, entry);
       const [noticeMs, warningMs] = DELAYS_MS[note.kind];
-      const lastedMs = nowMs - note.sinceMs;
+      const lastedMs = nowMs - entry.sinceMs;
       const level = lastedMs >= warningMs ? 'warning' : lastedMs >= noticeMs ? 'notice' : 'nothing';
-      if (level === 'nothing' || level === note.logged) continue;
-      this.log[level](note.logged === 'notice' ? `For a minute now: ${text}` : text);
-      note.logged = level;
+      if (level === 'nothing' || level === entry.logged) continue;
+      this.log[level](`${entry.logged === 'notice' ? 'For a minute now: ' : ''}${lineOf(note)}`);
+      entry.logged = level;
     }
   }
+}
+
+/** A member cannot tell whether the silent ones are lost, or work on without it. So its log offers no command that gives writes up. */
+function lineOf(note: Note): string {
+  const { loss, text } = note;
+  if (loss === undefined || loss.silent.length === 0) return wordsOf(note);
+  return `${text} Start the silent members, or check the network. If they are lost for ever, \`vedette status\` tells the next step.`;
 }

@@ -10,6 +10,7 @@ import { Outlook } from './decisions/outlook.js';
 import type { Folder } from './folder.js';
 import type { Keeper } from './keepers/keeper.js';
 import type { MoveIn } from './move-in.js';
+import { wordsOf } from './note-kinds.js';
 import type { Peers } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
 import { sentenceOf, type Report } from './report.js';
@@ -75,6 +76,7 @@ function carryOutAtSource(
     return done('this member follows no server of --replicate-from');
   if (order === 'inspect-source') return moveIn.inspect(done, (remarks) => done(null, { remarks }));
   const formation = decideFormation(report, peers.contacts, () => '');
-  if (formation.kind === 'wait') return done(`the group could not be formed. ${formation.notes.join(' ')}`);
+  if (formation.kind === 'wait')
+    return done(`the group could not be formed. ${formation.notes.map(wordsOf).join(' ')}`);
   moveIn.takeOver(order === 'take-over', done);
 }

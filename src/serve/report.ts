@@ -4,6 +4,7 @@ import { count, hex, type Shape } from '../platform/json-shapes.js';
 import type { BackupReport } from '../monitoring/model/backup.js';
 import { STALL_OUTCOMES, type StallReport } from '../monitoring/model/stall.js';
 import { memberName, type MemberList, type MemberName } from './member-list.js';
+import { noteShape, type Note } from './note-kinds.js';
 
 /** The numbers that follow from the list of members. They change only when that is safe (decisions/group-size.ts). */
 export interface GroupSize {
@@ -71,6 +72,8 @@ export interface Trouble {
   readonly title: string;
   readonly text: string;
   readonly command: string | null;
+  /** The member mends it by itself, if the others work. */
+  readonly isRepairable?: boolean;
 }
 
 export interface Run {
@@ -104,12 +107,15 @@ export interface Report {
   /** New at each start. */
   readonly runId: string;
   readonly list: MemberList;
+  /** The names of the last list on which all its members have agreed. Absent in 0.2.0. */
+  readonly agreedNames?: readonly MemberName[];
   /** The name that the folder had, if it was copied or moved. */
   readonly formerName?: MemberName;
   /** The runs that answer this member under these names. Absent in 0.2.0. */
   readonly reachedRuns?: readonly Run[];
   readonly trouble?: Trouble;
   readonly hasFailingDisk?: boolean;
+  readonly hasDamagedFiles?: boolean;
   readonly zone: string;
   /** The text of `--machine`. */
   readonly machine?: string;
@@ -132,6 +138,8 @@ export interface Report {
   readonly sentinel: SentinelView | null;
   /** Sentences about all that the member waits for or objects to. */
   readonly notes: readonly string[];
+  /** The same with kinds and fields. Absent in 0.2.0. */
+  readonly typedNotes?: readonly Note[];
   /** Absent in 0.2.0, whose witness does not vote. */
   readonly knowsWitnesses?: boolean;
   /** Absent in releases whose members keep no users and settings for the group. */
@@ -190,10 +198,19 @@ export const reportShape: Shape<Report> = v.object({
   id: hex,
   runId: hex,
   list: v.object({ names: names, witnesses: names, isCluster: v.boolean() }),
+  agreedNames: v.optional(names),
   formerName: v.optional(memberName),
   reachedRuns: v.optional(v.array(v.object({ name: memberName, runId: hex }))),
-  trouble: v.optional(v.object({ title: v.string(), text: v.string(), command: v.nullable(v.string()) })),
+  trouble: v.optional(
+    v.object({
+      title: v.string(),
+      text: v.string(),
+      command: v.nullable(v.string()),
+      isRepairable: v.optional(v.boolean()),
+    }),
+  ),
   hasFailingDisk: v.optional(v.boolean()),
+  hasDamagedFiles: v.optional(v.boolean()),
   zone: v.string(),
   machine: v.optional(v.string()),
   shardLabel: v.string(),
@@ -220,11 +237,16 @@ export const reportShape: Shape<Report> = v.object({
   ),
   sentinel: v.nullable(v.object({ master: memberName, epoch: count, servers: names, sentinels: names })),
   notes: v.array(v.string()),
+  typedNotes: v.optional(v.array(noteShape)),
   knowsWitnesses: v.optional(v.boolean()),
   access: v.optional(accessShape),
   backup: v.optional(backupShape),
   stall: v.optional(stallShape),
 });
+
+export function noteOf({ text, command, isRepairable }: Trouble): Note {
+  return { kind: isRepairable === true ? 'repairable' : 'problem', text, command: command ?? undefined };
+}
 
 export function sentenceOf({ text, command }: Trouble): string {
   return command === null ? text : `${text} ${command}`;

@@ -9,7 +9,7 @@ import { findingsFrom, observationsIn } from './findings/findings.js';
 import { Shell } from './findings/shell.js';
 import { membersOf } from './members.js';
 import { sentinelTopology } from './sentinel-topology.js';
-import { ServedMembers } from './served-members.js';
+import { ServedMembers, withoutMistypedNames } from './served-members.js';
 import type { Finding, GroupStatus, Health, Status } from './status.js';
 import type { Topology } from './topology.js';
 import { judge } from './verdict.js';
@@ -62,7 +62,10 @@ export function namerOf(readings: Readings): (text: string) => string {
 }
 
 function topologyOf(readings: Readings): Topology {
-  return readings.mode === 'sentinel' ? sentinelTopology(readings) : clusterTopology(readings);
+  if (readings.mode === 'cluster') return clusterTopology(readings);
+  const topology = sentinelTopology(readings);
+  const roster = readings.served?.roster?.();
+  return roster === undefined ? topology : withoutMistypedNames(topology, roster);
 }
 
 function servedIn({ served, mode }: Readings, topology: Topology): ServedMembers | null {

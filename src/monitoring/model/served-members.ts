@@ -13,6 +13,16 @@ export interface ServedMember extends Omit<ListedMember, 'state'> {
   readonly parts: readonly Peer[];
 }
 
+/** A sentinel expects a server at each name that its member has listed, also at a mistyped one. */
+export function withoutMistypedNames(topology: Topology, roster: Roster): Topology {
+  if (roster.members.every(({ state }) => state === 'silent')) return topology;
+  const names = roster.members.map(({ name }) => name);
+  const exists = ({ id, isAlive, address }: Peer): boolean =>
+    isAlive || id !== '' || names.includes(roster.nameAt(address, 'server'));
+  const groups = topology.groups.map((group) => ({ ...group, replicas: group.replicas.filter(exists) }));
+  return { ...topology, groups };
+}
+
 export class ServedMembers {
   readonly all: readonly ServedMember[];
   private readonly names = new Map<string, string>();
@@ -79,7 +89,9 @@ export class ServedMembers {
       const server = own.find(({ role }) => role !== 'sentinel');
       const sentinel = own.find(({ role }) => role === 'sentinel');
       const { answer = null } = member.parts.find((part) => this.kindOf(part) === 'server') ?? {};
+      const hasFault = member.state === 'disk fails' || member.state === 'files damaged';
       const differ =
+        !hasFault &&
         server !== undefined &&
         sentinel !== undefined &&
         server.state !== sentinel.state &&
@@ -130,9 +142,11 @@ export class ServedMembers {
   ): ServedMemberStatus['state'] {
     const { state } = member;
     if (this.hanging.includes(member)) return 'hanging';
-    if (state === 'stopping' || state === 'idle') return state;
     if (state === 'silent' || state === 'unlisted') return mainPart?.state ?? 'down';
+    if (state !== 'ready' && state !== 'not ready') return state;
     if (partsDiffer || mainPart === undefined || mainPart.state === 'down') return 'not ready';
+    // The sentinels also suspect a sound master that waits for its replicas.
+    if (mainPart.state === 'suspected' && mainPart.role === 'master') return 'not ready';
     return mainPart.state === 'up' && state === 'not ready' ? state : mainPart.state;
   }
 }

@@ -159,6 +159,9 @@ export interface Roster {
   readonly isFormed: boolean;
   readonly members: readonly ListedMember[];
   readonly notes: readonly MemberNote[];
+  /** The questions of one member to another that get no report. */
+  readonly failedLinks: readonly { readonly from: string; readonly to: string; readonly reason: string }[];
+  readonly losses: readonly LostCopies[];
   /** The members whose list is not the usual one, and a sentence with the list of each. */
   readonly otherLists?: {
     readonly members: readonly string[];
@@ -175,14 +178,27 @@ export interface ListedMember {
   readonly addresses: readonly string[];
   readonly isWitness: boolean;
   /** `silent`: it gives this program no report. `idle`: it runs no parts, because it has left or is not admitted. */
-  readonly state: 'ready' | 'not ready' | 'stopping' | 'idle' | 'silent';
+  readonly state: 'ready' | 'not ready' | 'stopping' | 'idle' | 'silent' | 'disk fails' | 'files damaged';
+  /** Why a silent member that runs refuses the others. */
+  readonly refuses?: 'wrong-password' | 'other-group';
 }
 
 /** A sentence about something that a member waits for or objects to. */
 export interface MemberNote {
-  readonly kind: 'missing' | 'lost-copies' | 'only-copy' | 'waiting' | 'other';
-  /** The member that it is about, if the kind is `missing`, and otherwise its author. */
-  readonly member: string;
+  readonly kind: 'only-copy' | 'waiting' | 'other';
+  readonly title: string;
+  readonly reason: string;
+  readonly command: string | null;
+}
+
+/** A member's word that its group or shard waits, because it lacks too many copies. */
+export interface LostCopies {
+  readonly author: string;
+  /** The members that have lost their data or their vote. */
+  readonly emptied: readonly string[];
+  readonly silent: readonly string[];
+  /** The copy to go on with. */
+  readonly best: string | null;
   readonly text: string;
   readonly command: string | null;
 }

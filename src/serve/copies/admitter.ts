@@ -15,6 +15,7 @@ import type { Outlook } from '../decisions/outlook.js';
 import type { Folder } from '../folder.js';
 import { Lasting } from '../keepers/lasting.js';
 import { addressOf, describeList, isMemberName, nameAt, type MemberName } from '../member-list.js';
+import type { Note } from '../note-kinds.js';
 import { Peers, type PeersOwner } from '../peers/peers.js';
 import type { Machine, MemberSettings } from '../settings.js';
 import { forgetOriginal, renamedGroup, renamingIn } from './separation.js';
@@ -32,7 +33,7 @@ export interface AdmitterContext {
 export class Admitter {
   /** The reason why the parts do not run. */
   objection: Objection | null = null;
-  notes: readonly string[] = [];
+  notes: readonly Note[] = [];
   private readonly ownPlaces: Peers;
   private readonly lasting: Lasting<'clone'>;
   private formerPlaces: readonly MemberName[];
@@ -110,7 +111,11 @@ export class Admitter {
     this.notes =
       contact?.kind === 'other-group'
         ? [
-            `The folder of ${outlook.own.name} is a copy of that of ${original}, which runs again. They are separate groups, and share no writes.`,
+            {
+              kind: 'information',
+              text: `The folder of ${outlook.own.name} is a copy of that of ${original}, which runs again.`,
+              detail: 'They are separate groups, and share no writes.',
+            },
           ]
         : [];
     if (found === null) this.remember(outlook);
@@ -159,7 +164,7 @@ export class Admitter {
     } catch (error) {
       if (!isSystemError(error)) throw error;
       const problem = `The files of ${self} cannot be changed: ${systemErrorText(error)}.`;
-      this.notes = [problem];
+      this.notes = [{ kind: 'problem', text: problem }];
       return problem;
     }
     const { group, secret, keyring } = separated ?? {

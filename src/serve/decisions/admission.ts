@@ -6,6 +6,7 @@
  */
 import type { Keyring } from '../access/keyring.js';
 import { describeList, majorityOf, type MemberList, type MemberName } from '../member-list.js';
+import { waiting, type Note } from '../note-kinds.js';
 import type { Contacts } from '../peers/peers.js';
 import type { Group, Report, Trouble } from '../report.js';
 
@@ -32,7 +33,7 @@ export interface Objection extends Trouble {
 
 export type Admission =
   | { readonly kind: 'admit' }
-  | { readonly kind: 'wait'; readonly note: string | null }
+  | { readonly kind: 'wait'; readonly note: Note | null }
   /** The member keeps its place in the group under a new name. */
   | { readonly kind: 'rename' }
   /** All members have new names. The old machines may return, so the group breaks with them. */
@@ -77,7 +78,10 @@ export function decideAdmission(facts: AdmissionFacts): Admission {
     // The others do not ask a new member before they get the new list.
     const isUnlisted = listed.length > 0 && listed.every(({ list }) => !list.names.includes(own.name));
     if (!facts.mustBeReached || names.length === 1 || isUnlisted) return { kind: 'admit' };
-    const note = `${own.name} has a new address, or is a clone. It waits until another member reaches it under its name.`;
+    const note = waiting(
+      `${own.name} has a new address, or is a clone.`,
+      'It waits until another member reaches it under its name.',
+    );
     return { kind: 'wait', note };
   }
   if (!isTried(savedName)) return { kind: 'wait', note: null };
@@ -86,7 +90,10 @@ export function decideAdmission(facts: AdmissionFacts): Admission {
   if (formerNames.some((name) => names.includes(name))) {
     if (listed.length > 0) return { kind: 'rename' };
   } else if (hasNewListAgreed(own, listed)) return { kind: 'separate' };
-  return { kind: 'wait', note: `The folder was that of ${savedName}. Waiting for the other members.` };
+  return {
+    kind: 'wait',
+    note: waiting(`The folder was that of ${savedName}.`, 'Waiting for the other members.'),
+  };
 }
 
 /** The member of the same list that has made these copies a group of their own; null if there is none. */

@@ -1,25 +1,32 @@
 /** The notes of a formed group's member about the other members. Pure. */
 import { describeList } from '../member-list.js';
-import { sentenceOf } from '../report.js';
+import { missing, type Note } from '../note-kinds.js';
+import { noteOf } from '../report.js';
 import { differentLists } from './formation.js';
 import type { Outlook } from './outlook.js';
 
-export function disagreements({ own, contacts, others }: Outlook): string[] {
+export function disagreements({ own, contacts, others }: Outlook): Note[] {
   const absent = own.list.names.flatMap((name) => {
     const contact = contacts.get(name);
     if (contact?.kind === 'answered' && contact.report.trouble !== undefined)
-      return [sentenceOf(contact.report.trouble)];
+      return [noteOf(contact.report.trouble)];
     if (contact?.kind === 'removed') return [];
-    return contact !== undefined && 'reason' in contact ? [`${name} is missing: ${contact.reason}.`] : [];
+    return contact !== undefined && 'reason' in contact ? [missing(name, contact)] : [];
   });
   const otherList = others.find(({ list }) => describeList(list) !== describeList(own.list));
   const otherPassword = others.find(
     ({ passwordHashes, access }) =>
       passwordHashes.join() !== own.passwordHashes.join() && access?.hasOldPassword !== true,
   );
-  const oldPasswords = [own, ...others].flatMap(({ name, access }) =>
+  const oldPasswords = [own, ...others].flatMap(({ name, access }): Note[] =>
     access?.hasOldPassword === true
-      ? [`${name} has a password that the group has given up. Clients cannot use it.`]
+      ? [
+          {
+            kind: 'problem',
+            text: `${name} has a password that the group has given up.`,
+            detail: 'Clients cannot use it.',
+          },
+        ]
       : [],
   );
   return [
@@ -29,7 +36,11 @@ export function disagreements({ own, contacts, others }: Outlook): string[] {
     ...(otherPassword === undefined || own.access?.hasOldPassword === true
       ? []
       : [
-          `${otherPassword.name} has another password than ${own.name}. Clients may use either until all members have the same.`,
+          {
+            kind: 'passwords-differ',
+            text: `${otherPassword.name} has another password than ${own.name}.`,
+            detail: 'Clients may use either until all members have the same.',
+          } as const,
         ]),
   ];
 }

@@ -7,11 +7,12 @@
  */
 import type { Keyring } from '../access/keyring.js';
 import { dataMembers, describeList, majorityOf, type MemberName } from '../member-list.js';
+import { waiting, waitingFor, type Note } from '../note-kinds.js';
 import type { Contacts } from '../peers/peers.js';
 import type { Group, Report } from '../report.js';
 
 export type Formation =
-  | { readonly kind: 'wait'; readonly notes: readonly string[] }
+  | { readonly kind: 'wait'; readonly notes: readonly Note[] }
   /** All members agree, and each is to report this roster. The founder has to wait until they do. */
   | { readonly kind: 'agree'; readonly roster: string }
   | { readonly kind: 'found'; readonly roster: string; readonly reports: readonly Report[] }
@@ -39,7 +40,9 @@ export function decideFormation(
   if (withData.length > 1) {
     const names = withData.map(({ name }) => name).join(' and ');
     const reason = `${names} have data in their folders. Keep the data at one member, and empty the other folders.`;
-    return own.hasData ? { kind: 'conflict', reason } : { kind: 'wait', notes: [reason] };
+    return own.hasData
+      ? { kind: 'conflict', reason }
+      : { kind: 'wait', notes: [{ kind: 'problem', text: reason }] };
   }
   const founder = withData.at(0) ?? sorted.find(({ hasSource }) => hasSource) ?? sorted[0];
   if (founder.hasSource) return { kind: 'move-in', follower: founder.name };
@@ -69,7 +72,7 @@ function findGroup(own: Report, contacts: Contacts): Formation | null {
   const best = offers.reduce((a, b) => (countOf(b.group) > countOf(a.group) ? b : a));
   if (countOf(best.group) < majorityOf(offers.length)) {
     const names = offers.map(({ report }) => report.name).join(' and ');
-    return { kind: 'wait', notes: [`${names} belong to different groups.`] };
+    return { kind: 'wait', notes: [{ kind: 'problem', text: `${names} belong to different groups.` }] };
   }
   const { name, list } = best.report;
   if (list.isCluster !== own.list.isCluster)
@@ -79,18 +82,19 @@ function findGroup(own: Report, contacts: Contacts): Formation | null {
   return { kind: 'conflict', reason };
 }
 
-function obstacleAt(name: MemberName, own: Report, contacts: Contacts): string[] {
+function obstacleAt(name: MemberName, own: Report, contacts: Contacts): Note[] {
   const contact = contacts.get(name);
-  if (contact === undefined || contact.kind === 'untried') return [`Waiting for ${name}.`];
-  if (contact.kind !== 'answered') return [`Waiting for ${name}: ${contact.reason}.`];
+  if (contact === undefined || contact.kind === 'untried') return [waiting(`Waiting for ${name}.`)];
+  if (contact.kind !== 'answered') return [waitingFor(name, contact)];
   const { report } = contact;
   if (describeList(report.list) !== describeList(own.list)) return [differentLists(own, report)];
-  if (report.group !== null) return [`Waiting for ${name} to admit this member.`];
-  return report.phase === 'running' ? [] : [`Waiting for ${name}: it is stopping.`];
+  if (report.group !== null) return [waiting(`Waiting for ${name} to admit this member.`)];
+  return report.phase === 'running' ? [] : [waiting(`Waiting for ${name}: it is stopping.`)];
 }
 
-export function differentLists(own: Report, other: Report): string {
-  return `The lists of members differ: ${other.name} has ${describeList(other.list)}, and ${own.name} has ${describeList(own.list)}.`;
+export function differentLists(own: Report, other: Report): Note {
+  const text = `The lists of members differ: ${other.name} has ${describeList(other.list)}, and ${own.name} has ${describeList(own.list)}.`;
+  return { kind: 'lists-differ', text };
 }
 
 function reportOf(contacts: Contacts, name: MemberName): Report | null {

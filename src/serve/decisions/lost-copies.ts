@@ -1,5 +1,6 @@
 /** Recognises a group or a shard that has lost more copies than it can spare, and names the way on. Pure. */
 import type { MemberName } from '../member-list.js';
+import type { Loss, Note } from '../note-kinds.js';
 import type { Report } from '../report.js';
 import type { Outlook } from './outlook.js';
 import { longestHistory } from './server-start.js';
@@ -19,7 +20,7 @@ export function lostCopiesNote(
   outlook: Outlook,
   copies: readonly MemberName[],
   spareCount: number,
-): string | null {
+): Note | null {
   const reports = copies.flatMap((name) => outlook.reportOf(name) ?? []);
   const holders = reports.filter(({ hasData }) => hasData);
   const empty = reports.filter(({ hasData }) => !hasData).map(({ name }) => name);
@@ -31,17 +32,24 @@ export function lostCopiesNote(
     holders.some(({ server }) => server?.isLeading === true) &&
     reports.some(({ hasData, server }) => !hasData && (server?.offset ?? 0) === 0);
   if (empty.length + newcomers.length + silent.length <= spareCount || isStarting || isCopying) return null;
-  const facts = [
+  const best = bestCopy(holders)?.name ?? null;
+  const loss = { empty, newcomers, silent, best };
+  const note = { kind: 'lost-copies', text: factsOf(loss), loss } as const;
+  if (best === null && silent.length > 0)
+    return { ...note, detail: 'The group waits for a member with its data.' };
+  // A member with damaged files or a full disk may have later writes, and tells how to get them back.
+  if (reports.some(({ trouble }) => trouble !== undefined)) return note;
+  const command = `vedette group accept-loss ${best ?? copies.toSorted()[0]}`;
+  if (best === null) return { ...note, detail: 'To go on without data:', command };
+  const condition = silent.length === 0 ? 'To' : 'Start the silent members. If they are lost for ever, to';
+  const detail = `The group waits, because ${best} may lack the last writes. ${condition} go on with its data:`;
+  return { ...note, detail, command };
+}
+
+function factsOf({ empty, newcomers, silent }: Loss): string {
+  return [
     ...(empty.length === 0 ? [] : [`No data at ${empty.join(', ')}.`]),
     ...(newcomers.length === 0 ? [] : [`No vote at ${newcomers.join(', ')}, after the loss of a disk.`]),
     ...(silent.length === 0 ? [] : [`No answer from ${silent.join(', ')}.`]),
   ].join(' ');
-  const best = bestCopy(holders) ?? undefined;
-  if (best === undefined && silent.length > 0) return `${facts} The group waits for a member with its data.`;
-  // A member with damaged files or a full disk may have later writes, and tells how to get them back.
-  if (reports.some(({ trouble }) => trouble !== undefined)) return facts;
-  const command = `vedette group accept-loss ${best?.name ?? copies.toSorted()[0]}`;
-  if (best === undefined) return `${facts} To go on without data: ${command}`;
-  const condition = silent.length === 0 ? 'To' : 'Start the silent members. If they are lost for ever, to';
-  return `${facts} The group waits, because ${best.name} may lack the last writes. ${condition} go on with its data: ${command}`;
 }

@@ -7,6 +7,7 @@ import type { Outlook } from '../decisions/outlook.js';
 import { longestHistory } from '../decisions/server-start.js';
 import { headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
 import { addressOf, type MemberName } from '../member-list.js';
+import { waiting, type Note } from '../note-kinds.js';
 import { serverLines } from '../parts/configuration.js';
 import type { Part } from '../parts/part.js';
 import { startGroupProxy } from '../parts/proxy.js';
@@ -89,7 +90,10 @@ export class ClusterKeeper implements Keeper {
       ...this.rebalancingNotes(outlook, layout, shard),
       ...(isSpare && outlook.agreementOn(list) !== null
         ? [
-            `${own.name} is a spare, because a new shard needs three${own.shardLabel === '' ? '' : ' with the same --shard'}.`,
+            {
+              kind: 'information',
+              text: `${own.name} is a spare, because a new shard needs three${own.shardLabel === '' ? '' : ' with the same --shard'}.`,
+            } as const,
           ]
         : []),
     ];
@@ -204,7 +208,7 @@ export class ClusterKeeper implements Keeper {
     }
   }
 
-  private rebalancingNotes(outlook: Outlook, layout: Layout | null, shard: Shard | undefined): string[] {
+  private rebalancingNotes(outlook: Outlook, layout: Layout | null, shard: Shard | undefined): Note[] {
     const { own } = outlook;
     if (layout === null || shard === undefined || own.server?.isLeading !== true || !own.server.counts)
       return [];
@@ -212,9 +216,11 @@ export class ClusterKeeper implements Keeper {
     const command = `vedette group rebalance ${name}`;
     if (leavingShards(layout, list.names).includes(shard))
       return isOwner(own)
-        ? [`The shard of ${own.name} leaves the cluster. To move its slots away: ${command}`]
+        ? [{ ...waiting(`The shard of ${own.name} leaves the cluster.`, 'To move its slots away:'), command }]
         : [];
-    return isOwner(own) ? [] : [`The shard of ${own.name} has no slots. To move some to it: ${command}`];
+    return isOwner(own)
+      ? []
+      : [{ ...waiting(`The shard of ${own.name} has no slots.`, 'To move some to it:'), command }];
   }
 
   private isDue(subject: string): boolean {

@@ -10,6 +10,7 @@ import { bestCopy, lostCopiesNote } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { decideServerStart, leaderOf, newestConfiguration } from '../decisions/server-start.js';
 import { dataMembers, votingWitness } from '../member-list.js';
+import { waiting, type Note } from '../note-kinds.js';
 import {
   MASTER_NAME,
   savedConfiguration,
@@ -139,7 +140,7 @@ export class GroupKeeper implements Keeper {
     this.hasData = this.server !== null && (state.isFounding || (hasLog && (hasGroupRecord || !isDurable)));
   }
 
-  private startServer(outlook: Outlook): string[] {
+  private startServer(outlook: Outlook): Note[] {
     const { server, context } = this;
     const { folder } = context;
     const rest = server?.rest ?? null;
@@ -152,7 +153,7 @@ export class GroupKeeper implements Keeper {
       isFounding: folder.state.isFounding,
       savedMaster: saved,
     });
-    if (start.kind === 'wait') return start.note === null ? [] : [start.note];
+    if (start.kind === 'wait') return start.note === null ? [] : [waiting(start.note)];
     const role = {
       kind: 'member',
       master: start.master,
@@ -164,7 +165,7 @@ export class GroupKeeper implements Keeper {
     return [];
   }
 
-  private keepServer(outlook: Outlook, leader: Report | null): string[] {
+  private keepServer(outlook: Outlook, leader: Report | null): Note[] {
     const { server, lasting } = this;
     const { settings, ledger } = this.context;
     const { own, list } = outlook;
@@ -187,7 +188,13 @@ export class GroupKeeper implements Keeper {
     const notes = [
       ...(loss === null ? [] : [loss]),
       ...(isOnlyCopy
-        ? [`Only the copy of ${own.name} counts. If it fails, the group waits until it is back.`]
+        ? [
+            {
+              kind: 'only-copy',
+              text: `Only the copy of ${own.name} counts.`,
+              detail: 'If it fails, the group waits until it is back.',
+            } as const,
+          ]
         : []),
     ];
     if (server === null) return notes;

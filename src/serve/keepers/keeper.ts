@@ -2,6 +2,7 @@
 import type { Proxy } from '../../proxy/proxy.js';
 import type { Ledger } from '../access/ledger.js';
 import type { Outlook } from '../decisions/outlook.js';
+import type { Note } from '../note-kinds.js';
 import type { ConfigurationFacts } from '../parts/configuration.js';
 import type { Part, PartContext } from '../parts/part.js';
 import type { OwnServer } from '../parts/views.js';
@@ -27,7 +28,7 @@ export interface Condition {
   readonly mayRetire: boolean;
   /** The parts accept and use the present passwords. */
   readonly hasLogins: boolean;
-  readonly notes: readonly string[];
+  readonly notes: readonly Note[];
 }
 
 export interface Keeper {

@@ -49,7 +49,7 @@ export class Exchange {
   /** Tells the others if the report has changed. The offset changes with each write, and can wait for the next question. */
   announce(): void {
     const text = JSON.stringify(this.owner.report(), (key, value: unknown) =>
-      key === 'offset' || key === 'notes' || key === 'newestMs' ? undefined : value,
+      key === 'offset' || key === 'notes' || key === 'typedNotes' || key === 'newestMs' ? undefined : value,
     );
     this.announcedLedger = this.ledgerState;
     if (text === this.announced) return;

@@ -125,7 +125,7 @@ export class DamagedFiles {
 /** The server's words in one line. They may quote the damaged bytes, and the member gives its own advice. */
 function summaryOf(problem: string): string {
   return problem
-    .replace(/: make a backup of your AOF file.*/, '')
+    .replace(/(: m|\. You can: 1\) M)ake a backup of your AOF file.*/, '')
     .replaceAll(/(\\x[0-9a-f]{2}){5,}/g, (bytes) => `${bytes.slice(0, 16)}...`)
     .split('\n')
     .map((line) =>

@@ -85,7 +85,7 @@ export class Repair {
     const text = this.hasOtherCopies
       ? `${cause} ${waiting} If no other copy is left, ${this.lastResort(this.damage)}`
       : `${cause} They are the only copy, so ${this.lastResort(this.damage)}`;
-    return { title: 'A member has damaged files', text, command: null };
+    return { title: 'A member has damaged files', text, command: null, isRepairable: this.hasOtherCopies };
   }
 
   /** Asked before each start of a part. */

@@ -7,7 +7,7 @@ import type { Machine, PartKind, RunningProcess } from '../../serve/settings.js'
 import { ProcessGuard } from '../../topologies/process-guard.js';
 import { executablePath } from '../../topologies/programs.js';
 import { platformFor } from '../tls-flags.js';
-import { shownLine, type PartName } from './routine-lines.js';
+import { PartLines, type PartName } from './routine-lines.js';
 import type { ServeFlags } from './serve-command.js';
 
 const NAME_WIDTH = 'sentinel'.length;
@@ -25,13 +25,15 @@ const HIDDEN_VARIABLES = {
 export class LocalMachine implements Machine {
   readonly network: Network;
   private readonly guard: ProcessGuard;
+  private readonly lines: PartLines;
 
   /** @throws ServeError, TlsFileError */
   constructor(
     readonly platform: Platform,
     private readonly flags: ServeFlags,
   ) {
-    const { cert, certKey, cacert } = flags;
+    const { cert, certKey, cacert, loglevel: level, logFormat: format, proxyOnly } = flags;
+    this.lines = new PartLines({ level, format, hasMember: proxyOnly !== true });
     const usesTls = [cert, certKey, cacert].some((path) => path !== undefined);
     if (usesTls && (cert === undefined || cacert === undefined))
       throw new ServeError('BAD_SETTING', 'TLS needs --cert, --cert-key and --cacert');
@@ -80,8 +82,7 @@ export class LocalMachine implements Machine {
   }
 
   private write(part: PartName, written: string): void {
-    const { loglevel: level, logFormat: format, proxyOnly } = this.flags;
-    const line = shownLine(part, written, { level, format, hasMember: proxyOnly !== true });
+    const line = this.lines.shown(part, written, this.platform.clock.monotonicMs());
     if (line === null) return;
     const output = this.platform.logs.standardOutput();
     if (this.flags.logFormat !== 'json') output.write(`${part.padEnd(NAME_WIDTH)} ${line}`);

@@ -15,6 +15,7 @@ import type { Report } from '../../serve/report.js';
 import { passwordHash, passwordToken } from '../../serve/users.js';
 import { changeLog } from '../change-log.js';
 import { platformFor, type TlsFlags } from '../tls-flags.js';
+import { namesKnownTo } from './roster.js';
 
 const TIMEOUT_MS = 2000;
 const REPORT_LIFE_MS = 5000;
@@ -77,11 +78,7 @@ export class MemberAccess {
   /** The report of a member, and those of the others that it knows and that answer. @throws ServeError */
   async askAll(name: MemberName): Promise<Report[]> {
     const first = await this.ask(name);
-    const known = [
-      ...first.list.names,
-      ...(first.group?.layout?.shards.flatMap(({ members }) => members) ?? []),
-    ];
-    const others = [...new Set(known)].filter((other) => other !== first.name);
+    const others = namesKnownTo(first).filter((other) => other !== first.name);
     const outcomes = await Promise.allSettled(others.map((other) => this.ask(other)));
     // The first member's notes name the members that do not answer.
     return [first, ...outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))];
@@ -93,7 +90,7 @@ export class MemberAccess {
     let [reports, askedAtMs] = [first, clock.monotonicMs()];
     const askAgain = async (): Promise<void> => {
       askedAtMs = clock.monotonicMs();
-      const outcomes = await Promise.allSettled(reports[0].list.names.map((name) => this.ask(name)));
+      const outcomes = await Promise.allSettled(namesKnownTo(reports[0]).map((name) => this.ask(name)));
       const answers = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
       if (answers.length > 0) reports = answers;
     };

@@ -7,7 +7,7 @@ import { DEFAULT_TIMEOUT_MS, type Target } from '../../monitoring/reading/survey
 import { textFromBytes } from '../../resp/ascii.js';
 import { addressOf, type MemberList } from '../../serve/member-list.js';
 import type { Report } from '../../serve/report.js';
-import { orderLine, partAddresses, PLAIN_ORDERS, rosterOf, type OrderWords } from './roster.js';
+import { listOfGroup, orderLine, partAddresses, PLAIN_ORDERS, rosterOf, type OrderWords } from './roster.js';
 
 export function targetOfMembers(
   list: MemberList,
@@ -15,7 +15,7 @@ export function targetOfMembers(
   reports: () => readonly Report[] = () => [],
   words: OrderWords = PLAIN_ORDERS,
 ): Target {
-  const { names, isCluster } = list;
+  const { names, isCluster } = listOfGroup(list, reports());
   return {
     mode: isCluster ? 'cluster' : 'sentinel',
     seeds: names.map((name) => addressOf(name, isCluster ? 'clients' : 'sentinel')),

@@ -17,6 +17,7 @@ import { hostsForName } from '../../serve/addresses/listening.js';
 import { ServeError } from '../../serve/errors.js';
 import { savedName } from '../../serve/folder.js';
 import { addressOf, parseMemberName, type MemberList, type MemberName } from '../../serve/member-list.js';
+import { waiting } from '../../serve/note-kinds.js';
 import { Notes } from '../../serve/notes.js';
 import type { ServeFlags } from './serve-command.js';
 
@@ -44,7 +45,7 @@ export async function findPlace(
   for (;;) {
     const place = await tryToFind(platform, flags, list);
     if (typeof place !== 'string') return place;
-    notes.replace([place]);
+    notes.replace([waiting(place)]);
     await delay(platform.timers, RETRY_MS);
   }
 }

@@ -4,6 +4,7 @@ import type { Platform } from '../../platform/platform.js';
 import { decideStopTurn } from '../../serve/decisions/stop-turn.js';
 import { Lasting } from '../../serve/keepers/lasting.js';
 import type { Member } from '../../serve/member.js';
+import { waiting } from '../../serve/note-kinds.js';
 import { Notes } from '../../serve/notes.js';
 
 const LOOK_MS = 100;
@@ -27,7 +28,9 @@ export function patientStop(
   const look = (): void => {
     if (hasStopped) return;
     const turn = decideStopTurn(member.report, member.otherReports);
-    notes.replace(turn.kind === 'wait' ? [`${turn.reason} A second signal stops this member at once.`] : []);
+    notes.replace(
+      turn.kind === 'wait' ? [waiting(turn.reason, 'A second signal stops this member at once.')] : [],
+    );
     const delayMs = turn.kind === 'stop' ? turn.afterMs : null;
     const isSame = delayMs !== null && delayMs === formerDelayMs;
     formerDelayMs = delayMs;

@@ -2,7 +2,7 @@
 import { formatAddress } from '../../client/address.js';
 import { line } from '../../monitoring/model/findings/shell.js';
 import { partsOf, printable } from '../../monitoring/reading/member-text.js';
-import type { ListedMember, MemberNote, Roster } from '../../monitoring/reading/reading.js';
+import type { ListedMember, LostCopies, MemberNote, Roster } from '../../monitoring/reading/reading.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import {
   addressOf,
@@ -12,8 +12,9 @@ import {
   type MemberList,
   type MemberName,
 } from '../../serve/member-list.js';
-import { kindOfNote, missingIn, splitNote } from '../../serve/note-kinds.js';
+import { wordsOf, type Note } from '../../serve/note-kinds.js';
 import { sentenceOf, type Report } from '../../serve/report.js';
+import { notesOf } from './released-notes.js';
 
 /** The words around an order such as `group accept-loss a`, with which it reaches the members as this program does. */
 export interface OrderWords {
@@ -24,14 +25,16 @@ export interface OrderWords {
 export const PLAIN_ORDERS: OrderWords = { program: ['vedette'], options: [] };
 
 export function rosterOf(list: MemberList, reports: readonly Report[], words: OrderWords): Roster {
-  const active = reports.filter(
-    ({ phase, trouble, group }) => phase === 'running' && trouble === undefined && group !== null,
-  );
+  const active = reports.filter(isActive);
   const usual = usualList(active) ?? list;
   const odd = active.filter((report) => describeList(report.list) !== describeList(usual));
   // A silent name that only another list has is no member that is down.
-  const names = new Set([...(odd.length === 0 ? list : usual).names, ...reports.map(({ name }) => name)]);
+  const names = new Set([
+    ...(odd.length === 0 ? listOfGroup(list, reports) : usual).names,
+    ...reports.map(({ name }) => name),
+  ]);
   const isOfOtherList = (name: MemberName): boolean => odd.length > 0 && !names.has(name);
+  const absent = reports.flatMap(notesOf).flatMap((note) => note.absent ?? []);
   return {
     isFormed:
       reports.length === 0 || reports.some(({ group, trouble }) => group !== null || trouble !== undefined),
@@ -40,15 +43,16 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
       addresses: [...new Set([name, ...partAddresses(name, list)])],
       isWitness: list.witnesses.includes(name),
       state: stateOf(reports.find((report) => report.name === name)),
+      refuses: absent.find((each) => each.name === name)?.refuses,
     })),
-    notes: notesIn(reports, words, (sentence) => {
-      const name =
-        missingIn(sentence)?.name ?? (/^Waiting for (\S+): /.exec(sentence)?.[1] as MemberName | undefined);
-      return (
-        (odd.length > 0 && kindOfNote(sentence) === 'lists-differ') ||
-        (name !== undefined && isOfOtherList(name))
-      );
-    }),
+    notes: notesIn(reports, words, (note) =>
+      note.absent === undefined
+        ? odd.length > 0 && note.kind === 'lists-differ'
+        : isOfOtherList(note.absent.name),
+    ),
+    failedLinks: reports.flatMap(failedLinksOf),
+    // A member with another list counts the wrong copies.
+    losses: reports.filter((report) => !odd.includes(report)).flatMap((report) => lossesIn(report, words)),
     otherLists:
       odd.length === 0
         ? undefined
@@ -61,20 +65,37 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
   };
 }
 
-/** The list that most members have. Among equals it is the one that fits best to those which answer. */
+/** The list of the first report may be wrong. The usual list replaces it, if that has the same member. */
+export function listOfGroup(list: MemberList, reports: readonly Report[]): MemberList {
+  const usual = usualList(reports.filter(isActive));
+  return usual?.names.includes(reports[0].name) === true ? usual : list;
+}
+
+/** The members to ask after this one. A wrong list lacks some with which it has worked. A copy under a new name never worked with those. */
+export function namesKnownTo({ name, list, group, agreedNames = [] }: Report): MemberName[] {
+  const ofShards = group?.layout?.shards.flatMap(({ members }) => members) ?? [];
+  return [...new Set([name, ...list.names, ...ofShards, ...(agreedNames.includes(name) ? agreedNames : [])])];
+}
+
+function isActive({ phase, group }: Report): boolean {
+  return phase === 'running' && group !== null;
+}
+
+/** The list that most members have. Among equals it is the one on which they last agreed, or else the best fit to those that answer. */
 function usualList(reports: readonly Report[]): MemberList | undefined {
-  // This program asks only the members of one list, which may be the wrong one.
   const answering = [
     ...new Set(reports.flatMap((report) => [report, ...(report.reachedRuns ?? [])]).map(({ name }) => name)),
   ];
   const holders = (list: MemberList): number =>
     reports.filter((each) => describeList(each.list) === describeList(list)).length;
+  const agreements = ({ names }: MemberList): number =>
+    reports.filter(({ agreedNames }) => agreedNames?.toSorted().join() === names.toSorted().join()).length;
   const misfits = ({ names }: MemberList): number =>
     names.filter((name) => !answering.includes(name)).length +
     answering.filter((name) => !names.includes(name)).length;
   return reports
     .map(({ list }) => list)
-    .sort((a, b) => holders(b) - holders(a) || misfits(a) - misfits(b))
+    .sort((a, b) => holders(b) - holders(a) || agreements(b) - agreements(a) || misfits(a) - misfits(b))
     .at(0);
 }
 
@@ -96,6 +117,8 @@ export function orderLine(command: string, { program, options }: OrderWords): st
 
 function stateOf(report: Report | undefined): ListedMember['state'] {
   if (report === undefined) return 'silent';
+  if (report.hasFailingDisk === true) return 'disk fails';
+  if (report.hasDamagedFiles === true) return 'files damaged';
   if (report.phase !== 'running') return report.phase === 'retired' ? 'idle' : 'stopping';
   return report.isReady ? 'ready' : 'not ready';
 }
@@ -104,31 +127,53 @@ function stateOf(report: Report | undefined): ListedMember['state'] {
 function notesIn(
   reports: readonly Report[],
   words: OrderWords,
-  isTold: (sentence: string) => boolean,
+  isTold: (note: Note) => boolean,
 ): MemberNote[] {
   const troubles = reports.flatMap(({ trouble }) => (trouble === undefined ? [] : [sentenceOf(trouble)]));
   const notes = new Map<string, MemberNote>();
-  for (const { name: author, notes: sentences } of reports) {
-    for (const sentence of sentences.filter((each) => !troubles.includes(each) && !isTold(each))) {
-      const kind = kindOfNote(sentence);
-      const missing = missingIn(sentence);
-      const { text, command } = splitNote(sentence);
-      const key = missing?.name ?? (kind.endsWith('-differ') ? kind : sentence);
+  for (const report of reports) {
+    for (const note of notesOf(report)) {
+      const { kind, text, detail = '', command } = note;
+      if (kind === 'lost-copies' || kind === 'missing' || troubles.includes(wordsOf(note)) || isTold(note))
+        continue;
+      const key = kind === 'lists-differ' || kind === 'passwords-differ' ? kind : wordsOf(note);
       if (notes.has(key)) continue;
       notes.set(key, {
-        kind:
-          kind === 'missing' || kind === 'lost-copies' || kind === 'only-copy' || kind === 'waiting'
-            ? kind
-            : 'other',
-        member: shortName(missing?.name ?? author),
-        text: shown(
-          missing === null ? text : `${author} does not reach ${missing.name}. The cause: ${missing.reason}.`,
-        ),
-        command: command === null ? null : orderLine(command, words),
+        kind: kind === 'only-copy' || kind === 'waiting' ? kind : 'other',
+        title: shown(withoutStop(text)),
+        reason: shown(detail),
+        command: command === undefined ? null : orderLine(command, words),
       });
     }
   }
   return [...notes.values()];
+}
+
+function failedLinksOf(report: Report): Roster['failedLinks'] {
+  return notesOf(report).flatMap(({ kind, absent }) =>
+    kind === 'missing' && absent !== undefined
+      ? { from: shortName(report.name), to: shortName(absent.name), reason: shown(absent.reason) }
+      : [],
+  );
+}
+
+function lossesIn(report: Report, words: OrderWords): LostCopies[] {
+  return notesOf(report).flatMap(({ loss, command, ...note }) =>
+    loss === undefined
+      ? []
+      : {
+          author: shortName(report.name),
+          emptied: [...loss.empty, ...loss.newcomers].map(shortName),
+          silent: loss.silent.map(shortName),
+          best: loss.best === null ? null : shortName(loss.best),
+          text: shown(wordsOf(note)),
+          command: command === undefined ? null : orderLine(command, words),
+        },
+  );
+}
+
+function withoutStop(text: string): string {
+  return text.endsWith('.') ? text.slice(0, -1) : text;
 }
 
 function shown(text: string): string {

@@ -6,10 +6,10 @@ import type { LogFormat, LogLevel } from '../../log/logger.js';
 
 export type PartName = 'server' | 'sentinel' | 'member' | 'proxy' | 'backup';
 
-/** The beginnings of texts that the member's own lines replace. */
+/** The beginnings of texts that the member's own lines replace. Some of them give advice that is wrong for a member. */
 const REPLACED: Partial<Record<PartName, RegExp>> = {
   server:
-    /^(Received SIG|\w+ is now ready to exit|Not following this master: it does not know yet|Failover auth denied)/,
+    /^(Received SIG|\w+ is now ready to exit|Not following this master: it does not know yet|Failover auth denied|This master cannot reach enough|(Bad file format|Unexpected end of file) reading the append only file)/,
   sentinel: /^([+-][a-z-]+ |Received SIG|\w+ is now ready to exit|mymaster: |The reply of \w+ \S+ to PING)/,
   proxy: /^(Ready to accept connections|No verified master|Commands wait for a master|The master is )/,
 };
@@ -20,6 +20,7 @@ const PASSING = new RegExp(
     ...[
       'Error condition on socket for SYNC',
       'Master is not ready',
+      'Unexpected reply to PSYNC from master: -NOTSAFE',
       'Master did not respond to command',
       'Master is currently unable to PSYNC',
       'I/O error trying to sync',
@@ -31,10 +32,7 @@ const PASSING = new RegExp(
       'Diskless rdb transfer, last replica dropped',
       'Cluster state changed',
     ],
-    ...[
-      'This server does not lead its durable group',
-      'This master cannot (reach enough|acknowledge writes)',
-    ],
+    ...['This server does not lead its durable group', 'This master cannot acknowledge writes'],
     ...['The write of the durable-group-file does not end', 'There is a child ', 'Manual failover timed out'],
   ].join('|')})`,
 );
@@ -48,6 +46,10 @@ const SHAPES = {
   },
 };
 
+/** A warning that comes again within this time tells of the same state. */
+const REPEAT_MS = 60_000;
+const MOST_REMEMBERED = 100;
+
 export interface LineRules {
   readonly level: LogLevel;
   readonly format: LogFormat;
@@ -55,18 +57,34 @@ export interface LineRules {
   readonly hasMember: boolean;
 }
 
-/** The line as the member's log has it; null if it is left out. */
-export function shownLine(
-  part: PartName,
-  line: string,
-  { level, format, hasMember }: LineRules,
-): string | null {
-  if (level === 'verbose' || part === 'member' || part === 'backup') return line;
-  const shape = SHAPES[format === 'json' ? 'json' : 'redis'];
-  const match = shape.line.exec(line);
-  if (match === null) return line;
-  const [, mark, text] = match;
-  if (hasMember && REPLACED[part]?.test(text) === true) return null;
-  if (!shape.warning.includes(mark) || !PASSING.test(text)) return line;
-  return level === 'notice' ? line.replace(shape.warning, shape.notice) : null;
+export class PartLines {
+  /** The time at which each warning last came. The oldest is the first. */
+  private readonly warnings = new Map<string, number>();
+
+  constructor(private readonly rules: LineRules) {}
+
+  /** The line as the member's log has it; null if it is left out. */
+  shown(part: PartName, line: string, nowMs: number): string | null {
+    const { level, format, hasMember } = this.rules;
+    if (level === 'verbose' || part === 'member' || part === 'backup') return line;
+    const shape = SHAPES[format === 'json' ? 'json' : 'redis'];
+    const match = shape.line.exec(line);
+    if (match === null) return line;
+    const [, mark, text] = match;
+    if (hasMember && REPLACED[part]?.test(text) === true) return null;
+    if (!shape.warning.includes(mark)) return line;
+    if (hasMember && this.repeats(`${part} ${text}`, nowMs)) return null;
+    if (!PASSING.test(text)) return line;
+    return level === 'notice' ? line.replace(shape.warning, shape.notice) : null;
+  }
+
+  private repeats(warning: string, nowMs: number): boolean {
+    const { warnings } = this;
+    const lastMs = warnings.get(warning) ?? -Infinity;
+    warnings.delete(warning);
+    warnings.set(warning, nowMs);
+    const [oldest] = warnings.keys();
+    if (warnings.size > MOST_REMEMBERED) warnings.delete(oldest);
+    return nowMs - lastMs < REPEAT_MS;
+  }
 }

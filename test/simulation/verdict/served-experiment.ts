@@ -3,11 +3,13 @@ import { credentialsFromText } from '../../../src/client/credentials.js';
 import { assess } from '../../../src/monitoring/model/assess.js';
 import type { Status } from '../../../src/monitoring/model/status.js';
 import { Survey } from '../../../src/monitoring/reading/survey.js';
+import { shortName } from '../../../src/serve/member-list.js';
 import type { Report } from '../../../src/serve/report.js';
 import { CLIENT_MISTAKES, type ClientMistakeName } from '../../../src/simulator/serve/client-mistakes.js';
 import { MISTAKES, type MistakeName } from '../../../src/simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { targetOfMembers } from '../../../src/tool/serve/member-target.js';
+import { namesKnownTo } from '../../../src/tool/serve/roster.js';
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 /** Longer than a repair takes, and than a clone is taken for a restarted member. */
@@ -94,8 +96,8 @@ export async function statusAt(
 ): Promise<Status> {
   const reportOf = (machine: string): Report[] =>
     world.isRunning(machine) && !hanging.includes(machine) ? [world.machine(machine).member!.report] : [];
-  const { members, witnesses = [], self = host } = world.machine(host).options;
-  const reports = [host, ...[...members, ...witnesses].filter((each) => each !== self)].flatMap(reportOf);
+  const [, ...others] = namesKnownTo(world.machine(host).member!.report);
+  const reports = [host, ...others.map(shortName)].flatMap(reportOf);
   const process = world.virtualWorld.createProcess(`status-${world.nowMs}`);
   const survey = new Survey(
     process,

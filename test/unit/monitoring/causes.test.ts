@@ -39,7 +39,8 @@ describe('vedette serve', () => {
     world.until(() => world.notesOf('b').some((note) => note.includes('accept-loss')), LIMIT_MS);
     const { causes } = await statusAt(world, 'b');
     expect(causes).toMatchObject([
-      { severity: 'down', title: 'a and c are down', commands: ['vedette group accept-loss b'] },
+      { severity: 'down', title: 'a is down', commands: [] },
+      { severity: 'down', title: 'c is down', commands: ['vedette group accept-loss b'] },
     ]);
   });
 

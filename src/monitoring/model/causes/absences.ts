@@ -1,6 +1,6 @@
-/** The causes that are members which are down. Several of them make one cause. Pure. */
-import { maxOf } from '../../../platform/arrays.js';
+/** The causes that are members which are down. Those that have failed together, and in the same way, make one cause. Pure. */
 import { enumerated } from '../../format.js';
+import { partsOf } from '../../reading/member-text.js';
 import { allServers, type Observation, type Scene } from '../findings/rule.js';
 import { advice, type Step } from '../findings/shell.js';
 import type { ServedMember, ServedMembers } from '../served-members.js';
@@ -15,9 +15,24 @@ interface Absence {
   readonly steps: readonly Step[];
 }
 
-const REPLACE = advice('If a machine is lost, replace it (docs/operating.md has the steps).');
+export const REPLACE = advice('If a machine is lost, replace it (docs/operating.md has the steps).');
 /** Each of these tells more about a member that seems to be down. */
 const BETTER_CODES = ['member-trouble', 'left-over-sentinels', 'unreachable-address'];
+/** The others have last heard of members that fail together within this time. */
+const TOGETHER_MS = 10_000;
+/** The same on one host. A failover makes the sentinels count anew for its server, but not for its sentinel. */
+const TOGETHER_ON_HOST_MS = 60_000;
+
+const REFUSALS = {
+  'wrong-password': {
+    reason: 'Its process runs, but has another password than the group.',
+    steps: [advice('Give it the password of the others.')],
+  },
+  'other-group': {
+    reason: 'Its process runs, but its folder belongs to another group.',
+    steps: [advice('Start it with its own folder, or with an empty one.')],
+  },
+};
 
 export function absencesIn(scene: Scene, observations: readonly Observation[]): Draft[] {
   const explained = new Set(
@@ -26,12 +41,8 @@ export function absencesIn(scene: Scene, observations: readonly Observation[]): 
   const absences = (
     scene.served === null ? absentInstances(scene) : absentMembers(scene, scene.served)
   ).filter(({ addresses }) => !addresses.some((address) => explained.has(address)));
-  const kindOf = ({ reason, steps }: Absence): string => (steps.includes(REPLACE) ? 'whole members' : reason);
-  return [...new Set(absences.map(kindOf))].map((kind) => {
-    const alike = absences.filter((absence) => kindOf(absence) === kind);
-    const isUniform = alike.every(({ reason }) => reason === alike[0].reason);
-    const times = alike.flatMap(({ sinceMs }) => sinceMs ?? []);
-    const names = enumerated(alike.map(({ name }) => name));
+  return byEvent(absences).map((alike) => {
+    const names = enumerated(absences.filter((each) => alike.includes(each)).map(({ name }) => name));
     const steps = alike.flatMap((absence) => absence.steps);
     return {
       code: 'member-down',
@@ -39,15 +50,30 @@ export function absencesIn(scene: Scene, observations: readonly Observation[]): 
       severity: 'advice',
       title: `${names} ${alike.length === 1 ? 'is' : 'are'} down`.replace(/^the /, 'The '),
       isAbsence: true,
-      sinceMs: times.length === alike.length ? maxOf(times) : null,
+      sinceMs: alike[0].sinceMs,
       members: alike.flatMap(({ addresses }) => addresses),
-      reason: isUniform
-        ? alike[0].reason
-        : alike.map(({ name, reason }) => reason.replace('The cause', `The cause at ${name}`)).join(' '),
+      reason: alike[0].reason,
       // Members that are down altogether share their steps.
       commands: steps.includes(REPLACE) ? [scene.shell.start({ address: names }, 'server'), REPLACE] : steps,
     };
   });
+}
+
+/** The earliest comes first. */
+function byEvent(absences: readonly Absence[]): Absence[][] {
+  const timeOf = ({ sinceMs }: Absence): number => sinceMs ?? Number.MAX_SAFE_INTEGER;
+  const hostOf = ({ addresses }: Absence): string => partsOf(addresses[0]).host;
+  const events: Absence[][] = [];
+  for (const absence of absences.toSorted((a, b) => timeOf(a) - timeOf(b))) {
+    const event = events.find(([first]) => {
+      const sharesHost = hostOf(first) === hostOf(absence) && !absence.steps.includes(REPLACE);
+      const limitMs = sharesHost ? TOGETHER_ON_HOST_MS : TOGETHER_MS;
+      return first.reason === absence.reason && timeOf(absence) - timeOf(first) <= limitMs;
+    });
+    if (event === undefined) events.push([absence]);
+    else event.push(absence);
+  }
+  return events;
 }
 
 function absentInstances({ topology, shell }: Scene): Absence[] {
@@ -67,9 +93,6 @@ function absentMembers({ readings }: Scene, served: ServedMembers): Absence[] {
   const { absent } = served;
   return served.all.flatMap((member): Absence[] => {
     const { name, addresses, parts } = member;
-    // The sentinel of a member with another list knows the names of that list.
-    if (absent.includes(member) && member.state === 'unlisted' && served.roster.otherLists !== undefined)
-      return [];
     if (!absent.includes(member)) return absentParts(member, served);
     const problem =
       parts.at(0)?.problem ?? addresses.map((each) => readings.byAddress.get(each)?.problem).find(Boolean);
@@ -79,6 +102,7 @@ function absentMembers({ readings }: Scene, served: ServedMembers): Absence[] {
         .flatMap(({ lastHeardMs }) => lastHeardMs ?? [])
         .sort((a, b) => a - b)
         .at(0) ?? null;
+    if (member.refuses !== undefined) return [{ name, addresses, sinceMs, ...REFUSALS[member.refuses] }];
     return [{ name, addresses, sinceMs, reason: reasonFor({ problem: problem ?? null }), steps: [REPLACE] }];
   });
 }

@@ -1,5 +1,7 @@
 /** A cause while it is made. Its texts still have the addresses of servers and sentinels. */
+import type { MemberNote } from '../../reading/reading.js';
 import type { Observation, Scene } from '../findings/rule.js';
+import type { Step } from '../findings/shell.js';
 import { SEVERITIES, type FindingCode } from '../status.js';
 
 export interface Draft extends Observation {
@@ -12,6 +14,23 @@ export interface Draft extends Observation {
 
 export function draftOf(observation: Observation): Draft {
   return { ...observation, codes: [observation.code] };
+}
+
+export function draftOfNote(note: Pick<MemberNote, 'title' | 'reason' | 'command'>): Draft {
+  const { title, reason } = note;
+  return {
+    code: 'member-trouble',
+    codes: [],
+    severity: 'advice',
+    title,
+    members: [],
+    reason,
+    commands: stepsOf(note),
+  };
+}
+
+export function stepsOf({ command }: Pick<MemberNote, 'command'>): Step[] {
+  return command === null ? [] : [{ kind: 'command', line: command }];
 }
 
 /** The cause, which now also stands for these findings. */

@@ -27,7 +27,7 @@ const RULES = [
 export function observationsIn(scene: Scene): Observation[] {
   return withMemberTroubles(
     RULES.flatMap((rule) => [...rule(scene)]),
-    scene.readings,
+    scene,
   );
 }
 

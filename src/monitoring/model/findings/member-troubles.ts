@@ -1,7 +1,6 @@
 /** The members of `vedette serve` know why their parts do not work. Their word replaces the guesses from outside. Pure. */
-import type { Readings } from '../../reading/reading.js';
 import type { FindingCode } from '../status.js';
-import type { Observation } from './rule.js';
+import type { Observation, Scene } from './rule.js';
 
 const GUESSES: readonly FindingCode[] = [
   'no-answer',
@@ -11,10 +10,15 @@ const GUESSES: readonly FindingCode[] = [
   'unwritable-file',
 ];
 
-export function withMemberTroubles(findings: readonly Observation[], { served }: Readings): Observation[] {
-  const troubles = served?.troubles?.() ?? [];
-  const addresses = troubles.flatMap((trouble) => trouble.addresses);
-  const isTroubled = (address: string): boolean => addresses.includes(address);
+export function withMemberTroubles(
+  findings: readonly Observation[],
+  { readings, served }: Scene,
+): Observation[] {
+  const troubles = readings.served?.troubles?.() ?? [];
+  // The nodes of a cluster know each other by numeric addresses.
+  const nameOf = (address: string): string => served?.nameOf(address) ?? address;
+  const names = troubles.flatMap(({ addresses }) => addresses.map(nameOf));
+  const isTroubled = (address: string): boolean => names.includes(nameOf(address));
   const isReplaced = ({ code, members }: Observation): boolean =>
     GUESSES.includes(code) && members.some(isTroubled);
   const isDown = findings.some(({ severity }) => severity === 'down');

@@ -1,0 +1,33 @@
+/** The cause when members of `vedette serve` answer this program, but not each other. Pure. */
+import { enumerated } from '../../format.js';
+import { advice } from '../findings/shell.js';
+import type { ServedMembers } from '../served-members.js';
+import { draftOfNote, type Draft } from './draft.js';
+
+export function brokenLinksIn({ roster, all }: ServedMembers): Draft | null {
+  const runs = (name: string): boolean =>
+    all.some(
+      (each) =>
+        each.name === name &&
+        each.refuses === undefined &&
+        !['silent', 'unlisted', 'stopping', 'idle'].includes(each.state),
+    );
+  const links = roster.failedLinks.filter(({ from, to }) => runs(from) && runs(to));
+  if (links.length === 0) return null;
+  const names = [...new Set(links.flatMap(({ from, to }) => [from, to]))].sort();
+  const isolated = names.filter((name) => links.every(({ from, to }) => from === name || to === name));
+  const title =
+    isolated.length === 1
+      ? `${isolated[0]} is cut off from ${enumerated(names.filter((name) => name !== isolated[0]))}`
+      : `The network between ${enumerated(names)} fails`;
+  const [{ from, to, reason }] = links;
+  return {
+    ...draftOfNote({
+      title,
+      reason: `They run, but ${from} does not reach ${to}: ${reason}.`,
+      command: null,
+    }),
+    members: names,
+    commands: [advice('Check the network, the firewalls, and the addresses to which their names lead.')],
+  };
+}

@@ -1,0 +1,107 @@
+/** The causes of a group or shard of `vedette serve` that waits, because it lacks too many copies. Pure. */
+import { enumerated } from '../../format.js';
+import type { LostCopies } from '../../reading/reading.js';
+import { addressesOf, serversOf, type Scene } from '../findings/rule.js';
+import { advice, type Step } from '../findings/shell.js';
+import type { ServedMembers } from '../served-members.js';
+import type { FindingCode } from '../status.js';
+import { REPLACE } from './absences.js';
+import { absorbing, draftOfNote, stepsOf, type Draft } from './draft.js';
+
+/** The findings that follow from the outage of a group. */
+export const OF_OUTAGE: readonly FindingCode[] = [
+  ...(['no-answer', 'master-down', 'no-successor', 'no-quorum', 'unchecked'] as const),
+  ...(['broken-replication', 'disagreement', 'member-down'] as const),
+];
+
+export function withLostCopies(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
+  let drafts = [...causes];
+  const told = new Set<string>();
+  for (const loss of served.roster.losses) {
+    // The members of a shard say nearly the same.
+    if (told.has(loss.author)) continue;
+    const group = scene.groups.find(
+      (each) =>
+        scene.readings.mode === 'sentinel' ||
+        serversOf(each).some(({ address }) => served.nameOf(address) === loss.author),
+    );
+    const mates =
+      scene.readings.mode === 'sentinel'
+        ? served.all.map(({ name }) => name)
+        : [
+            ...[loss.author, loss.best ?? [], loss.emptied, loss.silent].flat(),
+            ...addressesOf(group === undefined ? [] : serversOf(group)).map((each) => served.nameOf(each)),
+          ];
+    for (const name of mates) told.add(name);
+    const master = group === undefined ? null : served.nameOf(group.master.address);
+    drafts = withLoss(drafts, { ...loss, mates, master }, served);
+  }
+  return drafts;
+}
+
+interface ShardLoss extends LostCopies {
+  readonly mates: readonly string[];
+  readonly master: string | null;
+}
+
+function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembers): Draft[] {
+  const namesIn = ({ members }: Draft): string[] => members.map((each) => served.nameOf(each));
+  const own = causes.filter((cause) => namesIn(cause).some((name) => loss.mates.includes(name)));
+  const isAbsent = (name: string): boolean => served.absent.some((member) => member.name === name);
+  const absences = own.filter((cause) => cause.isAbsence === true && namesIn(cause).some(isAbsent));
+  const troubles = own.filter(({ code }) => code === 'member-trouble');
+  const troubled = troubles.flatMap(namesIn);
+  const emptied = loss.emptied.filter((name) => !troubled.includes(name));
+  // A member that runs may have later writes, so no step gives them up.
+  const lastResort = troubled.length === 0 && loss.silent.every(isAbsent) ? lastResortOf(loss, served) : [];
+  const roots = [
+    ...absences.map((absence) => ({
+      ...absence,
+      // A group that takes no writes cannot replace a member in the usual way.
+      commands: [
+        ...absence.commands.filter((step) => step !== REPLACE),
+        ...(absence === absences.at(-1) ? lastResort : []),
+      ],
+    })),
+    ...troubles,
+  ];
+  if (loss.silent.length === 0 && roots.length === 0) roots.push(tooFewCopies(loss));
+  else if (emptied.length > 0) roots.push(withoutData(emptied));
+  if (roots.length === 0) return [...causes];
+  const effects = own.filter(({ code }) => OF_OUTAGE.includes(code));
+  return [
+    ...roots.map((root) => absorbing({ ...root, severity: 'down' }, effects)),
+    ...causes.filter((each) => !effects.includes(each) && !troubles.includes(each)),
+  ];
+}
+
+/** While the last master is away, the remaining copy may be stale. A member that hangs still has its data. Then no command is offered. */
+function lastResortOf(loss: ShardLoss, served: ServedMembers): Step[] {
+  const absent = served.absent.filter(({ name }) => loss.mates.includes(name));
+  const isRash = absent.some(
+    ({ name, parts, refuses }) =>
+      name === loss.master ||
+      refuses !== undefined ||
+      parts.some(({ problem }) => problem?.isReached === true),
+  );
+  const [verb, fresh] =
+    absent.length === 1 ? ['is', 'it with an empty folder'] : ['are', 'them with empty folders'];
+  const waits =
+    loss.best === null
+      ? 'The group waits for a member with its data.'
+      : `The group waits, because ${loss.best} may lack the last writes.`;
+  const start = `${waits} If ${enumerated(absent.map(({ name }) => name))} ${verb} lost for ever,`;
+  return isRash || loss.command === null || loss.best === null
+    ? [advice(`${start} start ${fresh}, and ask again (docs/production.md has the steps).`)]
+    : [advice(`${start} go on with the data of ${loss.best}:`), ...stepsOf(loss)];
+}
+
+function tooFewCopies({ text, command }: LostCopies): Draft {
+  return draftOfNote({ title: 'Too many copies of the data are lost', reason: text, command });
+}
+
+function withoutData(names: readonly string[]): Draft {
+  const title = `${enumerated(names)} ${names.length === 1 ? 'has lost its' : 'have lost their'} data`;
+  const reason = 'Such a member counts again when enough of the others work, and needs no step of its own.';
+  return { ...draftOfNote({ title, reason, command: null }), members: names };
+}

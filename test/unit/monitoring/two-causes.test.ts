@@ -1,0 +1,104 @@
+/** Two causes at once give two findings of `vedette status`, whichever member is asked. */
+// Suite: long
+import { expect, test } from 'vitest';
+import { headlineOf } from '../../../src/monitoring/headline.js';
+import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
+import type { ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { statusAt } from '../../simulation/verdict/served-experiment.js';
+import { formed, THREE } from '../../support/served-calls.js';
+
+const SETTLING_MS = 5000;
+const OTHER_LIST = 'c has another list of members';
+const FULL_DISK = 'A member has a full or failing disk';
+
+function withList(members: readonly string[]): (world: ServedWorld) => void {
+  return (world) => {
+    world.kill('c');
+    for (const host of members) world.virtualWorld.host(host);
+    world.start('c', { members });
+  };
+}
+
+const FAULTS = {
+  'a typo for a': withList(['x', 'b', 'c']),
+  'a typo for b': withList(['a', 'x', 'c']),
+  'a short list': withList(['b', 'c']),
+  'a list of one': withList(['c']),
+  'a full disk': (world) => MISTAKES['full disk'](world, 'c'),
+  'no link to b': (world) => world.virtualWorld.network.partition(['c'], ['b']),
+} satisfies Record<string, (world: ServedWorld) => unknown>;
+
+function after(world: ServedWorld, ...faults: ((world: ServedWorld) => unknown)[]): ServedWorld {
+  world.advance(1000);
+  for (const fault of faults) {
+    fault(world);
+    world.advance(SETTLING_MS);
+  }
+  return world;
+}
+
+test.each([
+  ['a typo for a', OTHER_LIST, 'restart c with --members a,b,c'],
+  ['a typo for b', OTHER_LIST, 'restart c with --members a,b,c'],
+  ['a short list', OTHER_LIST, 'restart c with --members a,b,c'],
+  ['a list of one', 'A member has a wrong list', 'Restart it with --members a,b,c'],
+  ['a full disk', FULL_DISK, 'Free or repair it'],
+  ['no link to b', 'The network between b and c fails', 'Check the network'],
+] as const)('%s at c and a dead master are two causes', async (fault, title, step) => {
+  const world = after(formed(), FAULTS[fault], (each) => each.kill('a'));
+  for (const host of ['b', 'c']) {
+    const { causes, served } = await statusAt(world, host);
+    expect(causes.map((cause) => cause.title)).toEqual(['a is down', title]);
+    expect(served?.map(({ name }) => name)).toEqual(THREE.members);
+    expect(served?.[2]?.state === 'disk fails').toBe(fault === 'a full disk');
+    expect(JSON.stringify(causes[1])).toContain(step);
+    expect(JSON.stringify(causes)).not.toMatch(/accept-loss|empty folder/);
+  }
+});
+
+test('each of two deaths has its own time', async () => {
+  const world = formed();
+  world.kill('c');
+  world.advance(60_000);
+  after(world, () => world.kill('b'));
+  expect(headlineOf(await statusAt(world, 'a'), 0)[0]).toBe('c is down since 00:00. b is down since 00:01.');
+});
+
+test.each([
+  ['secret', 'c has lost its data', 'needs no step'],
+  ['wrong', 'c is down', 'Give it the password of the others'],
+])('a dead member and a new disk with the password "%s" are two causes', async (password, title, step) => {
+  const world = after(
+    formed(),
+    (each) => each.kill('b'),
+    (each) => {
+      each.loseDisk('c');
+      each.start('c', THREE, [password]);
+    },
+  );
+  const { causes } = await statusAt(world, 'a', password === 'wrong' ? ['c'] : []);
+  expect(causes.map((cause) => cause.title)).toEqual(['b is down', title]);
+  expect(JSON.stringify(causes[1])).toContain(step);
+});
+
+test('a member that is cut off from the others is one cause', async () => {
+  const world = after(formed(), (each) => each.virtualWorld.network.partition(['c'], ['a', 'b']));
+  expect((await statusAt(world, 'a')).causes).toMatchObject([
+    { severity: 'at-risk', title: 'c is cut off from a and b' },
+  ]);
+});
+
+test('a witness whose process hangs is one cause', async () => {
+  const world = after(formed({ members: ['a', 'b'], witnesses: ['c'] }), (each) =>
+    each.machine('c').process.pause(),
+  );
+  expect((await statusAt(world, 'a', ['c'])).causes).toMatchObject([{ severity: 'at-risk', members: ['c'] }]);
+});
+
+test('a dead member and a full disk in a cluster are two causes', async () => {
+  const world = after(formed({ members: 'abcdefghi'.split(''), isCluster: true }), (each) => {
+    each.kill('a');
+    MISTAKES['full disk'](each, 'e');
+  });
+  expect((await statusAt(world, 'b')).causes.map(({ title }) => title)).toEqual(['a is down', FULL_DISK]);
+});

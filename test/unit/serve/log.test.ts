@@ -1,0 +1,63 @@
+/** The notes of a member, and the lines that its log takes from its parts. */
+import { expect, test } from 'vitest';
+import { damageFiles } from '../../../src/simulator/serve/mistakes.js';
+import { ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { PLAIN_ORDERS, rosterOf } from '../../../src/tool/serve/roster.js';
+import { PartLines } from '../../../src/tool/serve/routine-lines.js';
+import { formed, THREE, untilReady } from '../../support/served-calls.js';
+
+const RULES = { level: 'notice', format: 'redis', hasMember: true } as const;
+const warning = (text: string): string => `7:M 17 May 2031 10:29:01.788 # ${text}\n`;
+const logOf = (world: ServedWorld, host: string): string => world.machine(host).process.output.join('\n');
+
+test('the log offers accept-loss only when no member is silent', () => {
+  const world = formed(THREE, new ServedWorld({}, 'notice'));
+  for (const host of ['a', 'b']) world.loseDisk(host);
+  world.advance(8000);
+  expect(logOf(world, 'c')).toContain('Start the silent members');
+  expect(logOf(world, 'c')).not.toContain('accept-loss');
+  for (const host of ['a', 'b']) world.start(host);
+  world.advance(8000);
+  expect(logOf(world, 'c')).toContain('vedette group accept-loss c:6379');
+});
+
+test('the log advises no repair by hand while a member waits briefly for the others', () => {
+  const world = formed(THREE, new ServedWorld({}, 'notice'));
+  world.advance(1500);
+  for (const host of THREE.members) world.kill(host);
+  damageFiles(world, 'c', /\.manifest$/);
+  world.start('c');
+  world.advance(3000);
+  expect(world.notesOf('c').join()).toContain('check-aof');
+  for (const host of ['a', 'b']) world.start(host);
+  untilReady(world, THREE.members);
+  expect(logOf(world, 'c')).toContain('copies the data again');
+  expect(logOf(world, 'c')).not.toContain('check-aof');
+});
+
+test('the sentences of a member of 0.2.0 are shown like notes with fields', () => {
+  const world = formed();
+  for (const host of ['a', 'b']) world.loseDisk(host);
+  world.start('a');
+  world.advance(8000);
+  const reports = ['a', 'c'].map((host) => world.machine(host).member!.report);
+  const { notes, losses, failedLinks } = rosterOf(reports[0]!.list, reports, PLAIN_ORDERS);
+  expect(losses[0]).toMatchObject({ emptied: ['a'], silent: ['b'], best: 'c' });
+  const released = reports.map((report) => ({ ...report, typedNotes: undefined }));
+  expect(rosterOf(reports[0]!.list, released, PLAIN_ORDERS)).toMatchObject({ notes, losses, failedLinks });
+});
+
+test('a warning of a part is logged once while it keeps coming', () => {
+  const lines = new PartLines(RULES);
+  const line = warning('WARNING: Sentinel was not able to save the new configuration on disk!!!');
+  const shown = [0, 100, 50_000, 100_000, 200_000].map((nowMs) => lines.shown('sentinel', line, nowMs));
+  expect(shown).toEqual([line, null, null, null, line]);
+});
+
+test.each([
+  'Bad file format reading the append only file a.aof: make a backup of your AOF file, then use ./redis-check-aof',
+  'This master cannot reach enough members of its durable group, and serves no data until they are back.',
+])('the advice for a single server is logged only at the level verbose: %s', (text) => {
+  expect(new PartLines(RULES).shown('server', warning(text), 0)).toBeNull();
+  expect(new PartLines({ ...RULES, level: 'verbose' }).shown('server', warning(text), 0)).not.toBeNull();
+});
