@@ -9,6 +9,7 @@ import { startCommand } from '../support/commands.js';
 import { codeBlocks, GuideProject } from '../support/documentation.js';
 import { freePort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
+import { missingLines, outputOf } from '../support/shown-output.js';
 
 const BLOCKS = ['docs/backups.md', 'docs/persistence.md', 'docs/troubleshooting.md']
   .flatMap(codeBlocks)
@@ -143,7 +144,11 @@ test('a server is backed up once and restored, and a follower leads back to the 
   await untilArchived(Date.now());
   await site.client.flushall();
   await untilArchived(Date.now() + 1000);
-  await site.follow('go back', { '2031-05-17T14:30:00.000Z': (await listing()).marks.at(-1)!.before });
+  const moment = { '2031-05-17T14:30:00.000Z': (await listing()).marks.at(-1)!.before };
+  const plan = await site.shell(blockOf('dry run'), moment);
+  expect(missingLines(outputOf('docs/backups.md', 'dry run'), plan), plan).toEqual([]);
+  expect(await site.client.dbsize()).toBe(0);
+  await site.follow('go back', moment);
   expect([await site.counter(), await site.client.dbsize()]).toEqual([site.acknowledged, 5001]);
 });
 
@@ -194,6 +199,7 @@ test('a replica that has stopped at a command goes on in both ways', async () =>
 
 test('the page has no procedure that is not run above', () => {
   expect(BLOCKS.map(({ name }) => name).sort()).toEqual([
+    'dry run',
     'follow',
     'go back',
     'once',

@@ -63,7 +63,7 @@ describe.each(['README.md', ...USER_PAGES, ...INTERNALS])('%s', (page) => {
     expect(textOf(page).replace(/^ *```.*?^ *```$/gms, '')).not.toMatch(/\n\n {4}\S/);
   });
 
-  test('shows only commands that a test runs', () => {
+  test('has a test that reads its blocks, if it shows commands', () => {
     const hasCommands = blocks.some(({ language }) => language === 'sh');
     expect(hasCommands && !itsTests.some((text) => /shellBlocks|codeBlocks|shownCommands/.test(text))).toBe(
       false,
