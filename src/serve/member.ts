@@ -4,6 +4,7 @@
  * All work happens in {@link Member.look}, from the present reports. Nothing is remembered but the folder's state and how long
  * conditions have lasted, so a member can be killed at any moment.
  */
+import { partsOf } from '../administration/changes.js';
 import { formatAddress } from '../client/address.js';
 import type { Logger } from '../log/logger.js';
 import type { Listener, Timer } from '../platform/platform.js';
@@ -191,11 +192,19 @@ export class Member {
       typedNotes: this.notes.all,
       knowsWitnesses: true,
       access: this.accessReport,
+      changedSettings: this.changedSettings,
       backup: this.backup,
       stall: this.serverWatch.stall,
       ...parts,
       hasData: parts.hasData && !this.repair.isDamaged,
     };
+  }
+
+  private get changedSettings(): string[] {
+    return this.ledger.content.changes.list.flatMap(({ subject, words }) => {
+      const { kind, name } = partsOf(subject);
+      return kind === 'setting' && words !== null ? [name] : [];
+    });
   }
 
   private get accessReport(): AccessReport {

@@ -26,7 +26,7 @@ const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: nu
 
 interface Entry {
   readonly sinceMs: number;
-  readonly note: Note;
+  note: Note;
   logged: 'nothing' | 'notice' | 'warning';
 }
 
@@ -39,7 +39,7 @@ export class Notes {
   ) {}
 
   get texts(): string[] {
-    return [...this.present.keys()];
+    return this.all.map(wordsOf);
   }
 
   get all(): Note[] {
@@ -48,11 +48,12 @@ export class Notes {
 
   replace(notes: readonly Note[]): void {
     const nowMs = this.clock.monotonicMs();
-    const byText = new Map(notes.map((note) => [wordsOf(note), note]));
-    for (const text of this.present.keys()) if (!byText.has(text)) this.present.delete(text);
-    for (const [text, note] of byText) {
-      const entry = this.present.get(text) ?? { sinceMs: nowMs, note, logged: 'nothing' };
-      this.present.set(text, entry);
+    const byKey = new Map(notes.map((note) => [keyOf(note), note]));
+    for (const key of this.present.keys()) if (!byKey.has(key)) this.present.delete(key);
+    for (const [key, note] of byKey) {
+      const entry = this.present.get(key) ?? { sinceMs: nowMs, note, logged: 'nothing' };
+      entry.note = note;
+      this.present.set(key, entry);
       const [noticeMs, warningMs] = DELAYS_MS[note.kind];
       const lastedMs = nowMs - entry.sinceMs;
       const level = lastedMs >= warningMs ? 'warning' : lastedMs >= noticeMs ? 'notice' : 'nothing';
@@ -61,6 +62,11 @@ export class Notes {
       entry.logged = level;
     }
   }
+}
+
+/** A wait for a member goes on when the error of the last attempt changes. */
+function keyOf(note: Note): string {
+  return note.absent === undefined ? wordsOf(note) : `${note.kind} ${note.absent.name}`;
 }
 
 /** A member cannot tell whether the silent ones are lost, or work on without it. So its log offers no command that gives writes up. */

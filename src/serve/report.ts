@@ -144,6 +144,8 @@ export interface Report {
   readonly knowsWitnesses?: boolean;
   /** Absent in releases whose members keep no users and settings for the group. */
   readonly access?: AccessReport;
+  /** The directives that have a value for the whole group. */
+  readonly changedSettings?: readonly string[];
   /** Only with `--backup`. */
   readonly backup?: BackupReport;
   /** The last command that has stalled the server, for some minutes. */
@@ -240,6 +242,7 @@ export const reportShape: Shape<Report> = v.object({
   typedNotes: v.optional(v.array(noteShape)),
   knowsWitnesses: v.optional(v.boolean()),
   access: v.optional(accessShape),
+  changedSettings: v.optional(v.array(v.string())),
   backup: v.optional(backupShape),
   stall: v.optional(stallShape),
 });

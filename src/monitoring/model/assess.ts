@@ -9,7 +9,7 @@ import { findingsFrom, observationsIn } from './findings/findings.js';
 import { Shell } from './findings/shell.js';
 import { membersOf } from './members.js';
 import { sentinelTopology } from './sentinel-topology.js';
-import { ServedMembers, withoutMistypedNames } from './served-members.js';
+import { ServedMembers, withOnlyMembers } from './served-members.js';
 import type { Finding, GroupStatus, Health, Status } from './status.js';
 import type { Topology } from './topology.js';
 import { judge } from './verdict.js';
@@ -65,7 +65,7 @@ function topologyOf(readings: Readings): Topology {
   if (readings.mode === 'cluster') return clusterTopology(readings);
   const topology = sentinelTopology(readings);
   const roster = readings.served?.roster?.();
-  return roster === undefined ? topology : withoutMistypedNames(topology, roster);
+  return roster === undefined ? topology : withOnlyMembers(topology, roster);
 }
 
 function servedIn({ served, mode }: Readings, topology: Topology): ServedMembers | null {

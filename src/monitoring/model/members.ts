@@ -5,11 +5,14 @@ import type { MemberState, MemberStatus } from './status.js';
 import type { Peer, Server, Topology } from './topology.js';
 
 /** Each master before its replicas, then the other nodes and the sentinels. */
-export function membersOf({ groups, spares, sentinels }: Topology): MemberStatus[] {
+export function membersOf({ groups, spares, sentinels, outsiders = [] }: Topology): MemberStatus[] {
   return [
     ...groups.flatMap(({ name, master, replicas }) => [
       serverRow(master, 'master', name),
-      ...replicas.map((replica) => ({ ...serverRow(replica, 'replica', name), ...lagOf(replica, master) })),
+      ...[...replicas, ...outsiders].map((replica) => ({
+        ...serverRow(replica, 'replica', name),
+        ...lagOf(replica, master),
+      })),
     ]),
     ...spares.map(({ server, role }) => serverRow(server, role, null)),
     ...sentinels.map((sentinel) => row(sentinel, 'sentinel', null)),

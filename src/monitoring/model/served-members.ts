@@ -4,7 +4,7 @@ import { withNames } from '../format.js';
 import { numberIn, partsOf } from '../reading/member-text.js';
 import type { ListedMember, Mode, Roster } from '../reading/reading.js';
 import type { MemberStatus, ServedMemberStatus } from './status.js';
-import type { Peer, Topology } from './topology.js';
+import type { Peer, Server, Topology } from './topology.js';
 
 export interface ServedMember extends Omit<ListedMember, 'state'> {
   /** `unlisted`: only the servers or sentinels know it. */
@@ -13,14 +13,25 @@ export interface ServedMember extends Omit<ListedMember, 'state'> {
   readonly parts: readonly Peer[];
 }
 
-/** A sentinel expects a server at each name that its member has listed, also at a mistyped one. */
-export function withoutMistypedNames(topology: Topology, roster: Roster): Topology {
+/** A sentinel also knows the replicas of strangers, and expects a server at each name that its member has listed, even a mistyped one. */
+export function withOnlyMembers(topology: Topology, roster: Roster): Topology {
   if (roster.members.every(({ state }) => state === 'silent')) return topology;
-  const names = roster.members.map(({ name }) => name);
-  const exists = ({ id, isAlive, address }: Peer): boolean =>
-    isAlive || id !== '' || names.includes(roster.nameAt(address, 'server'));
-  const groups = topology.groups.map((group) => ({ ...group, replicas: group.replicas.filter(exists) }));
-  return { ...topology, groups };
+  const names = [
+    ...roster.members.map(({ name }) => name),
+    ...topology.sentinels.map(({ address }) => roster.nameAt(address, 'sentinel')),
+  ];
+  const exists = ({ id, isAlive }: Server): boolean => isAlive || id !== '';
+  const isOfMember = ({ address, info }: Server): boolean =>
+    names.includes(roster.nameAt(address, 'server')) || info.get('durable_is_member') === '1';
+  // Without durable mode the sentinels may promote any replica, so the verdict needs them all.
+  const others = topology.groups.flatMap(({ replicas, limits }) =>
+    replicas.filter((each) => !isOfMember(each) && (limits.membersOnly || !exists(each))),
+  );
+  const groups = topology.groups.map((group) => ({
+    ...group,
+    replicas: group.replicas.filter((each) => !others.includes(each)),
+  }));
+  return { ...topology, groups, outsiders: others.filter(exists) };
 }
 
 export class ServedMembers {
@@ -89,7 +100,7 @@ export class ServedMembers {
       const server = own.find(({ role }) => role !== 'sentinel');
       const sentinel = own.find(({ role }) => role === 'sentinel');
       const { answer = null } = member.parts.find((part) => this.kindOf(part) === 'server') ?? {};
-      const hasFault = member.state === 'disk fails' || member.state === 'files damaged';
+      const hasFault = member.state === 'disk fails' || member.state === 'load fails';
       const differ =
         !hasFault &&
         server !== undefined &&

@@ -75,8 +75,7 @@ export interface ServedMemberStatus {
   readonly role: 'master' | 'replica' | 'witness' | 'spare' | null;
   readonly group: string | null;
   /** `hanging`: its parts answer, and its own process does not. `idle`: it runs no parts. */
-  readonly state:
-    MemberState | 'hanging' | 'stopping' | 'idle' | 'not ready' | 'disk fails' | 'files damaged';
+  readonly state: MemberState | 'hanging' | 'stopping' | 'idle' | 'not ready' | 'disk fails' | 'load fails';
   /** Empty unless the states of its parts differ. */
   readonly parts: readonly { readonly part: 'server' | 'sentinel'; readonly state: MemberState }[];
   /** Those of its server and its sentinel. */

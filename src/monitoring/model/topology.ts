@@ -53,6 +53,8 @@ export interface Group {
 }
 
 export interface Topology {
+  /** Replicas of a durable group of `vedette serve` that belong to no member. They are in no group here. */
+  readonly outsiders?: readonly Server[];
   readonly groups: readonly Group[];
   readonly sentinels: readonly Peer[];
   /** Nodes of a cluster that belong to no shard with slots, with the role that the others know. */

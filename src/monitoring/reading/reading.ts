@@ -161,6 +161,8 @@ export interface Roster {
   readonly notes: readonly MemberNote[];
   /** The questions of one member to another that get no report. */
   readonly failedLinks: readonly { readonly from: string; readonly to: string; readonly reason: string }[];
+  /** The directives that have a value for the whole group, each with the command that takes it back. */
+  readonly changedSettings: readonly { readonly name: string; readonly command: string }[];
   readonly losses: readonly LostCopies[];
   /** The members whose list is not the usual one, and a sentence with the list of each. */
   readonly otherLists?: {
@@ -177,8 +179,10 @@ export interface ListedMember {
   /** The addresses under which its reports and its parts know it. */
   readonly addresses: readonly string[];
   readonly isWitness: boolean;
+  /** The port at which it gives reports. */
+  readonly reportPort?: number;
   /** `silent`: it gives this program no report. `idle`: it runs no parts, because it has left or is not admitted. */
-  readonly state: 'ready' | 'not ready' | 'stopping' | 'idle' | 'silent' | 'disk fails' | 'files damaged';
+  readonly state: 'ready' | 'not ready' | 'stopping' | 'idle' | 'silent' | 'disk fails' | 'load fails';
   /** Why a silent member that runs refuses the others. */
   readonly refuses?: 'wrong-password' | 'other-group';
 }

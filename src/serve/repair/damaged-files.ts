@@ -12,6 +12,7 @@ import type { MemberSettings } from '../settings.js';
 
 /** A server that cannot write does not start either, but its files are sound. */
 const FAILING_DISK = /No space left on device|Disk quota exceeded|Read-only file system|Too many open files/;
+const FEW_DATABASES = /DB index is out of range|to handle more than \d+ databases/;
 
 const MOST_LINE_LENGTH = 160;
 
@@ -19,6 +20,8 @@ export interface Damage {
   /** The files to set aside together with the data. A sound vote stays, because a voter must not forget its promises. */
   readonly paths: readonly string[];
   readonly problem: string;
+  /** The files may be sound, and a new copy would not load either. */
+  readonly lacksDatabases?: boolean;
 }
 
 export class DamagedFiles {
@@ -44,7 +47,9 @@ export class DamagedFiles {
     if (problem !== null)
       return { paths: [groupFilePath, ...(nodesProblem === null ? [] : [nodesPath])], problem };
     const isDamaged = loadProblem !== null && !FAILING_DISK.test(loadProblem) && this.dataPaths().length > 0;
-    return isDamaged ? { paths: [], problem: loadProblem } : null;
+    return isDamaged
+      ? { paths: [], problem: loadProblem, lacksDatabases: FEW_DATABASES.test(loadProblem) }
+      : null;
   }
 
   /** Returns the new folder. The cause goes last, so that a member which dies in between finds it again. @throws the system's error */

@@ -79,6 +79,10 @@ export class Repair {
       return { title: 'A member has a full or failing disk', text, command: null };
     }
     if (this.damage === null) return null;
+    if (this.damage.lacksDatabases === true) {
+      const text = `The files of ${self} use a database that its server lacks. Raise \`databases\` in its --config, and restart it. If that setting is right, the files are damaged: move its folder away while the others work, and restart it.`;
+      return { title: 'A member has too few databases', text, command: null };
+    }
     const cause = `${self} has damaged files: ${this.damage.problem.replace(/\.$/, '')}.`;
     const waiting =
       'It keeps them until the group works, because they may be the last copy of some writes. Start each member that is stopped.';
@@ -115,7 +119,7 @@ export class Repair {
   setAside(outlook: Outlook): boolean {
     const { damage, files } = this;
     const { log, settings } = this.context;
-    if (damage === null) return false;
+    if (damage === null || damage.lacksDatabases === true) return false;
     const isWitness = settings.list.witnesses.includes(settings.self);
     this.hasOtherCopies = otherCopies(outlook).length > 0;
     const isSpareNode = settings.list.isCluster && !this.hasOtherCopies;

@@ -7,6 +7,7 @@ import { bytesFromText } from '../../resp/ascii.js';
 import {
   addressOf,
   describeList,
+  isMemberName,
   nameAt,
   shortName,
   type MemberList,
@@ -41,6 +42,7 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
     members: [...names].map((name) => ({
       name: shortName(name),
       addresses: [...new Set([name, ...partAddresses(name, list)])],
+      reportPort: addressOf(name, 'peers').port,
       isWitness: list.witnesses.includes(name),
       state: stateOf(reports.find((report) => report.name === name)),
       refuses: absent.find((each) => each.name === name)?.refuses,
@@ -50,6 +52,10 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
         ? odd.length > 0 && note.kind === 'lists-differ'
         : isOfOtherList(note.absent.name),
     ),
+    changedSettings: (active.at(0)?.changedSettings ?? []).map((name) => ({
+      name: shown(name),
+      command: orderLine(`vedette group changes --revert ${name} ${active[0].name}`, words),
+    })),
     failedLinks: reports.flatMap(failedLinksOf),
     // A member with another list counts the wrong copies.
     losses: reports.filter((report) => !odd.includes(report)).flatMap((report) => lossesIn(report, words)),
@@ -61,7 +67,10 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
             text: odd.map((report) => `${shortName(report.name)} has ${flagsOf(report.list)}.`).join(' '),
             usual: flagsOf(usual),
           },
-    nameAt: (address, part) => shortName(nameAt(partsOf(address), part)),
+    nameAt: (address, part) => {
+      const name = nameAt(partsOf(address), part);
+      return isMemberName(name) ? shortName(name) : address;
+    },
   };
 }
 
@@ -118,7 +127,7 @@ export function orderLine(command: string, { program, options }: OrderWords): st
 function stateOf(report: Report | undefined): ListedMember['state'] {
   if (report === undefined) return 'silent';
   if (report.hasFailingDisk === true) return 'disk fails';
-  if (report.hasDamagedFiles === true) return 'files damaged';
+  if (report.hasDamagedFiles === true) return 'load fails';
   if (report.phase !== 'running') return report.phase === 'retired' ? 'idle' : 'stopping';
   return report.isReady ? 'ready' : 'not ready';
 }

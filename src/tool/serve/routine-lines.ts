@@ -20,6 +20,7 @@ const PASSING = new RegExp(
     ...[
       'Error condition on socket for SYNC',
       'Master is not ready',
+      "Failed to resolve hostname '[^']*'(?!, using)",
       'Unexpected reply to PSYNC from master: -NOTSAFE',
       'Master did not respond to command',
       'Master is currently unable to PSYNC',
@@ -48,6 +49,8 @@ const SHAPES = {
 
 /** A warning that comes again within this time tells of the same state. */
 const REPEAT_MS = 60_000;
+/** Each new connection of a client has other fields. */
+const CLIENT_FIELD = / [a-z-]+=\S*/g;
 const MOST_REMEMBERED = 100;
 
 export interface LineRules {
@@ -73,7 +76,7 @@ export class PartLines {
     const [, mark, text] = match;
     if (hasMember && REPLACED[part]?.test(text) === true) return null;
     if (!shape.warning.includes(mark)) return line;
-    if (hasMember && this.repeats(`${part} ${text}`, nowMs)) return null;
+    if (hasMember && this.repeats(`${part} ${text.replaceAll(CLIENT_FIELD, '')}`, nowMs)) return null;
     if (!PASSING.test(text)) return line;
     return level === 'notice' ? line.replace(shape.warning, shape.notice) : null;
   }

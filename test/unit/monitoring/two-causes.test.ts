@@ -5,7 +5,7 @@ import { headlineOf } from '../../../src/monitoring/headline.js';
 import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import type { ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
-import { formed, THREE } from '../../support/served-calls.js';
+import { call, formed, THREE } from '../../support/served-calls.js';
 
 const SETTLING_MS = 5000;
 const OTHER_LIST = 'c has another list of members';
@@ -101,4 +101,34 @@ test('a dead member and a full disk in a cluster are two causes', async () => {
     MISTAKES['full disk'](each, 'e');
   });
   expect((await statusAt(world, 'b')).causes.map(({ title }) => title)).toEqual(['a is down', FULL_DISK]);
+});
+
+test('several members that give no report are one cause, and are not to be killed', async () => {
+  const { causes } = await statusAt(formed(), 'a', ['b', 'c']);
+  expect(causes).toMatchObject([{ members: ['b', 'c'], advice: [expect.stringContaining('--timeout')] }]);
+});
+
+test('a setting that a command has changed is one cause, with the command that takes it back', async () => {
+  const world = after(formed(), (each) => {
+    call(each, 'a', 'SETRANGE', 'key', '3000000', 'x');
+    expect(call(each, 'a', 'CONFIG', 'SET', 'maxmemory', '2mb')).toBe('OK');
+  });
+  const { causes } = await statusAt(world, 'b');
+  expect(causes.map(({ commands }) => commands[0])).toEqual(['vedette group changes --revert maxmemory b']);
+});
+
+test('a replica outside the list is no member, and changes no finding about the members', async () => {
+  const world = formed();
+  const lines = ['replicaof a 16379', 'masterauth secret', 'requirepass secret'];
+  world.parts.add({ name: 'x', host: 'x', kind: 'server', port: 6379, lines, logLevel: 'nothing' });
+  world.advance(12_000);
+  const { causes, served } = await statusAt(
+    after(world, (each) => each.kill('c')),
+    'a',
+  );
+  expect(served?.map(({ name }) => name)).toEqual(THREE.members);
+  expect(causes.map(({ title }) => title)).toEqual([
+    'c is down',
+    'A server outside the list copies the data',
+  ]);
 });

@@ -1,5 +1,9 @@
 /** The notes of a member, and the lines that its log takes from its parts. */
 import { expect, test } from 'vitest';
+import { createLogger } from '../../../src/log/logger.js';
+import { parseMemberName } from '../../../src/serve/member-list.js';
+import { waitingFor } from '../../../src/serve/note-kinds.js';
+import { Notes } from '../../../src/serve/notes.js';
 import { damageFiles } from '../../../src/simulator/serve/mistakes.js';
 import { ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { PLAIN_ORDERS, rosterOf } from '../../../src/tool/serve/roster.js';
@@ -60,4 +64,22 @@ test.each([
 ])('the advice for a single server is logged only at the level verbose: %s', (text) => {
   expect(new PartLines(RULES).shown('server', warning(text), 0)).toBeNull();
   expect(new PartLines({ ...RULES, level: 'verbose' }).shown('server', warning(text), 0)).not.toBeNull();
+});
+
+test('a wait is one notice and one warning, although its reason changes', () => {
+  const world = new ServedWorld();
+  const platform = world.virtualWorld.createProcess('a');
+  const notes = new Notes(
+    platform.clock,
+    createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' }),
+  );
+  for (let second = 0; second < 70; second++) {
+    const reason = second % 4 < 2 ? 'No route to host' : 'No connection';
+    notes.replace([waitingFor(parseMemberName('b'), { kind: 'absent', reason })]);
+    world.advance(1000);
+  }
+  expect(platform.output).toEqual([
+    expect.stringContaining('* Waiting for b'),
+    expect.stringContaining('# For a minute now'),
+  ]);
 });

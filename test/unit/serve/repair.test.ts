@@ -128,3 +128,14 @@ test('a single member with a full disk says so at once, because nobody can take 
   expect(call(world, 'a', 'INCR', 'n')).toBe('MISCONF');
   expect(world.nowMs - startMs).toBeLessThan(500);
 });
+
+test('a member with too few databases for its data keeps its files, and names the setting', () => {
+  const world = withKey();
+  call(world, 'a', 'MOVE', 'n', '9');
+  world.advance(1500);
+  world.kill('c');
+  world.start('c', { ...THREE, directives: ['databases 4'] });
+  world.advance(3000);
+  expect(filesAside(world, 'c')).toEqual([]);
+  expect(world.notesOf('c')).toContainEqual(expect.stringContaining('Raise `databases`'));
+});

@@ -46,5 +46,7 @@ export function absorbing(cause: Draft, effects: readonly Draft[]): Draft {
 /** The addresses that a finding is about. The word of a member is about all its parts. */
 export function concernedBy({ code, members }: Observation, { served }: Scene): readonly string[] {
   if (code !== 'member-trouble') return members;
-  return served?.all.find(({ addresses }) => addresses.includes(members[0]))?.addresses ?? members;
+  return members.flatMap(
+    (member) => served?.all.find(({ addresses }) => addresses.includes(member))?.addresses ?? [member],
+  );
 }

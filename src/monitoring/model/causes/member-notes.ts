@@ -7,6 +7,7 @@ import { serversOf, type Scene } from '../findings/rule.js';
 import type { ServedMembers } from '../served-members.js';
 import type { FindingCode } from '../status.js';
 import { brokenLinksIn } from './broken-links.js';
+import { withChangedSettings } from './changed-settings.js';
 import { absorbing, draftOfNote, stepsOf, type Draft } from './draft.js';
 import { OF_OUTAGE, withLostCopies } from './lost-copies.js';
 
@@ -22,7 +23,10 @@ export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: Se
   const { readings } = scene;
   const { isFormed, notes, members, losses } = served.roster;
   if (!isFormed) return [unformedGroup(seen, notes)];
-  const causes = withOtherLists(withBrokenLinks(withTroubles(seen, scene, served), scene, served));
+  const causes = [withChangedSettings, withTroubles, withBrokenLinks, withOtherLists].reduce(
+    (drafts, fold) => fold(drafts, scene, served),
+    [...seen],
+  );
   const ofKind = (kind: MemberNote['kind']): MemberNote[] => notes.filter((note) => note.kind === kind);
   const isDown = causes.some(({ severity }) => severity === 'down');
   const waitsForCopies = isDown && losses.length > 0;
@@ -38,7 +42,14 @@ export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: Se
     ...(waitsForCopies ? [] : ofKind('waiting')),
     ...ofKind('other'),
   ];
-  return [...drafts, ...untold.map(draftOfNote)];
+  return [...drafts, ...untold.map(draftOfNote), ...outsidersIn(scene)];
+}
+
+function outsidersIn({ topology: { outsiders = [] } }: Scene): Draft[] {
+  const members = outsiders.filter(({ isAlive }) => isAlive).map(({ address }) => address);
+  const title = 'A server outside the list copies the data';
+  const reason = 'It does not count as a copy, and cannot become the master.';
+  return members.length === 0 ? [] : [{ ...draftOfNote({ title, reason, command: null }), members }];
 }
 
 /** The trouble of a member stands for all that is seen of the outage of its group. A witness votes in its own process. */

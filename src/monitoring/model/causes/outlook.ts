@@ -1,6 +1,6 @@
 /** Says in one sentence what clients get now, and what a further failure would do. Pure. */
 import { counted, enumerated } from '../../format.js';
-import type { Scene } from '../findings/rule.js';
+import { blameFaulty, type Scene } from '../findings/rule.js';
 import type { Cause, Health } from '../status.js';
 
 export function outlookOf(scene: Scene, health: Health, causes: readonly Cause[]): string {
@@ -36,6 +36,8 @@ function service({ groups, readings, served }: Scene, causes: readonly Cause[]):
   const endangered = groups.filter(({ verdict }) => verdict.health !== 'healthy');
   if (endangered.length === 0) {
     if (served === null) return `${serves}, and a failover would work now.`;
+    if (served.hanging.length > 1)
+      return 'The servers work, but it could not be checked whether clients reach them.';
     if (served.hanging.length > 0) return `${serves} at its other members.`;
     return `${serves}, and ${served.absent.length > 0 ? 'one more member' : 'any one member'} may fail.`;
   }
@@ -44,7 +46,9 @@ function service({ groups, readings, served }: Scene, causes: readonly Cause[]):
   const isUnsafe = endangered.some(({ verdict }) => verdict.risks.length > 0);
   if (!isBlocked && !isUnsafe)
     return `${serves}, but it could not be checked whether a failover would work${where}.`;
-  const hasFailed = causes.some(({ isAbsence, codes }) => isAbsence || codes.includes('member-trouble'));
+  const hasFailed =
+    causes.some(({ isAbsence, codes }) => isAbsence || codes.includes('member-trouble')) ||
+    endangered.some(({ replicas }) => blameFaulty(replicas).length > 0);
   if (served !== null && isOne && (hasFailed || isBlocked))
     return `${serves}, but ${hasFailed ? 'no other member may fail' : 'its master must not fail'}.`;
   return `${serves}, but a failover ${isBlocked ? 'would not work' : 'is not safe'} now${where}.`;

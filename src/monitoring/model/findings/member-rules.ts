@@ -94,18 +94,36 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
 
 /** The servers and sentinels of such a member would still fail over, so no other rule notices it. */
 function* hangingMembers({ served }: Scene): Iterable<Observation> {
-  for (const { name, parts } of served?.hanging ?? []) {
-    yield {
-      code: 'member-trouble',
-      severity: 'at-risk',
-      title: `The process \`vedette serve\` of ${name} does not answer`,
-      members: [parts[0].address],
-      reason:
-        'Its server or sentinel runs, so that process hangs, or its port for members is blocked. ' +
-        'A process that hangs serves no client, and restarts no part.',
-      commands: [advice(`Restart the member ${name}, with SIGKILL if it does not end.`)],
-    };
-  }
+  const hanging = served?.hanging ?? [];
+  if (hanging.length === 0) return;
+  const names = enumerated(hanging.map(({ name }) => name));
+  const ports = enumerated([...new Set(hanging.map(({ reportPort }) => String(reportPort)))]);
+  const common = {
+    code: 'member-trouble',
+    severity: 'at-risk',
+    members: hanging.map(({ parts }) => parts[0].address),
+  } as const;
+  yield hanging.length === 1
+    ? {
+        ...common,
+        title: `The process \`vedette serve\` of ${names} does not answer`,
+        reason:
+          `Its server or sentinel runs, so that process hangs, or its port ${ports} is blocked. ` +
+          'A process that hangs serves no client, and restarts no part.',
+        commands: [
+          advice(`Restart the member ${names} if that port is open, with SIGKILL if it does not end.`),
+        ],
+      }
+    : {
+        ...common,
+        title: `The processes \`vedette serve\` of ${names} do not answer`,
+        reason: `Their servers or sentinels run. A machine is overloaded, the port for members (${ports}) is blocked, or they hang.`,
+        commands: [
+          advice(
+            'Ask again with a longer --timeout. Restart only a member that serves no client, and one at a time.',
+          ),
+        ],
+      };
 }
 
 function* otherLists({ served }: Scene): Iterable<Observation> {

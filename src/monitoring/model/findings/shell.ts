@@ -9,7 +9,12 @@ import type { Peer } from '../topology.js';
 export type Step =
   | { readonly kind: 'command'; readonly line: string }
   /** @property line for `commands` in the JSON, with words in capitals for the unknown values */
-  | { readonly kind: 'advice'; readonly text: string; readonly line: string | null };
+  | {
+      readonly kind: 'advice';
+      readonly text: string;
+      readonly line: string | null;
+      readonly setting?: string;
+    };
 
 /** A value that only the operator knows. */
 export interface Blank {
@@ -80,7 +85,12 @@ export class Shell {
     }
     const means = this.served.reservedDirectives[name] as string | undefined;
     if (means === undefined)
-      return advice(`Set ${name} to ${meaning} in the --config file of ${address}, and restart that member.`);
+      return {
+        kind: 'advice',
+        text: `Set ${name} to ${meaning} in the --config file of ${address}, and restart that member.`,
+        line: null,
+        setting: name,
+      };
     return means.startsWith('--')
       ? advice(`Check ${means} of ${address}, and restart that member.`)
       : this.change(server);
