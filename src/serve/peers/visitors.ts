@@ -5,6 +5,7 @@
 import type { Clock } from '../../platform/platform.js';
 import type { Outlook } from '../decisions/outlook.js';
 import type { MemberName } from '../member-list.js';
+import type { Note } from '../note-kinds.js';
 
 /** A member asks each second. */
 const GONE_MS = 5000;
@@ -21,7 +22,7 @@ export class Visitors {
     this.visits.set(name, { firstMs: this.visits.get(name)?.firstMs ?? nowMs, lastMs: nowMs });
   }
 
-  notes({ all }: Outlook): string[] {
+  notes({ all }: Outlook): Note[] {
     const nowMs = this.clock.monotonicMs();
     for (const [name, { lastMs }] of this.visits) {
       const isListed = all.some((other) => other.name !== name && other.list.names.includes(name));
@@ -29,9 +30,11 @@ export class Visitors {
     }
     return [...this.visits]
       .filter(([, { firstMs }]) => nowMs - firstMs >= UNLISTED_MS)
-      .map(
-        ([name]) =>
-          `${name} takes part in the group, but no other member lists it. If it is new, restart the others with its list. If it was removed, stop it and change the password.`,
-      );
+      .map(([name]) => ({
+        kind: 'problem',
+        text: `${name} takes part in the group, but no other member lists it.`,
+        detail:
+          'If it is new, restart the others with its list. If it was removed, stop it and change the password.',
+      }));
   }
 }

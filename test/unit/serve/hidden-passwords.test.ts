@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { ServedWorld, DIRECTORY } from '../../../src/simulator/serve/served-world.js';
-import { shownLine } from '../../../src/tool/serve/routine-lines.js';
+import { PartLines } from '../../../src/tool/serve/routine-lines.js';
 import { MemoryPlace } from '../../support/memory-place.js';
 import { connect, THREE, untilReady } from '../../support/served-calls.js';
 import { SimulatedBackups } from '../../support/simulated-backups.js';
@@ -97,8 +97,7 @@ function hashOf(password: string): string {
 test.each([">>> 'user app on >hidden +nonsense'", "Error in user declaration '<hidden': no such password"])(
   'the log has no password of the line %s',
   (line) => {
-    expect(shownLine('server', line, { level: 'verbose', format: 'redis', hasMember: true })).toMatch(
-      /^(?!.*hidden).*user/,
-    );
+    const lines = new PartLines({ level: 'verbose', format: 'redis', hasMember: true });
+    expect(lines.shown('server', line, 0)).toMatch(/^(?!.*hidden).*user/);
   },
 );
