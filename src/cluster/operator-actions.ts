@@ -185,6 +185,7 @@ export class OperatorActions implements ClusterActions {
     const { context, ownership } = this.parts;
     ownership.endedImports.forget(SlotSet.of([slot]));
     this.view.migratingTo.set(slot, target);
+    this.view.onChange();
     if (this.keysIn(slot) > 0) context.store.saveForReply();
     else context.store.save('later');
   }

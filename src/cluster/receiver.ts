@@ -2,6 +2,7 @@
  * Receives the messages of the bus: finds the sender, then calls the part of the node that handles each piece of the
  * message. The order of the steps is Redis's.
  */
+import { isEventChannel } from '../resp/event-channels.js';
 import type { PubSub } from '../server/pubsub.js';
 import type { Bus } from './bus/bus.js';
 import { decodeMessage, type Decoded } from './bus/decoder.js';
@@ -222,7 +223,8 @@ export class Receiver {
         return;
       }
       case 'publish':
-        pubsub.publish(body.channel, body.message);
+        // The clients of a proxy have got such a message from the sender itself.
+        pubsub.publish(body.channel, body.message, sender.isMaster && isEventChannel(body.channel));
         return;
       case 'publishshard':
         pubsub.publishToShard(body.channel, body.message);

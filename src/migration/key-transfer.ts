@@ -215,10 +215,11 @@ export class KeyTransfer implements LinkUser {
       targetCopies?.noteMoved(key);
       if (found === undefined) continue;
       found.remove();
-      found.changed(DELETED);
+      server.notifications.asMove(() => found.changed(DELETED));
       deleted.push(key);
     }
     if (deleted.length > 0) server.propagation.add(database.index, ['DEL', ...deleted]);
+    server.slotRules?.onKeysMoved();
     for (const { hold } of keys) server.keyHolds.release(hold);
     this.endUnit();
   }

@@ -65,7 +65,7 @@ export function dumpCommands(persistence: Persistence): CommandSpec[] {
       -4,
       '3.0.0',
       'RESTORE in a slot that is being imported.',
-      handler,
+      (client, request) => client.server.notifications.asMove(() => handler(client, request)),
       {
         group: 'server',
         flags: ['write', 'denyoom', 'asking'],

@@ -89,11 +89,13 @@ export class PubSub {
   /**
    * Delivers a message to the subscribers of the channel and of matching patterns. Returns the number of
    * deliveries.
+   * @param skipsProxied leaves out the clients of a cluster's proxy
    */
-  publish(channel: string, message: string): number {
+  publish(channel: string, message: string, skipsProxied = false): number {
     if (this.observers.size > 0) this.observers.get(channel)?.(message);
     let receivers = 0;
     for (const client of this.channels.get(channel) ?? NO_CLIENTS) {
+      if (skipsProxied && client.fence !== null) continue;
       deliver(client, 'message', null, channel, message);
       receivers++;
     }
@@ -101,6 +103,7 @@ export class PubSub {
     for (const [pattern, clients] of this.patterns) {
       if (!matchesGlob(pattern, channel)) continue;
       for (const client of clients) {
+        if (skipsProxied && client.fence !== null) continue;
         deliver(client, 'pmessage', pattern, channel, message);
         receivers++;
       }

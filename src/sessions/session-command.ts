@@ -64,7 +64,7 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
       handler: watch,
     },
     {
-      ...declare('fence', 'Refuses the commands that follow a redirection.', 3, LINK_FLAGS),
+      ...declare('fence', 'Refuses the commands that follow a redirection.', 4, LINK_FLAGS),
       handler: fence,
     },
     subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
@@ -165,6 +165,8 @@ function watch(client: Client, request: Request): void {
 function fence(client: Client, request: Request): void {
   const mark = request.text(2);
   if (!MARK.test(mark)) return client.reply.error('ERR syntax error');
+  if (request.text(3) !== client.server.slotRules?.nodeId)
+    return client.reply.error('WRONGNODE This is not the node that the proxy expects');
   client.fence = { mark, isClosed: false };
   client.reply.ok();
 }

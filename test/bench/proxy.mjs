@@ -269,6 +269,8 @@ async function measureClusterMemory(pool, cluster) {
       clients.push(new Redis({ ...proxy.address, retryStrategy: null }));
       await clients.at(-1).incr(`counter:${clients.length}`);
     }
+    // The proxy closes unused connections once a second.
+    await sleep(1500);
     const counts = await Promise.all(cluster.nodes.map((node) => node.info('connected_clients', 'clients')));
     const isSocket = (name) => readlinkSync(`/proc/${proxy.pid}/fd/${name}`).startsWith('socket:');
     return {

@@ -44,6 +44,8 @@ export class BlockedClientRedirector {
       const text = this.refusalFor(client, client.blocked);
       if (text !== null) blocking.unblock(client, withFence(client, client.blocked.command, text));
     }
+    // The missing keys of an open slot are created at its target.
+    if (this.view.migratingTo.size > 0) this.redirections.onKeysMoved();
   }
 
   /**

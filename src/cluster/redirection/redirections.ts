@@ -6,7 +6,7 @@
  * the usual one, with the keys in one slot that this node owns and is not migrating, costs only checksums and a
  * look-up.
  */
-import { slotOfRange } from '../../resp/key-slot.js';
+import { keySlot, slotOfRange } from '../../resp/key-slot.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { Command } from '../../server/dispatch/command.js';
@@ -82,6 +82,25 @@ export class Redirections implements Gate, SlotRules {
       return (entry !== undefined && !entry.isExpired) || server.targetCopies?.isPinned(key) === true;
     };
     this.inquiry = new SlotInquiry(view, isStored, targetOfMaster);
+  }
+
+  get nodeId(): string {
+    return this.view.myself.id;
+  }
+
+  /** A blocked client of a proxy follows its keys at once. Other clients wait for the end of the move, as in Redis. */
+  onKeysMoved(): void {
+    const { clients, blocking } = this.server;
+    if (blocking.blockedClients === 0) return;
+    for (const client of clients.all()) {
+      const { blocked, fence } = client;
+      if (fence === null || blocked?.kind !== 'keys' || blocked.command === null) continue;
+      const { command, request, keys } = blocked;
+      if (this.isServedHere(command, request) || this.view.importingFrom.has(keySlot(keys[0]) as Slot))
+        continue;
+      const verdict = this.judge(client, command, request);
+      if (verdict.kind !== 'here') blocking.unblock(client, withFence(client, command, verdict.text));
+    }
   }
 
   refusal(client: Client, command: Command, request: Request): string | null {

@@ -49,6 +49,8 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
   private hasNews = false;
   /** The replies that the connection holds, as they are counted in the proxy's memory. */
   private unreadBytes = 0;
+  /** Since when the client may not send, and has taken no reply. */
+  private stuckSinceMs: number | null = null;
 
   constructor(
     readonly context: ProxyContext,
@@ -61,7 +63,7 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
     const queue = (this.queue = new CommandQueue(context.memory));
     this.name = formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
     this.output = new Output(connection, context.memory);
-    this.replies = new ReplyOrder(queue, this.output, context.memory);
+    this.replies = new ReplyOrder(queue, this.output, context, () => this.advance());
     this.lanes = new Lanes(this, (lane) => this.router.onLaneClosed(lane));
     this.id = ids.add(this.lanes);
     this.dispatcher = new Dispatcher(context, map, queue, this.lanes, this.replies, this.id, () =>
@@ -90,6 +92,7 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
     } else if (queue.protocolError === null) {
       const { tail } = queue;
       queue.append(chunk);
+      if (queue.head === tail) this.replies.notePipeline();
       this.context.counters.commands += queue.tail - tail;
     }
     this.advance();
@@ -132,7 +135,7 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
     this.isAdvancing = false;
     if (this.isClosed) return;
     const { queue } = this;
-    this.output.flush();
+    this.replies.flush();
     // A command is kept until its reply, because it may be redirected.
     if (queue.isEmpty && queue.neededBytes > Math.max(SMALL_BYTES, this.context.settings.maxClientBytes))
       queue.protocolError = 'too big request for the proxy';
@@ -145,9 +148,13 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
     if (this.isClosed) return;
     this.queue.trim();
     this.output.trim();
+    this.replies.trim();
     for (const lane of this.lanes.all) lane.tick();
-    if (!this.isClosed) this.dispatcher.review();
+    if (this.isClosed) return;
+    this.dispatcher.review();
+    this.router.tick();
     this.advance();
+    this.closeIfStuck();
   }
 
   noteStall(server: HostAndPort, { command, clientId, client }: StalledCommand): void {
@@ -208,6 +215,16 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
     this.router.listening.needsRepair = true;
   }
 
+  onShardFull(lane: Lane, error: Buffer): void {
+    this.hasNews = true;
+    if (!this.dispatcher.leavesFullShard(lane)) this.close(error);
+  }
+
+  evades(part: Part, lane: Lane): boolean {
+    this.hasNews = true;
+    return this.dispatcher.evades(part, lane);
+  }
+
   wake(lane: Lane): void {
     this.lanes.wake(lane);
   }
@@ -217,7 +234,7 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
   }
 
   flush(): void {
-    this.output.flush();
+    this.replies.flush();
   }
 
   private get expectsMore(): boolean {
@@ -266,6 +283,22 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
   private countUnread(bytes: number): void {
     this.context.memory.usedBytes += bytes - this.unreadBytes;
     this.unreadBytes = bytes;
+    this.stuckSinceMs = null;
+  }
+
+  /** A client that reads only after its whole pipeline would wait for ever, and keep the memory that all others need. */
+  private closeIfStuck(): void {
+    const { platform, settings, memory, log } = this.context;
+    if (!this.isPaused || this.unreadBytes === 0 || memory.usedBytes <= settings.maxTotalBytes) {
+      this.stuckSinceMs = null;
+      return;
+    }
+    const nowMs = platform.clock.monotonicMs();
+    if (nowMs - (this.stuckSinceMs ??= nowMs) < settings.maxWaitMs) return;
+    log.notice(
+      `Closing the client ${this.name}: it takes no replies, and the proxy is at its limit of memory`,
+    );
+    this.destroy();
   }
 
   private closeIfDone(): void {

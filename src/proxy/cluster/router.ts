@@ -14,6 +14,7 @@ import { Listening } from './commands/listening.js';
 import { aggregate, bulk, needsOneNode, NO_CLUSTER, notInTransaction } from './commands/replies.js';
 import { scan } from './commands/scan.js';
 import { sendSplit } from './commands/splitting.js';
+import { readFromEnds, streamEndsIn } from './commands/stream-ends.js';
 import { Transactions } from './commands/transactions.js';
 import type { Lane } from './lanes/lane.js';
 import { ANY_SHARD, Company, MESSAGE_SHARD, Part } from './order/part.js';
@@ -72,6 +73,12 @@ export class Router {
       else if (number === queue.tail) return this.transactions.answerQueued();
       else if (listening.needsRepair || !(this.takePlain(number) || this.take(number))) return;
     }
+  }
+
+  /** Called each second. The commands with which a library connects may have gone to a shard whose keys the client never uses. */
+  tick(): void {
+    const { lanes, dispatcher } = this.routing;
+    if (!this.hasJob && dispatcher.isFlowing && lanes.all.length > 1) this.closeUnused([]);
   }
 
   onLaneClosed(lane: Lane): void {
@@ -137,7 +144,7 @@ export class Router {
       : null;
   }
 
-  private handlerOf({ kind, name, fullName }: Command): Handler | undefined {
+  private handlerOf({ args, kind, name, fullName }: Command): Handler | undefined {
     const { transactions, listening, routing } = this;
     switch (kind) {
       case Kind.Login:
@@ -153,6 +160,8 @@ export class Router {
         return (job) => listening.change(job);
       case Kind.Monitor:
         return (job) => listening.monitor(job);
+      case Kind.BlockingRead:
+        return transactions.isOpen || streamEndsIn(args).length === 0 ? undefined : readFromEnds;
       case Kind.Watch:
         return (job) => transactions.watchKeys(job);
       case Kind.Multi:

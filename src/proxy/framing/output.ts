@@ -1,5 +1,6 @@
 /** Collects the bytes for one connection and writes them together. Ranges that follow each other are not copied. */
 import type { Connection } from '../../platform/platform.js';
+import { NO_BYTES } from '../../resp/byte-ranges.js';
 import { ByteQueue, type MemoryAccount } from './byte-queue.js';
 
 /** The place for a client's replies. */
@@ -17,6 +18,16 @@ export class Output {
     account: MemoryAccount,
   ) {
     this.copied = new ByteQueue(account);
+  }
+
+  /** The bytes that are not written yet. */
+  get length(): number {
+    return this.source === null ? 0 : this.copied.length + this.end - this.start;
+  }
+
+  /** Copies the last range, so that its bytes may change before {@link flush}. */
+  keep(): void {
+    if (this.source !== null) this.add(NO_BYTES, 0, 0);
   }
 
   /** The bytes must not change before {@link flush}. */

@@ -47,7 +47,7 @@ export class Upstream implements LegOwner, SetupOwner {
   suspectEnd = 0;
   private state: LinkState = UNLINKED;
   /** The last link, until its commands in flight are settled. */
-  private lost: LostLink | null = null;
+  lost: LostLink | null = null;
   /** The server for the next link, if the route permits it. */
   private preferred: WatchedServer | null = null;
   /** Why the last link has ended. */

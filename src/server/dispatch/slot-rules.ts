@@ -1,5 +1,5 @@
 /**
- * The rules of cluster mode for keys inside scripts. The cluster sets them on the server. Without them a script may
+ * The rules of cluster mode that the server's own parts need. The cluster sets them on the server. Without them a script may
  * use any key.
  */
 import type { Request } from '../../resp/request.js';
@@ -15,6 +15,9 @@ export interface ScriptSlots {
 }
 
 export interface SlotRules {
+  readonly nodeId: string;
+  /** Keys have left for another node. It is called before the clients that wait for their deletion are served. */
+  onKeysMoved(): void;
   /**
    * The error for a command of a script that may not use its keys here, beginning with the error code; null if it
    * may.

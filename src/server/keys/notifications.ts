@@ -12,6 +12,8 @@ const LONGEST_KEY_IN_CHANNEL = LONGEST_STRING_BYTES - 64;
 const CHANNELS = KeyspaceEvents.Keyspace | KeyspaceEvents.Keyevent;
 
 export class Notifications {
+  private isMoving = false;
+
   constructor(
     private readonly pubsub: PubSub,
     config: ServerConfig,
@@ -22,16 +24,28 @@ export class Notifications {
     });
   }
 
+  /** Runs a change that moves a key between nodes. The clients of a cluster's proxy see one server, so they get no event of it. */
+  asMove(change: () => void): void {
+    this.isMoving = true;
+    try {
+      change();
+    } finally {
+      this.isMoving = false;
+    }
+  }
+
   /** Publishes an event of an enabled class on the enabled channels. */
   publish(entry: Entry, { name }: KeyEvent): void {
     const { pubsub } = this;
     if (!pubsub.hasListeners) return;
     const classes = this.keyspace.notifiedClasses;
     const { key, database } = entry;
+    // The owner of a hidden slot publishes the events of its keys.
+    const isOfMove = this.isMoving || this.keyspace.hiddenSlots?.hasKey(key) === true;
     // For a key of nearly the maximum length the name of the channel would exceed the maximum length of a string.
     if ((classes & KeyspaceEvents.Keyspace) !== 0 && key.length <= LONGEST_KEY_IN_CHANNEL)
-      pubsub.publish(`__keyspace@${database.index}__:${key}`, name);
+      pubsub.publish(`__keyspace@${database.index}__:${key}`, name, isOfMove);
     if ((classes & KeyspaceEvents.Keyevent) !== 0)
-      pubsub.publish(`__keyevent@${database.index}__:${name}`, key);
+      pubsub.publish(`__keyevent@${database.index}__:${name}`, key, isOfMove);
   }
 }

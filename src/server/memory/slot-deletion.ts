@@ -62,6 +62,7 @@ export class SlotDeletion {
     if (this.server.role !== 'master') this.pending.clear();
     const isPaused = this.server.pause.pausesWrites;
     if (!isPaused) this.deleteSlice();
+    this.server.slotRules?.onKeysMoved();
     this.server.dispatcher.endUnit(true);
     this.server.scheduleTurnEnd();
     if (this.pending.size === 0) return;
@@ -91,7 +92,8 @@ export class SlotDeletion {
       const entry = database.get(key);
       if (entry === undefined) throw new Error('slot deletion: a key of the index is not in the database');
       entry.remove();
-      entry.changed(DELETED);
+      if (client === null) server.notifications.asMove(() => entry.changed(DELETED));
+      else entry.changed(DELETED);
       if (client === null) propagation.add(database.index, [word, key]);
       else server.dispatcher.propagateTexts(client, [word, key]);
     }

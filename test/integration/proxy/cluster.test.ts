@@ -125,6 +125,7 @@ test.each(ORACLES)(
       [2],
       2,
     ]);
+    expect(await client.call('EVAL return(1) 1 {b}new TASK')).toBe(1);
     client.send('MSET {b}old 10 {b}new 10', 'INCR {b}old');
     await expect.poll(() => source.call('INFO', 'errorstats'), PATIENTLY).toContain('TRYAGAIN');
     await source.call('MIGRATE', target.address.host, String(target.address.port), '{b}old', '0', '5000');

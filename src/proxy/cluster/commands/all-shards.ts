@@ -1,5 +1,6 @@
 /** The commands that go to all shards, and the ways to join their replies. */
-import { minOf } from '../../../platform/arrays.js';
+import { maxOf, minOf } from '../../../platform/arrays.js';
+import { isEventChannel } from '../../../resp/event-channels.js';
 import { Effect, effectOf, Kind } from '../../commands/kinds.js';
 import { elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
 import { ANY_SHARD } from '../order/part.js';
@@ -22,7 +23,10 @@ import {
 
 /** A read is repeated this often while slots move under it. */
 const MOST_ROUNDS = 5;
-const DEFAULT_SLOWLOG_COUNT = 10;
+const DEFAULT_ENTRY_COUNT = 10;
+/** Only words that can name a section of INFO reach the proxy's own connections. */
+const SECTION = /^\w{1,32}$/;
+const MOST_SECTIONS = 32;
 
 type Join = (replies: Buffer[], job: Job) => Buffer;
 export type Handler = (job: Job) => void;
@@ -75,6 +79,41 @@ function atAvailable(join: Join): Handler {
   return atAvailableMasters((answers, job) => joined(job, answers, join));
 }
 
+/** A master that runs a slow script is left out. */
+const infoByLanes = atAvailableMasters((answers) => {
+  const replies = answers.map(({ reply }) => reply).filter((reply) => !isErrorReply(reply));
+  return replies.length === 0 ? answers[0].reply : withText(replies[0], joinInfo(replies.map(textIn)));
+});
+
+/**
+ * Libraries send INFO on each new connection, so it must not need a lane to each shard. One shard judges the client's right, and the
+ * others are asked on the proxy's own connections.
+ */
+function info(job: Job): void {
+  const { args, routing } = job;
+  if (args.length > MOST_SECTIONS || !args.every((word) => SECTION.test(word))) return infoByLanes(job);
+  job.askOne(ANY_SHARD, true, ({ reply, lane }) => {
+    if (isErrorReply(reply)) return job.end(reply);
+    const shards = routing.map.masters.filter(({ answers, isNew }) => answers || isNew);
+    const texts = shards.map((shard) => (shard === lane?.shard ? textIn(reply) : null));
+    const end = (): void => {
+      const known = texts.filter((text) => text !== null);
+      // The proxy's login may lack the right, or a master may just have changed.
+      if (known.length < Math.max(1, shards.length)) infoByLanes(job);
+      else job.end(withText(reply, joinInfo(known)));
+    };
+    const others = shards.filter((shard) => shard !== lane?.shard);
+    let missing = others.length;
+    if (missing === 0 || others.some(({ answers }) => !answers)) return end();
+    for (const shard of others) {
+      shard.info.ask(args, (text) => {
+        texts[shards.indexOf(shard)] = text;
+        if (--missing === 0) job.later(end)();
+      });
+    }
+  });
+}
+
 /** For settings and users, which are not replicated. */
 function atEveryNode(job: Job): void {
   // A second node would find the change made, and reply 0 or an error.
@@ -82,7 +121,7 @@ function atEveryNode(job: Job): void {
     return job.askOne(ANY_SHARD, false, ({ reply }) => job.end(reply));
   job.withFreshMap(() =>
     job.askEach(job.routing.map.masters, true, (answers) => {
-      if (answers.length === 0) return atEveryNode(job);
+      if (answers.length === 0) return job.withShard(() => atEveryNode(job));
       if (answers.every(({ reply }) => isErrorReply(reply))) return job.end(joined(job, answers, first));
       askOtherNodes(job, answers, (others) => {
         const failures = [...failuresIn(answers), ...others];
@@ -116,7 +155,7 @@ function knownScripts(replies: Buffer[], { args, routing }: Job): Buffer {
   // A shard gets a script that the proxy knows before its first call.
   const isKnown = (at: number): boolean => scripts.find(args[2 + at].toLowerCase(), platform.hash) !== null;
   const [everywhere, anywhere] = [Math.min, Math.max].map((combine) =>
-    elementsOf(byElement(replies, combine)),
+    elementsOf(byElement(replies, (a, b) => combine(a, b))),
   );
   return aggregate(
     everywhere.map((all, at) => (!all.equals(anywhere[at]) && isKnown(at) ? anywhere[at] : all)),
@@ -132,9 +171,24 @@ function flushScripts(job: Job): void {
 
 function newestEntries(replies: Buffer[], { args }: Job): Buffer {
   const timeOf = (entry: Buffer): number => integerIn(elementsOf(entry)[1].subarray(0, -2));
-  const count = Number(args[2] ?? DEFAULT_SLOWLOG_COUNT);
+  const count = Number(args[2] ?? DEFAULT_ENTRY_COUNT);
   const entries = replies.flatMap(elementsOf).sort((a, b) => timeOf(b) - timeOf(a));
   return aggregate(count < 0 ? entries : entries.slice(0, count));
+}
+
+function newestDenials(replies: Buffer[], { args }: Job): Buffer {
+  const count = Number(args[2] ?? DEFAULT_ENTRY_COUNT);
+  // The argument is RESET.
+  if (Number.isNaN(count)) return replies[0];
+  const ageOf = (entry: Buffer): number =>
+    Number(/\nage-seconds\r\n(?:,|\$\d+\r\n)(\S+)/.exec(entry.latin1Slice())?.[1]);
+  const entries = replies.flatMap(elementsOf).sort((a, b) => ageOf(a) - ageOf(b));
+  return aggregate(entries.slice(0, Math.max(0, count)));
+}
+
+/** A subscriber of keyspace events is one at every master. */
+function subscriberCounts(replies: Buffer[], { args }: Job): Buffer {
+  return byElement(replies, (a, b, at) => (isEventChannel(args[2 + (at >> 1)]) ? Math.max(a, b) : a + b));
 }
 
 /** One shard with a running script is enough. */
@@ -179,11 +233,14 @@ const TABLE: readonly (readonly [string, Handler])[] = [
   ['script|exists', atAvailable(knownScripts)],
   ['script|kill function|kill', kill],
   ['lastsave', atAvailable((replies) => integer(minOf(replies.map(integerIn))))],
-  ['info', atAvailable((replies) => withText(replies[0], joinInfo(replies.map(textIn))))],
+  ['info', info],
   ['slowlog|get', atAvailable(newestEntries)],
-  ['slowlog|len pubsub|numpat', atAvailable(sum)],
+  ['slowlog|len', atAvailable(sum)],
+  ['acl|log', atAvailable(newestDenials)],
+  ['pubsub|numpat', atAvailable((replies) => integer(maxOf(replies.map(integerIn))))],
+  ['pubsub|numsub', atAvailable(subscriberCounts)],
   ['pubsub|channels pubsub|shardchannels', atAvailable(union)],
-  ['pubsub|numsub pubsub|shardnumsub', atAvailable((replies) => byElement(replies, (a, b) => a + b))],
+  ['pubsub|shardnumsub', atAvailable((replies) => byElement(replies, (a, b) => a + b))],
   ['config|set config|rewrite config|resetstat acl|setuser acl|deluser acl|load acl|save', atEveryNode],
   ['wait waitaof', wait],
 ];

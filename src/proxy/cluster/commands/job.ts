@@ -125,6 +125,12 @@ export class Job {
     };
   }
 
+  /** Ends the job with a part that brings the client's reply. */
+  endWith(part: Part): void {
+    this.routing.dispatcher.submit(part);
+    this.onEnd();
+  }
+
   end(reply: Buffer): void {
     if (this.number !== NO_COMMAND) this.routing.replies.reply(this.number, reply);
     this.onEnd();

@@ -6,6 +6,7 @@
  */
 import { toLowerAscii } from '../../../resp/ascii.js';
 import { BytesSet } from '../../../resp/bytes-map.js';
+import { EVENT_PREFIXES } from '../../../resp/event-channels.js';
 import { keySlot } from '../../../resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { elementsOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
@@ -18,7 +19,6 @@ import { hasOption } from './identity.js';
 import type { Job, Question, Routing } from './job.js';
 import { aggregate, bulk, CROSS_SLOT, integer, nullReply, textIn } from './replies.js';
 
-const EVENT_PREFIXES = ['__keyspace@', '__keyevent@'];
 const FLUSH_PUSH = encodeReply('>2\r\n$10\r\ninvalidate\r\n_');
 const ORDINARY = ['subscribe', 'psubscribe'] as const;
 
@@ -117,8 +117,9 @@ export class Listening {
   /** The map has changed. */
   review(): void {
     const { map, lanes } = this.routing;
-    if (this.version !== map.version) this.dropCache();
-    this.version = map.version;
+    const version = map.version + map.openings;
+    if (this.version !== version) this.dropCache();
+    this.version = version;
     this.needsRepair ||=
       this.isSubscribed ||
       this.isMonitor ||

@@ -1,5 +1,5 @@
 /** Sends a command that is not replicated to the nodes that no lane has reached, each on a short connection with the client's login. */
-import { formatAddress, sameAddress } from '../../../client/address.js';
+import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import { ClientConnection } from '../../../client/connection.js';
 import { reasonOf } from '../../../client/errors.js';
 import { ReplyError } from '../../../client/reply.js';
@@ -23,7 +23,11 @@ export function askOtherNodes(
   const failures: [string, string][] = [];
   let missing = others.length;
   if (missing === 0) return then(failures);
-  for (const { address } of others) {
+  const end = (address: HostAndPort, problem: string | null): void => {
+    if (problem !== null) failures.push([formatAddress(address), problem]);
+    if (--missing === 0) job.later(() => then(failures))();
+  };
+  const ask = (address: HostAndPort): void => {
     const connection = new ClientConnection(context.platform, {
       address,
       username: login.at(-2),
@@ -33,9 +37,10 @@ export function askOtherNodes(
     });
     connection.ask(job.args, (error, reply) => {
       const failure = error ?? (reply instanceof ReplyError ? reply : null);
-      if (failure !== null) failures.push([formatAddress(address), reasonOf(failure)]);
       connection.close();
-      if (--missing === 0) job.later(() => then(failures))();
+      end(address, failure === null ? null : reasonOf(failure));
     });
-  }
+  };
+  for (const node of others)
+    map.confirm(node, (problem) => (problem === null ? ask(node.address) : end(node.address, problem)));
 }

@@ -85,11 +85,14 @@ export function union(replies: readonly Buffer[]): Buffer {
 }
 
 /** Joins arrays of the same length. Integers are combined, and other elements are those of the first array. */
-export function byElement(replies: readonly Buffer[], combine: (a: number, b: number) => number): Buffer {
+export function byElement(
+  replies: readonly Buffer[],
+  combine: (a: number, b: number, at: number) => number,
+): Buffer {
   const [first, ...others] = replies.map(elementsOf);
   const elements = first.map((element, at) =>
     (element[0] as ReplyType) === ReplyType.Integer
-      ? integer(others.reduce((value, other) => combine(value, integerIn(other[at])), integerIn(element)))
+      ? integer(others.reduce((value, other) => combine(value, integerIn(other[at]), at), integerIn(element)))
       : element,
   );
   return Buffer.concat([replies[0].subarray(0, replies[0].indexOf('\n') + 1), ...elements]);

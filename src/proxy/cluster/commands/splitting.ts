@@ -3,10 +3,13 @@ import { pushAll } from '../../../platform/arrays.js';
 import { keySlot } from '../../../resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
+import { errorReply } from '../../own-replies.js';
 import { commandOf, Company, Part } from '../order/part.js';
 import type { Routing } from './job.js';
 import { SPLIT_STEPS } from './keys.js';
 import { aggregate, isUnconfirmed, partlyExecuted, sum } from './replies.js';
+
+const TOO_LARGE = errorReply("ERR The reply is larger than the proxy's limits of memory");
 
 interface Piece {
   readonly slot: number;
@@ -15,25 +18,43 @@ interface Piece {
   readonly places: number[];
 }
 
-/** Returns false if the command has no keys in several slots, or has the wrong number of arguments. */
+/** Returns false if the command has no keys in several slots. */
 export function sendSplit(
-  { dispatcher, replies }: Routing,
+  { dispatcher, replies, context: { memory, settings } }: Routing,
   number: number,
   name: string,
   args: readonly string[],
   kind: Kind,
 ): boolean {
   const step = SPLIT_STEPS.get(name);
-  if (step === undefined || (args.length - 1) % step !== 0) return false;
+  if (step === undefined) return false;
   const pieces = piecesOf(args, step);
   if (pieces.length < 2) return false;
+  if ((args.length - 1) % step !== 0) {
+    replies.reply(number, errorReply(`ERR wrong number of arguments for '${name}' command`));
+    return true;
+  }
   const answers = new Array<Buffer>(pieces.length);
   let missing = pieces.length;
+  let heldBytes = 0;
+  let isTooLarge = false;
   for (const [index, { slot, args: own }] of pieces.entries()) {
     const onReplies = ([reply]: readonly Buffer[]): void => {
-      answers[index] = reply;
-      if (--missing === 0)
-        replies.reply(number, failureOf(pieces, answers, kind) ?? join(name, pieces, answers));
+      isTooLarge ||=
+        kind === Kind.Read &&
+        heldBytes > settings.maxClientBytes &&
+        memory.usedBytes > settings.maxTotalBytes;
+      if (!isTooLarge) {
+        answers[index] = reply;
+        heldBytes += reply.length;
+        replies.count(reply.length);
+      }
+      if (--missing > 0) return;
+      replies.count(-heldBytes);
+      replies.reply(
+        number,
+        isTooLarge ? TOO_LARGE : (failureOf(pieces, answers, kind) ?? join(name, pieces, answers)),
+      );
     };
     dispatcher.submit(new Part(number, slot, Company.Slots, { commands: [commandOf(own, kind)], onReplies }));
   }

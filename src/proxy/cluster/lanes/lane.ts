@@ -4,10 +4,10 @@
  */
 import { encodeCommand } from '../../../resp/command-writer.js';
 import { Kind } from '../../commands/kinds.js';
-import { isScriptCall, RefusalJudge } from '../../commands/refusals.js';
+import { isScriptCall, refusalOf, RefusalJudge } from '../../commands/refusals.js';
 import type { ProxyContext } from '../../context.js';
 import { argumentsOf } from '../../framing/command-scanner.js';
-import { isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
+import { errorTextOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
 import { Upstream, type UpstreamOwner } from '../../links/upstream.js';
 import { CommandQueue } from '../../state/command-queue.js';
 import { ConnectionState } from '../../state/connection-state.js';
@@ -36,6 +36,10 @@ export interface LaneOwner extends UpstreamOwner {
   onRedirected(part: Part, lane: Lane, redirection: Redirection): void;
   onMessage(lane: Lane, bytes: Buffer): void;
   onShardChannelsLost(): void;
+  /** The master has refused the lane's first connection with this error. */
+  onShardFull(lane: Lane, error: Buffer): void;
+  /** The master runs a slow script. Returns true if the part goes to another shard. */
+  evades(part: Part, lane: Lane): boolean;
   /** The lane has something to do. */
   wake(lane: Lane): void;
   isLatest(lane: Lane): boolean;
@@ -49,7 +53,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   hasFence = false;
   /** Without a fence: the slots that have a part in flight. */
   readonly busySlots = new Set<number>();
-  /** It has carried a command for a slot. */
+  /** It has carried a command for a slot, or a message. */
   isUsed = false;
   /** The shard's count of losses before the writes that no WAIT has covered; null without any write. */
   lossCountAtWrite: number | null = null;
@@ -61,6 +65,10 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   /** The part of each command in the queue; null for a command whose reply is dropped. */
   private readonly parts = new Fifo<Part | null>();
   private isFenced = false;
+  /** No link has got the commands from this number on. */
+  private sentEnd = 0;
+  /** The node that the present link is meant for. */
+  private nodeId = '';
   /** The first redirection among the replies of the present errand. */
   private redirection: Redirection | null = null;
 
@@ -103,6 +111,22 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return [...new Set(Array.from({ length: this.parts.length }, (_, at) => this.parts.at(at) ?? []).flat())];
   }
 
+  get hasSentNothing(): boolean {
+    return this.sentEnd <= this.queue.head && this.hasRunNothing;
+  }
+
+  /** Whether each command in the lane is either not sent yet or was refused. */
+  get hasRunNothing(): boolean {
+    const { queue } = this;
+    const { lost } = this.upstream;
+    for (let number = queue.head; number < (lost?.sentEnd ?? 0); number++) {
+      const reply = lost?.replies.get(number);
+      if (reply === undefined || refusalOf(reply) === null) return false;
+      if (isScriptCall(queue.kindOf(number), queue.bytesOf(number))) return false;
+    }
+    return queue.sent === queue.head && queue.settled.size === 0;
+  }
+
   /** The server's id of the lane's connection; null if it has none at the moment. */
   get serverId(): number | null {
     return this.upstream.leg?.link.clientId ?? null;
@@ -133,6 +157,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   work(): void {
     if ((this.isFenced || this.queue.settled.size > 0) && this.upstream.usableLeg !== null) this.withdraw();
     this.upstream.advance();
+    if (this.queue.sent > this.sentEnd) this.sentEnd = this.queue.sent;
   }
 
   tick(): void {
@@ -159,7 +184,10 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   }
 
   close(lastReply?: Buffer): void {
-    if (!this.isClosed) this.owner.close(lastReply);
+    if (this.isClosed) return;
+    if (lastReply !== undefined && errorTextOf(lastReply).startsWith('ERR max number of clients'))
+      this.owner.onShardFull(this, lastReply);
+    else this.owner.close(lastReply);
   }
 
   /** The hot path. */
@@ -178,6 +206,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     const { replies } = part;
     part.replies = this.redirection = null;
     if (this.busySlots.size > 0) this.busySlots.delete(part.slot);
+    if (isError && isBusy(bytes.subarray(start, end)) && this.owner.evades(part, this)) return;
     if (redirection !== null) this.owner.onRedirected(part, this, redirection);
     else if (replies !== null) this.owner.onErrandDone(part, this, replies);
     else this.owner.onReply(part, bytes, start, end);
@@ -200,7 +229,8 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     // Their slots may have moved, so the client subscribes again wherever they are.
     if (ssubscribe.size > 0) this.owner.onShardChannelsLost();
     ssubscribe.clear();
-    return { command: this.fenceCommand, onReply: (reply) => (this.hasFence = !isErrorReply(reply)) };
+    this.nodeId = this.shard.expectedId;
+    return { command: this.fenceCommand, onReply: (reply) => this.onFenceReply(reply) };
   }
 
   isForcedUnsubscription(reply: Buffer): boolean {
@@ -220,7 +250,21 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   }
 
   private get fenceCommand(): Buffer {
-    return encodeCommand(['SESSION', 'FENCE', this.owner.mark]);
+    return encodeCommand(['SESSION', 'FENCE', this.owner.mark, this.nodeId]);
+  }
+
+  /** The address may have passed to another node since the proxy's own connection was made. */
+  private onFenceReply(reply: Buffer): void {
+    const { upstream } = this;
+    const text = errorTextOf(reply);
+    const isOtherKind =
+      text.startsWith('ERR unknown command') && upstream.leg?.link.server.sharesLinks === true;
+    if (text.startsWith('WRONGNODE ') || isOtherKind) {
+      upstream.leg?.link.carrier?.suspect();
+      upstream.retryAt(null, 'another node has this address now');
+    } else {
+      this.hasFence = !isErrorReply(reply);
+    }
   }
 
   /** A script may write and then return any error. A stock server does not mark its own, so there the script must not have the word. */
@@ -231,9 +275,9 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     const command = queue.bytesOf(number);
     if (!isScriptCall(queue.kindOf(number), command) || this.state.transaction !== null) return redirection;
     const { scripts, platform } = owner.context;
-    const [code] = redirection.text.split(' ');
+    const code = new RegExp(`\\b${redirection.text.split(' ')[0]}\\b`);
     const source = scripts.find(argumentsOf(command)[1].toLowerCase(), platform.hash);
-    return this.hasFence || command.includes(code) || source?.includes(code) === true ? null : redirection;
+    return this.hasFence || code.test(command.latin1Slice()) || code.test(source ?? '') ? null : redirection;
   }
 
   /** The fence of a server ends with its link. So the lane itself refuses the commands after a redirection that it has not sent. */
@@ -248,4 +292,8 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
         queue.settled.set(number, fencedReply(this.owner.mark));
     }
   }
+}
+
+function isBusy(error: Buffer): boolean {
+  return errorTextOf(error).startsWith('BUSY ');
 }

@@ -6,11 +6,13 @@ import type { ProxyContext } from '../../context.js';
 
 const TIMEOUT_MS = 1000;
 
+type Answer = Error | readonly NodeView[];
+
 interface Asked {
   readonly query: ClusterQuery;
   isAwaited: boolean;
   /** They wait for a question that has not been sent. */
-  callbacks: (() => void)[];
+  callbacks: ((answer: Answer) => void)[];
 }
 
 export class NodePoll {
@@ -18,11 +20,11 @@ export class NodePoll {
 
   constructor(
     private readonly context: ProxyContext,
-    private readonly onAnswer: (address: HostAndPort, answer: Error | readonly NodeView[]) => void,
+    private readonly onAnswer: (address: HostAndPort, answer: Answer) => void,
   ) {}
 
   /** @param callback called when a question that was sent after this call has been answered or has failed */
-  ask(address: HostAndPort, callback?: () => void): void {
+  ask(address: HostAndPort, callback?: (answer: Answer) => void): void {
     const { platform, credentials } = this.context;
     const name = formatAddress(address);
     const node = this.nodes.get(name) ?? {
@@ -39,7 +41,7 @@ export class NodePoll {
       if (this.nodes.get(name) !== node) return;
       node.isAwaited = false;
       this.onAnswer(address, answer);
-      for (const each of callbacks) each();
+      for (const each of callbacks) each(answer);
       if (node.callbacks.length > 0) this.ask(address);
     });
   }

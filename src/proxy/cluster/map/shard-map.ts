@@ -1,6 +1,8 @@
 /**
  * Knows the shards of a cluster, and the shard of each slot. It asks one node after the other, and the nodes of a shard without a
  * master more often. A slot keeps its last shard until another one claims it.
+ *
+ * The map stays with the first cluster that has shown it a slot. A cluster has no id, so it is known by the ids of its nodes.
  */
 import { addressTranslation, formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import type { NodeView } from '../../../client/cluster-nodes.js';
@@ -18,8 +20,8 @@ const POLL_MS = 100;
 /** The successor of a master that has ended comes soon, so the rounds are quicker for a time. */
 const HURRIED_POLL_MS = 15;
 const HURRY_MS = 1000;
-/** Another cluster replaces the known one, for example after a setup anew, when no known node has answered for this long. */
-const REPLACEMENT_MS = 3000;
+/** A view that lacks most of the known nodes counts only when no better one has come for this long. */
+const SHRINKING_MS = 3000;
 
 /** A node in the latest view. */
 export interface ClusterNode {
@@ -31,6 +33,8 @@ export class ShardMap {
   readonly owners = new Array<Shard | null>(SLOT_COUNT).fill(null);
   /** Counts the changes of {@link owners}. */
   version = 0;
+  /** Counts the times that slots were opened for a move key by key. */
+  openings = 0;
   /** All clients publish and subscribe here, so that PUBLISH counts them. Null while no shard is available. */
   messageShard: Shard | null = null;
   /** The available shards that have slots. */
@@ -42,7 +46,7 @@ export class ShardMap {
 
   private shards: Shard[] = [];
   private shardCount = 0;
-  private claims = new SlotMap();
+  private readonly claims = new SlotMap();
   private answeredAtMs = 0;
   private lastAnswer = '';
   private readonly poll: NodePoll;
@@ -51,6 +55,8 @@ export class ShardMap {
   private turn = 0;
   private polledAtMs = -Infinity;
   private lastWarning = '';
+  /** The addresses at which another cluster was reported in the log. */
+  private readonly strangers = new Set<string>();
 
   /** @param onChange called when an answer of this map or of one of its shards may have changed */
   constructor(
@@ -72,8 +78,10 @@ export class ShardMap {
 
   /** The shards that may have keys, in an order that all proxies agree on. Keys that move one by one move towards its end. */
   get masters(): Shard[] {
+    const mayGetKeys = ({ isAvailable, isNew, answers, importing }: Shard): boolean =>
+      isAvailable || isNew || (answers && importing.length > 0);
     return this.shards
-      .filter((shard) => shard.slotCount > 0 || ((shard.isAvailable || shard.isNew) && !shard.isRetired))
+      .filter((shard) => shard.slotCount > 0 || (mayGetKeys(shard) && !shard.isRetired))
       .sort(
         (a, b) =>
           Math.sign(a.importing.length) - Math.sign(b.importing.length) || (a.masterId < b.masterId ? -1 : 1),
@@ -105,6 +113,15 @@ export class ShardMap {
     let missing = shards.length;
     if (missing === 0) return callback();
     for (const { server } of shards) this.poll.ask(server.address, () => --missing === 0 && callback());
+  }
+
+  /** Asks whether a node is still at its address. Calls back with the reason if it is not. */
+  confirm({ view, address }: ClusterNode, callback: (problem: string | null) => void): void {
+    this.poll.ask(address, (answer) => {
+      if (isError(answer)) return callback(reasonOf(answer));
+      const isSame = answer.some(({ id, flags }) => id === view.id && flags.has('myself'));
+      callback(isSame && this.isOwnCluster(answer) ? null : 'another node has this address now');
+    });
   }
 
   /** A node has named another one for a slot. The two know best who owns it. */
@@ -198,7 +215,9 @@ export class ShardMap {
     // A node that was reset, or has not joined yet, knows nothing of the cluster.
     const isAlone = members.length === 1 && myself?.slots.length === 0;
     this.problem = 'The slot has no owner.';
-    if (isAlone || !this.isOwnCluster(members)) return;
+    if (isAlone || myself === undefined) return;
+    if (!this.isOwnCluster(members)) return this.onOtherCluster(source, myself, members);
+    this.answeredAtMs = this.nowMs;
     const answer = members
       .map(({ id, address, masterId, configEpoch, flags, slots }) =>
         [id, address?.host, address?.port, masterId, configEpoch, flags.has('fail'), ...slots].join(),
@@ -212,20 +231,39 @@ export class ShardMap {
       this.claims.take(members, source);
       hasChanged = this.followClaims(this.claims.owners());
     }
-    const own = this.shardOfMaster(myself?.id ?? '');
-    if (own !== undefined && myself !== undefined) {
+    const own = this.shardOfMaster(myself.id);
+    if (own !== undefined) {
+      own.hasLeft = false;
       own.importing = [...myself.importing.keys()];
+      if ([...myself.migrating.keys()].some((slot) => !own.migrating.has(slot))) {
+        this.openings++;
+        hasChanged = true;
+      }
       own.migrating = myself.migrating;
     }
     this.review(hasChanged);
   }
 
+  /** One known id proves nothing, because a node keeps its id when it is removed and joins another cluster. */
   private isOwnCluster(views: readonly NodeView[]): boolean {
-    const isKnown = this.nodes.size === 0 || views.some(({ id }) => this.nodes.has(id));
-    if (!isKnown && this.nowMs - this.answeredAtMs < REPLACEMENT_MS) return false;
-    if (!isKnown) this.claims = new SlotMap();
-    this.answeredAtMs = this.nowMs;
-    return true;
+    const { nodes } = this;
+    const knownCount = views.filter(({ id }) => nodes.has(id)).length;
+    if (this.version === 0 || 2 * knownCount >= nodes.size) return true;
+    return 2 * knownCount >= views.length && this.nowMs - this.answeredAtMs >= SHRINKING_MS;
+  }
+
+  private onOtherCluster(source: HostAndPort, myself: NodeView, views: readonly NodeView[]): void {
+    const shard = this.shardOfMaster(myself.id);
+    // A node that is joining knows only a few others.
+    if (views.every(({ id, slots }) => this.nodes.has(id) || slots.length === 0)) return;
+    if (shard !== undefined) shard.hasLeft = myself.slots.length > 0;
+    this.review(false);
+    const name = formatAddress(source);
+    if (this.strangers.has(name)) return;
+    this.strangers.add(name);
+    this.context.log.warning(
+      `${name} belongs to another cluster, and gets no commands. If that cluster replaces the former one, restart the proxy.`,
+    );
   }
 
   private noteNodes(source: HostAndPort, views: readonly NodeView[]): void {
@@ -318,7 +356,8 @@ export class ShardMap {
   private review(hasChanged: boolean): void {
     if (this.timer === null) return;
     let mustTell = hasChanged;
-    for (const shard of this.shards) mustTell = shard.review(this.messageShard) || mustTell;
+    const isQuorumAnywhere = this.shards.some(({ slotCount, hasQuorum }) => slotCount > 0 && hasQuorum);
+    for (const shard of this.shards) mustTell = shard.review(this.messageShard, isQuorumAnywhere) || mustTell;
     const isUnused = ({ isRetired, laneCount }: Shard): boolean => isRetired && laneCount === 0;
     for (const shard of this.shards.filter(isUnused)) shard.close();
     this.shards = this.shards.filter((shard) => !isUnused(shard));
@@ -326,6 +365,7 @@ export class ShardMap {
     this.available = this.shards.filter(({ isAvailable, slotCount }) => isAvailable && slotCount > 0);
     this.messageShard = this.chooseMessageShard();
     if (mustTell || this.messageShard !== messageShard) this.onChange();
+    for (const { answers, info } of this.shards) if (!answers) info.giveUp();
   }
 
   /** It changes only when it must, because messages are lost while the subscribers move. */

@@ -4,12 +4,14 @@ import type { Timer } from '../../../platform/platform.js';
 import type { ProxyContext } from '../../context.js';
 import type { Route } from '../../servers/route.js';
 import { WatchedServer, type ServerWatcher } from '../../servers/watched-server.js';
+import { MasterCheck } from './master-check.js';
+import { ShardInfo } from './shard-info.js';
 
 /** Each proxy asks each master. The end of a master, and a change of its role, close the connection and need no poll. */
 const POLL_INTERVAL_MS = 250;
 /** A former master is watched this long, so that blocked commands can be interrupted there. */
 const ASIDE_MS = 2000;
-/** A master without slots gets no successor. It may only have lost a connection, so it has this long to tell what it has run. */
+/** A master without slots gets no successor. When the cluster has given it up, it still has this long to tell what it has run. */
 const LAST_CHANCE_MS = 1000;
 const FIRST_ANSWER_MS = 500;
 
@@ -20,6 +22,7 @@ export class Shard implements Route, ServerWatcher {
   readonly members = new Set<string>();
   /** The digests of scripts that need no SCRIPT LOAD here, or the count of scripts at which the proxy did not know one. */
   readonly scripts = new Map<string, 'loaded' | number>();
+  readonly info: ShardInfo = new ShardInfo(this);
   server: WatchedServer;
   slotCount = 0;
   /** Counts the changes of the map in which it has lost slots. */
@@ -30,14 +33,23 @@ export class Shard implements Route, ServerWatcher {
   importing: readonly number[] = [];
   migrating: ReadonlyMap<number, string> = new Map();
   laneCount = 0;
+  /** Its master was full or ran a slow script. Until then other shards are preferred for commands without keys. */
+  avoidedUntilMs = 0;
   /** Its master has no slots, and has failed or left. */
   isRetired = false;
+  /** Its master has kept its id over a reset, and has slots in another cluster. */
+  hasLeft = false;
   /** It has a master that answers. */
+  answers = false;
+  /** It gets commands that any shard could take: it answers, and it has its quorum unless no shard has. */
   isAvailable = false;
   /** When it ceased to be available. */
   lostAtMs: number;
   /** Takes the commands that are left when the shard is gone. */
   private heir: Shard | null = null;
+  /** The last other node that was found at the master's address. */
+  private strangerId = '';
+  private check: MasterCheck;
   private usable: WatchedServer | null = null;
   private lastUsed: WatchedServer | null = null;
   private pausedAtMs: number | null = null;
@@ -53,11 +65,24 @@ export class Shard implements Route, ServerWatcher {
   ) {
     this.lostAtMs = context.platform.clock.monotonicMs();
     this.server = new WatchedServer(context, address, POLL_INTERVAL_MS, this);
+    this.check = new MasterCheck(this.server, onNews);
   }
 
   get problem(): string {
     const { server } = this;
-    return `${server.name}: ${server.report === null ? server.problem : 'it is a replica'}.`;
+    if (server.report === null) return `${server.name}: ${server.problem}.`;
+    if (server.report.role === 'replica') return `${server.name}: it is a replica.`;
+    if (this.check.nodeId === null) return `${server.name}: it has not told its id.`;
+    return `${server.name}: ${this.hasMaster ? 'it does not answer' : 'another node has this address now'}.`;
+  }
+
+  get hasQuorum(): boolean {
+    return this.hasMaster && !this.server.isSilent && this.check.hasQuorum;
+  }
+
+  /** The node that a new link must reach. */
+  get expectedId(): string {
+    return (this.heir ?? this).masterId;
   }
 
   /** The proxy has just learned of the shard, and its master has had no time to answer. */
@@ -68,11 +93,14 @@ export class Shard implements Route, ServerWatcher {
   }
 
   choose(): WatchedServer | null {
-    return this.heir === null ? this.usable : this.heir.usable;
+    const { usable, answers } = this.heir ?? this;
+    // Another node may have taken the address of a silent one. Only Vedette checks the id on each link.
+    return answers || usable?.isVedette === true ? usable : null;
   }
 
   verdictOn(server: WatchedServer): 'use' | 'leave' {
-    return server === (this.heir ?? this).server && server.report?.role !== 'replica' ? 'use' : 'leave';
+    const shard = this.heir ?? this;
+    return server === shard.server && !shard.hasLeft && server.report?.role !== 'replica' ? 'use' : 'leave';
   }
 
   serverOfCursor(): null {
@@ -80,17 +108,26 @@ export class Shard implements Route, ServerWatcher {
   }
 
   onReport(server: WatchedServer): void {
-    if (server === this.server && (server.report?.role === 'master') !== this.isAvailable) this.onNews();
+    if (server !== this.server) return;
+    if (server.report?.role === 'master') this.check.renew();
+    this.warnOfStranger();
+    if (this.hasMaster !== this.answers) this.onNews();
   }
 
   onDisconnected(server: WatchedServer): void {
-    if (server === this.server && this.usable !== null) this.onNews();
+    if (server !== this.server) return;
+    this.check = new MasterCheck(server, this.onNews);
+    if (this.usable !== null) this.onNews();
   }
 
   /** Returns true if the server has changed. */
   setMaster(id: string, address: HostAndPort): boolean {
     const { context, server, aside } = this;
-    if (id !== this.masterId) this.members.add(this.masterId);
+    if (id !== this.masterId) {
+      this.members.add(this.masterId);
+      this.hasLeft = false;
+      this.check.nodeId = null;
+    }
     this.masterId = id;
     this.members.delete(id);
     if (sameAddress(server.address, address)) return false;
@@ -100,25 +137,32 @@ export class Shard implements Route, ServerWatcher {
     };
     aside.set(server, context.platform.timers.after(ASIDE_MS, close));
     this.server = new WatchedServer(context, address, POLL_INTERVAL_MS, this);
+    this.check = new MasterCheck(this.server, this.onNews);
     return true;
   }
 
-  /** Takes over the state of its server. Returns true if clients must look at their lanes. @param heir another shard that has a master */
-  review(heir: Shard | null): boolean {
+  /**
+   * Takes over the state of its server. Returns true if clients must look at their lanes.
+   * @param heir another shard that has a master
+   * @param isQuorumAnywhere whether any shard with slots has its quorum
+   */
+  review(heir: Shard | null, isQuorumAnywhere: boolean): boolean {
     const { server } = this;
     const nowMs = this.context.platform.clock.monotonicMs();
-    const usable = server.report?.role === 'master' ? server : null;
-    const isAvailable = usable !== null && !usable.isSilent;
+    const usable = this.hasMaster ? server : null;
+    const answers = usable !== null && !usable.isSilent;
+    const isAvailable = answers && (this.check.hasQuorum || (!isQuorumAnywhere && this.slotCount > 0));
     if (this.isAvailable && !isAvailable) this.lostAtMs = nowMs;
     const isGone =
       this.slotCount === 0 &&
       !isAvailable &&
-      (server.report?.role === 'replica' || nowMs - this.lostAtMs > LAST_CHANCE_MS);
+      (server.report?.role === 'replica' || (this.isRetired && nowMs - this.lostAtMs > LAST_CHANCE_MS));
     const nextHeir = isGone ? (this.heir?.isAvailable === true ? this.heir : heir) : null;
     const hasChanged = usable !== this.usable || isAvailable !== this.isAvailable || nextHeir !== this.heir;
     if (usable !== this.usable && this.slotCount > 0) this.noteChange(usable, nowMs);
     this.usable = usable;
     this.lastUsed = usable ?? this.lastUsed;
+    this.answers = answers;
     this.isAvailable = isAvailable;
     this.heir = nextHeir;
     return hasChanged;
@@ -130,6 +174,17 @@ export class Shard implements Route, ServerWatcher {
       timer.cancel();
       server.close();
     }
+  }
+
+  private get hasMaster(): boolean {
+    return this.server.report?.role === 'master' && this.check.nodeId === this.masterId && !this.hasLeft;
+  }
+
+  private warnOfStranger(): void {
+    const { nodeId } = this.check;
+    if (nodeId === null || nodeId === this.masterId || nodeId === this.strangerId) return;
+    this.strangerId = nodeId;
+    this.context.log.warning(`The master of shard ${this.number} is not found. ${this.problem}`);
   }
 
   private noteChange(usable: WatchedServer | null, nowMs: number): void {

@@ -28,6 +28,7 @@ const LARGEST_WINDOW = 4096;
 const QUICK_ATTEMPTS = 3;
 const LONGEST_DELAY_MS = 50;
 const LEAST_BLOCKED_MS = 500;
+const AVOIDED_MS = 1000;
 /** It applies to the next command, as CLIENT CACHING does, so the proxy puts nothing between them. */
 const ASKING = commandOf(['ASKING'], Kind.Caching);
 
@@ -139,22 +140,54 @@ export class Dispatcher {
       const { shard } = lane;
       if ((shard.isAvailable && !shard.isRetired) || shard.isNew) continue;
       const parts = lane.partsInFlight;
-      const isUseless = parts.length === 0 ? shard.isRetired : parts.every(({ isMovable }) => isMovable);
-      if (!isUseless) continue;
-      this.lanes.close(lane);
-      this.inFlight -= parts.length;
-      for (const part of parts) {
-        part.replies = null;
-        if (part.shard === null) this.redirected.push(part);
-        else part.errand?.onReplies([], null);
-      }
+      const { owners, messageShard } = this.map;
+      const { hasRunNothing, hasSentNothing } = lane;
+      const hasOtherWay = ({ slot, wasAsked }: Part): boolean =>
+        slot < 0
+          ? hasRunNothing && messageShard !== null
+          : hasSentNothing && !wasAsked && owners[slot] !== shard;
+      const mayLeave = (part: Part): boolean => part.isMovable || (part.shard === null && hasOtherWay(part));
+      if (parts.length === 0 ? shard.slotCount === 0 : parts.every(mayLeave)) this.leave(lane);
     }
+  }
+
+  /** Returns false if a part of the lane needs its shard. */
+  leavesFullShard(lane: Lane): boolean {
+    const leaves = this.avoid(lane.shard) && lane.partsInFlight.every(fitsAnyShard);
+    if (leaves) this.leave(lane);
+    return leaves;
+  }
+
+  /** Takes back a part that a busy shard has refused. Returns false if no other shard can take it. */
+  evades(part: Part, lane: Lane): boolean {
+    if (!fitsAnyShard(part) || !this.avoid(lane.shard)) return false;
+    this.inFlight--;
+    this.redirected.push(part);
+    return true;
   }
 
   close(): void {
     this.rest?.cancel();
     this.waiting.takeAll();
     this.redirected = [];
+  }
+
+  /** Returns false if all other shards are avoided too. */
+  private avoid(shard: Shard): boolean {
+    const { nowMs } = this;
+    shard.avoidedUntilMs = nowMs + AVOIDED_MS;
+    return this.map.available.some(({ avoidedUntilMs }) => avoidedUntilMs <= nowMs);
+  }
+
+  private leave(lane: Lane): void {
+    const parts = lane.partsInFlight;
+    this.lanes.close(lane);
+    this.inFlight -= parts.length;
+    for (const part of parts) {
+      part.replies = null;
+      if (part.shard === null) this.redirected.push(part);
+      else part.errand?.onReplies([], null);
+    }
   }
 
   private takeBack(): void {
@@ -195,7 +228,7 @@ export class Dispatcher {
     const lane = lanes.find(shard) ?? lanes.open(shard);
     if (slot >= 0 && !lane.hasFence && lane.busySlots.has(slot)) return false;
     if (!this.write(part, lane)) return false;
-    if (slot >= 0) lane.isUsed = true;
+    if (slot !== ANY_SHARD) lane.isUsed = true;
     if (slot >= 0 && !lane.hasFence) lane.busySlots.add(slot);
     lanes.latest = lane;
     this.inFlight++;
@@ -214,9 +247,10 @@ export class Dispatcher {
   private shardFor(slot: number): Shard | null {
     const { map, lanes } = this;
     if (slot === MESSAGE_SHARD) return (this.messageShard ??= map.messageShard);
-    const { available } = map;
-    const isGood = (lane: Lane | null): boolean =>
-      lane?.shard.isAvailable === true && lane.shard.slotCount > 0;
+    const { nowMs } = this;
+    const preferred = map.available.filter(({ avoidedUntilMs }) => avoidedUntilMs <= nowMs);
+    const available = preferred.length > 0 ? preferred : map.available;
+    const isGood = (lane: Lane | null): boolean => lane !== null && available.includes(lane.shard);
     const lane = isGood(lanes.latest) ? lanes.latest : lanes.all.find(isGood);
     return lane?.shard ?? available.at(this.spread % Math.max(1, available.length)) ?? null;
   }
@@ -260,7 +294,7 @@ export class Dispatcher {
 
   private withRestOfTimeout(part: Part): Buffer {
     const nowMs = (this.sentAtMs = this.nowMs);
-    const command = this.queue.bytesOf(part.number);
+    const command = part.replacement ?? this.queue.bytesOf(part.number);
     if (part.blockedAtMs !== null)
       return encodeCommand(withRemainingTimeout(argumentsOf(command), nowMs - part.blockedAtMs));
     part.blockedAtMs = nowMs;
@@ -311,6 +345,10 @@ export class Dispatcher {
       null,
     );
   }
+}
+
+function fitsAnyShard({ slot, shard, isMovable }: Part): boolean {
+  return slot === ANY_SHARD && shard === null && isMovable;
 }
 
 function noteWrite(lane: Lane, kind: Kind): void {

@@ -47,6 +47,8 @@ export class Part {
   replies: Buffer[] | null = null;
   /** For a blocking command: when it was first sent. */
   blockedAtMs: number | null = null;
+  /** For a blocking command: the form in which it is sent, if that is not the client's. */
+  replacement: Buffer | null = null;
 
   /**
    * @param number the client's command that waits for it

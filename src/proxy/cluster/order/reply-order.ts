@@ -1,9 +1,14 @@
 /** Gives a client the replies of all shards in the order of its commands, and the messages between them. */
-import { copyBytes } from '../../../resp/byte-ranges.js';
-import type { MemoryAccount } from '../../framing/byte-queue.js';
+import type { Timer } from '../../../platform/platform.js';
+import type { ProxyContext } from '../../context.js';
 import type { Output } from '../../framing/output.js';
 import type { CommandQueue } from '../../state/command-queue.js';
+import { EarlyReplies } from './early-replies.js';
 import { Fifo } from './fifo.js';
+
+/** The first replies of a pipeline wait this long for those of the other shards, unless they are this large. */
+const GATHER_MS = 5;
+const GATHERED_BYTES = 16 * 1024;
 
 interface HeldMessage {
   /** It follows the reply to this command. */
@@ -12,31 +17,45 @@ interface HeldMessage {
 }
 
 export class ReplyOrder {
-  /** The bytes that wait for an earlier reply. */
-  heldBytes = 0;
   /** The commands whose replies are dropped because of CLIENT REPLY. */
   readonly muted = new Set<number>();
-  /** The replies from the oldest command on; null for one that has not arrived. */
-  private readonly held = new Fifo<Buffer | null>();
+  private readonly early: EarlyReplies;
+  private otherBytes = 0;
   private readonly messages = new Fifo<HeldMessage>();
   /** An invalidation must not pass the reply that it invalidates, nor a message the confirmation of its channel. */
   private lastPromised = -1;
+  /** The replies to the commands before this number are written together. */
+  private pipelineEnd = 0;
+  private gathering: Timer | null = null;
+  private readonly endGathering = (): void => {
+    this.pipelineEnd = 0;
+    this.advance();
+  };
 
+  /** @param advance called after a wait */
   constructor(
     private readonly queue: CommandQueue,
     private readonly output: Output,
-    private readonly memory: MemoryAccount,
-  ) {}
+    private readonly context: ProxyContext,
+    private readonly advance: () => void,
+  ) {
+    this.early = new EarlyReplies(context.memory);
+  }
+
+  /** The bytes that wait for an earlier reply. */
+  get heldBytes(): number {
+    return this.early.sizeBytes + this.otherBytes;
+  }
 
   /** The bytes must not change before the output is flushed. */
   reply(number: number, bytes: Buffer, start = 0, end = bytes.length): void {
-    const { queue, held } = this;
-    if (number !== queue.head) return this.hold(number, bytes, start, end);
-    this.deliver(bytes, start, end);
-    for (let next; held.length > 0 && (next = held.at(0)) !== null;) {
-      this.count(-next.length);
-      this.deliver(next, 0, next.length);
+    const { queue, early } = this;
+    if (number !== queue.head) {
+      early.add(number, queue.head, bytes, start, end);
+      return this.holdMessagesFor(number);
     }
+    this.deliver(bytes, start, end);
+    while (early.take(queue.head)) this.deliver(early.buffer, early.start, early.end);
   }
 
   message(bytes: Buffer): void {
@@ -50,27 +69,40 @@ export class ReplyOrder {
     this.lastPromised = Math.max(this.lastPromised, number);
   }
 
-  free(): void {
-    this.count(-this.heldBytes);
+  /** All commands in the queue have arrived together. One server would answer them with one write, which costs more than routing them. */
+  notePipeline(): void {
+    this.pipelineEnd = this.queue.tail;
   }
 
-  private hold(number: number, bytes: Buffer, start: number, end: number): void {
-    const { held } = this;
-    const copy = Buffer.allocUnsafe(end - start);
-    copyBytes(bytes, start, copy, 0, end - start);
-    const index = number - this.queue.head;
-    while (held.length <= index) held.push(null);
-    held.set(index, copy);
-    this.count(end - start);
-    if (number > this.lastPromised) this.lastPromised = number;
+  /** Writes or copies the replies so far. */
+  flush(): void {
+    const { output } = this;
+    if (this.queue.head >= this.pipelineEnd || output.length >= GATHERED_BYTES) {
+      this.gathering?.cancel();
+      this.gathering = null;
+      output.flush();
+    } else if (output.length > 0) {
+      output.keep();
+      this.gathering ??= this.context.platform.timers.after(GATHER_MS, this.endGathering);
+    }
+    this.early.onFlushed();
+  }
+
+  trim(): void {
+    this.early.trim();
+  }
+
+  free(): void {
+    this.gathering?.cancel();
+    this.count(-this.otherBytes);
+    this.early.free();
   }
 
   private deliver(bytes: Buffer, start: number, end: number): void {
-    const { queue, muted, messages, output, held } = this;
+    const { queue, muted, messages, output } = this;
     const isMuted = muted.size > 0 && muted.delete(queue.head);
     if (end > start && !isMuted) output.add(bytes, start, end);
     queue.shift();
-    if (held.length > 0) held.shift();
     while (messages.length > 0 && messages.at(0).after < queue.head) {
       const message = messages.shift().bytes;
       this.count(-message.length);
@@ -78,8 +110,9 @@ export class ReplyOrder {
     }
   }
 
-  private count(bytes: number): void {
-    this.heldBytes += bytes;
-    this.memory.usedBytes += bytes;
+  /** Counts messages, and the pieces of a reply that wait for the others. */
+  count(bytes: number): void {
+    this.otherBytes += bytes;
+    this.context.memory.usedBytes += bytes;
   }
 }

@@ -64,6 +64,12 @@ describe('keys in several slots', () => {
       expect(reply).toEqual(new ErrorReply(expect.stringMatching(/^CROSSSLOT .* hash tag/)));
   });
 
+  it('give the error of one server if a value is missing', () => {
+    expect(client.call('MSET a 1 b')).toEqual(
+      new ErrorReply("ERR wrong number of arguments for 'mset' command"),
+    );
+  });
+
   it('give CROSSSLOT if splitting is off', () => {
     const strict = new ProxiedCluster({ replicas: 0, settings: { splitCommands: false } }).connect();
     expect(strict.codes('MSET a 1 b 2', 'MSET {a}1 1 {a}2 2')).toEqual(['CROSSSLOT', 'OK']);
@@ -191,6 +197,31 @@ describe('commands for all shards', () => {
     cluster.world.advance(50);
     const countAt = (name: string): number => cluster.world.service(name).server.sharedLinks.clientCount;
     expect(cluster.masters.map(countAt)).toEqual([0, 0, 1]);
+  });
+
+  it('open one connection for the commands with which a library connects, and close it if no key needs it', () => {
+    const servers = cluster.masters.map((name) => cluster.world.service(name).server);
+    const countConnections = (): number =>
+      Number(/total_connections_received:(\d+)/.exec(client.call('INFO stats') as string)?.[1]);
+    cluster.world.advance(1000);
+    const before = countConnections();
+    const others = [cluster.connect(), cluster.connect(), cluster.connect()];
+    for (const other of others) other.pipeline('CLIENT SETINFO lib-name a', 'INFO');
+    expect(countConnections() - before).toBe(3);
+    for (const other of others) other.call('GET a');
+    client.connection.end();
+    cluster.world.advance(1100);
+    expect(servers.map(({ sharedLinks }) => sharedLinks.clientCount)).toEqual([0, 0, 3]);
+  });
+
+  it('join the logs of denials', () => {
+    client.pipeline('ACL SETUSER app on >pw +@all', 'AUTH app pw', 'GET a', 'GET b', 'GET c');
+    expect(client.call('ACL LOG')).toHaveLength(3);
+    expect(client.pipeline('ACL LOG RESET', 'ACL LOG')).toEqual(['OK', []]);
+  });
+
+  it('give INFO only to a user with the right', () => {
+    expect(client.codes('ACL SETUSER app on >pw +@all -info', 'AUTH app pw', 'INFO').at(-1)).toBe('NOPERM');
   });
 
   it('reach the replicas with settings and users, and name a node that is away', () => {
@@ -321,6 +352,16 @@ describe('messages', () => {
       ['punsubscribe', '*', 0],
       [null, null, null],
     ]);
+  });
+
+  it('come once on a channel of keyspace events, whose subscribers count once', () => {
+    const channel = '__keyspace@0__:a';
+    client.pipeline(`SUBSCRIBE ${channel}`, 'PSUBSCRIBE __keyevent*');
+    expect(
+      cluster.connect().pipeline(`PUBLISH ${channel} 1`, `PUBSUB NUMSUB ${channel}`, 'PUBSUB NUMPAT'),
+    ).toEqual([1, [channel, 1], 1]);
+    cluster.world.advance(50);
+    expect(client.received).toEqual([['message', channel, '1']]);
   });
 
   it('include the keyspace events and the commands of all shards', () => {

@@ -1,6 +1,8 @@
 /** The proxy of a cluster while masters fail, slots move and shards come and go. */
 import { describe, expect, it } from 'vitest';
+import type { HostAndPort } from '../../../../src/client/address.js';
 import { keySlot } from '../../../../src/resp/key-slot.js';
+import { GateRank, type Gate } from '../../../../src/server/dispatch/gates.js';
 import { moveWholeSlots } from '../../../../src/simulator/run/whole-slot-move.js';
 import { ProxiedCluster, SERVED, type VirtualClient } from '../../../support/proxied-cluster.js';
 import { ErrorReply } from '../../../support/resp.js';
@@ -108,6 +110,176 @@ describe('a shard without a master', () => {
   });
 });
 
+it('waits for the replies of a silent master that has lost its last slot', () => {
+  const cluster = new ProxiedCluster({ replicas: 0 });
+  const { world, network } = cluster;
+  const [client, late] = [cluster.connect(), cluster.connect()];
+  client.call('INCR b');
+  network.partitionOneWay(['m1'], ['proxy']);
+  client.send('INCR b');
+  late.send('INCR {b}2');
+  world.advance(20);
+  world.call('m1', 'CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', 0, 5460, 'NODE', world.id('m2'));
+  expect(late.take(1, 2000)).toEqual([1]);
+  world.advance(3000);
+  network.heal();
+  expect(client.take(1)).toEqual([2]);
+});
+
+it.each(['full', 'busy'])('lets clients of other shards connect while a master is %s', (state) => {
+  const cluster = new ProxiedCluster({ replicas: 0 });
+  const { world } = cluster;
+  world.advance(500);
+  // No virtual time passes in a script.
+  const busy: Gate = {
+    rank: GateRank.Busy,
+    refusal: (_, command) => (command.allowedWhenBusy ? null : 'BUSY Redis is busy running a script.'),
+  };
+  if (state === 'full') world.call('m1', 'CONFIG', 'SET', 'maxclients', 1);
+  else world.service('m1').server.gates.add(busy);
+  world.advance(20);
+  for (let count = 0; count < 3; count++) {
+    const replies = cluster.connect().pipeline('HELLO 2', 'PING', 'CLIENT SETNAME a', 'INFO server', 'GET a');
+    expect(replies.slice(1)).toEqual(['PONG', 'OK', expect.stringContaining('standalone'), null]);
+  }
+});
+
+describe('a master without its quorum', () => {
+  it.each(['kill', 'pause'] as const)('delays no command without a key: %s', (fault) => {
+    const cluster = new ProxiedCluster();
+    const { world } = cluster;
+    const [publisher, subscriber] = [cluster.connect(), cluster.connect()];
+    publisher.pipeline('ACL SETUSER app on >pw ~* &* +@all', 'INCR b', 'PUBLISH news 0');
+    subscriber.call('SUBSCRIBE news');
+    for (const name of ['r1-1', 'r1-2']) world[fault](name);
+    world.advance(5000);
+    const commands = [
+      ...['AUTH app pw', 'HELLO 2', 'PING', 'INFO', 'CLIENT SETINFO lib-name a', 'CLIENT SETNAME a'],
+      ...['SELECT 0', 'CLIENT ID', 'COMMAND COUNT', 'CONFIG GET save', 'ECHO a', 'TIME', 'MULTI', 'EXEC'],
+      ...['SCRIPT LOAD return', 'EVAL return 0', 'PUBSUB NUMPAT', 'PUBLISH news 1', 'PSUBSCRIBE __key*'],
+    ];
+    for (const client of [publisher, cluster.connect(), cluster.connect(), cluster.connect()]) {
+      client.send(...commands);
+      expect(client.take(commands.length, 200).filter((reply) => reply instanceof ErrorReply)).toEqual([]);
+      expect(subscriber.take(1, 50)).toEqual([['message', 'news', '1']]);
+    }
+  });
+
+  it('loses a PUBLISH that it has refused to another shard', () => {
+    const cluster = new ProxiedCluster();
+    const client = cluster.connect();
+    client.call('PUBLISH news 0');
+    for (const name of ['r1-1', 'r1-2']) cluster.world.kill(name);
+    cluster.world.advance(5);
+    client.send('PUBLISH news 1');
+    expect(client.take(1, 1500)).toEqual([0]);
+  });
+
+  it('still answers if no shard has a quorum', () => {
+    const cluster = new ProxiedCluster();
+    for (const name of cluster.world.names) if (name.startsWith('r')) cluster.world.kill(name);
+    cluster.world.advance(1000);
+    expect(cluster.connect().call('INFO server')).toContain('redis_mode:standalone');
+  });
+
+  it('is left out of the commands for all shards if it has no slots', () => {
+    const cluster = new ProxiedCluster();
+    const client = cluster.connect();
+    cluster.world.start('m4', SERVED);
+    cluster.world.meet('m4', 'm1');
+    for (let round = 0; round < 10; round++) {
+      client.send('SET a 1', 'DBSIZE', 'KEYS *', 'RANDOMKEY', 'FLUSHALL');
+      expect(client.take(5, 1000)).toEqual(['OK', 1, ['a'], 'a', 'OK']);
+      cluster.world.advance(300);
+    }
+  });
+});
+
+describe('another cluster at the address of a node', () => {
+  function replaceFirst({ world }: ProxiedCluster): void {
+    const address = world.address('m1');
+    world.losePower('m1');
+    world.virtualWorld.changeAddress('m1');
+    world.start('other', SERVED.slice(1));
+    world.call('other', 'CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
+    world.losePower('other');
+    world.virtualWorld.changeAddress('other', address);
+    world.restart('other');
+  }
+
+  it.each([[[]], [['m2', 'm3']]])('gets no command, and the other shards work; also down: %j', (down) => {
+    const cluster = new ProxiedCluster({ replicas: 0, settings: { maxWaitMs: 1000 } });
+    const { world } = cluster;
+    const client = cluster.connect();
+    client.call('SET b 1');
+    for (const name of down) world.kill(name);
+    replaceFirst(cluster);
+    world.advance(8000);
+    expect(client.codes('SET b 2', 'CONFIG SET timeout 77')[0]).toBe('MASTERDOWN');
+    expect(world.call('other', 'DBSIZE')).toBe(0);
+    expect(world.call('other', 'CONFIG', 'GET', 'timeout')).toEqual(['timeout', '0']);
+    expect(cluster.logLines.filter((line) => line.includes('is not found'))).toHaveLength(1);
+    for (const name of down) world.restart(name);
+    world.advance(4000);
+    expect(client.call('SET a 1')).toBe('OK');
+  });
+
+  it('gets no command on a new link while the first connection still reaches the own node', () => {
+    const addressMap = (address: HostAndPort): HostAndPort => ({ ...address, host: `at-${address.host}` });
+    const cluster = new ProxiedCluster({ replicas: 0, settings: { maxWaitMs: 1000, addressMap } });
+    const { world, network } = cluster;
+    network.names.set(`at-${world.address('m1')}`, world.address('m1'));
+    world.start('other', SERVED.slice(1));
+    world.call('other', 'CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
+    world.advance(3000);
+    expect(cluster.proxy.isReady).toBe(true);
+    network.names.set(`at-${world.address('m1')}`, world.address('other'));
+    expect(cluster.connect().call('SET b 1')).toEqual(new ErrorReply(expect.stringMatching(/another node/)));
+    expect(world.call('other', 'DBSIZE')).toBe(0);
+  });
+});
+
+describe.each(['moveWhole', 'moveByKeys'] as const)('a move of a slot (%s)', (move) => {
+  it('lets no blocked reader of a stream miss an entry', () => {
+    const cluster = new ProxiedCluster({ replicas: 0 });
+    const { world, network } = cluster;
+    cluster.connect().pipeline('XADD b 1-0 f old', 'XGROUP CREATE b own $');
+    const readers = [
+      'XREAD BLOCK 0 STREAMS b $',
+      'XREAD BLOCK 0 STREAMS {b}new $',
+      'XREAD BLOCK 0 STREAMS {b}new +',
+      'XREADGROUP GROUP own me BLOCK 0 STREAMS b >',
+    ].map((command) => {
+      const reader = cluster.connect();
+      reader.send(command);
+      return reader;
+    });
+    world.advance(50);
+    network.partitionOneWay(['m1'], ['proxy']);
+    cluster[move]('b', 'm2');
+    world.advance(300);
+    for (const key of ['b', '{b}new'])
+      for (const id of ['2-0', '3-0']) world.call('m2', 'XADD', key, id, 'f', 'v');
+    network.heal();
+    const entries = ['2-0', '3-0'].map((id) => [id, ['f', 'v']]);
+    for (const reader of readers) expect(reader.take(1)).toEqual([[[expect.any(String), entries]]]);
+  });
+
+  it('adds no keyspace event', () => {
+    const cluster = new ProxiedCluster({ replicas: 0, directives: ['notify-keyspace-events EAn'] });
+    const [client, subscriber] = [cluster.connect(), cluster.connect()];
+    client.call('MSET b 0 {b}2 0');
+    subscriber.call('PSUBSCRIBE __keyevent@0__:*');
+    cluster[move]('b', 'm2');
+    for (let count = 0; count < 100; count++) client.call('INCR b');
+    client.call('DEL b');
+    cluster.world.advance(100);
+    expect(cluster.ownerOf('b')).toBe('m2');
+    const events = subscriber.received.map((message) => (message as string[])[2].split(':')[1]);
+    expect(events).toEqual([...Array<string>(100).fill('incrby'), 'del']);
+  });
+});
+
 describe('a slot that moves key by key', () => {
   const open = (): { cluster: ProxiedCluster; client: VirtualClient; finish: () => void } => {
     const cluster = new ProxiedCluster({ replicas: 0 });
@@ -129,6 +301,25 @@ describe('a slot that moves key by key', () => {
     expect(client.received).toEqual([]);
     finish();
     expect(client.take(3)).toEqual(['OK', 11, 11]);
+  });
+
+  it('serves a client that was blocked before the slot was opened', () => {
+    const cluster = new ProxiedCluster({ replicas: 0 });
+    const client = cluster.connect();
+    client.send('BLPOP b 0');
+    cluster.world.advance(20);
+    cluster.moveByKeys('b', 'm2', undefined, 2);
+    cluster.world.advance(20);
+    cluster.connect().call('RPUSH b 1');
+    expect(client.take(1, 100)).toEqual([['b', '1']]);
+  });
+
+  it('drops the cache of a tracking client when it is opened', () => {
+    const cluster = new ProxiedCluster({ replicas: 0 });
+    const client = cluster.connect();
+    client.pipeline('HELLO 3', 'CLIENT TRACKING ON', 'GET b');
+    cluster.moveByKeys('b', 'm2', undefined, 2);
+    expect(client.take(1, 1000)).toEqual([{ push: ['invalidate', null] }]);
   });
 
   it('takes new keys, transactions and WATCH at its target', () => {
@@ -155,6 +346,18 @@ it('moves a blocked command with its slot, for the rest of its timeout', () => {
   expect(first.take(1)).toEqual([['b', '1']]);
 });
 
+it('writes the replies of a pipeline together, unless a shard is slow', () => {
+  const cluster = new ProxiedCluster({ replicas: 0 });
+  const { world } = cluster;
+  const client = cluster.connect();
+  client.call('MGET a b');
+  world.pause('m1');
+  client.send('INCRBY a 7', 'GET b');
+  world.advance(4);
+  expect(client.received).toEqual([]);
+  expect(client.take(1, 10)).toEqual([7]);
+});
+
 it('bounds the replies that wait behind a slow shard', () => {
   const cluster = new ProxiedCluster({ replicas: 0, settings: { maxClientBytes: 200_000 } });
   const client = cluster.connect();
@@ -165,4 +368,24 @@ it('bounds the replies that wait behind a slow shard', () => {
   expect(String(cluster.world.call('m3', 'CLIENT', 'LIST'))).toMatch(/ omem=[1-9]\d{6}/);
   cluster.world.resume('m1');
   expect(client.take(101).filter((reply) => (reply as string | null)?.length === 100_000)).toHaveLength(100);
+});
+
+describe('at its limits of memory the proxy', () => {
+  const settings = { maxClientBytes: 200_000, maxTotalBytes: 400_000, maxWaitMs: 1000 };
+
+  it('refuses a split read', () => {
+    const client = new ProxiedCluster({ replicas: 0, settings }).connect();
+    const keys = Array.from({ length: 20 }, (_, index) => `key${index}`);
+    client.pipeline(...keys.map((key) => `SETRANGE ${key} 49999 x`));
+    expect(client.codes(['MGET', ...keys], 'MGET a b')).toEqual(['ERR', [null, null]]);
+  });
+
+  it('closes a client that takes no replies', () => {
+    const cluster = new ProxiedCluster({ replicas: 0, settings, socketBufferBytes: 65_536 });
+    const client = cluster.connect();
+    client.connection.pause();
+    client.send(...Array.from({ length: 60 }, () => ['SET', 'a', 'x'.repeat(50_000), 'GET']));
+    cluster.world.advance(4000);
+    expect(cluster.proxy.counters.clients).toBe(0);
+  });
 });

@@ -1,0 +1,44 @@
+/** Learns two facts that ROLE does not tell: which node answers at a master's address, and whether its durable group has a quorum. */
+import { parseClusterNodes } from '../../../client/cluster-nodes.js';
+import { infoFields, type InfoFields } from '../../../client/info.js';
+import type { WatchedServer } from '../../servers/watched-server.js';
+
+/** The facts hold for one connection of the server. */
+export class MasterCheck {
+  /** Null until the node has answered. */
+  nodeId: string | null = null;
+  hasQuorum = true;
+
+  constructor(
+    private readonly server: WatchedServer,
+    private readonly onChange: () => void,
+  ) {}
+
+  /** Called each time that the server has reported itself as a master. */
+  renew(): void {
+    const { server } = this;
+    if (server.isVedette) {
+      server.ask(['INFO', 'replication'], (reply) => {
+        if (typeof reply !== 'string' || hasQuorum(infoFields(reply)) === this.hasQuorum) return;
+        this.hasQuorum = !this.hasQuorum;
+        this.onChange();
+      });
+    }
+    if (this.nodeId !== null) return;
+    server.ask(['CLUSTER', 'NODES'], (reply) => {
+      server.noteDenial('CLUSTER NODES', reply, 'It gets no commands, because it may be another node.');
+      if (typeof reply !== 'string') return;
+      this.nodeId = parseClusterNodes(reply).find(({ flags }) => flags.has('myself'))?.id ?? null;
+      this.onChange();
+    });
+  }
+}
+
+function hasQuorum(info: InfoFields): boolean {
+  if (!info.has('durable_state')) return true;
+  return (
+    info.get('durable_state') === 'leading' &&
+    info.get('durable_isolated') !== '1' &&
+    Number(info.get('durable_members_connected')) >= Number(info.get('durable_replicas_needed'))
+  );
+}

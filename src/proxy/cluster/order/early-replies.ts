@@ -1,0 +1,101 @@
+/** The replies of a client that wait for an earlier one. Most replies of a pipeline do, so they share one buffer and need no objects. */
+import { allocateBytes, copyBytes, NO_BYTES } from '../../../resp/byte-ranges.js';
+import type { MemoryAccount } from '../../framing/byte-queue.js';
+
+const FIRST_CAPACITY_BYTES = 4096;
+const FIRST_PLACES = 16;
+const ABSENT = -1;
+const NO_PLACES = new Float64Array(0);
+
+export class EarlyReplies {
+  sizeBytes = 0;
+  /** The reply that was taken last is `buffer[start, end)`. */
+  buffer = NO_BYTES;
+  start = 0;
+  end = 0;
+  private count = 0;
+  private usedBytes = 0;
+  private capacityBytes = 0;
+  /** Rings, indexed by the low bits of a command's number. */
+  private starts = NO_PLACES;
+  private lengths = NO_PLACES;
+  private mask = -1;
+
+  constructor(private readonly memory: MemoryAccount) {}
+
+  /** @param head the oldest command without a reply */
+  add(number: number, head: number, bytes: Buffer, start: number, end: number): void {
+    const length = end - start;
+    while (number - head > this.mask) this.growRings(head);
+    if (this.usedBytes + length > this.capacityBytes) this.makeRoom(length);
+    copyBytes(bytes, start, this.buffer, this.usedBytes, length);
+    this.starts[number & this.mask] = this.usedBytes;
+    this.lengths[number & this.mask] = length;
+    this.usedBytes += length;
+    this.sizeBytes += length;
+    this.count++;
+  }
+
+  /** Returns false if the reply has not arrived. */
+  take(number: number): boolean {
+    const place = number & this.mask;
+    if (this.count === 0 || this.lengths[place] === ABSENT) return false;
+    this.start = this.starts[place];
+    this.end = this.start + this.lengths[place];
+    this.sizeBytes -= this.lengths[place];
+    this.lengths[place] = ABSENT;
+    this.count--;
+    return true;
+  }
+
+  /** The replies that were taken have been written, so their room can be used again. */
+  onFlushed(): void {
+    if (this.count === 0) this.usedBytes = 0;
+  }
+
+  /** Frees the memory that a burst has left. */
+  trim(): void {
+    if (this.count === 0) this.free();
+  }
+
+  free(): void {
+    this.use(NO_BYTES);
+    this.starts = this.lengths = NO_PLACES;
+    this.mask = -1;
+    this.count = this.sizeBytes = 0;
+  }
+
+  private growRings(head: number): void {
+    const { starts, lengths, mask } = this;
+    const places = Math.max(FIRST_PLACES, 2 * starts.length);
+    this.starts = new Float64Array(places);
+    this.lengths = new Float64Array(places).fill(ABSENT);
+    this.mask = places - 1;
+    for (let number = head; number <= head + mask; number++) {
+      this.starts[number & this.mask] = starts[number & mask];
+      this.lengths[number & this.mask] = lengths[number & mask];
+    }
+  }
+
+  /** Copies the waiting replies to a new buffer. The old one stays as it is, because the client's output may refer to it. */
+  private makeRoom(addedBytes: number): void {
+    const { buffer, starts, lengths } = this;
+    // The room grows with the rings too, so that the walk over them is rare.
+    this.use(
+      allocateBytes(Math.max(FIRST_CAPACITY_BYTES, 2 * (this.sizeBytes + starts.length)) + addedBytes),
+    );
+    for (let place = 0; place < starts.length; place++) {
+      if (lengths[place] === ABSENT) continue;
+      copyBytes(buffer, starts[place], this.buffer, this.usedBytes, lengths[place]);
+      starts[place] = this.usedBytes;
+      this.usedBytes += lengths[place];
+    }
+  }
+
+  private use(buffer: Buffer): void {
+    this.memory.usedBytes += buffer.length - this.capacityBytes;
+    this.buffer = buffer;
+    this.capacityBytes = buffer.length;
+    this.usedBytes = 0;
+  }
+}

@@ -1,0 +1,7 @@
+/** The channels of keyspace events. Each node has its own events, so the proxy of a cluster subscribes to them at every master. */
+
+export const EVENT_PREFIXES: readonly string[] = ['__keyspace@', '__keyevent@'];
+
+export function isEventChannel(channel: string): boolean {
+  return EVENT_PREFIXES.some((prefix) => channel.startsWith(prefix));
+}
