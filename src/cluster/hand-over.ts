@@ -29,6 +29,12 @@ const ANSWER_MS = 500;
  * asked again after this time and up to as much more, and then after twice as long.
  */
 const FIRST_REPEAT_MS = 300;
+/**
+ * With slow disks such repeats end each other's elections. The masters would all leave without successors, and no majority could elect
+ * any. So masters that know of each other take turns by their ids, and an election in its turn has this long.
+ */
+const TURN_MS = 2500;
+const TURN_CHECK_MS = 50;
 
 export interface HandOverParts {
   readonly server: Server;
@@ -47,6 +53,9 @@ interface Attempt {
   readonly links: CommandLink[];
   askedMs: number;
   repeatAfterMs: number;
+  /** The other masters were told of the pause. */
+  isAnnounced: boolean;
+  hasRivals: boolean;
   isOver: boolean;
 }
 
@@ -76,6 +85,8 @@ export class HandOver implements HandOverWay {
         links: [],
         askedMs: -Infinity,
         repeatAfterMs: FIRST_REPEAT_MS + server.platform.random.integer(FIRST_REPEAT_MS),
+        isAnnounced: false,
+        hasRivals: false,
         isOver: false,
       };
       scheduler.wake();
@@ -85,20 +96,31 @@ export class HandOver implements HandOverWay {
   /** Returns the next deadline. */
   runDue(nowMs: number): number {
     const { attempt } = this;
-    const { context, manualFailover, bus } = this.parts;
+    const { context, manualFailover, bus, messenger } = this.parts;
     if (attempt === null || attempt.isOver) return Infinity;
     if (!context.view.myself.isMaster) return this.end(null);
-    if (nowMs >= attempt.endMs) return this.end('no replica has taken over in time');
+    const endMs = attempt.endMs + (attempt.hasRivals ? MANUAL_FAILOVER_MS : 0);
+    if (nowMs >= endMs) return this.end('no replica has taken over in time');
     if (!this.hasVoters) return this.end('too few masters are left to vote');
     const { successor } = manualFailover;
     const hasBegun = successor !== null && bus.isConnectedTo(successor);
+    if (hasBegun && !attempt.isAnnounced) messenger.broadcastPong();
+    attempt.isAnnounced = hasBegun;
     const dueMs = attempt.askedMs + (hasBegun ? attempt.repeatAfterMs : ANSWER_MS);
-    if (nowMs < dueMs) return Math.min(dueMs, attempt.endMs);
+    if (nowMs < dueMs) return Math.min(dueMs, endMs);
+    const { rivals } = this;
+    attempt.hasRivals ||= rivals.length > 0;
+    if (hasBegun && rivals.some(({ id }) => id < context.view.myself.id)) {
+      // The replica's own time may end during this wait, which is not its fault.
+      attempt.asked.delete(successor);
+      return nowMs + TURN_CHECK_MS;
+    }
     const replica = hasBegun ? successor : this.bestReplica(attempt.asked);
     if (replica === null) return this.end('no replica can take over');
     // An operator may have begun the failover.
     if (!hasBegun || attempt.askedMs !== -Infinity) this.ask(replica, attempt);
     if (hasBegun) attempt.repeatAfterMs *= 2;
+    if (attempt.hasRivals && attempt.askedMs !== -Infinity) attempt.repeatAfterMs = TURN_MS;
     attempt.askedMs = nowMs;
     return nowMs + Math.min(ANSWER_MS, attempt.repeatAfterMs);
   }
@@ -130,6 +152,14 @@ export class HandOver implements HandOverWay {
       attempt.done(problem);
     });
     return Infinity;
+  }
+
+  /** The other masters that are handing over. */
+  private get rivals(): KnownNode[] {
+    const { context, bus } = this.parts;
+    return [...context.view.nodes].filter(
+      (node) => node.isMaster && node.isPausedForFailover && bus.isConnectedTo(node),
+    );
   }
 
   /** False when the whole cluster is being stopped, so that no master waits for an election that cannot be won. */

@@ -125,6 +125,7 @@ export class Receiver {
     sender.isReplaced = false;
     ownership.handleEpochs(sender, header);
     sender.replicationOffset = header.offset;
+    sender.isPausedForFailover = header.isPaused;
     sender.isInPreferredZone = header.isInPreferredZone;
     if (!header.cannotWrite) sender.unwritableSinceMs = 0;
     else if (sender.unwritableSinceMs === 0) sender.unwritableSinceMs = nowMs;

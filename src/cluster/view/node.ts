@@ -54,6 +54,8 @@ export class KnownNode {
   isInPreferredZone = false;
   /** Since when it has said that its disk does not take writes; 0: it does. */
   unwritableSinceMs = 0;
+  /** Its last message said that it waits for a replica to take over. */
+  isPausedForFailover = false;
 
   /** The address for clients and for the bus. `host` is a numeric address; empty: not known yet. */
   host: string;

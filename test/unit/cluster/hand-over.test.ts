@@ -76,6 +76,16 @@ describe('a plain master that shuts down with FAILOVER', () => {
     expect([0, 8000, 16_000].flatMap((slot) => cluster.claimants(slot))).toEqual(['r1-1', 'r2-1', 'r3-1']);
   });
 
+  it('takes turns with the other masters if the elections of durable shards are slow', () => {
+    const lines = [...LINES, 'min-replicas-to-acknowledge 1', 'cluster-node-timeout 3000'];
+    const cluster = ClusterWorld.of(3, 2, lines, { latency: 60, syncLatency: 250 });
+    cluster.advance(6000);
+    terminate(cluster, 'm1', 'm2', 'm3');
+    // The last master may run out of time. The successors of the others then elect its replica.
+    cluster.advance(6000);
+    expect([0, 8000, 16_000].flatMap((slot) => cluster.claimants(slot))).toHaveLength(3);
+  });
+
   it.each([0, 1, 6])('ends soon when all nodes stop, the others %s ms later', (ms) => {
     const cluster = ClusterWorld.of(3, 1, [...LINES, 'appendonly yes']);
     const names = cluster.names;
