@@ -2,6 +2,7 @@
  * Receives the messages of the bus: finds the sender, then calls the part of the node that handles each piece of the
  * message. The order of the steps is Redis's.
  */
+import { isEventChannel } from '../resp/event-channels.js';
 import type { PubSub } from '../server/pubsub.js';
 import type { Bus } from './bus/bus.js';
 import { decodeMessage, type Decoded } from './bus/decoder.js';
@@ -124,6 +125,7 @@ export class Receiver {
     sender.isReplaced = false;
     ownership.handleEpochs(sender, header);
     sender.replicationOffset = header.offset;
+    sender.isPausedForFailover = header.isPaused;
     sender.isInPreferredZone = header.isInPreferredZone;
     if (!header.cannotWrite) sender.unwritableSinceMs = 0;
     else if (sender.unwritableSinceMs === 0) sender.unwritableSinceMs = nowMs;
@@ -222,7 +224,8 @@ export class Receiver {
         return;
       }
       case 'publish':
-        pubsub.publish(body.channel, body.message);
+        // The clients of a proxy have got such a message from the sender itself.
+        pubsub.publish(body.channel, body.message, sender.isMaster && isEventChannel(body.channel));
         return;
       case 'publishshard':
         pubsub.publishToShard(body.channel, body.message);
