@@ -17,7 +17,7 @@ import type { Fault } from '../../src/simulator/faults/fault.js';
 import type { ServedPlan } from '../../src/simulator/plan/plan.js';
 import { at } from '../../src/simulator/scenarios/scenarios.js';
 import { namedScenario, servedScenario } from '../../src/simulator/scenarios/served-scenarios.js';
-import { takeRecoveringForWhole } from './durable-mutations.js';
+import { patchFacts, takeRecoveringForWhole } from './durable-mutations.js';
 import { all, patch, type Mutation } from './mutation.js';
 
 function twoLostDisks(seed: string): ServedPlan {
@@ -234,6 +234,16 @@ export const serveMutations: readonly Mutation[] = [
     }),
     seeds: 1,
     rules: ['durable-writes'],
+  },
+  {
+    name: 'five voters acknowledge as three do, because their master knows no list',
+    apply: () => patchFacts((facts) => (facts.replicas.length > 2 ? { ...facts, peers: [] } : facts)),
+    plan: (seed) => ({
+      ...servedScenario(seed, []),
+      trials: [at(0, 0, { kind: 'procedure', name: 'two failures while growing' })],
+    }),
+    seeds: 1,
+    rules: ['majority-serves'],
   },
   {
     name: 'a replica has no election timer',

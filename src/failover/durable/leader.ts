@@ -139,7 +139,7 @@ export class Leader {
   survivesFailure(nowMs: number, facts: ServerFacts): boolean {
     const record = this.#record;
     const isSettled = this.#isCommitted && record.former === null && this.member.proposal === null;
-    if (!isSettled || record.acknowledgements !== facts.acknowledgements || !haveOwnAddresses(record))
+    if (!isSettled || record.acknowledgements < facts.acknowledgements || !haveOwnAddresses(record))
       return false;
     const working = this.#present(facts.replicas, nowMs).filter(
       ({ introduction, countedOffset, hasSavedRecords }) =>

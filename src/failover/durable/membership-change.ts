@@ -138,7 +138,17 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
     if (isSpared) size--;
     else kept.push(member);
   }
-  return { acknowledgements, members: [...connected, ...kept] };
+  return { acknowledgements: acknowledgementsFor(size, facts), members: [...connected, ...kept] };
+}
+
+/**
+ * With too few acknowledgements for its size, a group needs more than a majority for an election. A listed group has so many
+ * voters only while its list changes, and a majority must serve then too.
+ */
+function acknowledgementsFor(size: number, facts: MembershipFacts): number {
+  const { acknowledgements, listedCount, replicas } = facts;
+  if (listedCount === Infinity) return acknowledgements;
+  return Math.max(acknowledgements, Math.min(Math.floor((size - 1) / 2), replicas.length));
 }
 
 function isSameMembership(a: Membership, b: Membership): boolean {

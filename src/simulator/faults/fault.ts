@@ -35,7 +35,7 @@ export const FOR_GOOD = Infinity;
 
 export const PROCEDURES = ['rolling restart', 'replacement', 'other size', 'new password'] as const;
 /** Only explicit plans for three members have these. */
-type ExplicitProcedure = 'one member and back' | 'failover to a hung member';
+type ExplicitProcedure = 'one member and back' | 'failover to a hung member' | 'two failures while growing';
 export type Procedure = (typeof PROCEDURES)[number] | ExplicitProcedure | MistakeName | ClientMistakeName;
 
 /** Ends a fault. */

@@ -52,6 +52,8 @@ export class Procedures {
         return this.shrinkToOneAndBack();
       case 'failover to a hung member':
         return this.failOverToHungMember();
+      case 'two failures while growing':
+        return this.failWhileGrowing();
       case 'new password':
         return this.rotatePassword();
       default:
@@ -187,6 +189,33 @@ export class Procedures {
       scene.violate('lasting-changes', `${heir} takes writes without an acknowledged user`);
     process?.resume();
     return scene.violations.length === 0;
+  }
+
+  /** `majority-serves`: the master and one of two new members die before the other members have the longer list. */
+  private failWhileGrowing(): boolean {
+    const { world, roster } = this;
+    const [staying, coming] = [roster.members, roster.newMachines(2)];
+    roster.members = [...staying, ...coming];
+    for (const host of coming) roster.start(host);
+    const areReady = (): boolean => roster.members.every((host) => world.isReady(host));
+    if (!this.expect('liveness', areReady, 'a new member is not ready')) return false;
+    const dead = [world.masters[0], coming[0]];
+    for (const host of dead) world.kill(host);
+    const alive = staying.filter((host) => !dead.includes(host));
+    const client = new ServedClient(world, `beside two dead at ${world.nowMs}`, () => alive);
+    client.password = roster.password;
+    const serves = this.expect(
+      'majority-serves',
+      () => client.acknowledged.size > 0,
+      'three of five take no write',
+    );
+    client.stop();
+    for (const host of dead) roster.start(host);
+    return (
+      serves &&
+      this.expect('liveness', areReady, 'a member does not return') &&
+      this.changeList(roster.members)
+    );
   }
 
   private changeList(members: readonly string[]): boolean {
