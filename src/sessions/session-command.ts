@@ -49,10 +49,12 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
       handler: (client, request) => void answerShare(client, request),
     },
     {
-      ...declare('share', 'Makes this connection a link for many clients.', 3, LINK_FLAGS),
-      handler: (client, request) => {
-        if (answerShare(client, request)) client.server.sharedLinks.share(client);
-      },
+      ...declare('share', 'Makes this connection a link for many clients.', 4, LINK_FLAGS),
+      handler: share,
+    },
+    {
+      ...declare('unshare', 'Ends a shared link that its proxy has given up.', 3, LINK_FLAGS),
+      handler: unshare,
     },
     {
       ...declare('watch', 'Asks for notices about the commands that may stall this server.', -4, [
@@ -145,6 +147,19 @@ function answerShare(client: Client, request: Request): boolean {
   if (error === null) reply.ok();
   else reply.error(error);
   return error === null;
+}
+
+function share(client: Client, request: Request): void {
+  const name = request.text(3);
+  if (!MARK.test(name)) client.reply.error('ERR syntax error');
+  else if (answerShare(client, request)) client.server.sharedLinks.share(client, name);
+}
+
+/** It needs no right, because only the proxy knows the name. */
+function unshare({ server, reply, needsAuthentication }: Client, request: Request): void {
+  if (needsAuthentication) return reply.error(NOAUTH);
+  reply.ok();
+  server.sharedLinks.unshare(request.text(2));
 }
 
 /** It needs no login, because it comes before the client's own and changes only this connection. */

@@ -48,6 +48,10 @@ export class FrameWriter {
     this.begin(number, Frame.Close, 0, 0);
   }
 
+  probe(): void {
+    this.begin(0, Frame.Probe, 0, 0);
+  }
+
   flush(): void {
     const { connection, buffer, length } = this;
     if (length === 0 || this.isHeld || connection.bufferedBytes > 0) return;

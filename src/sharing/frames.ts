@@ -12,6 +12,8 @@ export const enum Frame {
   Credit = 3,
   /** The sender has closed both directions. */
   Close = 4,
+  /** Has the number 0, because it is for the link itself. The side that has made the link sends it back. */
+  Probe = 5,
 }
 
 export const HEADER_BYTES = 8;
@@ -36,6 +38,7 @@ export interface FrameHandler {
   onDataFrame(number: number, bytes: Buffer, start: number, end: number): void;
   onCreditFrame(number: number, bytes: number): void;
   onCloseFrame(number: number): void;
+  onProbeFrame(): void;
   onInvalidFrame(problem: string): void;
 }
 
@@ -85,7 +88,9 @@ export class FrameReader {
     const word = view.getInt32(at + 4);
     const kind: Frame = word >>> 24;
     const size = word & 0xffffff;
-    if (number < 1 || number > LAST_NUMBER || !isValid(kind, size)) {
+    if (number === 0 && kind === Frame.Probe && size === 0) {
+      this.handler.onProbeFrame();
+    } else if (number < 1 || number > LAST_NUMBER || !isValid(kind, size)) {
       this.stop();
       this.handler.onInvalidFrame(`a frame has the number ${number}, the kind ${kind} and the size ${size}`);
     } else if (kind === Frame.Credit) {

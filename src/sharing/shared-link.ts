@@ -92,6 +92,11 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     return connection;
   }
 
+  probe(): void {
+    this.writer.probe();
+    this.scheduleFlush();
+  }
+
   flush(): void {
     this.isFlushScheduled = false;
     this.writer.flush();
@@ -153,6 +158,10 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
 
   onCloseFrame(number: number): void {
     this.find(number)?.onPeerGone(null);
+  }
+
+  onProbeFrame(): void {
+    if (this.owner.onOpened === null) this.probe();
   }
 
   onInvalidFrame(problem: string): void {

@@ -14,10 +14,12 @@ const SILENT_TICKS = 2;
 /** After a refusal, for example by a full server, clients get sockets of their own for this long. */
 const REFUSAL_MS = 5000;
 const LONGEST_ANSWER_BYTES = 4096;
+const NAME_DIGITS = 32;
 const OK = '+OK';
 
 export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   readonly onOpened = null;
+  private readonly name: string;
   private readonly link: SharedLink;
   private readonly connection: Connection;
   /** The replies to the login and to SESSION SHARE so far; null when frames have begun. */
@@ -36,6 +38,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
     private readonly server: WatchedServer,
   ) {
     const { platform, memory } = context;
+    this.name = platform.random.hex(NAME_DIGITS);
     this.connection = platform.network.connect(server.address, { writesDirectly: true }, this);
     this.link = new SharedLink(this.connection, platform.timers, memory, this);
   }
@@ -84,6 +87,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   }
 
   onLinkClosed(problem: string | null): void {
+    if (this.answers === null) this.server.unshare(this.name);
     if (problem !== null)
       this.context.log.warning(`Closing the shared link to ${this.server.name}: ${problem}`);
   }
@@ -122,7 +126,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
       password === undefined ? [] : [['AUTH', ...(username === undefined ? [] : [username]), password]];
     this.answers = '';
     this.answerCount = login.length + 1;
-    this.connection.write(encodeCommands([...login, ['SESSION', 'SHARE', '1']]));
+    this.connection.write(encodeCommands([...login, ['SESSION', 'SHARE', '1', this.name]]));
   }
 
   private readAnswers(text: string): void {

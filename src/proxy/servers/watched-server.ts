@@ -58,6 +58,8 @@ export class WatchedServer {
   private waitingForThisCheck: (() => void)[] = [];
   private waitingForNextCheck: (() => void)[] = [];
   private readonly deniedCommands = new Set<string>();
+  /** The names of the shared links whose end the server has not confirmed. */
+  private readonly endedLinks = new Set<string>();
 
   constructor(
     private readonly context: ProxyContext,
@@ -99,6 +101,15 @@ export class WatchedServer {
     this.connection?.ask(['CLIENT', 'UNBLOCK', String(clientId), 'ERROR'], (_error, reply) =>
       this.noteDenial('CLIENT UNBLOCK', reply, 'Blocked commands may get an error in a planned failover.'),
     );
+  }
+
+  /** Reports the end of a shared link. The server may not have seen it, and would keep all clients of the link. */
+  unshare(name: string): void {
+    if (this.isClosed) return;
+    this.endedLinks.add(name);
+    this.connection?.ask(['SESSION', 'UNSHARE', name], (_error, reply) => {
+      if (reply === 'OK') this.endedLinks.delete(name);
+    });
   }
 
   close(): void {
@@ -169,6 +180,7 @@ export class WatchedServer {
       if (reply instanceof ReplyError && reply.message.includes("'client|unblock'"))
         this.noteDenial('shared link', reply, 'Each client gets a link of its own, which costs more.');
     });
+    for (const name of this.endedLinks) this.unshare(name);
     this.loadScripts(connection, this.context.scripts.sources);
   }
 

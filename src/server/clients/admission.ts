@@ -36,6 +36,7 @@ export class Admission implements Gate {
     if (descriptor >= this.firstSpareDescriptor) return 'refuse';
     const isFull =
       clients.count - this.onProbation.size + clusterUsage().connections >= config.values.maxclients;
+    if (isFull) this.server.sharedLinks.probe();
     if (config.values['maxclients-exempt-users'] === '') return isFull ? 'refuse' : 'admit';
     return isFull || descriptor >= this.firstSpareDescriptor - this.reservedDescriptors
       ? 'probation'

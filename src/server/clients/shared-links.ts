@@ -2,7 +2,7 @@
  * The links that proxies share among their clients (src/sharing/). Each virtual connection on them is accepted like a real one, and
  * inherits nothing from the login of its link. A link itself is no client, so CLIENT KILL and `timeout` spare it.
  */
-import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import type { Connection, ConnectionHandler, Timer } from '../../platform/platform.js';
 import { encodeCommand } from '../../resp/command-writer.js';
 import { Request } from '../../resp/request.js';
 import { SharedLink, type SharedLinkOwner } from '../../sharing/shared-link.js';
@@ -17,11 +17,19 @@ import { addressOf } from './clients.js';
  * administrative, the login of a proxy has it, and earlier releases can read it in an ACL file.
  */
 const REQUIRED_COMMAND = encodeCommand(['CLIENT', 'UNBLOCK', '0']);
+/** The time for the answer to a probe is counted in steps, so that a stall of this server does not use it up. */
+const PROBE_STEPS = 6;
+const PROBE_STEP_MS = 500;
 
 export class SharedLinks {
   /** True while the frames of one read are executed. The short writes among them share an execution unit. */
   isReading = false;
   private readonly links = new Set<SharedLink>();
+  /** The connections of the links by the names that their proxies have given them, also before the first frame. */
+  private readonly named = new Map<string, Connection>();
+  /** The links that have sent nothing since the last probe. */
+  private readonly silent = new Set<SharedLink>();
+  private probing: Timer | null = null;
   private readonly unflushed: SharedLink[] = [];
   private isEndingTurn = false;
   /** The input of paused clients. Their windows limit it, as the kernel does for sockets. */
@@ -49,10 +57,34 @@ export class SharedLinks {
   }
 
   /** The next input of this client is frames. */
-  share(client: Client): void {
+  share(client: Client, name: string): void {
     const { connection } = client;
     if (connection === null) return;
-    connection.handler = new Entrance(client, () => this.add(connection, client.user));
+    const forget = (): void => void this.named.delete(name);
+    this.named.set(name, connection);
+    connection.handler = new Entrance(client, () => this.add(connection, client.user, forget), forget);
+  }
+
+  /** Ends a link that its proxy has given up, and the clients on it. */
+  unshare(name: string): void {
+    this.named.get(name)?.handler.onClose(null);
+  }
+
+  /** Called when the server is full. The clients of a dead link may hold the room that their proxy needs to report its end. */
+  probe(): void {
+    const { links, silent } = this;
+    if (this.probing !== null || links.size === 0) return;
+    for (const link of links) {
+      silent.add(link);
+      link.probe();
+    }
+    let steps = 0;
+    this.probing = this.server.platform.timers.every(PROBE_STEP_MS, () => {
+      if (++steps < PROBE_STEPS && silent.size > 0) return;
+      this.probing?.cancel();
+      this.probing = null;
+      for (const link of silent) link.onInvalidFrame('it does not answer, and the server is full');
+    });
   }
 
   /** Output from now on is written by {@link endTurn}. */
@@ -66,6 +98,7 @@ export class SharedLinks {
   }
 
   closeAll(): void {
+    this.probing?.cancel();
     for (const link of [...this.links]) {
       link.flush();
       link.onClose(null);
@@ -81,7 +114,7 @@ export class SharedLinks {
     return user.allowsEverything || (command !== undefined && acl.check(user, command, request, 0) === null);
   }
 
-  private add(connection: Connection, user: User): void {
+  private add(connection: Connection, user: User, onClosed: () => void): void {
     const { server } = this;
     const peer = addressOf(connection, 'remote');
     const owner: SharedLinkOwner = {
@@ -95,6 +128,8 @@ export class SharedLinks {
       },
       onLinkClosed: (problem) => {
         this.links.delete(link);
+        this.silent.delete(link);
+        onClosed();
         if (problem !== null) server.log.warning(`Closing the shared link of ${peer}: ${problem}`);
       },
     };
@@ -103,6 +138,7 @@ export class SharedLinks {
     connection.handler = {
       onConnect: () => undefined,
       onData: (chunk) => {
+        if (this.probing !== null) this.silent.delete(link);
         this.isReading = true;
         link.onData(chunk);
         this.isReading = false;
@@ -121,6 +157,7 @@ class Entrance implements ConnectionHandler {
   constructor(
     private readonly client: Client,
     private readonly onEntered: () => void,
+    private readonly onClosed: () => void,
   ) {}
 
   onConnect(): void {}
@@ -141,6 +178,7 @@ class Entrance implements ConnectionHandler {
   }
 
   onClose(): void {
+    this.onClosed();
     this.client.onClose();
   }
 }

@@ -139,6 +139,51 @@ it('a dead link is replaced for all its clients, and nothing runs twice', () => 
   expect(callAll('GET n')).toEqual(['6', '6', '6']);
 });
 
+it.each([
+  ['reset', 'room for a few', 4],
+  ['reset', 'no room', 0],
+  ['dropped', 'room for a few', 4],
+  ['dropped', 'no room', 0],
+])('a link that is %s without the server knowing leaves no clients there, with %s', (fault, _, room) => {
+  const { world, clients, callAll, links } = start(12);
+  const { network } = world.virtualWorld;
+  // Two clients stay idle. That leaves room for the two old sockets of the proxy itself, which only `tcp-keepalive` ends.
+  const [blocked, subscriber] = clients.splice(0, 4);
+  blocked.send('BLPOP list 0');
+  subscriber.call('SUBSCRIBE news');
+  clients[0].call(`CONFIG SET maxclients ${world.service(MASTER).server.clients.count + room}`);
+  callAll('GET k');
+  if (fault === 'reset') network.cut('proxy', MASTER, true);
+  else network.drop('proxy', MASTER);
+  expect(callAll('GET k')).toEqual(clients.map(() => null));
+  world.advance(1000);
+  expect([links.count, links.clientCount]).toEqual([1, 10]);
+  expect(clients[0].call('PUBSUB NUMSUB news')).toEqual(['news', 1]);
+  clients[0].call('RPUSH list a');
+  world.advance(50);
+  expect(blocked.replies).toEqual([['list', 'a']]);
+});
+
+it('a server with much room drops the clients of a link that its proxy has given up', () => {
+  const { world, callAll, links } = start(3);
+  callAll('GET k');
+  world.virtualWorld.network.cut('proxy', MASTER, true);
+  callAll('GET k');
+  expect([links.count, links.clientCount]).toEqual([1, 3]);
+});
+
+it('a full server keeps a link that is only idle', () => {
+  const { world, callAll } = start(2);
+  const ids = callAll('CLIENT ID');
+  callAll('CONFIG SET maxclients 2');
+  const { network } = world.virtualWorld.createProcess('late');
+  const owner = { onConnect: () => undefined, onClose: () => undefined };
+  new CommandLink(network, { host: world.address(MASTER), port: 6379 }, {}, owner).send(['PING'], null);
+  world.advance(5000);
+  expect(world.service(MASTER).server.statistics.rejectedConnections).toBe(1);
+  expect(callAll('CLIENT ID')).toEqual(ids);
+});
+
 it('the writes of a turn share one mark, from which the next master answers each client', () => {
   const { world, clients, callAll } = start(20);
   const { history } = world.service(MASTER).replication;

@@ -215,6 +215,7 @@ describe('frames', () => {
         chunk.subarray(start, end).forEach((byte) => (story += `${number}:${byte} `)),
       onCreditFrame: (number, size) => (story += `(credit ${number} ${size})`),
       onCloseFrame: (number) => (story += `(close ${number})`),
+      onProbeFrame: () => (story += '(probe)'),
       onInvalidFrame: (problem) => (story += `(invalid: ${problem})`),
     });
     for (let at = 0; at < bytes.length;) reader.read(bytes.subarray(at, (at += nextLength())));
