@@ -4,6 +4,7 @@ import type { Logger } from '../log/logger.js';
 import type { Platform } from '../platform/platform.js';
 import type { ProxyCounters } from './counters.js';
 import type { MemoryAccount } from './framing/byte-queue.js';
+import type { Pacer } from './links/pacer.js';
 import type { ScriptStore } from './script-store.js';
 import type { LinkPool } from './servers/link-pool.js';
 import type { Term } from './servers/watched-server.js';
@@ -23,6 +24,8 @@ export interface ProxyContext {
   readonly memory: MemoryAccount;
   readonly scripts: ScriptStore;
   readonly links: LinkPool;
+  /** Gives idle clients their turns to resume their sessions. */
+  readonly idleReturns: Pacer;
   /** Clients by the id that a server has told them. CLIENT TRACKING names a client by that id. */
   readonly clientsById: Map<number, TrackingPeer>;
   /** Servers that do not know the command SESSION. */

@@ -13,6 +13,7 @@ import type { ProxyContext, ProxyPlatform } from './context.js';
 import { newCounters, type ProxyCounters } from './counters.js';
 import { ProxyError } from './errors.js';
 import { FailureLog } from './failure-log.js';
+import { Pacer } from './links/pacer.js';
 import { TOO_MANY_CLIENTS } from './own-replies.js';
 import { ScriptStore } from './script-store.js';
 import { LinkPool } from './servers/link-pool.js';
@@ -56,9 +57,10 @@ export class Proxy {
     log: Logger,
     sentinelNetwork: Network = platform.network,
   ) {
+    const complete = withDefaults(settings);
     this.context = {
       platform,
-      settings: withDefaults(settings),
+      settings: complete,
       credentials: credentialsFromText(
         settings.masterUsername,
         settings.masterPassword,
@@ -66,9 +68,10 @@ export class Proxy {
       ),
       log,
       counters: this.counters,
-      memory: { usedBytes: 0 },
+      memory: { usedBytes: 0, plentyBytes: complete.maxTotalBytes / 16 },
       scripts: new ScriptStore(),
       links: new LinkPool(),
+      idleReturns: new Pacer(platform.timers),
       clientsById: new Map(),
       termsWithoutSessions: new WeakSet(),
     };

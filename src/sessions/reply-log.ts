@@ -22,6 +22,8 @@ export const ENTRY_HEADER_BYTES = 11;
 /** The memory of all sessions of a server. */
 export interface MemoryAccount {
   usedBytes: number;
+  /** The large buffer that was freed last. The next large reply takes it, because new memory costs more than the copy. */
+  spare: Buffer;
 }
 
 export class ReplyLog {
@@ -101,7 +103,9 @@ export class ReplyLog {
     this.start = this.end = 0;
     this.first = number;
     this.last = number - 1;
-    if (this.capacity > LARGEST_IDLE_BYTES) this.useBuffer(NO_BYTES);
+    if (this.capacity <= LARGEST_IDLE_BYTES) return;
+    this.account.spare = this.buffer;
+    this.useBuffer(NO_BYTES);
   }
 
   free(): void {
@@ -147,9 +151,15 @@ export class ReplyLog {
     if (this.end + bytes <= this.capacity) return;
     const { buffer, start, end, sizeBytes } = this;
     // Moving the entries is worth its time only if it frees much of the buffer.
-    if (2 * sizeBytes + bytes > this.capacity)
-      this.useBuffer(allocateBytes(2 * sizeBytes + bytes + SMALLEST_BYTES));
+    if (2 * sizeBytes + bytes > this.capacity) this.useBuffer(this.bufferFor(2 * sizeBytes + bytes));
     this.moveToStart(buffer, start, end);
+  }
+
+  private bufferFor(bytes: number): Buffer {
+    const { spare } = this.account;
+    if (spare.length < bytes || spare.length > 2 * bytes) return allocateBytes(bytes + SMALLEST_BYTES);
+    this.account.spare = NO_BYTES;
+    return spare;
   }
 
   private moveToStart(source: Buffer, start: number, end: number): void {

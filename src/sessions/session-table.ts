@@ -5,7 +5,7 @@
  * a session whose last number is behind the dataset.
  */
 import type { ConfigValues } from '../config/directives/index.js';
-import { viewOf } from '../resp/byte-ranges.js';
+import { NO_BYTES, viewOf } from '../resp/byte-ranges.js';
 import type { Progress, SessionState } from './records.js';
 import { ENTRY_HEADER_BYTES, type MemoryAccount } from './reply-log.js';
 import { Session } from './session.js';
@@ -20,6 +20,7 @@ type Limits = Pick<ConfigValues, 'session-max-reply-bytes' | 'session-max-memory
 
 export class SessionTable implements MemoryAccount {
   usedBytes = 0;
+  spare = NO_BYTES;
   /** Replies that were not kept because of a limit. */
   droppedReplies = 0;
   private readonly byId = new Map<string, Session>();
@@ -83,8 +84,9 @@ export class SessionTable implements MemoryAccount {
     this.usedBytes -= SESSION_BYTES;
   }
 
-  /** Frees the memory that sessions have kept for later replies, when more than half of the limit is used. */
+  /** Frees the spare buffer, and the memory that sessions have kept for later replies when more than half of the limit is used. */
   trim(): void {
+    this.spare = NO_BYTES;
     if (2 * this.usedBytes <= this.limits['session-max-memory']) return;
     for (const { replies } of this.byId.values()) replies.trim();
   }

@@ -3,12 +3,14 @@ import { allocateBytes, copyBytes } from '../../resp/byte-ranges.js';
 
 const NO_BYTES = allocateBytes(0);
 const FIRST_CAPACITY_BYTES = 1024;
-/** An empty queue frees a buffer above this size at once. Smaller buffers stay until {@link ByteQueue.trim}. */
+/** An empty queue frees a buffer above this size at once, unless there is plenty of memory. Other buffers stay until {@link ByteQueue.trim}. */
 const REUSED_CAPACITY_BYTES = 1024 * 1024;
 
 /** The memory that all queues of a proxy have allocated. */
 export interface MemoryAccount {
   usedBytes: number;
+  /** Up to this use, large buffers are kept too. New memory costs several times as much as the copy into it. */
+  readonly plentyBytes?: number;
 }
 
 export class ByteQueue {
@@ -35,7 +37,8 @@ export class ByteQueue {
     this.start += length;
     if (this.start < this.end) return;
     this.start = this.end = 0;
-    if (this.capacity > REUSED_CAPACITY_BYTES) this.free();
+    const { account } = this;
+    if (this.capacity > REUSED_CAPACITY_BYTES && account.usedBytes > (account.plentyBytes ?? 0)) this.free();
   }
 
   /** Frees the memory that a burst has left. */

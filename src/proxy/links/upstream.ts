@@ -31,6 +31,7 @@ type LinkState =
 const UNLINKED: LinkState = { phase: 'unlinked', leg: null };
 /** The master need not keep more replies than this until the client's next command or the next tick. */
 const UNCONFIRMED_BYTES = 32 * 1024;
+const CONFIRMATION_DELAY_MS = 10;
 const NO_IDENTITY = 'its login, database or another part of its state is in doubt';
 
 export interface UpstreamOwner {
@@ -53,9 +54,14 @@ export class Upstream implements LegOwner, SetupOwner {
   /** Why the last link has ended. */
   private problem = '';
   private hasBeenReady = false;
+  private confirmation: Timer | null = null;
   private readonly session: ProxySession;
   private readonly patience: Patience;
   private readonly maySend = (): boolean => this.usableLeg !== null;
+  /** An idle client that has written asks for its session, so that a loss of its writes is noticed. */
+  private readonly returnIdle = (): void => {
+    if (this.state.phase === 'unlinked') this.connect();
+  };
 
   constructor(
     private readonly conversation: Conversation,
@@ -100,7 +106,7 @@ export class Upstream implements LegOwner, SetupOwner {
     if (queue.sent < queue.tail || queue.settled.size > 0) this.usableLeg?.sendCommands(this.maySend);
     const leg = this.usableLeg;
     if (leg !== null) {
-      if (leg.link.receivedBytes > UNCONFIRMED_BYTES) this.session.confirmIfIdle(leg.link);
+      if (leg.link.receivedBytes > UNCONFIRMED_BYTES) this.confirmSoon(leg);
       return;
     }
     if (this.state.phase === 'tunnel') return this.state.leg.link.output.flush();
@@ -120,7 +126,7 @@ export class Upstream implements LegOwner, SetupOwner {
     if (state.leg?.isOrphaned === true) this.lose('it has restarted');
     else if (state.phase === 'preparing') state.leg.watch.tick('setup');
     else if (state.phase === 'inquiring') state.inquiry.advance();
-    else if (state.leg === null) this.session.checkOverdue();
+    else if (state.leg === null) this.awaitReturn();
     else if (state.phase !== 'tunnel') state.leg.tick();
   }
 
@@ -163,6 +169,7 @@ export class Upstream implements LegOwner, SetupOwner {
     const { leg } = this.state;
     if (leg !== null) this.session.end(leg.link);
     leg?.link.close();
+    this.confirmation?.cancel();
     this.enter({ phase: 'closed', leg: null });
     this.patience.reset();
   }
@@ -287,13 +294,29 @@ export class Upstream implements LegOwner, SetupOwner {
   /** An idle client gets a new link only with its next command, so that a new master is not flooded with connections. */
   private get needsLink(): boolean {
     const { conversation } = this;
-    if (!this.hasBeenReady || this.lost !== null || this.session.isOverdue) return true;
+    if (!this.hasBeenReady || this.lost !== null) return true;
     return hasCommands(conversation) || isListening(conversation);
+  }
+
+  private awaitReturn(): void {
+    if (this.session.hasWrites) this.conversation.context.idleReturns.add(this.returnIdle);
+  }
+
+  /** A client that has all its replies probably sends its next command soon, and a confirmation with it costs no write. */
+  private confirmSoon({ link, isDrained }: Leg): void {
+    if (!isDrained) return this.session.confirmIfIdle(link);
+    if (!this.session.isAttached) return;
+    this.confirmation ??= this.conversation.context.platform.timers.after(CONFIRMATION_DELAY_MS, () => {
+      const leg = this.usableLeg;
+      this.confirmation = null;
+      if (leg !== null) this.session.confirmIfIdle(leg.link);
+    });
   }
 
   private enter(next: LinkState): void {
     const { state } = this;
     this.state = next;
+    this.conversation.context.idleReturns.remove(this.returnIdle);
     if (state.phase === 'inquiring') state.inquiry.cancel();
     else if (state.phase === 'resting') state.timer.cancel();
     else if (state.phase === 'holding' || state.phase === 'leaving') state.drain.cancel();

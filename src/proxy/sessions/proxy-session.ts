@@ -32,8 +32,6 @@ const CONFIRM_HEAD = '*3\r\n$7\r\nSESSION\r\n$7\r\nCONFIRM\r\n';
 export class ProxySession {
   /** Whether writes can be sent without a look at the session. */
   admitsWrites = false;
-  /** Whether the client needs a link although it has no command, so that a loss of its writes is noticed. */
-  isOverdue = false;
 
   /** It is kept after the end of its link, until the outcome of the commands does not matter any more. */
   private opened: { readonly token: string; readonly term: Term } | null = null;
@@ -163,9 +161,9 @@ export class ProxySession {
     this.retryAtMs = 0;
   }
 
-  /** Called once a second while there is no link. Clients with commands have had their turn at a new master by then. */
-  checkOverdue(): void {
-    this.isOverdue = this.writes > 0;
+  /** Whether a new master may lack writes that the client has got replies for. */
+  get hasWrites(): boolean {
+    return this.writes > 0;
   }
 
   /** The command that asks a new link for the outcome; null without a session. */
@@ -180,7 +178,6 @@ export class ProxySession {
     const { opened, sentEnd } = this;
     if (opened === null) return null;
     const outcome = parseOutcome(reply);
-    this.isOverdue = false;
     if (outcome !== null && outcome.writes < this.writes) this.reportLoss(link, this.writes - outcome.writes);
     this.writes = 0;
     return {
@@ -255,7 +252,7 @@ export class ProxySession {
   private reset(): void {
     this.opened = null;
     this.phase = 'detached';
-    this.admitsWrites = this.isOverdue = false;
+    this.admitsWrites = false;
     this.writes = 0;
   }
 }

@@ -11,9 +11,9 @@ async function startProgram(pool, commandAt) {
   return program;
 }
 
-export function startProxy(pool, group) {
+export function startProxy(pool, group, program = executablePath('vedette')) {
   const sentinels = group.sentinels.flatMap(({ address }) => ['--sentinel', `127.0.0.1:${address.port}`]);
-  return startProgram(pool, (port) => [executablePath('vedette'), 'proxy', ...sentinels, '--port', port]);
+  return startProgram(pool, (port) => [program, 'proxy', ...sentinels, '--port', port]);
 }
 
 export function startClusterProxy(pool, { nodes: [{ address }] }) {

@@ -4,6 +4,7 @@ import { CommandQueue } from '../../../src/proxy/state/command-queue.js';
 import { withServerCursor, withTaggedCursor } from '../../../src/proxy/commands/cursors.js';
 import { Kind } from '../../../src/proxy/commands/kinds.js';
 import { withRemainingTimeout } from '../../../src/proxy/commands/timeouts.js';
+import { ByteQueue } from '../../../src/proxy/framing/byte-queue.js';
 import { argumentsOf } from '../../../src/proxy/framing/command-scanner.js';
 import { ReplyScanner } from '../../../src/proxy/framing/reply-scanner.js';
 import { encodeRequest, parseReply } from '../../support/resp.js';
@@ -13,6 +14,18 @@ function queueOf(bytes: Buffer, pieceBytes = bytes.length): CommandQueue {
   for (let at = 0; at < bytes.length; at += pieceBytes) queue.append(bytes.subarray(at, at + pieceBytes));
   return queue;
 }
+
+it('a queue keeps a large buffer for the next value only while there is plenty of memory', () => {
+  const account = { usedBytes: 0, plentyBytes: 3e6 };
+  const queues = [new ByteQueue(account), new ByteQueue(account)];
+  for (const queue of queues) {
+    queue.append(Buffer.alloc(1e6), 0, 1e6);
+    queue.drop(1e6);
+  }
+  expect(queues.map(({ buffer }) => buffer.length > 0)).toEqual([true, false]);
+  queues[0].trim();
+  expect(account.usedBytes).toBe(0);
+});
 
 describe('commands', () => {
   const input = Buffer.concat([

@@ -184,6 +184,31 @@ it('a full server keeps a link that is only idle', () => {
   expect(callAll('CLIENT ID')).toEqual(ids);
 });
 
+it('idle clients resume at a new master a few at a time, and one with a command passes them', () => {
+  const { world, clients, callAll } = start(60);
+  const { sharedLinks } = world.service(REPLICA).server;
+  callAll('INCR n');
+  world.advance(20);
+  world.losePower(MASTER);
+  world.until(() => sharedLinks.clientCount > 0);
+  expect(clients[59].call('INCR n')).toBe(61);
+  expect(sharedLinks.clientCount).toBeLessThan(40);
+  world.until(() => sharedLinks.clientCount === 60);
+});
+
+it('a large reply is confirmed with the next command, or soon without one', () => {
+  const { world, clients } = start(1);
+  const { statistics } = world.service(MASTER).server;
+  const memoryBytes = (): number =>
+    Number(/sessions_memory:(\d+)/.exec(world.call(MASTER, 'INFO', 'sessions') as string)![1]);
+  clients[0].call('SETRANGE k 50000 x');
+  const before = statistics.totalReadsProcessed;
+  for (let count = 0; count < 20; count++) clients[0].call('GET k');
+  expect(statistics.totalReadsProcessed - before).toBeLessThan(35);
+  world.advance(20);
+  expect(memoryBytes()).toBeLessThan(1000);
+});
+
 it('the writes of a turn share one mark, from which the next master answers each client', () => {
   const { world, clients, callAll } = start(20);
   const { history } = world.service(MASTER).replication;
