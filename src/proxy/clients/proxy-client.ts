@@ -9,7 +9,7 @@ import type { StalledCommand } from '../../failover/stalled-command.js';
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import { Kind, kindWithoutArguments } from '../commands/kinds.js';
 import { RefusalJudge } from '../commands/refusals.js';
-import { exceedsLimits, type ProxyContext } from '../context.js';
+import { exceedsLimits, SMALL_BYTES, type ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
 import type { Leg } from '../links/leg.js';
 import { Upstream, type UpstreamOwner } from '../links/upstream.js';
@@ -183,6 +183,7 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
     const { queue, upstream, context } = this;
     const limitBytes = context.settings.maxClientBytes;
     if (queue.settled.size > 0 && queue.isEmpty) queue.dropPartial();
+    if (queue.neededBytes > SMALL_BYTES && queue.isEmpty) upstream.usableLeg?.checkLogin();
     if (queue.neededBytes <= limitBytes && !this.isOverLimit) return queue.entryBytes > MAX_ENTRY_BYTES;
     if (queue.isEmpty && queue.settled.size > 0) return false;
     if (upstream.hasNoServer) {

@@ -1,5 +1,6 @@
 /** One link with the parts that live and end with it. Nothing here refers to another link of the client. */
 import { Kind } from '../commands/kinds.js';
+import { errorTextOf } from '../framing/reply-scanner.js';
 import { blameFor } from '../in-flight/blame.js';
 import type { LostLink } from '../in-flight/settlement.js';
 import type { WatchedServer } from '../servers/watched-server.js';
@@ -19,6 +20,7 @@ export class Leg {
   readonly sender: Sender;
   readonly inspector: Inspector;
   readonly watch: LinkWatch;
+  private hasCheckedLogin = false;
 
   constructor(
     private readonly conversation: Conversation,
@@ -80,6 +82,16 @@ export class Leg {
       replies.deliverSettled();
       this.link.reader.lookAtNextReply();
     }
+  }
+
+  /** Called while a large command arrives and none is in flight. A server refuses it at its start if the client has to log in. */
+  checkLogin(): void {
+    const { queue, state } = this.conversation;
+    if (this.hasCheckedLogin || state.login !== null || this.session.isAttached) return;
+    this.hasCheckedLogin = true;
+    this.sender.ping((reply) => {
+      if (errorTextOf(reply).startsWith('NOAUTH')) queue.protocolError ??= 'unauthenticated bulk length';
+    });
   }
 
   /** Ends the blocking command with an error, which proves that it has taken nothing. */

@@ -7,6 +7,8 @@ import { judgeSilence, NO_SUSPICION, type Expectation } from './verdicts.js';
 const REST_TICKS = 2;
 /** A server may drop a slow client this long before the proxy reads up to the end of its link. */
 const SLOW_TICKS = 3;
+/** A command may wait behind the bytes of others on a shared link. The wait has a limit, because only one direction may work. */
+const MOST_QUEUED_TICKS = 60;
 
 export class LinkWatch {
   /** The seconds without input. */
@@ -48,6 +50,10 @@ export class LinkWatch {
     }
   }
 
+  private get mayBeQueued(): boolean {
+    return this.link.carrier?.isMoving === true && this.quietTicks < MOST_QUEUED_TICKS;
+  }
+
   private ask(expected: Expectation): void {
     const { link } = this;
     this.isAsking = true;
@@ -55,7 +61,9 @@ export class LinkWatch {
       this.isAsking = false;
       if (link.isClosed || link.hasHeard || link.isPaused || this.quietTicks === 0) return;
       const judged = judgeSilence(this.suspicion, sighting, expected);
-      if (judged === 'dead') return this.onDead();
+      if (judged === 'dead') return this.mayBeQueued ? undefined : this.onDead();
+      const { input } = this.suspicion;
+      if (sighting.is === 'open' && input !== null && sighting.input !== input) link.carrier?.noteArrival();
       this.suspicion = judged;
       if (sighting.is === 'waiting') this.restTicks = REST_TICKS;
     });

@@ -34,7 +34,7 @@ export class Patience {
 
   /** @param head the number of the oldest command without a reply */
   onLinkLost(head: number): void {
-    if (head !== this.headAtLoss || this.nowMs() - this.readyAtMs > STABLE_MS) {
+    if (this.hasProgressed(head)) {
       this.attempts = 0;
       if (this.readyAtMs !== Infinity) this.stopWaiting();
     }
@@ -43,8 +43,15 @@ export class Patience {
     this.attempts++;
   }
 
-  startWaiting(): void {
+  /** The link that was held takes commands again. */
+  onHoldEnded(): void {
+    this.cancelDeadline();
+  }
+
+  /** @param head as for {@link onLinkLost} */
+  startWaiting(head: number): void {
     if (this.deadline !== null) return;
+    if (this.readyAtMs !== Infinity && this.hasProgressed(head)) this.stopWaiting();
     const { platform, settings } = this.context;
     this.waitingSinceMs ??= this.nowMs();
     const remainingMs = Math.max(0, this.waitingSinceMs + settings.maxWaitMs - this.nowMs());
@@ -56,9 +63,13 @@ export class Patience {
     this.attempts = 0;
   }
 
-  private stopWaiting(): void {
+  stopWaiting(): void {
     this.waitingSinceMs = null;
     this.cancelDeadline();
+  }
+
+  private hasProgressed(head: number): boolean {
+    return head !== this.headAtLoss || this.nowMs() - this.readyAtMs > STABLE_MS;
   }
 
   private cancelDeadline(): void {

@@ -123,12 +123,12 @@ export class Sender {
   }
 
   /** Makes the server owe a reply, so that a dead link shows. No command is in flight. */
-  ping(): void {
+  ping(onReply: (reply: Buffer) => void = () => undefined): void {
     const { queue, state } = this.conversation;
     // The command would be queued, be shown to a monitor, or use up CLIENT CACHING.
     if (state.transaction !== null || state.isMonitor || state.caching?.number === queue.sent) return;
     if (!queue.isKept(queue.sent) || !queue.isEmpty) return;
-    this.link.request(PING, queue.sent, () => undefined);
+    this.link.request(PING, queue.sent, onReply);
     this.session.noteOwnCommand();
     this.link.output.flush();
   }

@@ -114,7 +114,8 @@ export class Upstream implements LegOwner, SetupOwner {
     if (this.state.phase === 'leaving' && this.state.leg.isDrained) this.lose('the client has left it');
     const { phase } = this.state;
     if (phase === 'closed' || phase === 'leaving') return;
-    if (hasCommands(this.conversation)) this.patience.startWaiting();
+    if (hasCommands(this.conversation)) this.patience.startWaiting(queue.head);
+    else this.patience.stopWaiting();
     if (phase === 'unlinked' && this.needsLink) this.connect();
   }
 
@@ -351,7 +352,10 @@ export class Upstream implements LegOwner, SetupOwner {
     const { state } = this;
     if (state.phase !== 'ready' && state.phase !== 'holding') return;
     const { leg } = state;
-    if (verdict === 'use') return this.enter({ phase: 'ready', leg });
+    if (verdict === 'use') {
+      if (!leg.isRefused) this.patience.onHoldEnded();
+      return this.enter({ phase: 'ready', leg });
+    }
     if (verdict === 'hold' && state.phase === 'holding') return;
     const drain = new Drain(this.conversation, leg, verdict === 'leave', this.owner);
     this.enter({ phase: verdict === 'hold' ? 'holding' : 'leaving', leg, drain });

@@ -11,6 +11,8 @@ export const KEEP_ALIVE_SECONDS = 6;
 const IDLE_TICKS = 5;
 /** A link is taken for dead with one of its connections if it has been silent this long itself. */
 const SILENT_TICKS = 2;
+/** A connection is silent for longer than this before it is taken for dead. */
+const MOVING_TICKS = 3;
 /** After a refusal, for example by a full server, clients get sockets of their own for this long. */
 const REFUSAL_MS = 5000;
 const LONGEST_ANSWER_BYTES = 4096;
@@ -31,6 +33,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   private isRetired = false;
   private idleTicks = 0;
   private silentTicks = 0;
+  private stillTicks = Infinity;
   private readonly flush = (): void => this.link.flush();
 
   constructor(
@@ -49,6 +52,11 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
 
   get takesConnections(): boolean {
     return !this.isRetired && !this.link.isClosed && !this.link.isExhausted;
+  }
+
+  /** Whether bytes have crossed the link in the last seconds. */
+  get isMoving(): boolean {
+    return this.stillTicks <= MOVING_TICKS;
   }
 
   /** Whether the server has refused this link a moment ago. */
@@ -70,9 +78,15 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
     if (this.silentTicks >= SILENT_TICKS) this.close('the link is dead');
   }
 
+  /** The server has said that it has received further bytes. */
+  noteArrival(): void {
+    this.stillTicks = 0;
+  }
+
   /** Called each second. */
   tick(): void {
     this.silentTicks++;
+    this.stillTicks++;
     this.idleTicks = this.link.size === 0 ? this.idleTicks + 1 : 0;
     if (this.idleTicks > (this.isRetired ? 0 : IDLE_TICKS)) this.close('the link has no clients');
   }
@@ -100,7 +114,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   }
 
   onData(chunk: Buffer): void {
-    this.silentTicks = 0;
+    this.silentTicks = this.stillTicks = 0;
     if (this.answers === null) this.link.onData(chunk);
     else this.readAnswers(this.answers + chunk.latin1Slice());
   }

@@ -8,6 +8,7 @@ import { Proxy } from '../../../src/proxy/proxy.js';
 import { SessionTable } from '../../../src/sessions/session-table.js';
 import { applySharedMark } from '../../../src/sessions/shared-mark.js';
 import { parseRecord } from '../../../src/sessions/records.js';
+import type { VirtualConnection } from '../../../src/sharing/virtual-connection.js';
 import {
   MASTER_NAME,
   SENTINEL_PORT,
@@ -45,7 +46,7 @@ class TestClient {
   }
 }
 
-function start(count: number, lines: string[] = [], login = {}) {
+function start(count: number, lines: string[] = [], further = {}) {
   const world = new SimulatedSentinels({ latency: 0.5 });
   world.startServer(MASTER, null, lines);
   world.startServer(REPLICA, MASTER, lines);
@@ -55,7 +56,7 @@ function start(count: number, lines: string[] = [], login = {}) {
   const log = createLogger({ platform, level: 'warning', file: '', role: 'P', format: 'redis' });
   const sentinels = [{ host: world.address('sentinel-1'), port: SENTINEL_PORT }];
   const settings = { sentinels, name: MASTER_NAME, host: '0.0.0.0', port: 6380, protectedMode: false };
-  const proxy = new Proxy(platform, { ...settings, ...login }, log);
+  const proxy = new Proxy(platform, { ...settings, ...further }, log);
   proxy.start(() => undefined);
   world.until(() => proxy.master !== null);
   const clients = Array.from({ length: count }, (_, at) => new TestClient(world, `client-${at}`));
@@ -207,6 +208,64 @@ it('a large reply is confirmed with the next command, or soon without one', () =
   expect(statistics.totalReadsProcessed - before).toBeLessThan(35);
   world.advance(20);
   expect(memoryBytes()).toBeLessThan(1000);
+});
+
+it('a command that waits behind the upload of another client is not on a dead link', () => {
+  const { world, clients, callAll } = start(2);
+  callAll('INCR n');
+  const ids = callAll('CLIENT ID');
+  const { connection } = world.service(MASTER).server.clients.find(ids[0] as number)!;
+  const { handler } = (connection as VirtualConnection).link.connection;
+  const deliver = handler.onData.bind(handler);
+  let queued = Buffer.alloc(0);
+  handler.onData = (chunk) => void (queued = Buffer.concat([queued, chunk]));
+  clients[0].send(`SET k ${'x'.repeat(20_000)}`);
+  world.advance(20);
+  clients[1].send('INCR n');
+  for (; queued.length > 0; world.advance(500)) {
+    deliver(queued.subarray(0, 1000));
+    queued = queued.subarray(1000);
+  }
+  handler.onData = deliver;
+  expect(clients.map(({ replies }) => replies.shift())).toEqual(['OK', 3]);
+  expect(callAll('CLIENT ID')).toEqual(ids);
+});
+
+it.each([false, true])('a hold that has ended leaves no deadline; after an earlier wait: %s', (hasWaited) => {
+  const { world, clients, callAll } = start(1, [], { maxWaitMs: 4000 });
+  const [client] = clients;
+  callAll('INCR n');
+  if (hasWaited) world.virtualWorld.network.cut('proxy', MASTER);
+  callAll('INCR n');
+  world.advance(2000);
+  const { pubsub } = world.member('sentinel-1').service!.server;
+  pubsub.publish('+try-failover', `master ${MASTER_NAME} ${world.address(MASTER)} 6379`);
+  world.advance(20);
+  client.send('INCR n');
+  client.send('BLPOP list 0');
+  world.advance(1000);
+  expect(client.replies).toEqual([]);
+  world.advance(5000);
+  expect(client.replies).toEqual([3]);
+});
+
+it('the proxy does not collect a large command of a client that has to log in', () => {
+  const { world, clients } = start(1, ['user proxy on >secret +@all'], PROXY_LOGIN);
+  clients[0].call('CONFIG SET requirepass word');
+  let received = '';
+  const connection = world.virtualWorld.createProcess('late').network.connect(
+    { host: world.address('proxy'), port: 6380 },
+    {},
+    {
+      onConnect: () => connection.write(Buffer.from('*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1000000\r\n')),
+      onData: (chunk) => (received += String(chunk)),
+      onDrain: () => undefined,
+      onEnd: () => (received += 'end'),
+      onClose: () => undefined,
+    },
+  );
+  world.advance(50);
+  expect(received).toBe('-ERR Protocol error: unauthenticated bulk length\r\nend');
 });
 
 it('the writes of a turn share one mark, from which the next master answers each client', () => {
