@@ -1,5 +1,6 @@
 /** Deliberate faults in the sessions that a master keeps for a proxy. */
 import type { Client } from '../../src/server/clients/client.js';
+import { SharedLinks } from '../../src/server/clients/shared-links.js';
 import type { Server } from '../../src/server/server.js';
 import { Recorder } from '../../src/sessions/recorder.js';
 import { Sessions } from '../../src/sessions/sessions.js';
@@ -10,7 +11,7 @@ import { asDurable } from '../../src/simulator/scenarios/durable-scenarios.js';
 import { at, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
 import type { Command } from '../../src/server/dispatch/command.js';
 import type { Session } from '../../src/sessions/session.js';
-import { patch, type Mutation } from './mutation.js';
+import { all, patch, type Mutation } from './mutation.js';
 
 function proxyPlan(seed: string, faults: readonly Fault[]): Plan {
   const plan = asDurable(sentinelScenario(seed, faults, { downAfterMs: 300 }), 1);
@@ -47,17 +48,21 @@ export const sessionMutations: readonly Mutation[] = [
   {
     name: 'SESSION RESUME leaves the old connection open',
     apply: () =>
-      patch(
-        Sessions,
-        'resume',
-        (original) =>
-          function (this: Sessions, client: Client, token, received) {
-            const older = [...client.server.clients.all()].filter(({ session }) => session !== null);
-            for (const other of older) other.close = () => undefined;
-            const outcome = original.call(this, client, token, received);
-            for (const other of older) Reflect.deleteProperty(other, 'close');
-            return outcome;
-          },
+      all(
+        // The report of the link's end would close the connection too, but it may come late, and a socket has none.
+        patch(SharedLinks, 'unshare', () => () => undefined),
+        patch(
+          Sessions,
+          'resume',
+          (original) =>
+            function (this: Sessions, client: Client, token, received) {
+              const older = [...client.server.clients.all()].filter(({ session }) => session !== null);
+              for (const other of older) other.close = () => undefined;
+              const outcome = original.call(this, client, token, received);
+              for (const other of older) Reflect.deleteProperty(other, 'close');
+              return outcome;
+            },
+        ),
       ),
     plan: (seed) => proxyPlan(seed, COMMANDS_OVERTAKEN),
     seeds: 1,
