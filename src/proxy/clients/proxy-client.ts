@@ -26,6 +26,8 @@ import { TrackingPeer } from '../state/tracking.js';
 export const KEEP_ALIVE_SECONDS = 300;
 /** The memory for the entries of commands whose bytes are forgotten: about seven million commands. */
 const MAX_ENTRY_BYTES = 64 * 1024 * 1024;
+/** A client that has left replies unread for so many ticks may be stuck in its own write. */
+const STUCK_TICKS = 2;
 
 export class ProxyClient implements ConnectionHandler, UpstreamOwner {
   private readonly queue: CommandQueue;
@@ -41,6 +43,7 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
   private isPaused = false;
   /** The replies that the connection holds, as they are counted in the proxy's memory. */
   private unreadBytes = 0;
+  private slowTicks = 0;
 
   constructor(
     private readonly context: ProxyContext,
@@ -101,6 +104,7 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
   }
 
   onDrain(): void {
+    this.slowTicks = 0;
     this.advance();
   }
 
@@ -134,6 +138,7 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
   /** Called each second: frees the memory that a burst has left, and checks the link. */
   tick(): void {
     if (this.isClosed) return;
+    if (this.isSlow) this.slowTicks++;
     this.queue.trim();
     this.output.trim();
     this.upstream.tick();
@@ -220,13 +225,23 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
     const hasTooMuch = unreadBytes > 0 && exceedsLimits(context, unreadBytes);
     // The replies of a server that is being left are fetched while they can be had.
     const isDraining = unreadBytes > 0 && (phase === 'holding' || phase === 'leaving');
-    leg?.link.setPaused(isDraining ? hasTooMuch : unreadBytes > 0 && phase !== 'preparing');
+    const mayPause = isDraining ? hasTooMuch : unreadBytes > 0 && phase !== 'preparing';
+    leg?.link.setPaused(mayPause && !(isFull && this.mustReadAhead));
     const isPaused =
       isFull || (leg !== null && leg.link.bufferedBytes > 0) || (hasTooMuch && this.queue.isEmpty);
     if (isPaused === this.isPaused) return;
     this.isPaused = isPaused;
     if (isPaused) connection.pause();
     else connection.resume();
+  }
+
+  /**
+   * The commands that fill the queue wait for a reply, for example that of a blocking command. A client that reads only after its whole
+   * pipeline would wait for ever, so the proxy takes the replies up to there. Half of its memory stays for the others.
+   */
+  private get mustReadAhead(): boolean {
+    const { memory, settings } = this.context;
+    return this.slowTicks >= STUCK_TICKS && 2 * memory.usedBytes < settings.maxTotalBytes;
   }
 
   private countUnread(bytes: number): void {

@@ -139,3 +139,17 @@ test(
     expect(missingBytes).toBe(0);
   },
 );
+
+test('a client can write a large pipeline with a blocking command before it reads', async () => {
+  const { proxy } = await start();
+  await new RawClient(proxy.port).call('PING');
+  const bulk = `$100000\r\n${'x'.repeat(100_000)}\r\n`;
+  const half = `*2\r\n$4\r\nECHO\r\n${bulk}`.repeat(200);
+  const client = connect(proxy.port, '127.0.0.1').pause();
+  onTestFinished(() => void client.destroy());
+  await new Promise((resolve) => client.write(`${half}BLPOP none 0.01\r\n${half}QUIT\r\n`, resolve));
+  let missingBytes = 400 * bulk.length + '*-1\r\n+OK\r\n'.length;
+  client.on('data', (chunk) => (missingBytes -= chunk.length)).resume();
+  await once(client, 'close');
+  expect(missingBytes).toBe(0);
+});
