@@ -1,10 +1,10 @@
 /** Collects the frames of a shared link, and writes them together. */
 import type { Connection } from '../platform/platform.js';
 import { allocateBytes, copyBytes, NO_BYTES, writeLatin1 } from '../resp/byte-ranges.js';
-import { Frame, HEADER_BYTES, writeHeader } from './frames.js';
+import { Frame, HEADER_BYTES, LONGEST_DATA_BYTES, writeHeader } from './frames.js';
 
 /** More than this is written without waiting for the end of the turn. */
-const BATCH_BYTES = 128 * 1024;
+const BATCH_BYTES = 2 * (HEADER_BYTES + LONGEST_DATA_BYTES);
 /** While the peer takes nothing, short frames have room of their own, so that they pass the large values which wait. */
 const SHORT_FRAME_BYTES = 4096;
 const CONGESTED_BATCH_BYTES = 2 * BATCH_BYTES;

@@ -176,9 +176,9 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     this.owner.onOutput();
   }
 
-  /** A connection that writes twice in a row is probably the only busy one, and has no batch to wait for. */
+  /** A connection that writes twice in a row is probably the only busy one, and does not wait unless a batch has begun. */
   onWritten({ number }: VirtualConnection): void {
-    if (number === this.lastWriter) this.writer.flush();
+    if (number === this.lastWriter && !this.isFlushScheduled) this.writer.flush();
     else this.scheduleFlush();
     this.lastWriter = number;
   }

@@ -341,6 +341,7 @@ export class Upstream implements LegOwner, SetupOwner {
     if (purpose !== null && lane?.outlasts(purpose) !== true)
       return this.abandon(`${server.name} has ended its connection: ${purpose}`);
     const delayMs = route.verdictOn(server) === 'leave' ? 0 : this.patience.retryDelayMs;
+    if (delayMs === 0 && !this.needsLink) return this.enter(UNLINKED);
     const wake = (): void => {
       this.enter(UNLINKED);
       this.owner.advance();

@@ -106,7 +106,7 @@ describe('virtual connections', () => {
     const pair = new Pair();
     const ends = Array.from({ length: 20 }, () => pair.open());
     const before = pair.pipes[0].writes;
-    for (const [near] of ends) near.connection.write(Buffer.from('PING'));
+    for (const [near] of ends) for (const text of ['PI', 'NG']) near.connection.write(Buffer.from(text));
     pair.run();
     expect(pair.pipes[0].writes - before).toBe(1);
     expect(ends.map(([, far]) => String(far.received))).toEqual(ends.map(() => 'PING'));
