@@ -92,6 +92,11 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     return connection;
   }
 
+  probe(): void {
+    this.writer.probe();
+    this.scheduleFlush();
+  }
+
   flush(): void {
     this.isFlushScheduled = false;
     this.writer.flush();
@@ -155,6 +160,10 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     this.find(number)?.onPeerGone(null);
   }
 
+  onProbeFrame(): void {
+    if (this.owner.onOpened === null) this.probe();
+  }
+
   onInvalidFrame(problem: string): void {
     this.close(new Error(`the shared link is broken: ${problem}`), problem);
   }
@@ -167,9 +176,9 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     this.owner.onOutput();
   }
 
-  /** A connection that writes twice in a row is probably the only busy one, and has no batch to wait for. */
+  /** A connection that writes twice in a row is probably the only busy one, and does not wait unless a batch has begun. */
   onWritten({ number }: VirtualConnection): void {
-    if (number === this.lastWriter) this.writer.flush();
+    if (number === this.lastWriter && !this.isFlushScheduled) this.writer.flush();
     else this.scheduleFlush();
     this.lastWriter = number;
   }

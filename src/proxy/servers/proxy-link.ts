@@ -11,13 +11,17 @@ export const KEEP_ALIVE_SECONDS = 6;
 const IDLE_TICKS = 5;
 /** A link is taken for dead with one of its connections if it has been silent this long itself. */
 const SILENT_TICKS = 2;
+/** A connection is silent for longer than this before it is taken for dead. */
+const MOVING_TICKS = 3;
 /** After a refusal, for example by a full server, clients get sockets of their own for this long. */
 const REFUSAL_MS = 5000;
 const LONGEST_ANSWER_BYTES = 4096;
+const NAME_DIGITS = 32;
 const OK = '+OK';
 
 export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   readonly onOpened = null;
+  private readonly name: string;
   private readonly link: SharedLink;
   private readonly connection: Connection;
   /** The replies to the login and to SESSION SHARE so far; null when frames have begun. */
@@ -29,6 +33,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   private isRetired = false;
   private idleTicks = 0;
   private silentTicks = 0;
+  private stillTicks = Infinity;
   private readonly flush = (): void => this.link.flush();
 
   constructor(
@@ -36,6 +41,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
     private readonly server: WatchedServer,
   ) {
     const { platform, memory } = context;
+    this.name = platform.random.hex(NAME_DIGITS);
     this.connection = platform.network.connect(server.address, { writesDirectly: true }, this);
     this.link = new SharedLink(this.connection, platform.timers, memory, this);
   }
@@ -46,6 +52,11 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
 
   get takesConnections(): boolean {
     return !this.isRetired && !this.link.isClosed && !this.link.isExhausted;
+  }
+
+  /** Whether bytes have crossed the link in the last seconds. */
+  get isMoving(): boolean {
+    return this.stillTicks <= MOVING_TICKS;
   }
 
   /** Whether the server has refused this link a moment ago. */
@@ -67,9 +78,15 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
     if (this.silentTicks >= SILENT_TICKS) this.close('the link is dead');
   }
 
+  /** The server has said that it has received further bytes. */
+  noteArrival(): void {
+    this.stillTicks = 0;
+  }
+
   /** Called each second. */
   tick(): void {
     this.silentTicks++;
+    this.stillTicks++;
     this.idleTicks = this.link.size === 0 ? this.idleTicks + 1 : 0;
     if (this.idleTicks > (this.isRetired ? 0 : IDLE_TICKS)) this.close('the link has no clients');
   }
@@ -84,6 +101,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   }
 
   onLinkClosed(problem: string | null): void {
+    if (this.answers === null) this.server.unshare(this.name);
     if (problem !== null)
       this.context.log.warning(`Closing the shared link to ${this.server.name}: ${problem}`);
   }
@@ -96,7 +114,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   }
 
   onData(chunk: Buffer): void {
-    this.silentTicks = 0;
+    this.silentTicks = this.stillTicks = 0;
     if (this.answers === null) this.link.onData(chunk);
     else this.readAnswers(this.answers + chunk.latin1Slice());
   }
@@ -122,7 +140,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
       password === undefined ? [] : [['AUTH', ...(username === undefined ? [] : [username]), password]];
     this.answers = '';
     this.answerCount = login.length + 1;
-    this.connection.write(encodeCommands([...login, ['SESSION', 'SHARE', '1']]));
+    this.connection.write(encodeCommands([...login, ['SESSION', 'SHARE', '1', this.name]]));
   }
 
   private readAnswers(text: string): void {

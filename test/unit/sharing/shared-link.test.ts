@@ -106,7 +106,7 @@ describe('virtual connections', () => {
     const pair = new Pair();
     const ends = Array.from({ length: 20 }, () => pair.open());
     const before = pair.pipes[0].writes;
-    for (const [near] of ends) near.connection.write(Buffer.from('PING'));
+    for (const [near] of ends) for (const text of ['PI', 'NG']) near.connection.write(Buffer.from(text));
     pair.run();
     expect(pair.pipes[0].writes - before).toBe(1);
     expect(ends.map(([, far]) => String(far.received))).toEqual(ends.map(() => 'PING'));
@@ -215,6 +215,7 @@ describe('frames', () => {
         chunk.subarray(start, end).forEach((byte) => (story += `${number}:${byte} `)),
       onCreditFrame: (number, size) => (story += `(credit ${number} ${size})`),
       onCloseFrame: (number) => (story += `(close ${number})`),
+      onProbeFrame: () => (story += '(probe)'),
       onInvalidFrame: (problem) => (story += `(invalid: ${problem})`),
     });
     for (let at = 0; at < bytes.length;) reader.read(bytes.subarray(at, (at += nextLength())));
