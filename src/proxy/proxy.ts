@@ -139,6 +139,11 @@ export class Proxy {
     for (const client of this.clients) client.noteStall(server, stall);
   }
 
+  /** The cluster was set up anew at the same addresses. */
+  forgetCluster(): void {
+    if (this.servers instanceof ShardMap) this.servers.forgetCluster();
+  }
+
   /** The address at which the proxy reaches a node of its cluster. */
   addressOfNode(id: string): HostAndPort | undefined {
     return this.servers instanceof ShardMap ? this.servers.nodes.get(id)?.address : undefined;

@@ -11,6 +11,8 @@ export interface TopologyProxy {
   /** How often a master behind it has changed. */
   readonly failovers: number;
   readonly clients: number;
+  /** Lets it go over to a cluster whose nodes have started anew. */
+  forgetCluster(): void;
   /** Closes its port and its connections at once. */
   close(): Promise<void>;
 }
@@ -50,6 +52,7 @@ export async function startTopologyProxy(
     get clients() {
       return proxy.counters.clients;
     },
+    forgetCluster: () => proxy.forgetCluster(),
     close: () => new Promise((resolve) => proxy.stop(resolve)),
   };
 }

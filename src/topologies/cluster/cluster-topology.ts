@@ -110,6 +110,11 @@ export class ClusterTopology extends Topology {
       this.proxy = await startTopologyProxy(this.platform, this, { cluster }, proxyPort);
   }
 
+  override async startAnew(): Promise<void> {
+    await super.startAnew();
+    this.proxy?.forgetCluster();
+  }
+
   override async close(): Promise<void> {
     await this.proxy?.close();
     await super.close();

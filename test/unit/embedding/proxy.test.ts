@@ -4,7 +4,7 @@
  */
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { startSentinelTopology } from '../../../src/index.js';
+import { startCluster, startSentinelTopology } from '../../../src/index.js';
 
 const OPTIONS = { timeout: 180_000 };
 const TIMEOUT_MS = 600_000;
@@ -31,6 +31,18 @@ test.each([{}, { tls: true, password: 'secret' }])(
     expect(await redis.get('counter')).toBeNull();
   },
 );
+
+test('the proxy of a cluster goes on after a reset has given the nodes new ids', OPTIONS, async () => {
+  const cluster = await startCluster({ proxy: true, replicas: 0, nodeTimeoutMs: 15_000 });
+  onTestFinished(() => cluster.stop());
+  const redis = new Redis({ ...cluster.proxy!.ioredis(), retryStrategy: () => null });
+  onTestFinished(() => redis.disconnect());
+  expect(await redis.incr('counter')).toBe(1);
+  await (await cluster.master('counter')).kill();
+  await cluster.reset();
+  expect(await redis.incr('counter')).toBe(1);
+  expect(await redis.dbsize()).toBe(1);
+});
 
 test('a proxy needs sentinels', async () => {
   await expect(startSentinelTopology({ proxy: true, sentinels: 0 })).rejects.toThrow(/needs sentinels/);

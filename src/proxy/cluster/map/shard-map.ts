@@ -46,7 +46,7 @@ export class ShardMap {
 
   private shards: Shard[] = [];
   private shardCount = 0;
-  private readonly claims = new SlotMap();
+  private claims = new SlotMap();
   private answeredAtMs = 0;
   private lastAnswer = '';
   private readonly poll: NodePoll;
@@ -113,6 +113,13 @@ export class ShardMap {
     let missing = shards.length;
     if (missing === 0) return callback();
     for (const { server } of shards) this.poll.ask(server.address, () => --missing === 0 && callback());
+  }
+
+  /** The next cluster that answers replaces the known one. */
+  forgetCluster(): void {
+    this.claims = new SlotMap();
+    this.nodes = new Map();
+    for (const seed of this.seeds) this.poll.ask(seed);
   }
 
   /** Asks whether a node is still at its address. Calls back with the reason if it is not. */
