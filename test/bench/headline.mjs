@@ -95,13 +95,19 @@ async function startMembers() {
       /process_id:(\d+)/.exec(await redis.info('server').finally(() => redis.disconnect()))[1],
     );
     const master = THREE.find((number) => members.pidsOf(number).includes(pid));
-    const pids = members.pidsOf(master);
+    const running = new Map(THREE.map((number) => [number, members.pidsOf(number)]));
+    const kill = (number) => {
+      for (const each of running.get(number)?.toReversed() ?? []) process.kill(each, 'SIGKILL');
+      running.delete(number);
+    };
     return {
       address: addressOf((master % THREE.length) + 1),
-      kill: () => pids.toReversed().forEach((each) => process.kill(each, 'SIGKILL')),
+      kill: () => kill(master),
       // An orderly stop would wait for hand-overs that nobody needs.
-      close: () =>
-        Promise.all(THREE.map((number) => members.stop(number, 'SIGKILL'))).then(() => members.close()),
+      close() {
+        THREE.forEach(kill);
+        return members.close();
+      },
     };
   } catch (error) {
     await members.close();
