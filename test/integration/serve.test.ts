@@ -332,14 +332,20 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', LIMIT, () => {
     };
     const shardCount = async () => /cluster_size:(\d+)/.exec(await clientAt(members, 1).cluster('INFO'))![1];
 
+    const proxied = () => clientAt(members, 2, { port: members.port + 1000 });
+    const library = "#!lua name=keys\nredis.register_function('first', function(keys) return keys[1] end)";
+    await proxied().function('LOAD', library);
+
     for (const number of [10, 11, 12]) members.start(number, twelve, ...flags);
     await members.untilReady(10, 11, 12);
     await changeList(twelve);
     const rebalance = commandOf('rebalance', members, 1);
-    await whileCounting(clientAt(members, 2, { port: members.port + 1000 }), async () =>
+    await whileCounting(proxied(), async () =>
       expect(await members.run(...rebalance)).toMatchObject({ status: 0 }),
     );
     expect(await shardCount()).toBe('4');
+    const [caller, keys] = [proxied(), Array.from({ length: 30 }, (_, index) => `key:${index}`)];
+    expect(await Promise.all(keys.map((key) => caller.fcall('first', 1, key)))).toEqual(keys);
     expect(
       await members.run(...rebalance, '--members', nine.map((number) => members.nameOf(number)).join()),
     ).toMatchObject({ status: 0 });

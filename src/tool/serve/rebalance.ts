@@ -11,6 +11,7 @@ import { addressOf, checkedList, parseMemberName, type MemberName } from '../../
 import type { Report } from '../../serve/report.js';
 import type { MemberAccess } from './member-access.js';
 import { areEmptied, planOf, type Moment } from './rebalancing-plan.js';
+import { copyFunctions } from './shard-functions.js';
 
 const CHECK_MS = 500;
 /** New members need this long at most to become shards. */
@@ -68,6 +69,7 @@ export async function rebalance(
     terminal.write('No slot has to move.\n');
     return 0;
   }
+  await copyFunctions(access, plan);
   const line = new ClusterCommandLine();
   line.subcommand = 'rebalance';
   line.words = [formatAddress(addressOf(plan.entry, 'clients'))];

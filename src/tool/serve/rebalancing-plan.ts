@@ -17,6 +17,9 @@ export interface Plan {
   readonly entry: MemberName;
   /** The members of the shards that give up all slots. */
   readonly leaving: readonly MemberName[];
+  /** The masters that have slots, and those that get their first ones. */
+  readonly owners: readonly MemberName[];
+  readonly newMasters: readonly MemberName[];
 }
 
 /** Returns the plan, the reason why it is too early, or null if no slot has to move. @throws ServeError */
@@ -71,7 +74,17 @@ export function planOf(
     server?.master === null && server.node !== null ? [server.node.id] : [],
   );
   for (const id of masters) if (!weights.includes(`${id}=1`)) weights.push(`${id}=0`);
-  return { weights, entry: name, leaving: leaving.flatMap(({ members }) => members) };
+  const namesWith = (holds: (node: { id: string; slots: number }) => boolean): MemberName[] =>
+    reports.flatMap(({ name, server }) =>
+      server?.master === null && server.node !== null && holds(server.node) ? [name] : [],
+    );
+  return {
+    weights,
+    entry: name,
+    leaving: leaving.flatMap(({ members }) => members),
+    owners: namesWith(({ slots }) => slots > 0),
+    newMasters: namesWith(({ id, slots }) => slots === 0 && weights.includes(`${id}=1`)),
+  };
 }
 
 function isEven(reports: readonly Report[], shardCount: number): boolean {
