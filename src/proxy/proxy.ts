@@ -5,6 +5,7 @@ import type { StalledCommand } from '../failover/stalled-command.js';
 import type { Logger } from '../log/logger.js';
 import type { Connection, Listener, ListenOptions, Network, Timer } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
+import type { AcceptedClient } from './clients/accepted-client.js';
 import { ProxyClient } from './clients/proxy-client.js';
 import { ClusterClient } from './cluster/cluster-client.js';
 import { ShardMap } from './cluster/map/shard-map.js';
@@ -27,8 +28,6 @@ const POLL_INTERVAL_MS = 100;
 const TICK_INTERVAL_MS = 1000;
 const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
 
-type Client = ProxyClient | ClusterClient;
-
 export class Proxy {
   readonly counters: ProxyCounters = newCounters();
   /** The addresses that were bound; null before the start, and without that port. */
@@ -41,7 +40,7 @@ export class Proxy {
   private readonly servers: MasterRoute | ShardMap;
   private readonly visibleIds = new VisibleIds();
   private replicaRoute: ReplicaRoute | null = null;
-  private readonly clients = new Set<Client>();
+  private readonly clients = new Set<AcceptedClient>();
   private readonly listeners: Listener[] = [];
   private readonly timers: Timer[] = [];
   private phase: 'running' | 'stopping' | 'stopped' = 'running';
@@ -208,7 +207,7 @@ export class Proxy {
   private accept(connection: Connection, route: Route | ShardMap): void {
     const { context, counters, clients } = this;
     const needsProtection = this.needsProtection(connection);
-    const onGone = (gone: Client): void => {
+    const onGone = (gone: AcceptedClient): void => {
       clients.delete(gone);
       counters.clients = clients.size;
       this.finishIfEmpty();

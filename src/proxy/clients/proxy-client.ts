@@ -1,59 +1,45 @@
 /**
- * One client of the proxy: its connection, its limits of memory, and its end. It outlives its links to servers.
+ * One client of a proxy before a group: its limits of memory and its end. It outlives its links to servers.
  *
  * Every event ends with {@link ProxyClient.advance}, which sends what can be sent and applies back-pressure: the proxy does not read
  * from a server while the client does not take the replies, and not from a client while the server does not take the commands.
  */
-import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
+import type { HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
-import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import type { Connection } from '../../platform/platform.js';
 import { Kind, kindWithoutArguments } from '../commands/kinds.js';
 import { RefusalJudge } from '../commands/refusals.js';
 import { exceedsLimits, SMALL_BYTES, type ProxyContext } from '../context.js';
-import { Output } from '../framing/output.js';
 import type { Leg } from '../links/leg.js';
 import { Upstream, type UpstreamOwner } from '../links/upstream.js';
 import { errorReply, READ_ONLY_PORT } from '../own-replies.js';
 import type { Route } from '../servers/route.js';
 import { ClientReplies } from '../state/client-replies.js';
-import { CommandQueue } from '../state/command-queue.js';
 import { ConnectionState } from '../state/connection-state.js';
 import { isOverLimit, type Conversation } from '../state/conversation.js';
 import { StateRecorder } from '../state/state-recorder.js';
 import { TrackingPeer } from '../state/tracking.js';
+import { AcceptedClient } from './accepted-client.js';
 
-/** As Redis's `tcp-keepalive`. */
-export const KEEP_ALIVE_SECONDS = 300;
 /** The memory for the entries of commands whose bytes are forgotten: about seven million commands. */
 const MAX_ENTRY_BYTES = 64 * 1024 * 1024;
 /** A client that has left replies unread for so many ticks may be stuck in its own write. */
 const STUCK_TICKS = 2;
 
-export class ProxyClient implements ConnectionHandler, UpstreamOwner {
-  private readonly queue: CommandQueue;
-  private readonly output: Output;
+export class ProxyClient extends AcceptedClient implements UpstreamOwner {
   private readonly conversation: Conversation;
   private readonly upstream: Upstream;
-  private isClosed = false;
-  /** The client has sent all that it will send. */
-  private hasEnded = false;
-  private isStopping = false;
-  /** The proxy is stopping and has dropped input, so it must drop all further input. */
-  private dropsInput = false;
-  private isPaused = false;
-  /** The replies that the connection holds, as they are counted in the proxy's memory. */
-  private unreadBytes = 0;
   private slowTicks = 0;
 
   constructor(
-    private readonly context: ProxyContext,
+    context: ProxyContext,
     route: Route,
-    private readonly connection: Connection,
+    connection: Connection,
     needsProtection: boolean,
-    private readonly onGone: (client: ProxyClient) => void,
+    onGone: (client: AcceptedClient) => void,
   ) {
-    const queue = (this.queue = new CommandQueue(context.memory));
-    this.output = new Output(connection, context.memory);
+    super(context, connection, onGone);
+    const { queue, name } = this;
     const state = new ConnectionState();
     const peer = new TrackingPeer(context.clientsById, state, {
       push: (message) => replies.push(message),
@@ -65,7 +51,6 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
     const recorder = new StateRecorder(context, queue, state, peer);
     const replies = new ClientReplies(queue, state, recorder, this.output, () => this.close());
     const refusals = new RefusalJudge((digest) => context.scripts.find(digest, context.platform.hash));
-    const name = formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
     this.conversation = {
       context,
       route,
@@ -79,15 +64,7 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
       lane: null,
     };
     this.upstream = new Upstream(this.conversation, this);
-    connection.handler = this;
-    connection.setKeepAlive(KEEP_ALIVE_SECONDS);
   }
-
-  get isSlow(): boolean {
-    return this.connection.bufferedBytes > 0;
-  }
-
-  onConnect(): void {}
 
   onData(chunk: Buffer): void {
     const { queue, upstream } = this;
@@ -103,19 +80,9 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
     this.advance();
   }
 
-  onDrain(): void {
+  override onDrain(): void {
     this.slowTicks = 0;
     this.advance();
-  }
-
-  onEnd(): void {
-    this.hasEnded = true;
-    this.advance();
-  }
-
-  onClose(): void {
-    this.release();
-    this.onGone(this);
   }
 
   onRouteChange(): void {
@@ -135,7 +102,6 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
     if (!this.isClosed) this.applyBackPressure(isFull);
   }
 
-  /** Called each second: frees the memory that a burst has left, and checks the link. */
   tick(): void {
     if (this.isClosed) return;
     if (this.isSlow) this.slowTicks++;
@@ -145,34 +111,8 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
     this.advance();
   }
 
-  noteStall(server: HostAndPort, { command, clientId, client }: StalledCommand): void {
-    const { leg } = this.upstream;
-    if (leg === null || !sameAddress(leg.link.server.address, server)) return;
-    // The reply with the link's id may be stuck behind the command.
-    const id = leg.link.clientId;
-    const isOwn = id === null ? client.startsWith(`${this.conversation.name} `) : id === clientId;
-    if (isOwn) leg.noteStall(command.split('|')[0]);
-  }
-
-  /** Closes the connection when the commands that have arrived have their replies. An open transaction may be completed. */
-  stop(): void {
-    this.isStopping = true;
-    this.advance();
-  }
-
-  /** @param lastReply sent after all others */
-  close(lastReply?: Buffer): void {
-    if (this.isClosed) return;
-    if (lastReply !== undefined) this.output.add(lastReply);
-    this.output.flush();
-    this.release();
-    this.connection.end();
-  }
-
-  /** Closes the connection at once, and drops the replies that the client has not taken. */
-  destroy(): void {
-    this.release();
-    this.connection.destroy();
+  noteStall(server: HostAndPort, stall: StalledCommand): void {
+    this.upstream.leg?.noteStall(server, stall);
   }
 
   private get isOverLimit(): boolean {
@@ -227,12 +167,9 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
     const isDraining = unreadBytes > 0 && (phase === 'holding' || phase === 'leaving');
     const mayPause = isDraining ? hasTooMuch : unreadBytes > 0 && phase !== 'preparing';
     leg?.link.setPaused(mayPause && !(isFull && this.mustReadAhead));
-    const isPaused =
-      isFull || (leg !== null && leg.link.bufferedBytes > 0) || (hasTooMuch && this.queue.isEmpty);
-    if (isPaused === this.isPaused) return;
-    this.isPaused = isPaused;
-    if (isPaused) connection.pause();
-    else connection.resume();
+    this.setPaused(
+      isFull || (leg !== null && leg.link.bufferedBytes > 0) || (hasTooMuch && this.queue.isEmpty),
+    );
   }
 
   /**
@@ -242,11 +179,6 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
   private get mustReadAhead(): boolean {
     const { memory, settings } = this.context;
     return this.slowTicks >= STUCK_TICKS && 2 * memory.usedBytes < settings.maxTotalBytes;
-  }
-
-  private countUnread(bytes: number): void {
-    this.context.memory.usedBytes += bytes - this.unreadBytes;
-    this.unreadBytes = bytes;
   }
 
   private closeIfDone(): void {
@@ -263,13 +195,8 @@ export class ProxyClient implements ConnectionHandler, UpstreamOwner {
     else if (isGone || (this.isStopping && isIdle && !expectsMore)) this.close();
   }
 
-  private release(): void {
-    if (this.isClosed) return;
-    this.isClosed = true;
+  protected releaseRoute(): void {
     this.upstream.close();
-    this.queue.free();
-    this.output.free();
-    this.countUnread(0);
     this.conversation.state.endTransaction();
     this.conversation.peer.close();
   }

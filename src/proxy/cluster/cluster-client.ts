@@ -1,19 +1,17 @@
 /**
- * One client of a proxy before a cluster: its connection, its limits of memory, and its end. Its commands pass the router, the
+ * One client of a proxy before a cluster: its limits of memory and its end. Its commands pass the router, the
  * dispatcher and a lane, and their replies the reply order.
  *
  * Every event ends with {@link ClusterClient.advance}, which sends what can be sent and applies back-pressure.
  */
-import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
+import type { HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
-import type { Connection, ConnectionHandler } from '../../platform/platform.js';
-import { KEEP_ALIVE_SECONDS } from '../clients/proxy-client.js';
+import type { Connection } from '../../platform/platform.js';
+import { AcceptedClient } from '../clients/accepted-client.js';
 import { endsTransaction, Kind } from '../commands/kinds.js';
 import { exceedsLimits, SMALL_BYTES, type ProxyContext } from '../context.js';
-import { Output } from '../framing/output.js';
 import { ReplyType } from '../framing/reply-scanner.js';
 import { errorReply } from '../own-replies.js';
-import { CommandQueue } from '../state/command-queue.js';
 import type { Routing } from './commands/job.js';
 import { withHint } from './commands/replies.js';
 import type { Lane, LaneOwner } from './lanes/lane.js';
@@ -26,43 +24,30 @@ import { ReplyOrder } from './order/reply-order.js';
 import { Router } from './router.js';
 import type { VisibleIds } from './visible-ids.js';
 
-export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
+export class ClusterClient extends AcceptedClient implements LaneOwner, Routing {
   readonly id: number;
-  readonly name: string;
   readonly lanes: Lanes;
   readonly replies: ReplyOrder;
   readonly dispatcher: Dispatcher;
-  isClosed = false;
 
-  private readonly queue: CommandQueue;
-  private readonly output: Output;
   private readonly router: Router;
-  /** The client has sent all that it will send. */
-  private hasEnded = false;
-  private isStopping = false;
-  /** The proxy is stopping and has dropped input, so it must drop all further input. */
-  private dropsInput = false;
-  private isPaused = false;
   private hasPausedLanes = false;
   private isAdvancing = false;
   /** A reply may have let further commands leave. */
   private hasNews = false;
-  /** The replies that the connection holds, as they are counted in the proxy's memory. */
-  private unreadBytes = 0;
   /** Since when the client may not send, and has taken no reply. */
   private stuckSinceMs: number | null = null;
 
   constructor(
-    readonly context: ProxyContext,
+    context: ProxyContext,
     readonly map: ShardMap,
     readonly ids: VisibleIds,
-    private readonly connection: Connection,
+    connection: Connection,
     readonly needsProtection: boolean,
-    private readonly onGone: (client: ClusterClient) => void,
+    onGone: (client: AcceptedClient) => void,
   ) {
-    const queue = (this.queue = new CommandQueue(context.memory));
-    this.name = formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
-    this.output = new Output(connection, context.memory);
+    super(context, connection, onGone);
+    const { queue } = this;
     this.replies = new ReplyOrder(queue, this.output, context, () => this.advance());
     this.lanes = new Lanes(this, (lane) => this.router.onLaneClosed(lane));
     this.id = ids.add(this.lanes);
@@ -70,19 +55,11 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
       this.advance(),
     );
     this.router = new Router(this, queue);
-    connection.handler = this;
-    connection.setKeepAlive(KEEP_ALIVE_SECONDS);
-  }
-
-  get isSlow(): boolean {
-    return this.connection.bufferedBytes > 0;
   }
 
   get mark(): string {
     return this.map.mark;
   }
-
-  onConnect(): void {}
 
   onData(chunk: Buffer): void {
     const { queue } = this;
@@ -96,20 +73,6 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
       this.context.counters.commands += queue.tail - tail;
     }
     this.advance();
-  }
-
-  onDrain(): void {
-    this.advance();
-  }
-
-  onEnd(): void {
-    this.hasEnded = true;
-    this.advance();
-  }
-
-  onClose(): void {
-    this.release();
-    this.onGone(this);
   }
 
   onRouteChange(): void {
@@ -143,7 +106,6 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
     if (!this.isClosed) this.applyBackPressure();
   }
 
-  /** Called each second: frees the memory that a burst has left, and checks the links. */
   tick(): void {
     if (this.isClosed) return;
     this.queue.trim();
@@ -157,34 +119,8 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
     this.closeIfStuck();
   }
 
-  noteStall(server: HostAndPort, { command, clientId, client }: StalledCommand): void {
-    for (const { upstream, serverId } of this.lanes.all) {
-      const { leg } = upstream;
-      const isOwn = serverId === null ? client.startsWith(`${this.name} `) : serverId === clientId;
-      if (leg !== null && isOwn && sameAddress(leg.link.server.address, server))
-        leg.noteStall(command.split('|')[0]);
-    }
-  }
-
-  /** Closes the connection when the commands that have arrived have their replies. An open transaction may be completed. */
-  stop(): void {
-    this.isStopping = true;
-    this.advance();
-  }
-
-  /** @param lastReply sent after all others */
-  close(lastReply?: Buffer): void {
-    if (this.isClosed) return;
-    if (lastReply !== undefined) this.output.add(lastReply);
-    this.output.flush();
-    this.release();
-    this.connection.end();
-  }
-
-  /** Closes the connection at once, and drops the replies that the client has not taken. */
-  destroy(): void {
-    this.release();
-    this.connection.destroy();
+  noteStall(server: HostAndPort, stall: StalledCommand): void {
+    for (const { upstream } of this.lanes.all) upstream.leg?.noteStall(server, stall);
   }
 
   // The following methods are the events of the lanes.
@@ -259,11 +195,7 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
     const isFull = !queue.isEmpty && exceedsLimits(context, queue.neededBytes);
     const hasTooMuch = unreadBytes > 0 && exceedsLimits(context, unreadBytes);
     if (unreadBytes > 0 || replies.heldBytes > SMALL_BYTES || this.hasPausedLanes) this.pauseLanes(isFull);
-    const isPaused = isFull || (hasTooMuch && queue.isEmpty);
-    if (isPaused === this.isPaused) return;
-    this.isPaused = isPaused;
-    if (isPaused) connection.pause();
-    else connection.resume();
+    this.setPaused(isFull || (hasTooMuch && queue.isEmpty));
   }
 
   private pauseLanes(isFull: boolean): void {
@@ -280,9 +212,8 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
     }
   }
 
-  private countUnread(bytes: number): void {
-    this.context.memory.usedBytes += bytes - this.unreadBytes;
-    this.unreadBytes = bytes;
+  protected override countUnread(bytes: number): void {
+    super.countUnread(bytes);
     this.stuckSinceMs = null;
   }
 
@@ -311,16 +242,11 @@ export class ClusterClient implements ConnectionHandler, LaneOwner, Routing {
       this.close();
   }
 
-  private release(): void {
-    if (this.isClosed) return;
-    this.isClosed = true;
+  protected releaseRoute(): void {
     this.ids.delete(this.id);
     this.lanes.release();
     this.dispatcher.close();
     this.router.transactions.free();
     this.replies.free();
-    this.queue.free();
-    this.output.free();
-    this.countUnread(0);
   }
 }

@@ -1,4 +1,6 @@
 /** One link with the parts that live and end with it. Nothing here refers to another link of the client. */
+import { sameAddress, type HostAndPort } from '../../client/address.js';
+import type { StalledCommand } from '../../failover/stalled-command.js';
 import { Kind } from '../commands/kinds.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
 import { blameFor } from '../in-flight/blame.js';
@@ -115,9 +117,18 @@ export class Leg {
     if (expected === null && watch.quietTicks > 0 && isListening(this.conversation)) sender.ping();
   }
 
-  /** The server is stuck in a command of this link, and cannot say so itself. */
-  noteStall(name: string): void {
-    this.link.reader.running = { name, sentEnd: this.conversation.queue.sent, slowSinceMs: null };
+  /** A server is stuck in a command, and cannot say so itself. It may be one of this link. */
+  noteStall(server: HostAndPort, { command, clientId, client }: StalledCommand): void {
+    const { link, conversation } = this;
+    // The reply with the link's id may be stuck behind the command.
+    const isOwn =
+      link.clientId === null ? client.startsWith(`${conversation.name} `) : link.clientId === clientId;
+    if (isOwn && sameAddress(link.server.address, server))
+      link.reader.running = {
+        name: command.split('|')[0],
+        sentEnd: conversation.queue.sent,
+        slowSinceMs: null,
+      };
   }
 
   /**

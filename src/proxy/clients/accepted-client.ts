@@ -1,0 +1,114 @@
+/** The connection of a client to the proxy, with its commands and its output. A subclass leads the commands to a group or a cluster. */
+import { formatAddress, type HostAndPort } from '../../client/address.js';
+import type { StalledCommand } from '../../failover/stalled-command.js';
+import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import type { ProxyContext } from '../context.js';
+import { Output } from '../framing/output.js';
+import { CommandQueue } from '../state/command-queue.js';
+
+/** As Redis's `tcp-keepalive`. */
+const KEEP_ALIVE_SECONDS = 300;
+
+export abstract class AcceptedClient implements ConnectionHandler {
+  readonly name: string;
+  isClosed = false;
+  protected readonly queue: CommandQueue;
+  protected readonly output: Output;
+  /** The client has sent all that it will send. */
+  protected hasEnded = false;
+  protected isStopping = false;
+  /** The proxy is stopping and has dropped input, so it must drop all further input. */
+  protected dropsInput = false;
+  protected isPaused = false;
+  /** The replies that the connection holds, as they are counted in the proxy's memory. */
+  protected unreadBytes = 0;
+
+  constructor(
+    readonly context: ProxyContext,
+    protected readonly connection: Connection,
+    private readonly onGone: (client: AcceptedClient) => void,
+  ) {
+    this.name = formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
+    this.queue = new CommandQueue(context.memory);
+    this.output = new Output(connection, context.memory);
+    connection.handler = this;
+    connection.setKeepAlive(KEEP_ALIVE_SECONDS);
+  }
+
+  get isSlow(): boolean {
+    return this.connection.bufferedBytes > 0;
+  }
+
+  abstract onData(chunk: Buffer): void;
+
+  abstract onRouteChange(): void;
+
+  /** Ends every event: sends what can be sent, and applies back-pressure. */
+  abstract advance(): void;
+
+  /** Called each second: frees the memory that a burst has left, and checks the links. */
+  abstract tick(): void;
+
+  abstract noteStall(server: HostAndPort, stall: StalledCommand): void;
+
+  /** Closes the links, and frees the memory of the subclass. */
+  protected abstract releaseRoute(): void;
+
+  onConnect(): void {}
+
+  onDrain(): void {
+    this.advance();
+  }
+
+  onEnd(): void {
+    this.hasEnded = true;
+    this.advance();
+  }
+
+  onClose(): void {
+    this.release();
+    this.onGone(this);
+  }
+
+  /** Closes the connection when the commands that have arrived have their replies. An open transaction may be completed. */
+  stop(): void {
+    this.isStopping = true;
+    this.advance();
+  }
+
+  /** @param lastReply sent after all others */
+  close(lastReply?: Buffer): void {
+    if (this.isClosed) return;
+    if (lastReply !== undefined) this.output.add(lastReply);
+    this.output.flush();
+    this.release();
+    this.connection.end();
+  }
+
+  /** Closes the connection at once, and drops the replies that the client has not taken. */
+  destroy(): void {
+    this.release();
+    this.connection.destroy();
+  }
+
+  protected setPaused(isPaused: boolean): void {
+    if (isPaused === this.isPaused) return;
+    this.isPaused = isPaused;
+    if (isPaused) this.connection.pause();
+    else this.connection.resume();
+  }
+
+  protected countUnread(bytes: number): void {
+    this.context.memory.usedBytes += bytes - this.unreadBytes;
+    this.unreadBytes = bytes;
+  }
+
+  private release(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.releaseRoute();
+    this.queue.free();
+    this.output.free();
+    this.countUnread(0);
+  }
+}
