@@ -2,6 +2,7 @@
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import { encodeCommand } from '../../resp/command-writer.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
+import { SMALL_BYTES } from '../context.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { encodeReply, errorReply, NO_REPLY, OK, RESERVED_COMMAND } from '../own-replies.js';
 import type { CommandQueue } from '../state/command-queue.js';
@@ -50,6 +51,7 @@ export class Router {
   readonly transactions: Transactions;
   readonly listening: Listening;
   private hasJob = false;
+  private hasCheckedLogin = false;
   private replyMode: (typeof REPLY_MODES)[number] = 'on';
   /** Whether reads and writes need no look at the state of the connection. */
   private isPlain = true;
@@ -70,6 +72,7 @@ export class Router {
       const number = queue.sent;
       if (listening.needsRepair && dispatcher.isIdle)
         this.start(NO_COMMAND, [], Kind.Other, (job) => listening.repair(job, NO_REPLY));
+      else if (queue.isEmpty && queue.neededBytes > SMALL_BYTES && this.mayLackLogin) this.checkLogin();
       else if (number === queue.tail) return this.transactions.answerQueued();
       else if (listening.needsRepair || !(this.takePlain(number) || this.take(number))) return;
     }
@@ -84,6 +87,20 @@ export class Router {
   onLaneClosed(lane: Lane): void {
     this.transactions.onLaneClosed(lane);
     this.listening.onLaneClosed(lane);
+  }
+
+  private get mayLackLogin(): boolean {
+    return !this.hasCheckedLogin && this.isPlain && this.routing.lanes.identity.login === null;
+  }
+
+  private checkLogin(): void {
+    this.hasCheckedLogin = true;
+    this.start(NO_COMMAND, ['PING'], Kind.Read, (job) =>
+      job.askOne(ANY_SHARD, true, ({ reply }) => {
+        this.queue.refuseWithoutLogin(reply);
+        job.end(NO_REPLY);
+      }),
+    );
   }
 
   /** The hot path. */

@@ -2,7 +2,6 @@
 import { sameAddress, type HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
 import { Kind } from '../commands/kinds.js';
-import { errorTextOf } from '../framing/reply-scanner.js';
 import { blameFor } from '../in-flight/blame.js';
 import type { LostLink } from '../in-flight/settlement.js';
 import type { WatchedServer } from '../servers/watched-server.js';
@@ -86,14 +85,12 @@ export class Leg {
     }
   }
 
-  /** Called while a large command arrives and none is in flight. A server refuses it at its start if the client has to log in. */
+  /** Called while a large command arrives and none is in flight. */
   checkLogin(): void {
     const { queue, state } = this.conversation;
     if (this.hasCheckedLogin || state.login !== null || this.session.isAttached) return;
     this.hasCheckedLogin = true;
-    this.sender.ping((reply) => {
-      if (errorTextOf(reply).startsWith('NOAUTH')) queue.protocolError ??= 'unauthenticated bulk length';
-    });
+    this.sender.ping((reply) => queue.refuseWithoutLogin(reply));
   }
 
   /** Ends the blocking command with an error, which proves that it has taken nothing. */

@@ -6,6 +6,7 @@ import { effectOf, Kind, kindWithoutArguments } from '../commands/kinds.js';
 import { kindOfArguments } from '../commands/names.js';
 import { ByteQueue, type MemoryAccount } from '../framing/byte-queue.js';
 import { argumentsOf, CommandScanner } from '../framing/command-scanner.js';
+import { errorTextOf } from '../framing/reply-scanner.js';
 import type { Output } from '../framing/output.js';
 import { INCOMPLETE, INVALID } from '../framing/scanner.js';
 
@@ -155,6 +156,11 @@ export class CommandQueue {
   /** Sends all bytes, whatever they are. The queue is of no use afterwards. */
   sendRest(output: Output): void {
     this.sendBytes(this.keptPosition + this.bytes.length, output);
+  }
+
+  /** A server refuses a large command at its start if the client has to log in. The reply to a PING shows that. */
+  refuseWithoutLogin(pingReply: Buffer): void {
+    if (errorTextOf(pingReply).startsWith('NOAUTH')) this.protocolError ??= 'unauthenticated bulk length';
   }
 
   /** Drops what has arrived of the last command. It must be the only one, and be settled. */

@@ -389,3 +389,21 @@ describe('at its limits of memory the proxy', () => {
     expect(cluster.proxy.counters.clients).toBe(0);
   });
 });
+
+it('the proxy keeps no large command of a client that has to log in', () => {
+  const cluster = new ProxiedCluster({ replicas: 0 });
+  const begin = () => {
+    const client = cluster.connect();
+    client.connection.write(Buffer.from('*2\r\n$3\r\nGET\r\n$100000\r\n'));
+    cluster.world.advance(50);
+    return client;
+  };
+  const admitted = begin();
+  admitted.connection.write(Buffer.from(`${'k'.repeat(100_000)}\r\n`));
+  expect(admitted.take(1)).toEqual([null]);
+  for (const name of ['m1', 'm2', 'm3']) cluster.world.call(name, 'CONFIG', 'SET', 'requirepass', 'word');
+  expect(begin()).toMatchObject({
+    received: [{ text: 'ERR Protocol error: unauthenticated bulk length' }],
+    isClosed: true,
+  });
+});
