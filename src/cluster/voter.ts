@@ -28,6 +28,10 @@ export class Voter {
     if (denial !== null) {
       const why = describeDenial(denial, request);
       if (why !== null) log.warning(`Failover auth denied to ${describeNode(candidate)}: ${why}`);
+      // A master that has died just after taking a new epoch cannot tell its replicas any more.
+      const { master } = candidate;
+      if (denial.why === 'newer-owner' && master !== null && view.ownerOf(denial.slot) === master)
+        this.messenger.update(candidate, master);
       return;
     }
     store.saveBinding();

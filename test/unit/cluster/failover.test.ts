@@ -32,6 +32,16 @@ describe('a master that is killed', () => {
     }
   });
 
+  it('is replaced although its replica has missed its last epoch', () => {
+    const cluster = ClusterWorld.of(3, 1);
+    cluster.virtualWorld.network.partition(['m1'], ['r1-1']);
+    expect(cluster.call('m1', 'CLUSTER', 'BUMPEPOCH')).toMatch(/^BUMPED/);
+    cluster.advance(TIMEOUT_MS);
+    cluster.kill('m1');
+    cluster.advance(15 * TIMEOUT_MS);
+    expect(cluster.claimants(0)).toEqual(['r1-1']);
+  });
+
   it('has a single successor, which all nodes follow', () => {
     const cluster = ClusterWorld.of(3, 2);
     cluster.kill('m2');
