@@ -229,19 +229,27 @@ describe('input that is not executed', () => {
     expect(other.client.closed).toBe(true);
   });
 
-  test('stops the reading from a blocked client', () => {
+  test('closes a client that is blocked on keys at the query buffer limit', () => {
+    client.call('config', 'set', 'client-query-buffer-limit', '2mb');
     other.send('blpop', 'a', 0);
+    other.client.onData(Buffer.from('ping\r\n'.repeat(400_000)));
+    expect(other.client.closed).toBe(true);
+  });
+
+  test('stops the reading from a paused client', () => {
+    client.call('client', 'pause', 60_000, 'write');
+    other.send('set', 'a', 'x');
     const readings: string[] = [];
     const { connection } = other.client;
     if (connection === null) throw new Error('no connection');
     Object.assign(connection, { pause: () => readings.push('pause'), resume: () => readings.push('resume') });
     const pings = Buffer.from('ping\r\n'.repeat(10_000));
-    while (readings.length === 0) other.client.onData(pings);
-    client.call('lpush', 'a', 'x');
+    for (let i = 0; i < 30 && readings.length === 0; i++) other.client.onData(pings);
+    client.call('client', 'unpause');
     server.advance(0);
     expect(readings).toEqual(['pause', 'resume']);
     const replies = other.replies();
-    expect(replies[0]).toEqual(['a', 'x']);
+    expect(replies[0]).toBe('OK');
     expect(new Set(replies.slice(1))).toEqual(new Set(['PONG']));
   });
 
