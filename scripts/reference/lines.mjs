@@ -84,6 +84,7 @@ export const LINES = {
     READONLY: ['no', 'proxy: a write at the replica port'],
     DENIED: ['no', 'proxy: [protected mode](proxy.md#security)'],
     NOSESSION: ['unknown', 'the master does not know a session; only the proxy gets this'],
+    WRONGNODE: ['no', 'another node has the address that a proxy has connected to; only the proxy gets this'],
   },
   events: {
     '+down-when-refused': 'the master is dead, and is suspected before its timeout',
