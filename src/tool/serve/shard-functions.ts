@@ -13,19 +13,23 @@ const TIMEOUT_MS = 30_000;
 export async function copyFunctions(access: MemberAccess, { owners, newMasters }: Plan): Promise<void> {
   const source = owners.at(0);
   if (source === undefined || newMasters.length === 0) return;
-  const payload = await askFunction(access, source, ['DUMP']);
+  const payload = await ask(access, source, (master) => master.call('FUNCTION', 'DUMP'));
   if (typeof payload !== 'string') throw failure(source, 'its reply is no dump');
-  for (const name of newMasters) await askFunction(access, name, ['RESTORE', payload, 'REPLACE']);
+  for (const name of newMasters)
+    await ask(access, name, (master) => master.call('FUNCTION', 'RESTORE', payload, 'REPLACE'));
 }
 
-async function askFunction(access: MemberAccess, name: MemberName, words: readonly string[]): Promise<Reply> {
+async function ask(
+  access: MemberAccess,
+  name: MemberName,
+  call: (master: ClientConnection) => Promise<Reply>,
+): Promise<Reply> {
   const connection = new ClientConnection(access.machine, {
     address: addressOf(name, 'clients'),
     ...access.credentials,
     callTimeoutMs: TIMEOUT_MS,
   });
-  return connection
-    .call('FUNCTION', ...words)
+  return call(connection)
     .catch((error: Error) => Promise.reject(failure(name, reasonOf(error))))
     .finally(() => connection.close());
 }
