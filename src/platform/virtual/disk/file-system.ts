@@ -91,7 +91,7 @@ export class FileSystem {
     }
   }
 
-  /** For tests: the content of a file as a byte string, or null if it does not exist. */
+  /** The content of a file as a byte string, or null if it does not exist. */
   text(path: string): string | null {
     return this.find(path)?.content.bytes().latin1Slice() ?? null;
   }

@@ -173,7 +173,10 @@ export class ProcessDisk implements Disk {
   versionSync(path: string): string | null {
     const status = this.statusSync(path);
     if (status === null) return null;
-    return status.isDirectory ? this.listDirectorySync(path).join(' ') : this.read(path).latin1Slice();
+    // A real disk opens no file for this, so a fault of `open` must not hit it.
+    return status.isDirectory
+      ? this.listDirectorySync(path).join(' ')
+      : this.system.text(this.absolutePath(path));
   }
 
   identitySync(path: string): FileIdentity | null {
