@@ -65,7 +65,8 @@ describe.each(ENGINES)('with %s servers', (engine) => {
     const look = `echo $VEDETTE_MASTER $VEDETTE_SERVERS $VEDETTE_SENTINELS; ${CLI} $VEDETTE_MASTER_PORT mget before after`;
     const servers = `127.0.0.1:${port},127.0.0.1:${port + 1}`;
     const sentinels = [0, 1, 2].map((index) => `127.0.0.1:${port + 20_000 + index}`).join();
-    expect(await up('sentinel', look, '--engine', engine)).toBe(
+    // With the short timeout a slow start would cause another failover.
+    expect(await up('sentinel', look, '--engine', engine, '--down-after', '30000')).toBe(
       `127.0.0.1:${port + 1} ${servers} ${sentinels}\n1\n2\n`,
     );
   });
