@@ -39,7 +39,7 @@ import {
   shardMasterCutFromReplicas,
   unwritableGroupFile,
 } from '../../src/simulator/scenarios/operator-scenarios.js';
-import { patch, wrapGetter, type Mutation } from './mutation.js';
+import { all, patch, wrapGetter, type Mutation } from './mutation.js';
 
 const RULES = ['durable-writes', 'linearizable'];
 
@@ -84,6 +84,13 @@ type TakeReport = ServerInstance['takeReport'];
 type Description = ReturnType<MemberState['describe']>;
 
 export const durableMutations: readonly Mutation[] = [
+  {
+    name: 'members do not ask a master that has announced itself from an unknown address',
+    apply: () => patch(MemberState, 'noteAnnouncement', () => () => undefined),
+    plan: () => withOperator(drawDurablePlan('sentinel', '143', 'promised')),
+    seeds: 1,
+    rules: RULES,
+  },
   {
     name: 'sentinels promote a member of a second group',
     apply: () => patch(MonitoredMaster, 'isOfSecondGroup', () => () => false),
@@ -144,14 +151,18 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'sentinels take the group of servers that have come back empty for one with acknowledged writes',
     apply: () =>
-      patch(
-        ServerInstance,
-        'takeReport' as never,
-        (original: TakeReport) =>
-          function (this: ServerInstance, ...args: Parameters<TakeReport>) {
-            original.apply(this, args);
-            if (this.durable !== null) this.durable = { ...this.durable, acknowledgements: 0 };
-          } as never,
+      all(
+        // This rule keeps them from the promotion too.
+        patch(MonitoredMaster, 'isOfSecondGroup', () => () => false),
+        patch(
+          ServerInstance,
+          'takeReport' as never,
+          (original: TakeReport) =>
+            function (this: ServerInstance, ...args: Parameters<TakeReport>) {
+              original.apply(this, args);
+              if (this.durable !== null) this.durable = { ...this.durable, acknowledgements: 0 };
+            } as never,
+        ),
       ),
     plan: () => drawDurablePlan('sentinel', '7475', 'promised'),
     seeds: 1,

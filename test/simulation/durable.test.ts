@@ -88,6 +88,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
   it.each<[RunKind, string, string, string]>([
     [
       'sentinel',
+      '9600036',
+      'random,proxy',
+      'a server had taken over at a new address, where nobody looked for it',
+    ],
+    [
+      'sentinel',
       '68',
       'shutdowns,settings,durable-disks,partial-cuts,trials',
       'only the server that the sentinels took for the master could lead, and it was a replica',

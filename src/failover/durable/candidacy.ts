@@ -292,7 +292,14 @@ export class Candidacy {
 
   /** The vote uses a local address or a hint only if a member has answered there. */
   #preVoteAddresses(step: Step): readonly MemberAddress[] {
-    return [...this.#addresses(step), ...step.facts.peers, ...localAddressesOf(this.#others), ...this.#hints];
+    const { announcedMaster } = this.member;
+    return [
+      ...this.#addresses(step),
+      ...step.facts.peers,
+      ...localAddressesOf(this.#others),
+      ...this.#hints,
+      ...(announcedMaster === null ? [] : [announcedMaster]),
+    ];
   }
 
   /** The candidate's own answer comes first. The address of another member can lead back to the candidate. */

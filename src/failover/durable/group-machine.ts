@@ -194,6 +194,9 @@ export class GroupMachine {
         if (this.voter.takeRequest(step, event.request, event.term)) this.lookout.promisedAtMs = step.nowMs;
         return;
       case 'leader-announced':
+        // Servers with a list of their peers know every place at which a master can be.
+        if (this.leader === null && !facts.isLinkUp && facts.peers.length === 0)
+          member.noteAnnouncement(event.record, event.peerHost);
         return this.#noteLeader(step, event.record);
       case 'answered':
         return this.#poller.take(event.poll, event.address, event.result, event.peerHost);

@@ -33,6 +33,8 @@ export class MemberState {
   proposal: GroupRecord | null = null;
   /** As in {@link GroupAnswer}, the latest first. */
   visitors: readonly MemberAddress[] = [];
+  /** Where a later master has asked from while this server had none. No record here may have that address. */
+  announcedMaster: MemberAddress | null = null;
 
   #inheritedIds: readonly MemberId[] = [];
   #folder: string | undefined = undefined;
@@ -190,6 +192,12 @@ export class MemberState {
     );
   }
 
+  noteAnnouncement(record: GroupRecord, peerHost: string): void {
+    if (record.group !== this.record?.group || compareTerms(record.term, this.record.term) <= 0) return;
+    const master = allMembers(record).find(({ id }) => id === record.master);
+    if (master !== undefined) this.announcedMaster = { host: peerHost, port: (master.local ?? master).port };
+  }
+
   /** Ignores all masters before this term. Returns the revision that has the promise. */
   promise(term: Term): number {
     if (compareTerms(term, this.promised) <= 0) return this.saves.revision;
@@ -260,6 +268,7 @@ export class MemberState {
   /** This server's stream is the group's again. */
   thaw(): void {
     this.visitors = [];
+    this.announcedMaster = null;
     this.#frozenHistory = null;
     this.#isRestored = false;
   }

@@ -142,8 +142,8 @@ export type GroupEvent =
   | { readonly kind: 'left' }
   /** REPLCONF PREPARE. The action `vote` replies. */
   | { readonly kind: 'vote-requested'; readonly request: number; readonly term: Term }
-  /** A master has asked for this server's answer, and has sent its record along. */
-  | { readonly kind: 'leader-announced'; readonly record: GroupRecord }
+  /** A master has asked for this server's answer, and has sent its record along. Its connection comes from `peerHost`. */
+  | { readonly kind: 'leader-announced'; readonly record: GroupRecord; readonly peerHost: string }
   /** The result of the action `ask`. */
   | {
       readonly kind: 'answered';

@@ -311,8 +311,12 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   /** REPLCONF PREPARE. `done` gets null if the promise cannot be saved. */
-  requestVote({ term, leading }: VoteRequest, done: (answer: GroupAnswer | null) => void): void {
-    if (leading !== null) this.driver.send({ kind: 'leader-announced', record: leading });
+  requestVote(
+    { term, leading }: VoteRequest,
+    peerHost: string,
+    done: (answer: GroupAnswer | null) => void,
+  ): void {
+    if (leading !== null) this.driver.send({ kind: 'leader-announced', record: leading, peerHost });
     this.driver.requestVote(term, done);
   }
 

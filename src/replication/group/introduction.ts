@@ -82,7 +82,7 @@ export function answerCandidate(group: DurableGroup, client: Client, words: read
   if (!group.isEnabled) return reply.error('ERR This server is not in durable mode');
   if (!group.hasStarted) return reply.error(LOADING);
   const late = new LateReply(client);
-  group.requestVote(request, (answer) =>
+  group.requestVote(request, client.connection?.remoteAddress ?? '', (answer) =>
     late.give(() => {
       if (answer === null) reply.error('MISCONF This server cannot write its durable-group-file');
       else reply.bulk(formatAnswer(request.isOlder ? forOlderCandidate(answer) : answer));
