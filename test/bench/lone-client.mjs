@@ -1,6 +1,6 @@
 /**
  * Compares this build with another one for a single client of a durable group with its proxy: the CPU time of the servers and the
- * proxy for a request, and the median latency. A ratio is the median over the rounds of this build's figure divided by the other's.
+ * proxy for a request, and the median latency. A ratio is the median over the rounds of the other build's figure divided by this one's.
  *
  *   npm run bench:lone-client -- --other BIN_DIRECTORY [--sizes 100,50000,1000000] [--tests set,get] [--rounds 7] [--clients 1]
  */
@@ -68,8 +68,8 @@ async function compare(sides) {
         load: `${test} ${size}`,
         this: parts(0),
         other: parts(1),
-        'CPU ratio': median(rounds, ([own, other]) => own.cpuUs / other.cpuUs),
-        'latency ratio': median(rounds, ([own, other]) => own.medianMs / other.medianMs),
+        'CPU ratio': median(rounds, ([own, other]) => other.cpuUs / own.cpuUs),
+        'latency ratio': median(rounds, ([own, other]) => other.medianMs / own.medianMs),
       });
     }
   }
