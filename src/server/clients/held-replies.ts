@@ -27,12 +27,16 @@ export interface ReplicaConfirmation {
   noteNeed(): void;
 }
 
+/** Such a reply may be that to a replica's handshake, without which no confirmation would ever come. */
+const LOG_ALONE = -1;
+
 interface Held {
   readonly client: Client;
-  readonly pieces: readonly Buffer[];
-  readonly bytes: number;
+  pieces: readonly Buffer[];
+  bytes: number;
   /** In bytes of the append-only log. */
   readonly position: number;
+  /** {@link LOG_ALONE} if it was made without durable mode. */
   readonly offset: number;
   sinceMs: number;
 }
@@ -46,6 +50,8 @@ export class HeldReplies {
   private reached = 0;
   private replicas: ReplicaConfirmation | null = null;
   private readonly queue = new Deque<Held>();
+  /** The last held replies of the clients whose replies all date from before durable mode. */
+  private readonly earlier = new Map<Client, Held>();
 
   /** Whether replies wait for the append-only log. */
   get awaitsLog(): boolean {
@@ -99,33 +105,58 @@ export class HeldReplies {
     const bytes = client.reply.pendingBytes;
     if (bytes === 0) return;
     const { replicas } = this;
+    const isPlain = bytes === client.plainReplyBytes;
     client.heldBytes += bytes;
     client.plainReplyBytes = 0;
+    if (this.earlier.size > 0 && this.joinsEarlier(client, isPlain)) return;
     this.queue.pushBack({
       client,
       pieces: client.reply.take(),
       bytes,
       position: this.required,
-      offset: replicas === null ? 0 : replicas.requiredOffset,
+      offset: replicas === null ? LOG_ALONE : replicas.requiredOffset,
       sinceMs: replicas === null ? 0 : replicas.nowMs,
     });
   }
 
   /** Closes the connections of the clients whose replies have waited since this time or longer, with an error. */
   drop(errorText: string, sinceMs = Infinity): void {
-    while (this.oldestMs <= sinceMs && !this.isEmpty) this.queue.popFront()?.client.closeWithError(errorText);
+    while (this.oldestMs <= sinceMs && !this.isEmpty) this.takeFirst().client.closeWithError(errorText);
   }
 
   /** These replies waited for the log alone, which has no time limit. */
   private restartWaits(nowMs: number): void {
-    for (let i = 0; i < this.queue.length; i++) this.queue.at(i).sinceMs = nowMs;
+    for (let i = 0; i < this.queue.length; i++) {
+      const held = this.queue.at(i);
+      held.sinceMs = nowMs;
+      this.earlier.set(held.client, held);
+    }
+  }
+
+  /** A reply without data waits no longer than the one before it. */
+  private joinsEarlier(client: Client, isPlain: boolean): boolean {
+    const held = this.earlier.get(client);
+    if (held === undefined || !isPlain) {
+      this.earlier.delete(client);
+      return false;
+    }
+    held.bytes += client.reply.pendingBytes;
+    held.pieces = held.pieces.concat(client.reply.take());
+    return true;
+  }
+
+  private takeFirst(): Held {
+    const held = this.queue.at(0);
+    this.queue.popFront();
+    if (this.earlier.size > 0 && this.earlier.get(held.client) === held) this.earlier.delete(held.client);
+    return held;
   }
 
   private release(): void {
     const { queue, replicas } = this;
     while (queue.length > 0 && this.isReady(queue.at(0))) {
-      const held = queue.popFront();
-      held?.client.release(held.pieces, held.bytes);
+      const held = this.takeFirst();
+      held.client.release(held.pieces, held.bytes);
     }
     this.isHolding = this.awaitsLog || replicas !== null;
   }
@@ -133,7 +164,7 @@ export class HeldReplies {
   private isReady({ position, offset, sinceMs }: Held): boolean {
     const { replicas } = this;
     if (position > this.reached) return false;
-    if (replicas === null) return true;
+    if (replicas === null || offset === LOG_ALONE) return true;
     return offset <= replicas.reachedOffset && (replicas.isStillMaster || sinceMs <= replicas.confirmedMs);
   }
 }

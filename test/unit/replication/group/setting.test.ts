@@ -38,6 +38,18 @@ it('no write is refused if the mode is switched on at the replicas first, and of
   expect(group.call('a', 'WAIT', 2, 100)).toBe(2);
 });
 
+it.each([2, 5, 10])('the mode comes on %i ms after a handshake whose replies wait for the log', (gapMs) => {
+  const group = new Group(NAMES, ['appendonly yes', 'appendfsync always'], false);
+  group.advance(1000);
+  group.virtualWorld.host('a').disk.syncLatency = 100;
+  group.send('a', ['SET', 'key', 'value'], () => undefined);
+  for (const name of ['c', 'b']) set(group, name, 1);
+  group.advance(gapMs);
+  set(group, 'a', 1);
+  group.untilSafe('a', 3000);
+  expect(group.call('a', 'GET', 'key')).toBe('value');
+});
+
 it('a replica that has once been a durable master without replicas does not stop the switch at its master', () => {
   const group = new Group(NAMES, [], false);
   expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
