@@ -15,6 +15,21 @@ export function bestCopy(holders: readonly Report[]): Report | null {
   return itsMaster?.server?.term === longest?.server?.term ? (itsMaster ?? longest) : longest;
 }
 
+/** Why it is too early to choose the copy to go on with; null if all that can tell their histories have done so. */
+export function awaitedCopy(
+  { group, contacts, hasAskedAll }: Outlook,
+  copies: readonly MemberName[],
+): string | null {
+  if (!hasAskedAll) return 'this member has not asked all others yet; try again';
+  // A member that has just started answers before it takes part.
+  const starting = [...contacts.values()]
+    .flatMap((contact) => (contact.kind === 'answered' ? [contact.report] : []))
+    .filter((report) => report.group?.id === group.id && copies.includes(report.name))
+    .find(({ hasData, server, trouble }) => hasData && server === null && trouble === undefined);
+  if (starting === undefined) return null;
+  return `${starting.name} is starting, and may have more of the data; wait for it, or stop it`;
+}
+
 /** The note of a group that does not serve; null if it can still recover by itself. */
 export function lostCopiesNote(
   outlook: Outlook,
