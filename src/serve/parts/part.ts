@@ -26,6 +26,8 @@ const EXITS_PERIOD_MS = 60_000;
 const RESTART_STEP_MS = 200;
 /** A server needs this time at most to hand over and to wait for its replicas. */
 const STOP_LIMIT_MS = 25_000;
+/** A server refuses to stop while it writes its first log, as after a full synchronisation. */
+const STOP_AGAIN_MS = 1000;
 /** The errors of a process that will accept the command later. */
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY']);
 
@@ -58,7 +60,7 @@ type State =
     }
   | { readonly kind: 'writing'; readonly stopCallbacks: (() => void)[] }
   | { readonly kind: 'running'; readonly process: RunningProcess }
-  | { readonly kind: 'ending'; readonly limit: Timer; readonly stopCallbacks: (() => void)[] };
+  | { readonly kind: 'ending'; readonly timers: readonly Timer[]; readonly stopCallbacks: (() => void)[] };
 
 export class Part<View> {
   /** The last description that the running process gave. */
@@ -128,13 +130,15 @@ export class Part<View> {
     const { state } = this;
     if (state.kind === 'stopped') return callback();
     if (state.kind !== 'running') return void state.stopCallbacks.push(callback);
-    const limit = this.context.machine.platform.timers.after(STOP_LIMIT_MS, () => {
+    const { timers } = this.context.machine.platform;
+    const repetition = timers.every(STOP_AGAIN_MS, () => state.process.kill('SIGTERM'));
+    const limit = timers.after(STOP_LIMIT_MS, () => {
       this.context.log.warning(
         `The ${this.definition.kind} has not ended in ${STOP_LIMIT_MS} ms, and is killed.`,
       );
       state.process.kill('SIGKILL');
     });
-    this.state = { kind: 'ending', limit, stopCallbacks: [callback] };
+    this.state = { kind: 'ending', timers: [repetition, limit], stopCallbacks: [callback] };
     this.forget();
     state.process.kill('SIGTERM');
   }
@@ -237,7 +241,7 @@ export class Part<View> {
     const stopCallbacks = 'stopCallbacks' in state ? state.stopCallbacks : [];
     const hasCrashed = stopCallbacks.length === 0;
     this.run = 0;
-    if (state.kind === 'ending') state.limit.cancel();
+    if (state.kind === 'ending') for (const timer of state.timers) timer.cancel();
     // A client that repeats a fatal command must not end the member.
     const isClientsFault = this.watch?.onExit() === true;
     this.exitsAtMs = [
