@@ -53,6 +53,9 @@ test.each([
   ['7010000', 'a master was ready with a replica that could not become a voter'],
   ['7110138', 'a proxy opened a link to a master that had just become a replica, and read there'],
   ['7100003', 'a master with a failing disk did not tell the outcome of a session'],
+  ['22001760', 'accept-loss did not wait for a member with more data, whose server was starting'],
+  ['22000720', 'a server that wrote its first log refused the only SIGTERM'],
+  ['21000084', 'beside a witness a reset of the link left one copy, which was lost a moment later'],
   ['7010021', 'a server that was stopped after a failed hand-over claimed more than its log said'],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),

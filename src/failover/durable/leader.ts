@@ -10,7 +10,13 @@ import { formerIdsOf } from './answer.js';
 import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
 import type { HistoryPosition } from './history.js';
 import type { MemberState } from './member-state.js';
-import { nextRecord, revertedRecord, SHORT_ABSENCE_MS, type MembershipFacts } from './membership-change.js';
+import {
+  nextRecord,
+  RECONNECTION_MS,
+  revertedRecord,
+  SHORT_ABSENCE_MS,
+  type MembershipFacts,
+} from './membership-change.js';
 import type { Poller } from './poll.js';
 import {
   countedCopies,
@@ -68,6 +74,8 @@ export class Leader {
   #gatheringSinceMs = Infinity;
   #unableSinceMs = Infinity;
   readonly #absentSinceMs = new Map<MemberId, number>();
+  /** The members that have been present in this term. */
+  #seen: readonly MemberId[] = [];
   /** Ids of the record that no server will use again. */
   #retired = new Set<MemberId>();
   #heirs: ReadonlyMap<MemberId, MemberId> = new Map();
@@ -191,6 +199,7 @@ export class Leader {
     const deadlines = [
       ...responsive.map((replica) => this.#replicas.silentAtMs(replica, nowMs)),
       ...[...this.#absentSinceMs.values()].map((sinceMs) => sinceMs + SHORT_ABSENCE_MS),
+      ...this.#reconnecting(nowMs).map(([, sinceMs]) => sinceMs + RECONNECTION_MS),
       this.#gatheringSinceMs + GATHERING_MS,
     ];
     this.#lookAtMs = deadlines.filter((atMs) => atMs > nowMs).reduce((a, b) => Math.min(a, b), Infinity);
@@ -316,6 +325,14 @@ export class Leader {
     const sinceMs = absent.map(({ id }) => this.#absentSinceMs.get(id) ?? nowMs);
     this.#absentSinceMs.clear();
     absent.forEach(({ id }, index) => this.#absentSinceMs.set(id, sinceMs[index]));
+    this.#seen = [...presentIds, ...this.#seen.filter((id) => this.#absentSinceMs.has(id))];
+  }
+
+  #reconnecting(nowMs: number): [MemberId, number][] {
+    if (this.#record.witnesses.length === 0) return [];
+    return [...this.#absentSinceMs].filter(
+      ([id, sinceMs]) => this.#seen.includes(id) && nowMs < sinceMs + RECONNECTION_MS,
+    );
   }
 
   #canAcknowledge(presentIds: ReadonlySet<MemberId>): boolean {
@@ -348,7 +365,7 @@ export class Leader {
       self: this.#self(facts),
       replicas: this.#admitted(present).map(asMember),
       witness: this.#quorumCheck.witnessOf(this.#record),
-      expected: this.expected,
+      expected: [...this.expected, ...this.#reconnecting(nowMs).map(([id]) => id)],
       listedCount:
         facts.peers.length === 0 ? Infinity : facts.peers.length + (facts.witness === null ? 1 : 2),
       hasOlderReplica: present.some(({ introduction }) => introduction.rules !== 2),

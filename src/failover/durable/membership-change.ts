@@ -17,6 +17,8 @@ import type { MemberId } from './term.js';
  * it. A member that a new one replaces is removed at once.
  */
 export const SHORT_ABSENCE_MS = 1000;
+/** Writes wait this long for a replica that has lost its link, before the master goes on as the only copy. */
+export const RECONNECTION_MS = 200;
 /** After this time an absent member is removed if the group has more voters than the operator wants, or another server has its address. */
 export const LONG_ABSENCE_MS = 60_000;
 
@@ -29,7 +31,7 @@ export interface MembershipFacts {
   readonly witness: GroupMember | null;
   /** For how long each other member has been away. */
   readonly absentMs: ReadonlyMap<MemberId, number>;
-  /** The absent members that have just elected this master, and are about to connect. */
+  /** The absent members that are about to connect: they have just elected this master, or have just lost their links. */
   readonly expected: readonly MemberId[];
   /** Ids that no server will use again. */
   readonly retired: ReadonlySet<MemberId>;
