@@ -276,7 +276,11 @@ export class Replication {
       link: () => this.role?.link ?? null,
       offset: () => this.processedOffset,
       acknowledgedOffset: () => this.acknowledged.reachedOffset,
-      priority: () => this.priority,
+      // After a restart the history tells exactly what a lost dataset has left, and no other copy may have as much.
+      priority: () =>
+        this.datasetDefect === 'lost' && !this.group.isDiscarded
+          ? this.server.config.values['replica-priority']
+          : this.priority,
       reconnect: () => {
         // A snapshot that is being received is not interrupted. The group checks the master after it. A new master that
         // this server hands over to asks on another connection than the one on which this server waits for it.

@@ -1,6 +1,7 @@
 /** Deliberate faults in durable groups. Each one breaks a rule that keeps acknowledged writes and reads correct. */
 import { MasterFitness } from '../../src/cluster/master-fitness.js';
 import { isSameAddress } from '../../src/failover/durable/addresses.js';
+import { Follower } from '../../src/failover/durable/follower.js';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
 import { allMembers, hasMember } from '../../src/failover/durable/group-record.js';
 import { MemberState } from '../../src/failover/durable/member-state.js';
@@ -39,7 +40,7 @@ import {
   shardMasterCutFromReplicas,
   unwritableGroupFile,
 } from '../../src/simulator/scenarios/operator-scenarios.js';
-import { all, patch, wrapGetter, type Mutation } from './mutation.js';
+import { all, patch, patchGetter, wrapGetter, type Mutation } from './mutation.js';
 
 const RULES = ['durable-writes', 'linearizable'];
 
@@ -90,6 +91,27 @@ export const durableMutations: readonly Mutation[] = [
     plan: () => withOperator(drawDurablePlan('sentinel', '143', 'promised')),
     seeds: 1,
     rules: RULES,
+  },
+  {
+    name: 'an empty server that has met the group begins another one when it is promoted',
+    apply: () => patchGetter(GroupMachine, 'hasMetGroup', () => false),
+    plan: () => withOperator(drawDurablePlan('replication', '22500947', 'promised')),
+    seeds: 1,
+    rules: ['liveness'],
+  },
+  {
+    name: 'a member of a second group takes over although it was sent to the first one',
+    apply: () => patchGetter(Follower, 'isSentToWorkingGroup', () => false),
+    plan: () => withOperator(drawDurablePlan('sentinel', '22002929', 'promised')),
+    seeds: 1,
+    rules: RULES,
+  },
+  {
+    name: 'a member loses its vote when durable mode is switched off and on there',
+    apply: () => patch(MemberState, 'resumeVote', () => () => undefined),
+    plan: () => withOperator(drawDurablePlan('sentinel', '9500042', 'promised'), ['random', 'proxy']),
+    seeds: 1,
+    rules: ['liveness'],
   },
   {
     name: 'sentinels promote a member of a second group',

@@ -15,6 +15,7 @@ import {
 import type { GroupRecord } from './group-record.js';
 import { compareHistories } from './history.js';
 import type { MemberState } from './member-state.js';
+import { isFormed } from './quorum.js';
 import { follow } from './redirection.js';
 import type { ServerFacts, Step } from './steps.js';
 import { compareTerms, type MemberId } from './term.js';
@@ -23,6 +24,7 @@ import { compareTerms, type MemberId } from './term.js';
 interface Introduction {
   readonly id: MemberId;
   readonly cannotSave: boolean;
+  readonly isHeir: boolean;
 }
 
 export class Follower {
@@ -37,14 +39,21 @@ export class Follower {
   /** This replica's last introduction; null if durable mode was off then. */
   #introduced: Introduction | null = null;
   #isReconnecting = false;
+  #isSentToWorkingGroup = false;
   /** The server to which this one hands over in the present handshake. */
   #successorId: MemberId | null = null;
 
   constructor(private readonly member: MemberState) {}
 
+  /** The refused master leads another group, which has enough members to acknowledge writes. */
+  get isSentToWorkingGroup(): boolean {
+    return this.#isSentToWorkingGroup;
+  }
+
   /** This server follows another address, or none. */
   noteNewMaster(): void {
     this.masterId = undefined;
+    this.#isSentToWorkingGroup = false;
     this.masterUnableSinceMs = null;
   }
 
@@ -69,6 +78,11 @@ export class Follower {
     const self = { ...own, record: member.record, promised: member.promised };
     const isSuccessor = master?.id === this.#successorId;
     this.refusal = followingRefusal(self, master, isSuccessor);
+    this.#isSentToWorkingGroup =
+      this.refusal === 'other-group' &&
+      master?.isMaster === true &&
+      master.record !== null &&
+      isFormed(master.record);
     // A master that has lost its data and its file has begun another group.
     if (this.refusal === 'not-leading' || this.refusal === 'other-group')
       this.masterUnableSinceMs ??= step.nowMs;
@@ -138,12 +152,14 @@ export class Follower {
 
   #isOutOfDate(facts: ServerFacts): boolean {
     const [told, now] = [this.#introduced, this.#introduction(facts)];
-    return told?.id !== now?.id || told?.cannotSave !== now?.cannotSave;
+    return told?.id !== now?.id || told?.cannotSave !== now?.cannotSave || told?.isHeir !== now?.isHeir;
   }
 
   #introduction(facts: ServerFacts): Introduction | null {
     const { member } = this;
-    return facts.acknowledgements === 0 ? null : { id: member.id, cannotSave: member.cannotSave(facts) };
+    return facts.acknowledgements === 0
+      ? null
+      : { id: member.id, cannotSave: member.cannotSave(facts), isHeir: member.isHeir };
   }
 
   #reconnect({ actions }: Step): void {

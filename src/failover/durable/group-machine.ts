@@ -109,6 +109,7 @@ export class GroupMachine {
   #dissolved: readonly DissolvedGroup[] = [];
   /** When this replica last refused an order to lead because of a longer history; null if that is long ago. */
   #behindAtMs: number | null = null;
+  #hasMetGroup = false;
   /** The promise for which a replica has last ignored this master. */
   #visitorsPromise = NO_TERM;
 
@@ -126,6 +127,11 @@ export class GroupMachine {
   /** This server leads because the operator has accepted the loss of writes. */
   get isForced(): boolean {
     return this.#role.kind === 'leader' && this.#role.isForced;
+  }
+
+  /** Since durable mode is on, this server has met a member of a group that may have acknowledged writes. */
+  get hasMetGroup(): boolean {
+    return this.#hasMetGroup;
   }
 
   /** An election is under way, or its winner is about to lead. */
@@ -209,12 +215,13 @@ export class GroupMachine {
         return follower.beginHandshake(facts);
       case 'master-introduced':
         if (this.#isEnabled) follower.takeIntroduction(step, this.answer(step), event.master);
-        return;
+        return this.#noteGroup(event.master?.record ?? null);
       case 'successor-introduced':
         if (this.#isEnabled) follower.takeSuccessor(step, this.answer(step), event.successor);
         return;
       case 'replica-introduced':
-        return this.#noteReplica(step, event.replica);
+        this.#noteReplica(step, event.replica);
+        return this.#noteGroup(event.replica.record);
       case 'dataset-discarded':
         return member.noteDatasetDiscarded();
       case 'synchronised':
@@ -264,13 +271,19 @@ export class GroupMachine {
 
   #lookForMaster(step: Step, isInsideLink: boolean): void {
     const { member, lookout } = this;
-    if (!this.#isEnabled || member.record === null || step.facts.master === null) {
+    // Those who direct the servers have chosen the other group, so a master of this one would be a second master.
+    const isOverruled = this.follower.isSentToWorkingGroup && step.facts.electionTimeoutMs === 0;
+    if (!this.#isEnabled || member.record === null || step.facts.master === null || isOverruled) {
       lookout.lookAtMs = Infinity;
       return;
     }
     lookout.watch(step);
     if (!isInsideLink && this.#candidacy === null && step.nowMs >= lookout.lookAtMs)
       this.#campaign('leaderless', member.record);
+  }
+
+  #noteGroup(record: GroupRecord | null): void {
+    this.#hasMetGroup ||= this.#isEnabled && record !== null && membershipsOf(record).some(isFormed);
   }
 
   #noteLeader(step: Step, record: GroupRecord | null): void {
@@ -342,8 +355,8 @@ export class GroupMachine {
       this.#campaign(cause, record);
       return;
     }
-    // A replica whose master has a group may lack its writes. Any other server begins a group of its own.
-    const isRefused = this.#isEnabled && this.follower.master !== null;
+    // A server that knows of a group may lack its writes. Any other server begins a group of its own.
+    const isRefused = this.#isEnabled && (this.follower.master !== null || this.hasMetGroup);
     if (isRefused) this.refusal = describeSuccessionRefusal({ kind: 'no-member' });
     step.actions.push({ do: 'campaign-ended', request, refusal: isRefused ? this.refusal : null });
   }
@@ -537,6 +550,7 @@ export class GroupMachine {
     this.#becomeFollower(step);
     this.follower.master = null;
     this.follower.refusal = null;
+    this.#hasMetGroup = false;
     this.follower.noteNewMaster();
     if (this.member.record !== null) this.member.leaveGroup();
     else if (this.member.promised.number > 0) this.member.forgetGroup();

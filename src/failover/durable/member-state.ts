@@ -37,6 +37,8 @@ export class MemberState {
   announcedMaster: MemberAddress | null = null;
 
   #inheritedIds: readonly MemberId[] = [];
+  /** The vote that this process had in the group that it has left, until it joins or forgets another one. */
+  #left: Pick<PersistentState, 'inheritedIds' | 'promised' | 'record'> | null = null;
   #folder: string | undefined = undefined;
   #older = olderStateAt(0);
   #promiseRevision = 0;
@@ -64,6 +66,10 @@ export class MemberState {
   /** The record names this server, and it is whole. */
   get isMember(): boolean {
     return this.record !== null && hasMember(this.record, this.id) && this.isWhole;
+  }
+
+  get isHeir(): boolean {
+    return this.#inheritedIds.length > 0;
   }
 
   get isDiscarded(): boolean {
@@ -147,9 +153,14 @@ export class MemberState {
    * Takes the state of the file after a restart. A file that was not written in this folder may be an old copy, or that of a server
    * which still runs. So it does not give this server its id.
    */
-  restore({ saved, dataset, folder, isFileCopied }: Start, { log }: ServerFacts): void {
+  restore({ saved, dataset, folder, isFileCopied }: Start, { log, acknowledgements }: ServerFacts): void {
     this.#folder = folder;
     if (saved === null) return;
+    if (acknowledgements === 0) {
+      // As after a switch-off. If the mode comes on, the group need not wait for these ids.
+      if (saved.folder === folder && !isFileCopied) this.formerIds = [saved.id, ...saved.formerIds];
+      return;
+    }
     const { record, older, claim } = saved;
     this.promised = saved.promised;
     this.record = record;
@@ -212,7 +223,17 @@ export class MemberState {
     this.record = record;
     this.#older = olderStateAt(offset);
     this.promise(record.term);
+    this.resumeVote(record);
     return (this.#recordRevision = this.saves.noteChange());
+  }
+
+  /** A server that is back in the group that it has left votes for its former id, once it knows all that this id knew. */
+  resumeVote(record: GroupRecord): void {
+    const left = this.#left;
+    if (left?.record?.group !== record.group) return;
+    if (compareRecords(record, left.record) < 0 || compareTerms(record.term, left.promised) < 0) return;
+    this.#inheritedIds = left.inheritedIds;
+    this.#left = null;
   }
 
   /** Saves the master's next record before it is sent. Returns the revision that has it. */
@@ -224,6 +245,7 @@ export class MemberState {
 
   /** Forgets a group that has ended, or in which this server has acknowledged nothing. */
   forgetGroup(): void {
+    this.#left = null;
     this.record = null;
     this.promised = NO_TERM;
     this.#older = olderStateAt(0);
@@ -238,7 +260,9 @@ export class MemberState {
     this.#retire(this.id);
     this.id = this.newId();
     this.#isRestored = false;
+    const vote = this.persistent;
     this.forgetGroup();
+    this.#left = vote;
   }
 
   noteDatasetDiscarded(): void {

@@ -220,6 +220,11 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return !this.machine.member.isWhole;
   }
 
+  /** This process has given up its dataset, and the replacement is not complete. */
+  get isDiscarded(): boolean {
+    return this.machine.member.isDiscarded;
+  }
+
   /** This server ignores masters of earlier terms. */
   get promised(): Term {
     return this.machine.member.promised;
@@ -288,7 +293,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
    */
   start(dataset: LoadedDataset | null): void {
     this.hasStarted = true;
-    const saved = this.isEnabled ? this.readFile() : null;
+    const saved = this.readFile();
     // The former process may have given the longest lease.
     if (saved !== null) this.boundUntilMs = this.createdAtMs + OLDER_LEASE_MS;
     this.driver.send({ kind: 'started', saved, dataset, ...this.driver.file.origin });
@@ -444,14 +449,14 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     this.context.onChange();
   }
 
-  /** A server that forgot its promises could break them, so it does not start with a damaged file. */
+  /** A server that forgot its promises could break them, so in durable mode it does not start with a damaged file. */
   private readFile(): PersistentState | null {
     const { log, platform } = this.context.server;
     try {
       return this.driver.file.read();
     } catch (error) {
       log.warning(error instanceof GroupFileError ? error.message : systemErrorText(error));
-      platform.processes.exit(1);
+      if (this.isEnabled) platform.processes.exit(1);
       return null;
     }
   }
