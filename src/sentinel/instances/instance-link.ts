@@ -380,11 +380,14 @@ export class InstanceLink {
     return this.#address.ip !== '';
   }
 
-  /** Begins a look-up of the name. The link connects again if the name has moved. */
-  lookUpName(): void {
-    if (this.#lookUp !== 'none' || isNumericAddress(this.#address.host)) return;
+  /**
+   * Begins a look-up of the name. The link connects again if the name has moved.
+   * @param address that of its owner, who may have taken the link from a server of another name
+   */
+  lookUpName(address = this.#address): void {
+    if (this.#lookUp !== 'none' || isNumericAddress(address.host)) return;
     this.#lookUp = 'under way';
-    this.#parts.resolve(this.#address, (resolved) => this.takeAddress(resolved));
+    this.#parts.resolve(address, (resolved) => this.takeAddress(resolved));
   }
 
   private takeAddress(resolved: InstanceAddress | null): void {
