@@ -107,6 +107,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     if (this.isSlow) this.slowTicks++;
     this.queue.trim();
     this.output.trim();
+    if (this.queue.takeUploadProgress()) this.upstream.usableLeg?.sender.ping();
     this.upstream.tick();
     this.advance();
   }

@@ -111,6 +111,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.queue.trim();
     this.output.trim();
     this.replies.trim();
+    if (this.queue.takeUploadProgress()) this.lanes.latest?.upstream.usableLeg?.sender.ping();
     for (const lane of this.lanes.all) lane.tick();
     if (this.isClosed) return;
     this.dispatcher.review();

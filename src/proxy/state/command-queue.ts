@@ -35,6 +35,7 @@ export class CommandQueue {
   private headPosition = 0;
   private sentPosition = 0;
   private scannedPosition = 0;
+  private uploadPosition = 0;
   /** The position of the first byte that is kept. */
   private keptPosition = 0;
   /** Copies of forgotten commands whose arguments are needed when their reply comes. */
@@ -106,6 +107,13 @@ export class CommandQueue {
       this.push(scanner.kind, next + shift);
     }
     this.scannedPosition = at + shift;
+  }
+
+  /** Whether a part of the only command has arrived since the last call. The server has not seen it, and takes the client for idle. */
+  takeUploadProgress(): boolean {
+    const before = this.uploadPosition;
+    this.uploadPosition = this.scannedPosition;
+    return this.isEmpty && this.hasPartial && this.uploadPosition > before;
   }
 
   /** Adds one whole command whose kind is known. */

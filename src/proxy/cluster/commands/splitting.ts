@@ -20,7 +20,7 @@ interface Piece {
 
 /** Returns false if the command has no keys in several slots. */
 export function sendSplit(
-  { dispatcher, replies, context: { memory, settings } }: Routing,
+  { dispatcher, map, replies, context: { memory, settings } }: Routing,
   number: number,
   name: string,
   args: readonly string[],
@@ -28,8 +28,11 @@ export function sendSplit(
 ): boolean {
   const step = SPLIT_STEPS.get(name);
   if (step === undefined) return false;
-  const pieces = piecesOf(args, step);
-  if (pieces.length < 2) return false;
+  const bySlot = piecesOf(args, step);
+  if (bySlot.length < 2) return false;
+  // A node refuses several keys of a slot that moves key by key, unless it has all of them.
+  const isMoving = ({ slot }: Piece): boolean => map.owners[slot]?.migrating.has(slot) === true;
+  const pieces = bySlot.flatMap((piece) => (kind === Kind.Read && isMoving(piece) ? byKey(piece) : piece));
   if ((args.length - 1) % step !== 0) {
     replies.reply(number, errorReply(`ERR wrong number of arguments for '${name}' command`));
     return true;
@@ -71,6 +74,10 @@ function piecesOf(args: readonly string[], step: number): Piece[] {
     piece.places.push((at - 1) / step);
   }
   return [...pieces.values()];
+}
+
+function byKey({ slot, args, places }: Piece): Piece[] {
+  return places.map((place, at) => ({ slot, args: [args[0], args[at + 1]], places: [place] }));
 }
 
 function failureOf(pieces: readonly Piece[], answers: readonly Buffer[], kind: Kind): Buffer | null {

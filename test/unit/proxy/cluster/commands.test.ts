@@ -323,6 +323,15 @@ describe('a connection', () => {
     cluster.world.until(() => client.isClosed, 5000);
   });
 
+  it('is not idle during a slow upload', () => {
+    client.pipeline('CONFIG SET timeout 2', 'GET a');
+    for (const piece of ['*3\r\n$3\r\nSET\r\n$1\r\na\r\n$8\r\n', ...'12345678'.split(''), '\r\n']) {
+      client.connection.write(Buffer.from(piece));
+      cluster.world.advance(600);
+    }
+    expect(client.take(1)).toEqual(['OK']);
+  });
+
   it('is closed for a command that is too large to keep', () => {
     const small = new ProxiedCluster({ replicas: 0, settings: { maxClientBytes: 100_000 } }).connect();
     expect(small.pipeline('SETRANGE a 300000 x', 'GET a')[1]).toHaveLength(300_001);
