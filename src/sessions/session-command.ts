@@ -8,6 +8,7 @@ import { formatToken, parseToken } from './token.js';
 
 const INVALID_TOKEN = 'ERR invalid session token';
 const NOAUTH = 'NOAUTH Authentication required.';
+const WRONG_NODE = 'WRONGNODE This is not the node that the proxy expects';
 const ADDRESS = /^[\w.:%[\]-]{1,64}$/;
 const MARK = /^\w{1,64}$/;
 /** The count stays a small integer for V8. */
@@ -49,7 +50,7 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
       handler: (client, request) => void answerShare(client, request),
     },
     {
-      ...declare('share', 'Makes this connection a link for many clients.', 4, LINK_FLAGS),
+      ...declare('share', 'Makes this connection a link for many clients.', -4, LINK_FLAGS),
       handler: share,
     },
     {
@@ -151,7 +152,8 @@ function answerShare(client: Client, request: Request): boolean {
 
 function share(client: Client, request: Request): void {
   const name = request.text(3);
-  if (!MARK.test(name)) client.reply.error('ERR syntax error');
+  if (!MARK.test(name) || request.count > 5) client.reply.error('ERR syntax error');
+  else if (request.count === 5 && request.text(4) !== client.server.runId) client.reply.error(WRONG_NODE);
   else if (answerShare(client, request)) client.server.sharedLinks.share(client, name);
 }
 
@@ -180,8 +182,7 @@ function watch(client: Client, request: Request): void {
 function fence(client: Client, request: Request): void {
   const mark = request.text(2);
   if (!MARK.test(mark)) return client.reply.error('ERR syntax error');
-  if (request.text(3) !== client.server.slotRules?.nodeId)
-    return client.reply.error('WRONGNODE This is not the node that the proxy expects');
+  if (request.text(3) !== client.server.slotRules?.nodeId) return client.reply.error(WRONG_NODE);
   client.fence = { mark, isClosed: false };
   client.reply.ok();
 }

@@ -63,6 +63,13 @@ const SEEDS_OF_FAULTS: readonly [RunKind, string, string][] = [
 
 const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
   ['replication', '7110061', 'a master was lost before it knew its own host, and nobody saw its replacement'],
+  ['replication', '22503127', 'empty servers began groups of their own again and again'],
+  [
+    'sentinel',
+    '22501713',
+    "a sentinel's link to the master led to the server that had got its former address",
+  ],
+  ['sentinel', '22502429', 'a founder that had restarted without the mode did not answer for its id'],
   ['replication', '26', 'a replica executed writes after its final snapshot, while it saved its group file'],
   ['replication', '900645', 'a replaced member stayed beside its successor, and later masters waited for it'],
   ['cluster', '1500020', 'a master deleted the keys of a lost slot during the last fsync of its shutdown'],
@@ -86,6 +93,25 @@ describe('no rule is broken by the seed that found a fault:', () => {
   );
 
   it.each<[RunKind, string, string, string]>([
+    [
+      'sentinel',
+      '22001041',
+      'random,proxy',
+      'the proxy had followed replicas, and never returned to the named master',
+    ],
+    ['sentinel', '22501873', 'random,proxy', 'the proxy stayed at the server that a stale name had led to'],
+    [
+      'cluster',
+      '9500033',
+      'random,proxy',
+      'the same before a cluster, where it asked another shard for a session',
+    ],
+    [
+      'sentinel',
+      '22002145',
+      'random,proxy',
+      'the longest history was that of a replica whose load had once failed',
+    ],
     [
       'sentinel',
       '9600036',

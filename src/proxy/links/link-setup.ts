@@ -32,6 +32,7 @@ export interface SetupOwner {
 
 export class LinkSetup {
   private pendingReplies = 0;
+  private hasAskedForFence = false;
   private afterReplies: () => void = () => undefined;
   /** The command that frees the client's earlier session. */
   private forgetting: readonly string[] | null = null;
@@ -75,6 +76,8 @@ export class LinkSetup {
       if (owner.hasLostCommands) this.ask(['HELLO'], (reply) => this.noteId(reply));
       return owner.settle(null);
     }
+    // A node of another shard would not know the session.
+    this.askForFence();
     this.ask(question, (reply) => {
       const report = session.readOutcome(link, reply);
       owner.settle(report);
@@ -154,10 +157,16 @@ export class LinkSetup {
     link.output.flush();
   }
 
+  private askForFence(): void {
+    const fence = this.hasAskedForFence ? undefined : this.conversation.lane?.fence();
+    this.hasAskedForFence = true;
+    if (fence !== undefined) this.ask(fence.command, fence.onReply);
+  }
+
   private restoreIdentity(): void {
     this.askForNotices();
-    const first = this.conversation.lane?.onNewLink();
-    if (first !== undefined) this.ask(first.command, first.onReply);
+    this.conversation.lane?.onNewLink();
+    this.askForFence();
     if (this.forgetting !== null) this.ask(this.forgetting, () => undefined);
     const { conversation } = this;
     const { protocol, name, database, settings, transaction } = conversation.state;

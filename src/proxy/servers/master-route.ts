@@ -175,12 +175,35 @@ export class MasterRoute implements Route, ServerWatcher {
       this.promotionPoll = this.context.platform.timers.after(delayMs, () => server.recheck(() => undefined));
     } else if (!this.isHolding && this.members.has(formatAddress(this.toReachable(report.master)))) {
       this.use(this.toReachable(report.master), true);
+    } else {
+      this.returnToNamed(server);
     }
     this.update();
   }
 
+  doubts(server: WatchedServer): boolean {
+    return server === this.server && server.report?.role !== 'master';
+  }
+
   onDisconnected(server: WatchedServer): void {
-    if (server === this.server) this.update();
+    if (server !== this.server) return;
+    this.returnToNamed(server);
+    this.update();
+  }
+
+  /** The servers' own words have led to no master. The discovery has no news if its master has stayed the same meanwhile. */
+  private returnToNamed(server: WatchedServer): void {
+    const named = this.discovery.master?.address;
+    const isLate =
+      this.context.platform.clock.monotonicMs() - Math.max(this.usedAtMs, this.pausedAtMs ?? Infinity) >=
+      SUCCESSION_MS;
+    if (
+      named !== undefined &&
+      isLate &&
+      !sameAddress(named, server.address) &&
+      !this.search.contradicts(named)
+    )
+      this.use(named, false);
   }
 
   /** Two servers name each other during a hand-over. So a server that was not seen as master is not left at once. */

@@ -140,7 +140,10 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
       password === undefined ? [] : [['AUTH', ...(username === undefined ? [] : [username]), password]];
     this.answers = '';
     this.answerCount = login.length + 1;
-    this.connection.write(encodeCommands([...login, ['SESSION', 'SHARE', '1', this.name]]));
+    // A name can lead to another server than it did for the proxy's own connection.
+    const { runId } = this.server;
+    const share = ['SESSION', 'SHARE', '1', this.name, ...(runId === null ? [] : [runId])];
+    this.connection.write(encodeCommands([...login, share]));
   }
 
   private readAnswers(text: string): void {

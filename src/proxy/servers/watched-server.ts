@@ -7,6 +7,7 @@ import { ClientConnection } from '../../client/connection.js';
 import { reasonOf } from '../../client/errors.js';
 import { infoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
+import { isNumericAddress } from '../../platform/numeric-address.js';
 import type { Timer } from '../../platform/platform.js';
 import { cursorTagFrom } from '../commands/cursors.js';
 import type { ProxyContext } from '../context.js';
@@ -17,6 +18,10 @@ const CONNECT_TIMEOUT_MS = 1000;
 const REPLY_TIMEOUT_MS = 5000;
 /** A server that has not answered for this long is taken for frozen when clients leave it. */
 const SILENCE_MS = 500;
+/** A connection by name that leads to an unexpected server is made again after this time. */
+const DOUBT_MS = 1000;
+/** The time between two questions while no client needs the answers. */
+export const RESTING_POLL_MS = 1000;
 /** The errors of a server that will accept the command later. */
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY', 'NOTLEADING', 'NOREPLICAS', 'MASTERDOWN']);
 
@@ -27,8 +32,11 @@ export interface Term {
 }
 
 export interface ServerWatcher {
+  readonly isResting?: boolean;
   /** The server has reported its role. @param askedAtMs when the question was sent */
   onReport(server: WatchedServer, report: RoleReport, askedAtMs: number): void;
+  /** Whether the server is not what the watcher was told. Its name may have led to another machine, which had that address before. */
+  doubts?(server: WatchedServer): boolean;
   onDisconnected(server: WatchedServer): void;
 }
 
@@ -44,6 +52,8 @@ export class WatchedServer {
   isVedette = false;
   /** When the present connection was begun. */
   connectedAtMs = 0;
+  /** Null if the server does not tell it. */
+  runId: string | null = null;
 
   private connection: ClientConnection | null = null;
   private readonly poll: Timer;
@@ -51,7 +61,8 @@ export class WatchedServer {
   private isPrepared = false;
   private loadedAdditions = 0;
   private sentLoads = 0;
-  private runId: string | null = null;
+  private reportedAtMs = -Infinity;
+  private doubtedSinceMs = Infinity;
   private lastRole: RoleReport['role'] | null = null;
   /** When the check in progress began; null if there is none. */
   private askedAtMs: number | null = null;
@@ -67,7 +78,10 @@ export class WatchedServer {
     private readonly pollIntervalMs: number,
     private readonly watcher: ServerWatcher,
   ) {
-    this.poll = context.platform.timers.every(pollIntervalMs, () => this.check());
+    this.poll = context.platform.timers.every(pollIntervalMs, () => {
+      const nowMs = context.platform.clock.monotonicMs();
+      if (watcher.isResting !== true || nowMs - this.reportedAtMs >= RESTING_POLL_MS) this.check();
+    });
     this.check();
   }
 
@@ -136,7 +150,14 @@ export class WatchedServer {
       if (report !== null && this.isPrepared) this.accept(report, askedAtMs);
       else if (reply instanceof ReplyError) this.problem = reply.message;
       this.endCheck();
+      this.reconnectIfDoubted(askedAtMs);
     });
+  }
+
+  private reconnectIfDoubted(nowMs: number): void {
+    const isDoubted = this.watcher.doubts?.(this) === true && !isNumericAddress(this.address.host);
+    this.doubtedSinceMs = isDoubted ? Math.min(this.doubtedSinceMs, nowMs) : Infinity;
+    if (nowMs - Math.max(this.doubtedSinceMs, this.connectedAtMs) >= DOUBT_MS) this.connection?.close();
   }
 
   private connect(): ClientConnection {
@@ -171,7 +192,7 @@ export class WatchedServer {
       this.noteDenial('INFO', reply, 'A SCAN may miss keys if the server restarts.');
       const fields = infoFields(reply);
       this.isVedette = fields.has('vedette_version');
-      const runId = fields.get('run_id') ?? this.name;
+      const runId = fields.get('run_id') ?? null;
       if (runId !== this.runId) this.lastRole = null;
       this.runId = runId;
     });
@@ -227,6 +248,7 @@ export class WatchedServer {
     }
     this.lastRole = report.role;
     this.report = report;
+    this.reportedAtMs = askedAtMs;
     this.watcher.onReport(this, report, askedAtMs);
   }
 

@@ -9,8 +9,10 @@ import type { TrackingPeer } from './tracking.js';
 
 /** The additions for one of a client's lanes to the shards of a cluster (cluster/lanes/lane.ts). */
 export interface LaneHooks {
-  /** Called for each new link, before it gets the state of the connection. Returns a command of the proxy for it. */
-  onNewLink(): { readonly command: Buffer; readonly onReply: (reply: Buffer) => void };
+  /** Called for each new link, before it gets the state of the connection. */
+  onNewLink(): void;
+  /** The command that gives a new link its fence, and ends a link to another node. */
+  fence(): { readonly command: Buffer; readonly onReply: (reply: Buffer) => void };
   /** Whether the server says with this reply that the slot of a shard channel has moved. */
   isForcedUnsubscription(reply: Buffer): boolean;
   /** Whether the client goes on although the server has ended the link for this reason. */

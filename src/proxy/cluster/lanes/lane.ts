@@ -224,11 +224,14 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     this.owner.onShardChannelsLost();
   }
 
-  onNewLink(): ReturnType<LaneHooks['onNewLink']> {
+  onNewLink(): void {
     const { ssubscribe } = this.state.subscriptions;
     // Their slots may have moved, so the client subscribes again wherever they are.
     if (ssubscribe.size > 0) this.owner.onShardChannelsLost();
     ssubscribe.clear();
+  }
+
+  fence(): ReturnType<LaneHooks['fence']> {
     this.nodeId = this.shard.expectedId;
     return { command: this.fenceCommand, onReply: (reply) => this.onFenceReply(reply) };
   }

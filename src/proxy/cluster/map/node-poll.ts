@@ -46,6 +46,11 @@ export class NodePoll {
     });
   }
 
+  /** The next question looks the name up again. */
+  reconnect(address: HostAndPort): void {
+    this.nodes.get(formatAddress(address))?.query.close();
+  }
+
   /** Closes the idle connections to all other addresses. */
   keepOnly(addresses: readonly HostAndPort[]): void {
     const kept = new Set(addresses.map(formatAddress));

@@ -13,6 +13,7 @@ import { isError } from '../../../platform/is-error.js';
 import type { Timer } from '../../../platform/platform.js';
 import { SLOT_COUNT } from '../../../resp/key-slot.js';
 import type { ProxyContext } from '../../context.js';
+import { RESTING_POLL_MS } from '../../servers/watched-server.js';
 import { NodePoll } from './node-poll.js';
 import { Shard } from './shard.js';
 
@@ -127,6 +128,7 @@ export class ShardMap {
     this.poll.ask(address, (answer) => {
       if (isError(answer)) return callback(reasonOf(answer));
       const isSame = answer.some(({ id, flags }) => id === view.id && flags.has('myself'));
+      if (!isSame) this.poll.reconnect(address);
       callback(isSame && this.isOwnCluster(answer) ? null : 'another node has this address now');
     });
   }
@@ -171,14 +173,17 @@ export class ShardMap {
   }
 
   private schedule(): void {
-    const isHurried = this.troubled.some(({ lostAtMs }) => this.nowMs - lostAtMs < HURRY_MS);
+    const isHurried =
+      this.context.counters.clients > 0 &&
+      this.troubled.some(({ lostAtMs }) => this.nowMs - lostAtMs < HURRY_MS);
     this.timer?.cancel();
     this.timer = this.context.platform.timers.after(isHurried ? HURRIED_POLL_MS : POLL_MS, () => this.tick());
   }
 
   private tick(): void {
     this.review(false);
-    if (this.nowMs - this.polledAtMs >= POLL_MS) {
+    const isResting = this.messageShard?.isResting === true && this.troubled.length === 0;
+    if (this.nowMs - this.polledAtMs >= (isResting ? RESTING_POLL_MS : POLL_MS)) {
       const { addresses } = this;
       this.polledAtMs = this.nowMs;
       this.poll.keepOnly(addresses);

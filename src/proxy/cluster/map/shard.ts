@@ -80,6 +80,11 @@ export class Shard implements Route, ServerWatcher {
     return this.hasMaster && !this.server.isSilent && this.check.hasQuorum;
   }
 
+  /** Each member of a cluster has a proxy, and many of those have no clients. */
+  get isResting(): boolean {
+    return this.isAvailable && this.context.counters.clients === 0;
+  }
+
   /** The node that a new link must reach. */
   get expectedId(): string {
     return (this.heir ?? this).masterId;
@@ -112,6 +117,10 @@ export class Shard implements Route, ServerWatcher {
     if (server.report?.role === 'master') this.check.renew();
     this.warnOfStranger();
     if (this.hasMaster !== this.answers) this.onNews();
+  }
+
+  doubts(server: WatchedServer): boolean {
+    return server === this.server && !this.hasMaster && !this.isRetired;
   }
 
   onDisconnected(server: WatchedServer): void {
