@@ -26,7 +26,7 @@ import type { WorkScheduler } from './work-scheduler.js';
 const ANSWER_MS = 500;
 /**
  * Masters that shut down together have elections in one epoch, and at most one of those is won. So a replica that has begun is
- * asked again after this time and up to as much more, and then after twice as long.
+ * asked again after this time and up to as much more, and then after twice as long. Without a sign of another election it is only slow.
  */
 const FIRST_REPEAT_MS = 300;
 /**
@@ -52,6 +52,8 @@ interface Attempt {
   readonly asked: Set<KnownNode>;
   readonly links: CommandLink[];
   askedMs: number;
+  /** {@link HandOver.epochs} at the beginning. */
+  readonly epochs: string;
   repeatAfterMs: number;
   /** The other masters were told of the pause. */
   isAnnounced: boolean;
@@ -84,6 +86,7 @@ export class HandOver implements HandOverWay {
         asked: new Set(),
         links: [],
         askedMs: -Infinity,
+        epochs: this.epochs,
         repeatAfterMs: FIRST_REPEAT_MS + server.platform.random.integer(FIRST_REPEAT_MS),
         isAnnounced: false,
         hasRivals: false,
@@ -110,6 +113,8 @@ export class HandOver implements HandOverWay {
     if (nowMs < dueMs) return Math.min(dueMs, endMs);
     const { rivals } = this;
     attempt.hasRivals ||= rivals.length > 0;
+    const isContested = attempt.hasRivals || attempt.epochs !== this.epochs;
+    if (hasBegun && !isContested && nowMs < attempt.askedMs + TURN_MS) return nowMs + TURN_CHECK_MS;
     if (hasBegun && rivals.some(({ id }) => id < context.view.myself.id)) {
       // The replica's own time may end during this wait, which is not its fault.
       attempt.asked.delete(successor);
@@ -152,6 +157,13 @@ export class HandOver implements HandOverWay {
       attempt.done(problem);
     });
     return Infinity;
+  }
+
+  /** Changes when an election is won. */
+  private get epochs(): string {
+    return [...this.parts.context.view.nodes]
+      .flatMap((node) => (node.isMaster ? [node.configEpoch] : []))
+      .join();
   }
 
   /** The other masters that are handing over. */

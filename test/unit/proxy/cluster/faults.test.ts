@@ -47,6 +47,29 @@ it('meets the targets for a killed master and for a hand-over, in virtual time',
   expect(longestPauseUntil(cluster, client, () => cluster.ownerOf('c') === 'r2-1')).toBeLessThan(150);
 });
 
+it('completes a hand-over at a shutdown with slow disks in one election', () => {
+  const cluster = new ProxiedCluster();
+  const { world } = cluster;
+  const epoch = () => Number(world.cluster('m2').view.currentEpoch);
+  const before = epoch();
+  for (const name of world.names) world.virtualWorld.host(name).disk.syncLatency = 150;
+  world.send('m1', ['SHUTDOWN', 'FAILOVER'], () => undefined);
+  world.untilHolds(() => ['r1-1', 'r1-2'].some((name) => world.cluster(name).view.myself.isMaster), 2000);
+  expect(epoch()).toBe(before + 1);
+});
+
+it('answers a split read while one of its slots stays half moved', () => {
+  const cluster = new ProxiedCluster({ replicas: 0 });
+  const client = cluster.connect();
+  client.call('MSET {b}1 old a other');
+  cluster.moveByKeys('b', 'm2', undefined, 2);
+  cluster.world.advance(1000);
+  expect(client.pipeline('SET {b}2 new', 'MGET {b}1 a {b}2 {b}3')).toEqual([
+    'OK',
+    ['old', 'other', 'new', null],
+  ]);
+});
+
 describe.each([
   ['no', 2],
   ['yes', 0],
