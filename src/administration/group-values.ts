@@ -18,6 +18,7 @@ import {
 } from './changes.js';
 import { isPasswordRule } from './default-user.js';
 import { isOfGroup } from './guards.js';
+import { harmOf } from './harmful-values.js';
 import { OWN_USER_PREFIX } from './protocol.js';
 
 const PERMISSIONS = { protectedAllowed: false, loading: false };
@@ -25,6 +26,8 @@ const PERMISSIONS = { protectedAllowed: false, loading: false };
 export class GroupValues {
   /** The part of the values at the start that comes from the file of `--config`. */
   readonly files: readonly Assignment[];
+  /** Those of its directives whose values CONFIG SET would refuse. */
+  readonly harmful: readonly Subject[];
   private readonly atStart: ReadonlyMap<Subject, Words>;
   changes = NO_CHANGES;
 
@@ -41,6 +44,10 @@ export class GroupValues {
       [subjectOf('user', DEFAULT_USER), ...users, ...settingsOf(Object.keys(DIRECTIVES))].map(read),
     );
     this.files = [...users, ...settingsOf(server.config.includedNames)].sort().map(read);
+    const { config, acl } = server;
+    this.harmful = settingsOf(
+      config.includedNames.filter((name) => harmOf(name, config.values, !acl.defaultUser.isOpen) !== null),
+    );
   }
 
   read(subject: Subject): Words {

@@ -48,6 +48,8 @@ export interface ServerStatus {
   readonly batch: { readonly number: number; readonly assignments: readonly Assignment[] } | null;
   /** The users and directives of the group in the file of `--config`. */
   readonly files?: readonly Assignment[];
+  /** The subjects whose lines in that file would stop the group. */
+  readonly harmful: readonly string[];
   /** For each assignment of the trial: its problem, or null. */
   readonly problems?: readonly (string | null)[];
 }
@@ -76,5 +78,6 @@ export const statusShape: Shape<ServerStatus> = v.object({
   isOpen: v.boolean(),
   batch: v.nullable(v.object({ number: count, assignments })),
   files: v.optional(assignments),
+  harmful: v.array(text),
   problems: v.optional(v.array(v.nullable(text))),
 });

@@ -188,6 +188,7 @@ export class ServedServer implements Administration {
       isMaster: server.role === 'master',
       ...batches.status,
       files: isKnown ? undefined : values.files,
+      harmful: values.harmful,
       problems: trial?.map((assignment) => values.problemOf(assignment)),
     };
   }

@@ -213,9 +213,13 @@ export class Administrator {
     const { changes, files: before } = ledger.content;
     const files = this.link?.files ?? null;
     if (files === null || isSameWords(files.flat(2), before?.flat(2))) return;
-    const edits = before === null ? [] : changesByEdits(platform.hash, changes, before, files);
-    for (const { subject } of edits)
-      log.notice(`The file of --config has changed the ${subject} for the group.`);
+    const all = before === null ? [] : changesByEdits(platform.hash, changes, before, files);
+    const edits = all.filter(({ subject }) => this.link?.status?.harmful.includes(subject) !== true);
+    for (const edit of all) {
+      if (edits.includes(edit))
+        log.notice(`The file of --config has changed the ${edit.subject} for the group.`);
+      else log.warning(`The group keeps its ${edit.subject}, because the value in --config would harm it.`);
+    }
     // One write has both, so an edit is neither lost nor repeated.
     ledger.update({ files, changes: withChanges(changes, edits, this.context.self, platform.clock.nowMs()) });
   }

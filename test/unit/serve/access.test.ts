@@ -233,6 +233,14 @@ describe('the file of --config', () => {
     expect(state('c')).toEqual(['300', 'WRONGPASS', 'OK']);
   });
 
+  test('does not spread a value that would stop the group', () => {
+    const world = formed();
+    expect(call(world, 'a', 'CONFIG', 'SET', 'min-replicas-to-write', '1')).toBe('OK');
+    restart(world, 'b', { ...THREE, directives: ['min-replicas-to-write 5'] });
+    world.advance(2000);
+    for (const host of THREE.members) expect(setting(world, host, 'min-replicas-to-write')).toBe('1');
+  });
+
   test('deletes a changed user whose line is gone, also if all members start on new disks', () => {
     const world = formed({ ...THREE, directives: [LEAKED] });
     call(world, 'a', 'ACL', 'SETUSER', 'leaked', '-flushall');
