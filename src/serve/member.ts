@@ -392,6 +392,9 @@ export class Member {
         this.moveIn ??= new MoveIn(this.keeperContext(), source, this.administrator);
         return [this.moveIn.look()];
       case 'found': {
+        const isAloneAndEmpty = list.names.length === 1 && !formation.reports[0].hasData;
+        const objections = isAloneAndEmpty ? this.exchange.visitors.objections() : null;
+        if (objections !== null) return objections;
         const layout = list.isCluster ? firstLayout(formation.reports) : null;
         const group = { id: this.machine.platform.random.hex(40), founder: self, size: sizeOf(list), layout };
         folder.setGroupFileAside();

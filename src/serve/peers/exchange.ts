@@ -158,6 +158,7 @@ export class Exchange {
       );
     if (sender !== null) this.context.peers.onVisit(sender);
     if (sender !== null && isFellow && !request.wantsSecret) this.visitors.onVisit(sender.name);
+    if (sender !== null && group === null && groupToken !== null) this.visitors.onClaim(sender.name);
     if (order === null) answer(null);
     else this.owner.carryOut(order, request.subject ?? '', answer);
   }

@@ -1,6 +1,8 @@
 /**
  * Notices a member that takes part in the group although no other member lists it. Nobody asks it, so only its own requests show it.
  * A new member begins like that, and so does a removed one that starts with an empty folder.
+ *
+ * In the same way a member that lists only itself notices a group that lists it.
  */
 import type { Clock } from '../../platform/platform.js';
 import type { Outlook } from '../decisions/outlook.js';
@@ -12,7 +14,12 @@ const GONE_MS = 5000;
 /** The operator normally gives the others the new list within this time. */
 const UNLISTED_MS = 60_000;
 
+/** A member asks an absent one twice within this time. */
+const FIRST_VISIT_MS = 500;
+
 export class Visitors {
+  private listeningSinceMs: number | null = null;
+  private claim: { readonly name: MemberName; readonly atMs: number } | null = null;
   private readonly visits = new Map<MemberName, { readonly firstMs: number; readonly lastMs: number }>();
 
   constructor(private readonly clock: Clock) {}
@@ -20,6 +27,21 @@ export class Visitors {
   onVisit(name: MemberName): void {
     const nowMs = this.clock.monotonicMs();
     this.visits.set(name, { firstMs: this.visits.get(name)?.firstMs ?? nowMs, lastMs: nowMs });
+  }
+
+  /** A member of a group has asked this one, which has none. */
+  onClaim(name: MemberName): void {
+    this.claim = { name, atMs: this.clock.monotonicMs() };
+  }
+
+  /** Why a member that lists only itself founds no group yet; null if it may. Clients of the other group would write to it. */
+  objections(): Note[] | null {
+    const nowMs = this.clock.monotonicMs();
+    const { claim } = this;
+    if (claim === null || nowMs - claim.atMs > GONE_MS)
+      return nowMs - (this.listeningSinceMs ??= nowMs) < FIRST_VISIT_MS ? [] : null;
+    const text = `${claim.name} counts this member to its group, but this member lists only itself.`;
+    return [{ kind: 'lists-differ', text, detail: 'Give it the same --members, or another port.' }];
   }
 
   notes({ all }: Outlook): Note[] {

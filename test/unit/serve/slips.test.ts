@@ -159,3 +159,19 @@ test('a member whose files are deleted asks for a restart, which mends it', () =
   untilReady(world, THREE.members);
   expect(call(world, 'a', 'GET', 'key')).toBe('kept');
 });
+
+test('a replaced member that lists only itself founds no second group', () => {
+  const world = formed();
+  call(world, 'a', 'INCR', 'n');
+  world.kill('c');
+  world.loseDisk('c');
+  world.advance(3000);
+  world.start('c', { members: ['c'] });
+  world.advance(10_000);
+  expect(world.isReady('c')).toBe(false);
+  expect(world.notesOf('c').join()).toContain('this member lists only itself');
+  world.kill('c');
+  world.start('c', THREE);
+  untilReady(world, THREE.members);
+  expect(call(world, 'c', 'INCR', 'n')).toBe(2);
+});
