@@ -11,7 +11,8 @@ const REPLACED: Partial<Record<PartName, RegExp>> = {
   server:
     /^(Received SIG|\w+ is now ready to exit|Not following this master: it does not know yet|Failover auth denied|This master cannot reach enough|(Bad file format|Unexpected end of file) reading the append only file)/,
   sentinel: /^([+-][a-z-]+ |Received SIG|\w+ is now ready to exit|mymaster: |The reply of \w+ \S+ to PING)/,
-  proxy: /^(Ready to accept connections|No verified master|Commands wait for a master|The master is )/,
+  proxy:
+    /^(Ready to accept connections|No verified master|Commands wait for a master|The master is |\S+ does not tell the nodes of the cluster)/,
 };
 /** Those of warnings about states that end by themselves. They may explain a later warning of the member. */
 const PASSING = new RegExp(
