@@ -70,6 +70,7 @@ const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
     "a sentinel's link to the master led to the server that had got its former address",
   ],
   ['sentinel', '22502429', 'a founder that had restarted without the mode did not answer for its id'],
+  ['sentinel', '31000013', 'only a former master knew the new address of the member with the last writes'],
   ['replication', '26', 'a replica executed writes after its final snapshot, while it saved its group file'],
   ['replication', '900645', 'a replaced member stayed beside its successor, and later masters waited for it'],
   ['cluster', '1500020', 'a master deleted the keys of a lost slot during the last fsync of its shutdown'],

@@ -14,6 +14,7 @@ import {
 } from '../failover/corrections.js';
 import { describeOutlook } from '../failover/durable-outlook.js';
 import { NOTHING } from '../configuration/persistent-state.js';
+import { isFormed } from './durable-report.js';
 import { replicationIdsOf } from './group-lineage.js';
 import { parseInfo, type InfoReport } from './info-report.js';
 import type { MonitoredMaster } from './master.js';
@@ -191,7 +192,10 @@ export class ReportHandler {
     if (this.sentinel.tilt.isActive) return;
     const { master } = replica;
     this.#publishRole(replica, roleBefore);
-    if (master.suspected && replica.follows(master.address)) this.#findMembers(master, replica);
+    const isOfGroup =
+      replica.follows(master.address) ||
+      (isFormed(replica.durable) && replica.durable?.group === master.durable?.group);
+    if (master.suspected && isOfGroup) this.#findMembers(master, replica);
     this.sentinel.failovers.look(master);
     if (this.sentinel.isWatched(replica)) this.#correct(replica, nowMs);
     this.#logOutlook(master);
