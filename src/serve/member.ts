@@ -51,6 +51,8 @@ const LOOK_MS = 200;
 const CONFLICT_MS = 1500;
 /** A member stays ready for the timeout and this time, so that a failover makes no member unready. */
 const READY_GRACE_MS = 5000;
+/** The sentinels of all members lose a failed master within this time. */
+const APART_MS = 1500;
 /** A member rests for this time when its proxy has lost the master. Its questions and reports would slow the failover down. */
 const FAILOVER_REST_MS = 1000;
 
@@ -77,7 +79,7 @@ export class Member {
   private readonly admitter: Admitter;
   private readonly repair: Repair;
   private readonly addresses: KnownAddresses;
-  private readonly lasting: Lasting<'unready' | 'cut off'>;
+  private readonly lasting: Lasting<'unready' | 'cut off' | 'apart'>;
   private listener: Listener | null = null;
   private timer: Timer | null = null;
   private ending: Timer | null = null;
@@ -523,9 +525,10 @@ export class Member {
       isInMinority,
       Math.max(0, downAfterMs - PEER_TIMEOUT_MS),
     );
+    const isApart = this.lasting.hasHeld('apart', !works && outlook.isApartFromMaster, APART_MS);
     this.setReady(
       this.isReady
-        ? hasAllParts && !isLate && !isCutOff
+        ? hasAllParts && !isLate && !isCutOff && !isApart
         : hasAllParts && works && isAcknowledged && !this.administrator.isInDoubt,
     );
   }

@@ -58,6 +58,17 @@ export class Outlook {
     return names.filter((name) => this.reportOf(name) !== undefined).length >= majorityOf(names.length);
   }
 
+  /** Whether this member has lost a master that another one reaches. The master's own report may be that of a dead member. */
+  get isApartFromMaster(): boolean {
+    const { sentinel } = this.own;
+    if (sentinel === null || sentinel.servers.includes(sentinel.master)) return false;
+    const { master } = sentinel;
+    return this.others.some(
+      (other) =>
+        other.name !== master && other.sentinel?.master === master && other.sentinel.servers.includes(master),
+    );
+  }
+
   /** Whether most of the other listed members belong to another group. */
   get isStranger(): boolean {
     const { names } = this.list;
