@@ -6,6 +6,7 @@ import { listChanges } from './access/listing.js';
 import type { SecretKeeper } from './access/secret-keeper.js';
 import type { Admitter } from './copies/admitter.js';
 import { decideFormation } from './decisions/formation.js';
+import { objectionToLoss } from './decisions/lost-copies.js';
 import { Outlook } from './decisions/outlook.js';
 import type { Folder } from './folder.js';
 import type { Keeper } from './keepers/keeper.js';
@@ -51,10 +52,13 @@ export function carryOut(context: OrderContext, order: Order, subject: string, d
     case 'separate':
       if (keeper !== null || outlook === null) return done('this member is no copy');
       return done(context.admitter.separateByOrder(outlook));
-    case 'accept-loss':
+    case 'accept-loss': {
       if (report.trouble !== undefined) return done(sentenceOf(report.trouble));
       if (keeper === null || outlook === null) return done('this member has no group yet');
-      return keeper.acceptLoss(outlook, done);
+      if (!outlook.hasAskedAll) return done('this member has not asked all others yet; try again');
+      const objection = objectionToLoss(report, peers.reports);
+      return objection === null ? keeper.acceptLoss(outlook, done) : done(objection);
+    }
     case 'inspect-source':
     case 'take-over':
     case 'take-over-unfenced':

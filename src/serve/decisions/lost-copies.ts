@@ -2,6 +2,7 @@
 import type { MemberName } from '../member-list.js';
 import type { Loss, Note } from '../note-kinds.js';
 import type { Report } from '../report.js';
+import { shardOf } from './layout.js';
 import type { Outlook } from './outlook.js';
 import { longestHistory } from './server-start.js';
 
@@ -15,19 +16,25 @@ export function bestCopy(holders: readonly Report[]): Report | null {
   return itsMaster?.server?.term === longest?.server?.term ? (itsMaster ?? longest) : longest;
 }
 
-/** Why it is too early to choose the copy to go on with; null if all that can tell their histories have done so. */
-export function awaitedCopy(
-  { group, contacts, hasAskedAll }: Outlook,
-  copies: readonly MemberName[],
-): string | null {
-  if (!hasAskedAll) return 'this member has not asked all others yet; try again';
-  // A member that has just started answers before it takes part.
-  const starting = [...contacts.values()]
-    .flatMap((contact) => (contact.kind === 'answered' ? [contact.report] : []))
-    .filter((report) => report.group?.id === group.id && copies.includes(report.name))
-    .find(({ hasData, server, trouble }) => hasData && server === null && trouble === undefined);
-  if (starting === undefined) return null;
-  return `${starting.name} is starting, and may have more of the data; wait for it, or stop it`;
+/**
+ * Why accept-loss at a member would give up more than is lost; null if nothing shows that.
+ * @param others also those that take no part yet, because a member that has just started answers before that
+ */
+export function objectionToLoss(own: Report, others: readonly Report[]): string | null {
+  const shard = shardOf(own.group?.layout ?? null, own.name)?.members;
+  const isCopy = ({ name, group, server }: Report): boolean =>
+    group?.id === own.group?.id &&
+    (shard?.includes(name) ?? (own.list.names.includes(name) || server !== null));
+  const copies = [own, ...others.filter(isCopy)];
+  const master = copies.find(({ server }) => server?.isLeading === true && server.counts);
+  if (master !== undefined)
+    return `the ${own.list.isCluster ? 'shard' : 'group'} works, and ${master.name} is its master`;
+  const holders = copies.filter(({ hasData }) => hasData);
+  const starting = holders.find((each) => each !== own && each.server === null && each.trouble === undefined);
+  if (starting !== undefined)
+    return `${starting.name} is starting, and may have more of the data; wait for it, or stop it`;
+  const best = bestCopy(holders) ?? own;
+  return best === own ? null : `${best.name} has more of the data; name that member`;
 }
 
 /** The note of a group that does not serve; null if it can still recover by itself. */

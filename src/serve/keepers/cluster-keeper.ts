@@ -2,9 +2,8 @@
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import { firstSlots, labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
-import { awaitedCopy, lostCopiesNote, STALL_MS } from '../decisions/lost-copies.js';
+import { lostCopiesNote, STALL_MS } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
-import { longestHistory } from '../decisions/server-start.js';
 import { headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
 import { addressOf, type MemberName } from '../member-list.js';
 import { waiting, type Note } from '../note-kinds.js';
@@ -107,17 +106,8 @@ export class ClusterKeeper implements Keeper {
     };
   }
 
-  acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void {
-    const { own, group } = outlook;
-    const names = shardOf(group.layout, own.name)?.members ?? [];
-    const mates = names.flatMap((name) => outlook.reportOf(name) ?? []);
-    const master = mates.find(({ server }) => server?.isLeading === true && server.counts);
-    const holder = longestHistory(mates.filter(({ hasData }) => hasData));
-    const awaited = awaitedCopy(outlook, names);
-    if (master !== undefined) callback(`the shard works, and ${master.name} is its master`);
-    else if (awaited !== null) callback(awaited);
-    else if (holder === null) callback('no member of the shard has its data. Use vedette-cli --cluster fix.');
-    else if (holder !== own) callback(`${holder.name} has more of the data; name that member`);
+  acceptLoss({ own }: Outlook, callback: (refusal: string | null) => void): void {
+    if (!own.hasData) callback('no member of the shard has its data. Use vedette-cli --cluster fix.');
     else this.server.order(['CLUSTER', 'FAILOVER', 'TAKEOVER', 'ACCEPT-LOSS'], callback);
   }
 

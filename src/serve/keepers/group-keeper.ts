@@ -6,7 +6,7 @@
 import { subjectOf } from '../../administration/changes.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import { nextSize } from '../decisions/group-size.js';
-import { awaitedCopy, bestCopy, lostCopiesNote } from '../decisions/lost-copies.js';
+import { lostCopiesNote } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { decideServerStart, leaderOf, newestConfiguration } from '../decisions/server-start.js';
 import { dataMembers, votingWitness } from '../member-list.js';
@@ -112,14 +112,7 @@ export class GroupKeeper implements Keeper {
 
   acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void {
     const { server } = this;
-    const leader = leaderOf(outlook);
-    const holder = bestCopy(outlook.all.filter(({ hasData }) => hasData));
     if (server === null) return callback('a witness has no data');
-    if (leader?.server?.counts === true) return callback(`the group works, and ${leader.name} is its master`);
-    const awaited = awaitedCopy(outlook, outlook.list.names);
-    if (awaited !== null) return callback(awaited);
-    if (holder !== null && holder !== outlook.own)
-      return callback(`${holder.name} has more of the data; name that member`);
     if (!server.isRunning && outlook.others.some(({ hasData }) => hasData))
       return callback('another member has data, and is starting');
     if (!server.isRunning) return this.context.folder.save({ isFounding: true }, () => callback(null));

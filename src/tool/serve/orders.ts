@@ -1,5 +1,6 @@
 /** Gives an order to a member, and waits until the group serves. */
 import { delay } from '../../platform/delay.js';
+import { objectionToLoss } from '../../serve/decisions/lost-copies.js';
 import { ServeError } from '../../serve/errors.js';
 import type { MemberName } from '../../serve/member-list.js';
 import type { Report } from '../../serve/report.js';
@@ -35,7 +36,11 @@ export async function takeOver(
 
 /** @throws ServeError */
 export async function acceptLoss(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
-  const formerTerm = (await access.ask(member)).server?.term ?? 0;
+  // This machine may reach members from which that one is cut off.
+  const [own, ...others] = await access.askAll(member);
+  const objection = own.trouble === undefined ? objectionToLoss(own, others) : null;
+  if (objection !== null) throw new ServeError('REFUSED', `${member} must not take over: ${objection}`);
+  const formerTerm = own.server?.term ?? 0;
   await access.ask(member, 'accept-loss');
   // A member that has copied the data can take over before the next report.
   const { server } = await untilReport(

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { FENCE } from '../../../src/administration/harmful-values.js';
 import { DIRECTIVES } from '../../../src/config/directives/index.js';
+import { objectionToLoss } from '../../../src/serve/decisions/lost-copies.js';
 import { ServedClient } from '../../../src/simulator/serve/served-client.js';
 import { DIRECTORY, PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { call, connect, formed, THREE, untilReady } from '../../support/served-calls.js';
@@ -174,4 +175,23 @@ test('a replaced member that lists only itself founds no second group', () => {
   world.start('c', THREE);
   untilReady(world, THREE.members);
   expect(call(world, 'c', 'INCR', 'n')).toBe(2);
+});
+
+test('a member that is cut off from the master alone is soon not ready, so a rollout waits', () => {
+  const world = formed({ members: ['a', 'b'], witnesses: ['c'], downAfterMs: 3000 });
+  world.virtualWorld.network.partition(['a'], ['b']);
+  expect(world.until(() => !world.isReady('b'), 6000)).toBe(true);
+  expect([world.isReady('a'), call(world, 'a', 'INCR', 'n')]).toEqual([true, 1]);
+});
+
+test('the reports of the others speak against accept-loss at a member that is cut off', () => {
+  const world = formed();
+  world.virtualWorld.network.partition(['c'], ['a', 'b']);
+  world.advance(6000);
+  const [a, b, c] = THREE.members.map((host) => world.machine(host).member!.report);
+  expect([[], [b], [a, b]].map((others) => objectionToLoss(c, others))).toEqual([
+    null,
+    'b:6379 has more of the data; name that member',
+    'the group works, and a:6379 is its master',
+  ]);
 });
