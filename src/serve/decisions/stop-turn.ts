@@ -32,13 +32,13 @@ export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn
   if (!own.isReady || answering.length === 0) return { kind: 'stop', afterMs: USELESS_MS };
 
   const stays = (name: MemberName): boolean =>
-    running.some((other) => other.name === name && other.isReady && other.isLeaving !== true);
+    running.some((other) => other.name === name && isSound(other) && other.isLeaving !== true);
   const place = names.indexOf(own.name);
   const earlier = names.slice(0, place).find((name) => !stays(name));
   // Later members that are asked to stop wait for this one, so they count.
   const unready = names
     .slice(place + 1)
-    .filter((name) => !running.some((other) => other.name === name && other.isReady));
+    .filter((name) => !running.some((other) => other.name === name && isSound(other)));
   const lacksMajority = names.length - 1 - unready.length < majorityOf(names.length);
   const awaited = earlier ?? (lacksMajority ? unready[0] : undefined);
   if (awaited !== undefined) return { kind: 'wait', reason: `Waiting to stop until ${awaited} is ready.` };
@@ -46,6 +46,11 @@ export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn
   // A removed member counts for those with the former list. It retires when all have the new one.
   const isRemoved = running.some(({ list }) => !list.names.includes(own.name));
   return { kind: 'stop', afterMs: isRemoved ? ABANDONED_MS : names.length > 3 ? ROLLOUT_MS : NEWS_MS };
+}
+
+/** A member stays ready for some seconds after its server has lost the master. */
+function isSound({ isReady, server }: Report): boolean {
+  return isReady && server?.counts !== false;
 }
 
 /** The members of the group, or of this member's shard, in the order of the list. */

@@ -3,7 +3,7 @@ import { decideStopTurn } from '../../../src/serve/decisions/stop-turn.js';
 import type { Report } from '../../../src/serve/report.js';
 
 /**
- * Decides for the member `*` of a group with a letter for each member: `r` ready, `u` unready, `l` leaving, `-` silent, and `n`
+ * Decides for the member `*` of a group with a letter for each member: `r` ready, `u` unready, `a` ready but apart from the master, `l` leaving, `-` silent, and `n`
  * ready with a list of the first three. The result is the awaited member, or the delay of the stop.
  */
 function turnIn(letters: string, own: object = {}): string | number {
@@ -13,6 +13,7 @@ function turnIn(letters: string, own: object = {}): string | number {
     list: { names: letter === 'n' ? names.slice(0, 3) : names, witnesses: [], isCluster: false },
     phase: 'running',
     isReady: letter !== 'u',
+    server: { counts: letter !== 'a' },
     isLeaving: 'l*'.includes(letter),
   })) as unknown as Report[];
   const others = reports.filter((_, index) => !'*-'.includes(letters[index]));
@@ -24,6 +25,7 @@ test.each([
   ['a whole group spares a member', 'rr*', 1000],
   ['a member waits for an earlier one that is down', '-r*', 'm0'],
   ['a member waits for a later one that the majority needs', '*ru', 'm2'],
+  ['a member waits for one that has just lost the master', 'r*a', 'm2'],
   ['five spare a member while a later one is down', 'rr*r-', 10_000],
   ['five do not spare a third member', 'rr*--', 'm3'],
   ['of two that leave, the earlier one goes', 'r*l', 1000],
