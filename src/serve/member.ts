@@ -176,6 +176,7 @@ export class Member {
       agreedNames: state.names,
       formerName: state.name === settings.self ? state.formerName : state.name,
       reachedRuns: this.otherReports.map(({ name, runId }) => ({ name, runId })),
+      addresses: this.addresses.shared,
       trouble: this.trouble,
       hasFailingDisk: this.repair.hasFailingDisk,
       hasDamagedFiles: this.repair.isDamaged,

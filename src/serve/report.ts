@@ -108,6 +108,8 @@ export interface Report {
   readonly id: string;
   /** New at each start. */
   readonly runId: string;
+  /** The last addresses of the other members' hosts. */
+  readonly addresses?: readonly (readonly [host: string, addresses: readonly string[]])[];
   readonly list: MemberList;
   /** The names of the last list on which all its members have agreed. Absent in 0.2.0. */
   readonly agreedNames?: readonly MemberName[];
@@ -205,6 +207,7 @@ export const reportShape: Shape<Report> = v.object({
   list: v.object({ names: names, witnesses: names, isCluster: v.boolean() }),
   agreedNames: v.optional(names),
   formerName: v.optional(memberName),
+  addresses: v.optional(v.array(v.tuple([v.string(), v.array(v.string())]))),
   reachedRuns: v.optional(v.array(v.object({ name: memberName, runId: hex }))),
   trouble: v.optional(
     v.object({

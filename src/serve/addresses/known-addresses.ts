@@ -8,6 +8,7 @@ import { isNumericAddress } from '../../platform/numeric-address.js';
 import type { Platform } from '../../platform/platform.js';
 import { addressOf, type MemberName } from '../member-list.js';
 import type { Contacts } from '../peers/peers.js';
+import type { Report } from '../report.js';
 import type { MemberSettings } from '../settings.js';
 import { localHostOf } from './listening.js';
 
@@ -33,6 +34,11 @@ export class KnownAddresses {
     platform.network.useAddressBook?.(this.addresses);
   }
 
+  /** The addresses that other machines can use too. The member's own name may lead elsewhere here. */
+  get shared(): NonNullable<Report['addresses']> {
+    return [...this.addresses.byName].filter(([host]) => host !== hostOf(this.settings.self));
+  }
+
   /** Looks the names up when a member has come or gone. Steady look-ups would keep a process for them alive. */
   follow(contacts: Contacts): void {
     const { network, clock } = this.platform;
@@ -45,6 +51,7 @@ export class KnownAddresses {
     for (const host of new Set([this.settings.self, ...contacts.keys()].map(hostOf))) {
       if (isNumericAddress(host)) continue;
       network.resolve(host, (error, _first, isLastKnown, found) => {
+        if (error !== null) this.borrow(host, contacts);
         if (error !== null || isLastKnown) return this.retryLater();
         const last = this.addresses.lastAddresses(host) ?? [];
         if (last.toSorted().join() !== found.toSorted().join()) this.addresses.byName.set(host, found);
@@ -52,6 +59,17 @@ export class KnownAddresses {
         this.save();
       });
     }
+    this.save();
+  }
+
+  /** A new member may never have resolved a name. Then it takes the addresses that another member knows. */
+  private borrow(host: string, contacts: Contacts): void {
+    const [, found = []] =
+      [...contacts.values()]
+        .flatMap((contact) => (contact.kind === 'answered' ? (contact.report.addresses ?? []) : []))
+        .find(([name]) => name === host) ?? [];
+    if (found.length === 0 || !found.every(isNumericAddress)) return;
+    this.addresses.byName.set(host, found);
     this.save();
   }
 
