@@ -182,6 +182,7 @@ test('a member that is cut off from the master alone is soon not ready, so a rol
   world.virtualWorld.network.partition(['a'], ['b']);
   expect(world.until(() => !world.isReady('b'), 6000)).toBe(true);
   expect([world.isReady('a'), call(world, 'a', 'INCR', 'n')]).toEqual([true, 1]);
+  expect(world.order('b', 'accept-loss')).toContain('c:6379 still reaches the master');
 });
 
 test('the reports of the others speak against accept-loss at a member that is cut off', () => {
@@ -191,7 +192,18 @@ test('the reports of the others speak against accept-loss at a member that is cu
   const [a, b, c] = THREE.members.map((host) => world.machine(host).member!.report);
   expect([[], [b], [a, b]].map((others) => objectionToLoss(c, others))).toEqual([
     null,
-    'b:6379 has more of the data; name that member',
+    'b:6379 still reaches the master a:6379',
     'the group works, and a:6379 is its master',
   ]);
+});
+
+test('a replaced member that cannot resolve a name takes part in a failover with that member', () => {
+  const world = formed();
+  world.virtualWorld.network.names.set('b', null);
+  world.kill('c');
+  world.loseDisk('c');
+  world.start('c', THREE);
+  untilReady(world, THREE.members);
+  world.kill('a');
+  expect([call(world, 'c', 'INCR', 'n'), call(world, 'b', 'INCR', 'n')]).toEqual([1, 2]);
 });
