@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest';
 import { headlineOf } from '../../../src/monitoring/headline.js';
 import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
-import type { ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
-import { call, formed, THREE } from '../../support/served-calls.js';
+import { call, connect, formed, THREE } from '../../support/served-calls.js';
 
 const SETTLING_MS = 5000;
 const OTHER_LIST = 'c has another list of members';
@@ -85,6 +85,23 @@ test('a member that is cut off from the others is one cause', async () => {
   const world = after(formed(), (each) => each.virtualWorld.network.partition(['c'], ['a', 'b']));
   expect((await statusAt(world, 'a')).causes).toMatchObject([
     { severity: 'at-risk', title: 'c is cut off from a and b' },
+  ]);
+});
+
+test('the load of the only fresh copy is one cause', async () => {
+  const world = after(formed(), (each) => each.kill('b'));
+  call(world, 'a', 'EVAL', "for i = 1, 300 do redis.call('SET', i, ('x'):rep(2000)) end", '0');
+  const ask = connect(world, 'c', 16379);
+  ask('AUTH', PASSWORD);
+  ask('BGREWRITEAOF');
+  world.advance(1000);
+  for (const host of ['a', 'c']) world.kill(host);
+  world.loseDisk('a');
+  const directives = ['key-load-delay 100000', 'loading-process-events-interval-bytes 1024'];
+  for (const host of THREE.members) world.start(host, { ...THREE, directives });
+  world.advance(2 * SETTLING_MS);
+  expect((await statusAt(world, 'b')).causes).toMatchObject([
+    { severity: 'down', title: 'The data are being loaded at c' },
   ]);
 });
 

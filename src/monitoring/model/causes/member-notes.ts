@@ -1,5 +1,5 @@
 /** Adds what the members of `vedette serve` know themselves to the causes that are seen from outside. Pure. */
-import { counted } from '../../format.js';
+import { counted, enumerated } from '../../format.js';
 import type { MemberNote } from '../../reading/reading.js';
 import { advice } from '../findings/shell.js';
 import { LIST_SETTING } from '../findings/member-rules.js';
@@ -15,6 +15,7 @@ import { OF_OUTAGE, withLostCopies } from './lost-copies.js';
 const OF_SMALL_GROUP: readonly FindingCode[] = [
   ...(['no-replica', 'no-successor', 'no-quorum', 'shared-host', 'even-voters', 'one-host'] as const),
 ];
+const OF_LOAD: readonly FindingCode[] = [...OF_OUTAGE, 'unreachable-address'];
 /** The settings that a member derives from its list. */
 const OF_LIST = ['quorum', 'parallel-syncs', 'min-replicas-to-acknowledge'];
 const LEAST_MEMBERS = 3;
@@ -23,7 +24,7 @@ export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: Se
   const { readings } = scene;
   const { isFormed, notes, members, losses } = served.roster;
   if (!isFormed) return [unformedGroup(seen, notes)];
-  const causes = [withChangedSettings, withTroubles, withBrokenLinks, withOtherLists].reduce(
+  const causes = [withChangedSettings, withTroubles, withBrokenLinks, withLoads, withOtherLists].reduce(
     (drafts, fold) => fold(drafts, scene, served),
     [...seen],
   );
@@ -84,6 +85,22 @@ function withBrokenLinks(causes: readonly Draft[], scene: Scene, served: ServedM
     served,
   );
   return replacing([...causes, cause], cause, effects);
+}
+
+/** A group without a master may wait for the copy that is being loaded. Little can be checked meanwhile. */
+function withLoads(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
+  let drafts = [...causes];
+  for (const group of scene.groups) {
+    const loading = serversOf(group).filter(({ answer }) => answer?.info.get('loading') === '1');
+    if (loading.length === 0 || group.verdict.outage === null) continue;
+    const members = loading.map(({ address }) => address);
+    const title = `The data are being loaded at ${enumerated(members)}`;
+    const reason = 'The others may lack the last writes. Wait until the load has ended, and ask again.';
+    const cause = { ...draftOfNote({ title, reason, command: null }), members };
+    const effects = effectsAt(namesIn(group, scene, served), OF_LOAD, drafts, served);
+    drafts = replacing([...drafts, cause], cause, effects);
+  }
+  return drafts;
 }
 
 function namesIn(group: Scene['groups'][number], { readings }: Scene, served: ServedMembers): string[] {
