@@ -3,7 +3,7 @@
  *
  *   npm run bench:proxy -- cpu [--rounds 5] [--requests 100000] [--clients 50] [--engines vedette,stock]
  *   npm run bench:proxy -- planned [--failovers 200] [--seconds 60] [--engines vedette,stock,mixed] [--ways plain,coordinated,failover,sigterm] [--durable]
- *   npm run bench:proxy -- cluster [--parts pauses,cpu,memory] [--trials 3] [--rounds 5] [--requests 100000] [--shards 3,30]
+ *   npm run bench:proxy -- cluster [--parts pauses,cpu,memory] [--trials 3] [--writers 16] [--rounds 5] [--requests 100000] [--shards 3,30]
  *
  * `cpu` prints the proxy's CPU time per request beside that of HAProxy in TCP mode, in alternating rounds. It needs Linux, haproxy and
  * redis-benchmark. `planned` counts the errors that clients without retries get in planned failovers, and their pauses. `mixed` has Redis servers under
@@ -43,6 +43,7 @@ const options = readOptions({
   durable: false,
   parts: ['pauses', 'cpu', 'memory'],
   trials: 3,
+  writers: 16,
   shards: [3, 30],
 });
 
@@ -182,7 +183,7 @@ async function measureClusterPauses(pool, cluster) {
       ...['--cluster-use-empty-masters', '--cluster-weight', `${fourthId}=${weight}`],
     );
   await rebalance(0);
-  const load = await startLoad((await startClusterProxy(pool, cluster)).address, 16, 20);
+  const load = await startLoad((await startClusterProxy(pool, cluster)).address, options.writers, 20);
   const rows = [];
   /** @param action resolves when the event is over */
   const measure = async (event, target, trials, action) => {
