@@ -8,15 +8,32 @@ import { acceptLoss } from '../../../src/tool/serve/orders.js';
 
 const WAITING = { master: 'b:6379', isLeading: false, counts: true, term: 9 };
 
+function reportOf(name: string, server: unknown) {
+  return { name, server, hasData: true, list: { names: ['a:6379', 'b:6379', 'c:6379'] } };
+}
+
+/** Resolves to the printed lines. Each question and each order takes one of `servers`. */
+async function run(servers: unknown[], others: readonly object[] = []): Promise<string[]> {
+  const ask = () => Promise.resolve(reportOf('a:6379', servers.shift()));
+  const access = { machine: createNodePlatform(), ask, askAll: async () => [await ask(), ...others] };
+  const lines: string[] = [];
+  const screen = { line: (text: string) => lines.push(text) };
+  await acceptLoss(access as unknown as MemberAccess, screen as unknown as Screen, 'a:6379' as MemberName);
+  return lines;
+}
+
 it.each([
   ['a:6379', { master: null, isLeading: true, counts: false, term: 10 }],
   ['c:6379', { master: 'c:6379', isLeading: false, counts: true, term: 11 }],
 ])('ends when %s leads in a later term', async (master, last) => {
   const servers = [WAITING, WAITING, WAITING, last];
-  const access = { machine: createNodePlatform(), ask: () => Promise.resolve({ server: servers.shift() }) };
-  const lines: string[] = [];
-  const screen = { line: (text: string) => lines.push(text) };
-  await acceptLoss(access as unknown as MemberAccess, screen as unknown as Screen, 'a:6379' as MemberName);
+  expect(await run(servers)).toEqual([`${master} is the master. Members without data copy it.`]);
   expect(servers).toEqual([]);
-  expect(lines).toEqual([`${master} is the master. Members without data copy it.`]);
+});
+
+it('gives no order if another member serves', async () => {
+  const servers = [WAITING, WAITING];
+  const master = reportOf('b:6379', { ...WAITING, master: null, isLeading: true });
+  await expect(run(servers, [master])).rejects.toThrow('the group works, and b:6379 is its master');
+  expect(servers).toHaveLength(1);
 });
