@@ -7,6 +7,8 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 const ROOT = fileURLToPath(new URL('.', import.meta.url));
 
+type Project = 'built' | 'alone' | 'mocked';
+
 const FILES = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
   .map((name) => ['test', ...name.split(sep)].join('/'))
   .filter((path) => path.endsWith('.test.ts'))
@@ -17,17 +19,20 @@ const FILES = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8
       path,
       /** `npm test` runs the short suite, and `npm run test:long` the long one. The folder decides unless a line in the file does. */
       suite: marked ?? (path.startsWith('test/unit/') ? 'short' : 'long'),
-      /** A file that replaces modules or timers needs a new process, and modules that Vitest has loaded itself. */
-      hasMocks: /\bvi\.(mock|doMock|resetModules|useFakeTimers)\(/.test(text),
+      project: projectOf(text),
     };
   });
 
+function projectOf(text: string): Project {
+  // A file that replaces modules or timers needs a new process, and modules that Vitest has loaded itself.
+  if (/\bvi\.(mock|doMock|resetModules|useFakeTimers)\(/.test(text)) return 'mocked';
+  return /^\/\/ Runs alone\b/m.test(text) ? 'alone' : 'built';
+}
+
 /** The files of one project in a mode. A mode that names no suite has all files. */
-function filesOf(mode: string, project: { readonly hasMocks: boolean }): string[] {
+function filesOf(mode: string, project: Project): string[] {
   const isChosen = (suite: string): boolean => suite === mode || !['short', 'long'].includes(mode);
-  return FILES.filter(({ suite, hasMocks }) => isChosen(suite) && hasMocks === project.hasMocks).map(
-    ({ path }) => path,
-  );
+  return FILES.filter((file) => isChosen(file.suite) && file.project === project).map(({ path }) => path);
 }
 
 /**
@@ -90,17 +95,18 @@ export default defineConfig(({ mode }) => ({
     sequence: { sequencer: LongestFirst },
     reporters: ['default', './scripts/summary-reporter.mjs'],
     projects: [
-      {
+      ...(['built', 'alone'] as const).map((name, groupOrder) => ({
         plugins: [builtModules],
         test: {
           ...common,
-          name: 'built',
-          include: filesOf(mode, { hasMocks: false }),
+          name,
+          include: filesOf(mode, name),
           isolate: false,
+          sequence: { groupOrder },
           server: { deps: { external: [/\/dist\//] } },
         },
-      },
-      { test: { ...common, name: 'mocked', include: filesOf(mode, { hasMocks: true }) } },
+      })),
+      { test: { ...common, name: 'mocked', include: filesOf(mode, 'mocked') } },
     ],
   },
 }));

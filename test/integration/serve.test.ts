@@ -1,4 +1,5 @@
 /** `vedette serve` with real processes: each procedure of docs/production.md, under the writes of a client without retries. */
+// Runs alone, because the 24 processes of its cluster would starve the sentinels of other files.
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';

@@ -13,7 +13,8 @@ import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
 const platform = platformInOneSession();
 const ENGINES = ['vedette', 'stock'] as const;
-const SMALL = ['--replicas', '1', '--sentinels', '3', '--down-after', '500'];
+/** The timeout is shortened only after the crash, because a busy machine would cause a failover before it. */
+const SMALL = ['--replicas', '1', '--sentinels', '3', '--down-after', '30000'];
 /** For tests without a failover. A single sentinel does not wait for hello messages. */
 const SMALLEST = ['--replicas', '1', '--sentinels', '1'];
 
@@ -43,7 +44,9 @@ const CLI = 'bin/vedette-cli -p';
 /** A command that kills the server at this port. */
 const crash = (port: string): string =>
   `kill -9 $(${CLI} ${port} info server | tr -d '\\r' | sed -n s/^process_id://p)`;
-const until = (condition: string): string => `for i in $(seq 100); do ${condition} && break; sleep 0.3; done`;
+/** Outlasts the 30 s for which a sentinel rests after a stall, and then fails. */
+const until = (condition: string): string =>
+  `i=0; until ${condition}; do [ $((i += 1)) -lt 300 ] || exit 1; sleep 0.3; done`;
 
 describe.each(ENGINES)('with %s servers', (engine) => {
   needsEngines(engine);
@@ -54,6 +57,9 @@ describe.each(ENGINES)('with %s servers', (engine) => {
       `${CLI} ${port} set before 1`,
       until(`[ "$(${CLI} ${port + 1} get before)" = 1 ]`),
       crash(String(port)),
+      ...[0, 1, 2].map(
+        (index) => `${CLI} ${port + 20_000 + index} sentinel set mymaster down-after-milliseconds 2000`,
+      ),
       until(`${CLI} ${port + 1} set after 2 | grep -q OK`),
     ].join('; ');
     await up('sentinel', failOver, ...start);
