@@ -67,7 +67,8 @@ export interface SentinelTopologySettings extends TopologySettings {
 
 /** Difference between the ports of a server and of a sentinel. */
 export const SENTINEL_PORT_DISTANCE = 20_000;
-const DEFAULTS = { downAfterMs: 1000, failoverTimeoutMs: 10_000, parallelSyncs: 1 };
+export const DEFAULT_FAILOVER_TIMEOUT_MS = 10_000;
+const DEFAULTS = { downAfterMs: 1000, parallelSyncs: 1 };
 
 /** Starts a topology and resolves when servers replicate and sentinels know all servers and each other. */
 export async function startSentinelTopology(
@@ -266,7 +267,7 @@ export class SentinelTopology extends Topology {
             master: { host: HOST, port: ports.master },
             quorum: options.quorum ?? Math.floor(ports.sentinels.length / 2) + 1,
             downAfterMs: downAfterMs ?? DEFAULTS.downAfterMs,
-            failoverTimeoutMs: options.failoverTimeoutMs ?? DEFAULTS.failoverTimeoutMs,
+            failoverTimeoutMs: options.failoverTimeoutMs ?? DEFAULT_FAILOVER_TIMEOUT_MS,
             parallelSyncs: options.parallelSyncs ?? DEFAULTS.parallelSyncs,
             password: options.password,
             directives: [

@@ -11,6 +11,7 @@ import type { CompareResults } from '../../src/tool/compare/results.js';
 import { ELECTION_DELAYS, whySkipped } from '../../src/tool/compare/settings.js';
 import { startSubject } from '../../src/tool/compare/subject.js';
 import { runVedette } from '../../src/tool/program.js';
+import { Member } from '../../src/topologies/member.js';
 import { exampleResults } from '../support/comparison.js';
 import { shellBlocks } from '../support/documentation.js';
 import { oracleProgram } from '../support/oracles.js';
@@ -32,6 +33,9 @@ const SHOWN = shellBlocks('docs/programs.md#vedette-compare')
   .flatMap((block) => block.trim().split('\n'))
   .map((line) => line.replace(/^vedette compare /, '').split(' '));
 
+/** With a shorter timeout a busy machine causes failovers of its own, and the tests count them. */
+const DOWN_AFTER_MS = 2000;
+
 /** Runs the command of a page with one short trial of each kind and by default with stock servers. */
 async function compareOnce(
   fault: string,
@@ -42,8 +46,7 @@ async function compareOnce(
   const shown = SHOWN.find((flags) => flags[1] === fault) ?? ['--fault', fault];
   const file = join(directory, `${fault}.json`);
   const terminal = new ScriptedTerminal(false);
-  // With a shorter timeout a busy machine causes failovers of its own, and the tests count them.
-  const shorter = ['--trials', '1', '--down-after', '2000', '--rate', '200', '--clients', '4'];
+  const shorter = ['--trials', '1', '--down-after', String(DOWN_AFTER_MS), '--rate', '200', '--clients', '4'];
   const status = await runVedette(platform, terminal, [
     'compare',
     ...inDirectory(shown),
@@ -57,6 +60,33 @@ async function compareOnce(
 /** Places the files of the page's commands into the test's directory. */
 function inDirectory(flags: readonly string[]): string[] {
   return flags.map((word) => (/\.(?:json|html)$/.test(word) ? join(directory, word) : word));
+}
+
+/** As in a split vote, the next topology's surviving sentinels give their votes to a candidate that does not win. */
+async function spoilFirstElection(): Promise<void> {
+  const start = vi.spyOn(Member.prototype, 'start');
+  const kill = vi.spyOn(Member.prototype, 'kill');
+  onTestFinished(() => void vi.restoreAllMocks());
+  const patiently = { timeout: TRIALS_LIMIT_MS, interval: 200 };
+  await vi.waitUntil(() => kill.mock.contexts.length >= 2, patiently);
+  const [killed, master] = kill.mock.contexts as Member[];
+  const voters = (start.mock.contexts as Member[]).filter(
+    (each) => each.role === 'sentinel' && each !== killed,
+  );
+  const request = [
+    'SENTINEL',
+    'IS-MASTER-DOWN-BY-ADDR',
+    master.announced.host,
+    String(master.announced.port),
+  ];
+  // The first election begins up to two seconds after the timeout.
+  const electionAtMs = performance.now() + DOWN_AFTER_MS + 2000;
+  let epoch = 0;
+  await vi.waitUntil(async () => {
+    epoch++;
+    await Promise.all(voters.map((each) => each.call(...request, String(epoch), 'f'.repeat(40))));
+    return performance.now() >= electionAtMs;
+  }, patiently);
 }
 
 /** A trial continues until all clients can write again, which may take long on a busy machine. */
@@ -191,12 +221,14 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     expect(said).not.toMatch(/Redis 7|did not fail over/);
   });
 
-  test('gives the reason for a skipped column', async () => {
+  test('waits for a second election of stock sentinels, and gives the reason for a skipped column', async () => {
+    needs('redis');
     expect(whySkipped('sentinel-kill', { mode: 'sentinel' })).toBeNull();
-    const { results, said } = await compareOnce('sentinel-kill');
+    const [, { results, said }] = await Promise.all([spoilFirstElection(), compareOnce('sentinel-kill')]);
     expect(said).toContain('cluster stock: skipped, a cluster has no sentinels');
     expect(results.columns[1]).toMatchObject({ trials: [], version: null });
     expect(results.columns[0]!.trials[0]!.promotions).toBe(1);
+    expect(said).toMatch(/an\s+election\s+had\s+no\s+winner/);
   });
 
   test.each([

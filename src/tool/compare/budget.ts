@@ -2,9 +2,10 @@
  * The time without writes that the configuration implies, step by step. The figures follow from the protocols and from
  * the programs' own intervals, not from measurements. Pure.
  */
+import { DEFAULT_FAILOVER_TIMEOUT_MS } from '../../topologies/sentinel-topology.js';
 import type { Product } from '../../topologies/stock-programs.js';
 import type { BudgetStep } from './results.js';
-import type { Column, Fault, NamedEngine } from './settings.js';
+import type { Column, Fault, Mode, NamedEngine } from './settings.js';
 
 /** The parts of a column that decide how it meets a fault. */
 export type Reaction = Pick<Column, 'durability' | 'variant'> & {
@@ -69,6 +70,11 @@ export function totalOf(budget: readonly BudgetStep[]): { readonly fromMs: numbe
     fromMs: budget.reduce((sum, { fromMs }) => sum + fromMs, 0),
     toMs: budget.reduce((sum, { toMs }) => sum + toMs, 0),
   };
+}
+
+/** The time from an election without a winner to the next one, by the rules of stock. A random delay adds up to a second. */
+export function electionRetryMs(mode: Mode, downAfterMs: number): number {
+  return mode === 'sentinel' ? 2 * DEFAULT_FAILOVER_TIMEOUT_MS : Math.max(4 * downAfterMs, 4000);
 }
 
 function sentinelSteps(engine: 'vedette' | 'stock', downAfterMs: number): readonly Span[] {

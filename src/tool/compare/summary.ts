@@ -1,6 +1,6 @@
 /** Explains the differences between the columns in sentences, from their figures. Pure. */
 import { pushAll } from '../../platform/arrays.js';
-import { expectsNewMaster, skipsTimeout, totalOf as totalOfBudget } from './budget.js';
+import { electionRetryMs, expectsNewMaster, skipsTimeout, totalOf as totalOfBudget } from './budget.js';
 import { costsOf } from './durability.js';
 import {
   capitalised,
@@ -84,8 +84,10 @@ function failoverOf(column: ColumnResults, fault: Fault, downAfterMs: number): s
   const { fromMs, toMs } = totalOfBudget(column.budget);
   const stall = spreadOf(column, ({ stallMs }) => stallMs);
   if (window.worst > toMs && toMs > 0) {
+    const isRetry = window.worst >= fromMs + electionRetryMs(column.mode, downAfterMs);
     sentences.push(
-      `That is more than the ${fromMs} to ${toMs} ms which the configuration implies: this machine was slow, or busy ` +
+      `That is more than the ${fromMs} to ${toMs} ms which the configuration implies: ` +
+        `${isRetry ? 'an election had no winner, or ' : ''}this machine was slow, or busy ` +
         `(the measuring process itself was blocked for up to ${formatMs(stall?.worst ?? 0)} ms).`,
     );
   }

@@ -10,6 +10,7 @@ import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { FaultNetwork } from '../../topologies/fault-network.js';
 import { waitUntil } from '../../topologies/wait.js';
+import { electionRetryMs } from './budget.js';
 import {
   CUT_OFF_SIDE,
   injectFault,
@@ -32,8 +33,10 @@ export const WARM_UP_MS = 1000;
 export const FAULT_TIME_RANGE_MS = 1000;
 /** Time between the failover and the end of the fault. */
 export const AFTER_FAILOVER_MS = 1000;
-/** Time after the timeout in which an expected failover must happen. */
+/** Time after the timeout in which an expected failover must happen, if the first election has a winner. */
 const FAILOVER_LIMIT_MS = 20_000;
+/** A trial also waits for so many further elections. Votes split easily when one of three sentinels is dead. */
+const REPEATED_ELECTIONS = 3;
 /** Time after the end of the fault in which all clients must be able to write. */
 const RECOVERY_LIMIT_MS = 30_000;
 /** The workload continues for this time after all clients can write again, to show effects of the recovery. */
@@ -137,7 +140,8 @@ async function observe(
     interruption,
     failedOver: async () => {
       // If no replica takes over, the trial continues, and the results show that.
-      await waitForWriters(1, downAfterMs + FAILOVER_LIMIT_MS, (server) => server !== oldMaster);
+      const retriesMs = REPEATED_ELECTIONS * electionRetryMs(mode, downAfterMs);
+      await waitForWriters(1, downAfterMs + FAILOVER_LIMIT_MS + retriesMs, (server) => server !== oldMaster);
       await delay(platform.timers, AFTER_FAILOVER_MS);
     },
   };
