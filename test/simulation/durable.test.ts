@@ -63,6 +63,7 @@ const SEEDS_OF_FAULTS: readonly [RunKind, string, string][] = [
 
 const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
   ['replication', '7110061', 'a master was lost before it knew its own host, and nobody saw its replacement'],
+  ['replication', '41000099', 'a candidate waited for a member of a later record, and never asked it'],
   ['replication', '22503127', 'empty servers began groups of their own again and again'],
   [
     'sentinel',

@@ -21,6 +21,7 @@ import type { CampaignCause, GroupRandom, Step } from './steps.js';
 import {
   decideSuccession,
   lacksAnswers,
+  latestRecord,
   type SuccessionManner,
   type SuccessionRefusal,
 } from './succession.js';
@@ -161,8 +162,11 @@ export class Candidacy {
       if (!poll.isComplete) return null;
       if (decision.why.kind === 'behind' && !isMasterLost(this.record))
         return defeat({ kind: 'master-in-contact' });
-      if (!lacksAnswers(decision.why) || !this.#takesHints(step, [own, ...peers]))
-        return defeat(decision.why, poll);
+      const knowsMorePlaces =
+        lacksAnswers(decision.why) &&
+        (this.#learnsOfMembers(step, latestRecord(this.record, peers)) ||
+          this.#takesHints(step, [own, ...peers]));
+      if (!knowsMorePlaces) return defeat(decision.why, poll);
       this.#beginPreVote(step);
       return null;
     }
@@ -305,7 +309,7 @@ export class Candidacy {
   /** The candidate's own answer comes first. The address of another member can lead back to the candidate. */
   #answers({ facts }: Step, poll: Poll): GroupAnswer[] {
     const others = poll.answers.map(({ answer }) => answer).filter(({ id }) => !this.member.isOwn(id));
-    return [{ ...this.member.describe(facts), isMaster: false }, ...others];
+    return [{ isMaster: false, ...this.member.describe(facts) }, ...others];
   }
 }
 

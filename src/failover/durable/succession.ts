@@ -209,7 +209,7 @@ function waitMs({ master }: GroupRecord, answers: readonly GroupAnswer[]): numbe
   return answers.map(({ boundForMs }) => boundForMs).reduce((a, b) => Math.max(a, b), -Infinity);
 }
 
-function latestRecord(own: GroupRecord, answers: readonly GroupAnswer[]): GroupRecord {
+export function latestRecord(own: GroupRecord, answers: readonly GroupAnswer[]): GroupRecord {
   let latest = own;
   for (const { record } of answers)
     if (record !== null && compareRecords(record, latest) > 0) latest = record;
