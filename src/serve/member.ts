@@ -214,13 +214,13 @@ export class Member {
     const { hash } = this.machine.platform;
     const { keyring } = this.folder;
     return {
-      ...this.administrator.report,
       ledger: this.ledger.digest,
       keyring: stampOf(hash, keyring),
       appliedKeyring: this.appliedKeyring && stampOf(hash, this.appliedKeyring),
       isChangingSecret: keyring.step !== 'settled',
       hasOldPassword: this.passwords.hasGivenUpPassword,
       arePasswordsDisputed: this.passwords.areDisputed,
+      ...this.administrator.report,
     };
   }
 

@@ -150,13 +150,13 @@ export class GroupMachine {
   answer(step: Pick<Step, 'nowMs' | 'facts'>): GroupAnswer {
     const { facts } = step;
     return {
-      ...this.member.describe(facts),
       isMaster: this.leader !== null,
       hasLostMaster: facts.isClusterNode ? facts.hasLostMaster : this.#hasLostMaster(step),
       isEmpty: facts.isEmpty || undefined,
       wasBehind: this.#behindAtMs !== null,
       masterId: this.follower.masterId,
       dissolved: this.#dissolved,
+      ...this.member.describe(facts),
     };
   }
 

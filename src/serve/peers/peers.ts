@@ -137,7 +137,7 @@ class PeerLink {
     if (this.state === 'closed') return;
     if (isError(answer)) this.connection.close();
     else this.seenStamp = answer.stamp;
-    this.contact = { ...this.newsIn(answer), round };
+    this.contact = { round, ...this.newsIn(answer) };
     const delayMs =
       this.state === 'asking-again' ? 0 : this.contact.kind === 'absent' ? RETRY_MS : INTERVAL_MS;
     this.state = 'idle';

@@ -112,8 +112,8 @@ export class ReaderAndWriter implements ClientLoop {
     const value = isRead ? null : scene.operations.takeValue();
     this.ask(destination, commandFor(log, value), (outcome, reply) => {
       const endMs = outcome === 'unknown' ? Infinity : scene.nowMs;
-      const times = { client: process.name, startMs, endMs, outcome };
-      log.operations.push({ ...times, ...resultOf(log, value, outcome === 'done' ? reply : null) });
+      const result = resultOf(log, value, outcome === 'done' ? reply : null);
+      log.operations.push({ client: process.name, startMs, endMs, outcome, ...result });
       if (outcome === 'done' && isRead === this.onlyReads) this.acknowledgedCount++;
     });
   }
