@@ -17,7 +17,8 @@ interface Progress {
   joinOffset: number | null;
   isCounted: boolean;
   ackOffset: number;
-  /** Since when the replica has stayed at `ackOffset` although the stream is longer. */
+  receivedOffset: number;
+  /** Since when the replica has stayed at these offsets although the stream is longer. */
   stalledSinceMs: number;
 }
 
@@ -33,7 +34,7 @@ export class ReplicaTracker {
     this.#progress = new Map();
     let hasJoined = false;
     for (const replica of facts.replicas) {
-      const { link, ackOffset, isOnline } = replica;
+      const { link, ackOffset, receivedOffset, isOnline } = replica;
       if (!isOnline) continue;
       if (!replica.hasCheckedMaster) {
         actions.push({ do: 'disconnect', link });
@@ -43,13 +44,15 @@ export class ReplicaTracker {
         joinOffset: null,
         isCounted: false,
         ackOffset,
+        receivedOffset,
         stalledSinceMs: Infinity,
       };
       this.#progress.set(link, progress);
       if (ackOffset < 0 || ackOffset >= facts.offset) progress.stalledSinceMs = Infinity;
-      else if (ackOffset > progress.ackOffset || progress.stalledSinceMs === Infinity)
+      else if (hasAdvanced(replica, progress) || progress.stalledSinceMs === Infinity)
         progress.stalledSinceMs = nowMs;
       progress.ackOffset = ackOffset;
+      progress.receivedOffset = receivedOffset;
       // After a failover the replicas find the record in the backlog. Another record would delay the first write.
       if ((replica.resumedOffset ?? Infinity) < recordOffset) progress.joinOffset ??= recordOffset;
       if (progress.isCounted || replica.countedOffset < (progress.joinOffset ?? Infinity)) continue;
@@ -103,7 +106,8 @@ export class ReplicaTracker {
   silentAtMs(replica: ReplicaLink, nowMs: number): number {
     if (!replica.isOnline) return Infinity;
     const progress = this.#progress.get(replica.link);
-    const stalledSinceMs = progress?.ackOffset === replica.ackOffset ? progress.stalledSinceMs : Infinity;
+    const stalledSinceMs =
+      progress === undefined || hasAdvanced(replica, progress) ? Infinity : progress.stalledSinceMs;
     return Math.min(nowMs - replica.silentMs, stalledSinceMs) + SILENCE_MS;
   }
 
@@ -112,6 +116,10 @@ export class ReplicaTracker {
     const latest = new Map(replicas.map((replica) => [replica.introduction.id, replica]));
     return [...latest.values()].filter((replica) => nowMs < this.silentAtMs(replica, nowMs));
   }
+}
+
+function hasAdvanced({ ackOffset, receivedOffset }: ReplicaLink, known: Progress): boolean {
+  return ackOffset > known.ackOffset || receivedOffset > known.receivedOffset;
 }
 
 export function asMember({ introduction: { id, local }, address }: ReplicaLink): GroupMember {

@@ -33,6 +33,8 @@ export interface ReplicaLink {
   readonly ackOffset: number;
   /** The part of that on which the group may count. */
   readonly countedOffset: number;
+  /** Beyond `ackOffset` while a large command or transaction arrives. */
+  readonly receivedOffset: number;
   /** The records up to `ackOffset` are on the replica's disk. */
   readonly hasSavedRecords: boolean;
   /** The replica's offset at a partial resynchronisation; null after a snapshot. */

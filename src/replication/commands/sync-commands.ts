@@ -139,8 +139,9 @@ function slotRecordIn(option: string, value: string): string | null {
 }
 
 /**
- * REPLCONF ACK offset [FACK offset] [LIMIT|UNSAVED offset] [COUNT MEMORY]: gets no reply, and is ignored if the client is no replica.
- * A durable group counts on the replica only up to the limit. UNSAVED also says that its last record is not on disk yet.
+ * REPLCONF ACK offset [FACK offset] [LIMIT|UNSAVED offset] [RECEIVED offset] [COUNT MEMORY]: gets no reply, and is ignored if the client
+ * is no replica. A durable group counts on the replica only up to the limit. UNSAVED also says that its last record is not on disk yet.
+ * RECEIVED shows progress within a command that takes seconds to arrive, so that the replica is not taken for lost.
  */
 function acknowledge(replication: Replication, client: Client, request: Request, at: number): void {
   const session = replication.replicas.of(client);
@@ -153,6 +154,9 @@ function acknowledge(replication: Replication, client: Client, request: Request,
   session.hasSavedRecords = request.count <= limitAt || !request.isWord(limitAt, 'unsaved');
   const hasLimit = !session.hasSavedRecords || (request.count > limitAt && request.isWord(limitAt, 'limit'));
   session.limitOffset = hasLimit ? Math.max(0, request.safeInteger(limitAt + 1) || 0) : Infinity;
+  const receivedAt = limitAt + (hasLimit ? 2 : 0);
+  const hasReceived = request.count > receivedAt && request.isWord(receivedAt, 'received');
+  session.receivedOffset = hasReceived ? request.safeInteger(receivedAt + 1) || 0 : 0;
   session.countsInMemory = request.isWord(request.count - 1, 'memory');
   replication.replicas.acknowledge(
     session,

@@ -29,7 +29,6 @@ export function readFacts(
   const nowMs = server.steadyClock.nowMs();
   const localAddress = { host: sessions.at(0)?.connection.localAddress ?? '', port: replicationPort(values) };
   return {
-    ...own,
     acknowledgements: values['min-replicas-to-acknowledge'],
     master: link,
     isLinkUp: link?.isUp === true,
@@ -54,6 +53,7 @@ export function readFacts(
     peers: values['durable-peers'],
     witness: values['durable-witness'],
     isStopping: server.shutdown.isFinishing,
+    ...own,
   };
 }
 
@@ -69,6 +69,7 @@ function replicaLink(session: ReplicaSession, nowMs: number): ReplicaLink | null
     address: { host: session.address, port: session.port },
     isOnline: session.isOnline,
     ackOffset: countedOffset < 0 ? -1 : session.ackOffset,
+    receivedOffset: countedOffset < 0 ? -1 : Math.max(session.ackOffset, session.receivedOffset),
     countedOffset,
     hasSavedRecords: session.hasSavedRecords,
     resumedOffset: session.resumedOffset,

@@ -97,6 +97,8 @@ export class ReplicaSession implements ConnectionHandler {
   /** As the last acknowledgement said. */
   limitOffset = Infinity;
   hasSavedRecords = true;
+  /** The last acknowledgement named this offset within an incomplete command; 0 if it named none. */
+  receivedOffset = 0;
   /** The stream is being sent beside the snapshot (interleaving.ts). */
   isInterleaving = false;
   private onlineSinceMs = 0;

@@ -229,12 +229,19 @@ export class MasterLink {
     const isCapped = this.hasSaidLimit && member.hasOlderMaster;
     const mostOffset = isCapped ? (hasSavedRecord ? limitOffset : 0) : Infinity;
     const saysLimit = this.hasSaidLimit && !isCapped;
-    const words = 3 + (diskOffset === null ? 0 : 2) + (saysLimit ? 2 : 0) + (countsInMemory ? 2 : 0);
+    const saysReceived = state.applier.awaitsRest && !member.hasOlderMaster;
+    const words =
+      3 +
+      (diskOffset === null ? 0 : 2) +
+      (saysLimit ? 2 : 0) +
+      (saysReceived ? 2 : 0) +
+      (countsInMemory ? 2 : 0);
     const writer = this.ackWriter.clear().begin(words).text('REPLCONF').text('ACK');
     writer.integer(Math.min(appliedOffset, mostOffset));
     if (diskOffset !== null) writer.text('FACK').integer(Math.min(diskOffset, mostOffset));
     if (saysLimit)
       writer.text(hasSavedRecord ? 'LIMIT' : 'UNSAVED').integer(Math.min(limitOffset, appliedOffset));
+    if (saysReceived) writer.text('RECEIVED').integer(state.applier.receivedOffset);
     // Redis and earlier releases ignore further words.
     if (countsInMemory) writer.text('COUNT').text('MEMORY');
     const written = connection.tryWrite?.(writer.buffer, writer.length) ?? 0;

@@ -97,6 +97,11 @@ export class StreamApplier {
     return pause.isActive || suspension.isActive || longArguments.isReadingFor(this.client);
   }
 
+  /** Only the missing bytes of a command or a transaction keep it from being applied. */
+  get awaitsRest(): boolean {
+    return this.received > this.applied && !this.isWaiting;
+  }
+
   /** Takes a piece of the stream. The chunk may be reused when this method returns. */
   feed(chunk: Buffer): void {
     if (this.closed) return;

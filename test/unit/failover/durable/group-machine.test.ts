@@ -129,6 +129,7 @@ it('a master appends a change of members only when the change is on disk', () =>
     address: { host: 'replica', port: 1 },
     isOnline: true,
     ackOffset: 100,
+    receivedOffset: 100,
     countedOffset: 100,
     hasSavedRecords: true,
     resumedOffset: 0,

@@ -89,3 +89,37 @@ describe('a master without its replicas', () => {
     expect(monitoring).toHaveLength(1);
   });
 });
+
+describe('a master behind a slow link', () => {
+  const LARGE = 'x'.repeat(2_000_000);
+
+  /** About 300 kB per second reach each replica. */
+  function slowGroup(): Group {
+    const group = new Group(['a', 'b', 'c']);
+    group.call('a', 'CONFIG', 'SET', 'min-replicas-acknowledge-timeout', 30_000);
+    const { network } = group.virtualWorld;
+    network.socketBufferBytes = 16_384;
+    network.setLatency(['a'], ['b', 'c'], { minMs: 50, maxMs: 50 });
+    return group;
+  }
+
+  it('keeps its replicas while one command takes seconds to reach them', () => {
+    const group = slowGroup();
+    const replies: unknown[] = [];
+    group.send('a', ['SET', 'key', LARGE], (reply) => replies.push(reply));
+    group.advance(4000);
+    expect(replies).toEqual([]);
+    expect(pingAsSentinel(group, 'a')).toBe('PONG');
+    group.untilHolds(() => replies.length > 0, 20_000);
+    expect(replies).toEqual(['OK']);
+  });
+
+  it('is isolated when the rest of that command is lost', () => {
+    const group = slowGroup();
+    group.send('a', ['SET', 'key', LARGE], () => undefined);
+    group.advance(2000);
+    group.virtualWorld.network.partitionOneWay(['a'], ['b', 'c']);
+    untilIsolated(group);
+    expect(pingAsSentinel(group, 'a')).toContain('NOREPLICAS');
+  });
+});
