@@ -1,6 +1,7 @@
 /** Deliberate faults in the members of `vedette serve`. */
 import { NO_CHANGES } from '../../src/administration/changes.js';
 import { ReplicaInquiry } from '../../src/administration/replica-inquiry.js';
+import { Leader } from '../../src/failover/durable/leader.js';
 import { LogClaims } from '../../src/failover/durable/log-claim.js';
 import { Lookout } from '../../src/failover/durable/lookout.js';
 import { Poller } from '../../src/failover/durable/poll.js';
@@ -14,6 +15,8 @@ import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
 import { Peers, type Contacts, type PeersOwner } from '../../src/serve/peers/peers.js';
 import { StallWatch } from '../../src/server/dispatch/stall-watch.js';
 import type { Fault } from '../../src/simulator/faults/fault.js';
+import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
+import { withServedOperator } from '../../src/simulator/plan/families/index.js';
 import type { ServedPlan } from '../../src/simulator/plan/plan.js';
 import { at } from '../../src/simulator/scenarios/scenarios.js';
 import { namedScenario, servedScenario } from '../../src/simulator/scenarios/served-scenarios.js';
@@ -56,6 +59,13 @@ function withFalseAgreement(): () => void {
 }
 
 export const serveMutations: readonly Mutation[] = [
+  {
+    name: 'beside a witness a master goes on as the only copy at each reset of its link',
+    apply: () => patch(Leader, 'reconnecting', () => () => []),
+    plan: () => withServedOperator(drawServedPlan('21000084')),
+    seeds: 1,
+    rules: ['majority-serves'],
+  },
   {
     name: 'a change of users or settings is acknowledged, and stays at the master',
     apply: () =>

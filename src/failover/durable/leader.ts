@@ -199,7 +199,7 @@ export class Leader {
     const deadlines = [
       ...responsive.map((replica) => this.#replicas.silentAtMs(replica, nowMs)),
       ...[...this.#absentSinceMs.values()].map((sinceMs) => sinceMs + SHORT_ABSENCE_MS),
-      ...this.#reconnecting(nowMs).map(([, sinceMs]) => sinceMs + RECONNECTION_MS),
+      ...this.reconnecting(nowMs).map(([, sinceMs]) => sinceMs + RECONNECTION_MS),
       this.#gatheringSinceMs + GATHERING_MS,
     ];
     this.#lookAtMs = deadlines.filter((atMs) => atMs > nowMs).reduce((a, b) => Math.min(a, b), Infinity);
@@ -328,7 +328,8 @@ export class Leader {
     this.#seen = [...presentIds, ...this.#seen.filter((id) => this.#absentSinceMs.has(id))];
   }
 
-  #reconnecting(nowMs: number): [MemberId, number][] {
+  /** Beside a witness: the replicas that have just lost their links, and since when. */
+  reconnecting(nowMs: number): [MemberId, number][] {
     if (this.#record.witnesses.length === 0) return [];
     return [...this.#absentSinceMs].filter(
       ([id, sinceMs]) => this.#seen.includes(id) && nowMs < sinceMs + RECONNECTION_MS,
@@ -365,7 +366,7 @@ export class Leader {
       self: this.#self(facts),
       replicas: this.#admitted(present).map(asMember),
       witness: this.#quorumCheck.witnessOf(this.#record),
-      expected: [...this.expected, ...this.#reconnecting(nowMs).map(([id]) => id)],
+      expected: [...this.expected, ...this.reconnecting(nowMs).map(([id]) => id)],
       listedCount:
         facts.peers.length === 0 ? Infinity : facts.peers.length + (facts.witness === null ? 1 : 2),
       hasOlderReplica: present.some(({ introduction }) => introduction.rules !== 2),
