@@ -27,8 +27,7 @@ import { Folder } from './folder.js';
 import { GroupLog } from './group-log.js';
 import { ClusterKeeper } from './keepers/cluster-keeper.js';
 import { GroupKeeper } from './keepers/group-keeper.js';
-import type { Condition, Keeper, KeeperContext } from './keepers/keeper.js';
-import { Lasting } from './keepers/lasting.js';
+import type { Keeper, KeeperContext } from './keepers/keeper.js';
 import { addressOf, type MemberName } from './member-list.js';
 import { MoveIn } from './move-in.js';
 import type { Note } from './note-kinds.js';
@@ -39,8 +38,9 @@ import { ServerWatch } from './parts/server-watch.js';
 import { Passwords } from './passwords.js';
 import { Exchange } from './peers/exchange.js';
 import { PeerPort } from './peers/peer-port.js';
-import { PEER_TIMEOUT_MS, Peers } from './peers/peers.js';
+import { Peers } from './peers/peers.js';
 import { UNLIMITED_PROCESS } from './process-limits.js';
+import { Readiness } from './readiness.js';
 import { Repair } from './repair/repair.js';
 import { noteOf, type AccessReport, type Group, type Report, type Trouble } from './report.js';
 import type { Machine, MemberSettings } from './settings.js';
@@ -49,15 +49,10 @@ import { Users } from './users.js';
 const LOOK_MS = 200;
 /** A member with a conflict answers for this time before it ends, so that the others see the conflict too. */
 const CONFLICT_MS = 1500;
-/** A member stays ready for the timeout and this time, so that a failover makes no member unready. */
-const READY_GRACE_MS = 5000;
-/** The sentinels of all members lose a failed master within this time. */
-const APART_MS = 1500;
 /** A member rests for this time when its proxy has lost the master. Its questions and reports would slow the failover down. */
 const FAILOVER_REST_MS = 1000;
 
 export class Member {
-  isReady = false;
   /** Set while the member waits for its turn to stop, for the report. */
   isLeaving = false;
   /** Set by the part that runs the backup, for the report. */
@@ -79,7 +74,7 @@ export class Member {
   private readonly admitter: Admitter;
   private readonly repair: Repair;
   private readonly addresses: KnownAddresses;
-  private readonly lasting: Lasting<'unready' | 'cut off' | 'apart'>;
+  private readonly readiness: Readiness;
   private listener: Listener | null = null;
   private timer: Timer | null = null;
   private ending: Timer | null = null;
@@ -117,7 +112,7 @@ export class Member {
     this.passwords = new Passwords(platform, settings, this.ledger);
     this.notes = new Notes(platform.clock, this.log);
     this.groupLog = new GroupLog(platform.clock, this.log, settings.downAfterMs);
-    this.lasting = new Lasting(platform.clock);
+    this.readiness = new Readiness(platform.clock, settings, this.log);
     this.serverWatch = new ServerWatch(platform, settings.directory, this.log);
     const { portConnections } = settings.limits ?? UNLIMITED_PROCESS;
     this.port = new PeerPort(
@@ -157,6 +152,10 @@ export class Member {
     this.admitter = new Admitter(context, { ...owner, onSecretChange });
     this.repair = new Repair(context);
     if (this.folder.stateProblem === null) this.checkFolder();
+  }
+
+  get isReady(): boolean {
+    return this.readiness.isReady;
   }
 
   get report(): Report {
@@ -269,7 +268,7 @@ export class Member {
   stop(error: ServeError | null = null): void {
     if (this.phase === 'stopping') return;
     this.phase = 'stopping';
-    this.isReady = false;
+    this.readiness.isReady = false;
     this.timer?.cancel();
     this.ending?.cancel();
     this.exchange.announce();
@@ -325,7 +324,7 @@ export class Member {
     if (this.isResting()) {
       this.exchange.announceLedger();
       // A rollout must not take the next member while this one lacks a part.
-      return this.setReady(this.isReady && this.keeper?.hasAllParts === true);
+      return this.readiness.set(this.isReady && this.keeper?.hasAllParts === true);
     }
     const { group } = this.folder.state;
     if (group === null) this.form();
@@ -441,7 +440,10 @@ export class Member {
       ...this.exchange.visitors.notes(outlook),
     ]);
     this.groupLog.look(outlook, keeper.proxy?.counters.pausedMs ?? 0);
-    this.judgeReadiness(outlook, condition, keeper.hasAllParts && !repair.hasFailingDisk);
+    this.readiness.judge(outlook, condition, {
+      hasAllParts: keeper.hasAllParts && !repair.hasFailingDisk,
+      isInDoubt: this.administrator.isInDoubt,
+    });
     if (!folder.state.wasListed && outlook.agreementOn(settings.list) !== null)
       folder.save({ wasListed: true }, () => undefined);
     if (condition.mayRetire && folder.state.wasListed && folder.pending === null)
@@ -516,30 +518,6 @@ export class Member {
     return new ServeError('BAD_FOLDER', text);
   }
 
-  private judgeReadiness(outlook: Outlook, { works, isAcknowledged }: Condition, hasAllParts: boolean): void {
-    const { downAfterMs, list } = this.settings;
-    const isLate = this.lasting.hasHeld('unready', !works, downAfterMs + READY_GRACE_MS);
-    // No failover helps a member without a majority. One of two members has none whenever the other restarts.
-    const isInMinority = !works && !outlook.hasMajority && list.names.length > 2;
-    const isCutOff = this.lasting.hasHeld(
-      'cut off',
-      isInMinority,
-      Math.max(0, downAfterMs - PEER_TIMEOUT_MS),
-    );
-    const isApart = this.lasting.hasHeld('apart', !works && outlook.isApartFromMaster, APART_MS);
-    this.setReady(
-      this.isReady
-        ? hasAllParts && !isLate && !isCutOff && !isApart
-        : hasAllParts && works && isAcknowledged && !this.administrator.isInDoubt,
-    );
-  }
-
-  private setReady(isReady: boolean): void {
-    if (isReady !== this.isReady)
-      this.log.notice(isReady ? 'This member is ready.' : 'This member is not ready.');
-    this.isReady = isReady;
-  }
-
   private retire(keeper: Keeper, { successors }: Outlook): void {
     this.successors = successors?.map(({ name }) => name) ?? [];
     this.folder.save({ wasListed: false, hasLeft: true }, () => undefined);
@@ -553,7 +531,7 @@ export class Member {
   /** Ends the parts. The member goes on answering, and starts them again when it is admitted. */
   private withdraw(keeper: Keeper, then: () => void): void {
     this.phase = 'retired';
-    this.isReady = false;
+    this.readiness.isReady = false;
     this.tell([]);
     keeper.stop(() => {
       then();
