@@ -1,7 +1,7 @@
 /** The rules for which master a member of a durable group may follow. */
 import { answersFor, type GroupAnswer } from './answer.js';
 import { allMembers, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
-import { isFormed } from './quorum.js';
+import { hasFormed, isFormed } from './quorum.js';
 import { compareTerms } from './term.js';
 
 /** Why a member of a durable group does not follow a master. A replica that follows gives up its own data. */
@@ -69,7 +69,7 @@ export function hasDissolved(master: GroupAnswer, { record, promised }: GroupAns
 /** Whether the server's record is that of a group which it has begun itself, and which never had enough members to serve. */
 export function hasLedAlone(server: GroupAnswer): boolean {
   const { record } = server;
-  return record !== null && answersFor(server, record.master) && !membershipsOf(record).some(isFormed);
+  return record !== null && answersFor(server, record.master) && !hasFormed(record);
 }
 
 /**

@@ -11,12 +11,12 @@ import { Candidacy, type Defeat, type Victory } from './candidacy.js';
 import { foundingRecord, successorRecord } from './first-record.js';
 import { Follower } from './follower.js';
 import { hasDissolved, hasLedAlone } from './following.js';
-import { formatAddress, membershipsOf, type GroupRecord } from './group-record.js';
+import { formatAddress, type GroupRecord } from './group-record.js';
 import { Leader } from './leader.js';
 import { intervalMs, Lookout } from './lookout.js';
 import { MemberState } from './member-state.js';
 import { Poller } from './poll.js';
-import { isFormed } from './quorum.js';
+import { hasFormed } from './quorum.js';
 import { followLeader, followMissedMaster } from './redirection.js';
 import type {
   CampaignCause,
@@ -283,7 +283,7 @@ export class GroupMachine {
   }
 
   #noteGroup(record: GroupRecord | null): void {
-    this.#hasMetGroup ||= this.#isEnabled && record !== null && membershipsOf(record).some(isFormed);
+    this.#hasMetGroup ||= this.#isEnabled && record !== null && hasFormed(record);
   }
 
   #noteLeader(step: Step, record: GroupRecord | null): void {
@@ -493,11 +493,10 @@ export class GroupMachine {
     const other = replica.record?.group === own?.group ? null : replica.record;
     // A group that is too small may have shrunk, or may have been given up at once. Only an empty master yields to it.
     const hasOtherData =
-      other !== null &&
-      (membershipsOf(other).some(isFormed) || (step.facts.isEmpty && !hasLedAlone(replica)));
+      other !== null && (hasFormed(other) || (step.facts.isEmpty && !hasLedAlone(replica)));
     // The operator has chosen this server's data, for example over those of a replica that has missed the end of its group.
     const isChosen = 'isForced' in this.#role && this.#role.isForced && !step.facts.isEmpty;
-    if (hasOtherData && !isChosen && (own === null || !membershipsOf(own).some(isFormed))) {
+    if (hasOtherData && !isChosen && (own === null || !hasFormed(own))) {
       this.#standAside(step);
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
       // A replica of this group ignores this master until it has a later term. Its next visits must not delay the campaign.

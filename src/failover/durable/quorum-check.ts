@@ -21,7 +21,7 @@ import {
 } from './group-record.js';
 import type { MemberState } from './member-state.js';
 import type { AddressedAnswer, Poll, Poller } from './poll.js';
-import { acknowledgementsNeeded, isFormed } from './quorum.js';
+import { acknowledgementsNeeded, hasFormed, isFormed } from './quorum.js';
 import type { ReplicaLink, Step } from './steps.js';
 import { compareTerms, NO_TERM, type MemberId } from './term.js';
 
@@ -88,7 +88,7 @@ export class QuorumCheck {
       id === witnessId || responsive.some(({ introduction }) => answersFor(introduction, id));
     const missing = allMembers(record).filter((each) => !isConnected(each) && !this.member.isOwn(each.id));
     // A group that is too small grows only with the consent of its members, or when they turn out to be replaced.
-    const cannotGrow = !membershipsOf(record).some(isFormed) && missing.length > 0;
+    const cannotGrow = !hasFormed(record) && missing.length > 0;
     const isShort = cannotGrow || (!writesAlone && this.#lacksQuorum(record, isConnected));
     if (isShort && !this.isShort) {
       this.#lastPoll = null;

@@ -39,6 +39,11 @@ export function isFormed({ members, acknowledgements }: Membership): boolean {
   return members.length > acknowledgements;
 }
 
+/** The same for the old or the new members of a record. */
+export function hasFormed(record: GroupRecord): boolean {
+  return membershipsOf(record).some(isFormed);
+}
+
 /** How many members must vote for a candidate. Any set of this size includes a member with each committed record. */
 export function answersNeeded({ members, acknowledgements }: Membership): number {
   return Math.max(1, members.length - acknowledgements);

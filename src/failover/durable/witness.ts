@@ -3,11 +3,11 @@
  * only when its state is on disk.
  */
 import type { GroupAnswer } from './answer.js';
-import { compareRecords, membershipsOf, type GroupRecord } from './group-record.js';
+import { compareRecords, type GroupRecord } from './group-record.js';
 import { NO_HISTORY } from './history.js';
 import { olderStateAt } from './older-releases/files.js';
 import type { PersistentState } from './persistent-state.js';
-import { isFormed } from './quorum.js';
+import { hasFormed } from './quorum.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
 
 export function newWitness(id: MemberId): PersistentState {
@@ -36,7 +36,7 @@ export function witnessAfter(
   const { promised, record } = state;
   if (leading === null) return compareTerms(term, promised) > 0 ? { ...state, promised: term } : state;
   if (record !== null && record.group !== leading.group) {
-    const isNew = !membershipsOf(leading).some(isFormed);
+    const isNew = !hasFormed(leading);
     return isNew ? { ...newWitness(newId()), promised: leading.term, record: leading } : state;
   }
   const isLater = record === null || compareRecords(leading, record) > 0;

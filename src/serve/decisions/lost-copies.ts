@@ -10,7 +10,7 @@ import { longestHistory } from './server-start.js';
 export const STALL_MS = 10_000;
 
 /** The copy to go on with. A replica can seem to be ahead of its master, because their reports are from different moments. */
-export function bestCopy(holders: readonly Report[]): Report | null {
+function bestCopy(holders: readonly Report[]): Report | null {
   const longest = longestHistory(holders);
   const itsMaster = holders.find(({ name, server }) => name === longest?.server?.master && server?.isLeading);
   return itsMaster?.server?.term === longest?.server?.term ? (itsMaster ?? longest) : longest;

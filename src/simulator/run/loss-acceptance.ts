@@ -2,8 +2,7 @@
  * The last resort of an operator: more servers have lost their data than their group survives, so it never finds a master by
  * itself. The operator waits, then chooses the server with the most data and accepts that the rest is lost.
  */
-import { membershipsOf } from '../../failover/durable/group-record.js';
-import { isFormed } from '../../failover/durable/quorum.js';
+import { hasFormed } from '../../failover/durable/quorum.js';
 import { compareHistories } from '../../failover/durable/history.js';
 import { compareTerms, NO_TERM } from '../../failover/durable/term.js';
 import type { DataService } from '../../launch/data-server.js';
@@ -59,7 +58,7 @@ export class LossAcceptance {
 
 function isMemberOfFormedGroup({ service }: RunningServer): boolean {
   const { isMember, record } = service.replication.group;
-  return isMember && record !== null && membershipsOf(record).some(isFormed);
+  return isMember && record !== null && hasFormed(record);
 }
 
 /** Servers that do not know how much of the stream they have restored are compared by the last record that they knew. */

@@ -15,7 +15,7 @@ import { OF_OUTAGE, withLostCopies } from './lost-copies.js';
 const OF_SMALL_GROUP: readonly FindingCode[] = [
   ...(['no-replica', 'no-successor', 'no-quorum', 'shared-host', 'even-voters', 'one-host'] as const),
 ];
-const OF_LOAD: readonly FindingCode[] = [...OF_OUTAGE, 'unreachable-address'];
+const OF_SILENT_SERVER: readonly FindingCode[] = [...OF_OUTAGE, 'unreachable-address'];
 /** The settings that a member derives from its list. */
 const OF_LIST = ['quorum', 'parallel-syncs', 'min-replicas-to-acknowledge'];
 const LEAST_MEMBERS = 3;
@@ -78,12 +78,7 @@ function withBrokenLinks(causes: readonly Draft[], scene: Scene, served: ServedM
   const names = scene.groups
     .map((group) => namesIn(group, scene, served))
     .filter((own) => own.filter((name) => cause.members.includes(name)).length > 1);
-  const effects = effectsAt(
-    [...cause.members, ...names.flat()],
-    [...OF_OUTAGE, 'unreachable-address'],
-    causes,
-    served,
-  );
+  const effects = effectsAt([...cause.members, ...names.flat()], OF_SILENT_SERVER, causes, served);
   return replacing([...causes, cause], cause, effects);
 }
 
@@ -97,7 +92,7 @@ function withLoads(causes: readonly Draft[], scene: Scene, served: ServedMembers
     const title = `The data are being loaded at ${enumerated(members)}`;
     const reason = 'The others may lack the last writes. Wait until the load has ended, and ask again.';
     const cause = { ...draftOfNote({ title, reason, command: null }), members };
-    const effects = effectsAt(namesIn(group, scene, served), OF_LOAD, drafts, served);
+    const effects = effectsAt(namesIn(group, scene, served), OF_SILENT_SERVER, drafts, served);
     drafts = replacing([...drafts, cause], cause, effects);
   }
   return drafts;
