@@ -228,6 +228,13 @@ export class Member {
     return this.peers.reports;
   }
 
+  /** Asks the others again. The returned function tells whether each report is from after this call. */
+  renewReports(): () => boolean {
+    const first = this.peers.beginRound();
+    return () =>
+      [...this.peers.contacts.values()].every(({ kind, round }) => kind !== 'answered' || round >= first);
+  }
+
   get proxy(): Proxy | null {
     return this.keeper?.proxy ?? null;
   }
@@ -329,7 +336,7 @@ export class Member {
     const { group } = this.folder.state;
     if (group === null) this.form();
     else this.keep(group);
-    this.addresses.follow(this.peers.contacts);
+    this.addresses.follow(this.peers.contacts, this.exchange.visitors.names);
     this.exchange.announce();
   }
 

@@ -39,16 +39,20 @@ export class KnownAddresses {
     return [...this.addresses.byName].filter(([host]) => host !== hostOf(this.settings.self));
   }
 
-  /** Looks the names up when a member has come or gone. Steady look-ups would keep a process for them alive. */
-  follow(contacts: Contacts): void {
+  /**
+   * Looks the names up when a member has come or gone. Steady look-ups would keep a process for them alive.
+   * @param visitors a new member counts before the others have it on their lists
+   */
+  follow(contacts: Contacts, visitors: readonly MemberName[] = []): void {
     const { network, clock } = this.platform;
     const runs = [...contacts]
       .map(([name, contact]) => `${name} ${contact.kind === 'answered' ? contact.report.runId : ''}`)
+      .concat(visitors.filter((name) => !contacts.has(name)))
       .join();
     if (runs === this.runs && clock.monotonicMs() < this.retryAtMs) return;
     this.runs = runs;
     this.retryAtMs = Infinity;
-    for (const host of new Set([this.settings.self, ...contacts.keys()].map(hostOf))) {
+    for (const host of new Set([this.settings.self, ...contacts.keys(), ...visitors].map(hostOf))) {
       if (isNumericAddress(host)) continue;
       network.resolve(host, (error, _first, isLastKnown, found) => {
         if (error !== null) this.borrow(host, contacts);

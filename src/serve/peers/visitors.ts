@@ -24,6 +24,11 @@ export class Visitors {
 
   constructor(private readonly clock: Clock) {}
 
+  /** The members that have asked lately, and that no other one lists. Others are among them until the next {@link notes}. */
+  get names(): MemberName[] {
+    return [...this.visits.keys()];
+  }
+
   onVisit(name: MemberName): void {
     const nowMs = this.clock.monotonicMs();
     this.visits.set(name, { firstMs: this.visits.get(name)?.firstMs ?? nowMs, lastMs: nowMs });

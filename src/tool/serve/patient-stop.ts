@@ -21,6 +21,7 @@ export function patientStop(
   const notes = new Notes(clock, log);
   let hasStopped = false;
   let formerDelayMs: number | null = null;
+  let areReportsNew: (() => boolean) | null = null;
   const stopOnce = (): void => {
     if (!hasStopped) stop();
     hasStopped = true;
@@ -34,7 +35,11 @@ export function patientStop(
     const delayMs = turn.kind === 'stop' ? turn.afterMs : null;
     const isSame = delayMs !== null && delayMs === formerDelayMs;
     formerDelayMs = delayMs;
-    if (lasting.hasHeld('decided', isSame, delayMs ?? 0)) return stopOnce();
+    // The report of a member that has gone silent stays until a question times out.
+    if (lasting.hasHeld('decided', isSame, delayMs ?? 0)) areReportsNew ??= member.renewReports();
+    else areReportsNew = null;
+    // Without a delay all members end. One that hesitated would be left alone, and wait.
+    if (areReportsNew !== null && (delayMs === 0 || areReportsNew())) return stopOnce();
     if (lasting.hasHeld('asked', true, limitMs)) {
       log.warning('The time of --stop-wait is over. Stopping, although the group may need this member.');
       return stopOnce();

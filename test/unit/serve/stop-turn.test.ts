@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { decideStopTurn } from '../../../src/serve/decisions/stop-turn.js';
 import type { Report } from '../../../src/serve/report.js';
+import { patientStop } from '../../../src/tool/serve/patient-stop.js';
+import { formed } from '../../support/served-calls.js';
 
 /**
  * Decides for the member `*` of a group with a letter for each member: `r` ready, `u` unready, `a` ready but apart from the master, `l` leaving, `-` silent, and `n`
@@ -51,4 +53,17 @@ test('a member of a cluster waits only for its shard', () => {
     group: { layout: { shards } },
   };
   expect([turnIn('-rrrr*', own), turnIn('rrr-r*', own)]).toEqual([1000, 'm3']);
+});
+
+test('a member does not rely on the last report of one that has just gone silent', () => {
+  const world = formed();
+  world.advance(2000);
+  const { process, member } = world.machine('b');
+  const log = { notice: () => undefined, warning: () => undefined };
+  let hasStopped = false;
+  const heal = world.virtualWorld.network.partition(['c']);
+  patientStop(process, member!, log as never, 3_600_000, () => (hasStopped = true))();
+  expect(world.until(() => hasStopped, 10_000)).toBe(false);
+  heal();
+  expect(world.until(() => hasStopped, 20_000)).toBe(true);
 });
