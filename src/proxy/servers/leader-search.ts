@@ -35,7 +35,9 @@ interface Leader {
 }
 
 export class LeaderSearch {
-  private readonly servers: readonly Asked[];
+  private readonly listed: readonly Asked[];
+  /** The master of a listed server, if it is a new member that this proxy's list lacks. */
+  private unlisted: Asked | null = null;
   private leader: Leader | null = null;
   private timer: Timer | null = null;
   private hurriesUntilMs = -Infinity;
@@ -46,12 +48,7 @@ export class LeaderSearch {
     addresses: readonly HostAndPort[],
     private readonly onLeader: (address: HostAndPort, askedAtMs: number) => void,
   ) {
-    this.servers = addresses.map((address) => ({
-      address,
-      connection: null,
-      askedAtMs: -Infinity,
-      isAwaited: false,
-    }));
+    this.listed = addresses.map(notYetAsked);
   }
 
   /** Whether another server than this one is known to lead and to work. */
@@ -76,6 +73,10 @@ export class LeaderSearch {
   askAll(gone?: Asked): void {
     for (const server of this.servers)
       if (server !== gone || this.nowMs - server.askedAtMs >= SEARCH_POLL_MS) this.ask(server);
+  }
+
+  private get servers(): readonly Asked[] {
+    return this.unlisted === null ? this.listed : [...this.listed, this.unlisted];
   }
 
   private get workingLeader(): Asked | null {
@@ -132,11 +133,24 @@ export class LeaderSearch {
     return connection;
   }
 
+  private include(master: HostAndPort): void {
+    if (this.servers.some(({ address }) => sameAddress(address, master))) return;
+    this.unlisted?.connection?.close();
+    this.unlisted = notYetAsked(master);
+    this.ask(this.unlisted);
+  }
+
   private take(server: Asked, info: InfoFields, askedAtMs: number): void {
     const count = (name: string): number => Number(info.get(name)) || 0;
     const known = this.leader;
     if (info.get('durable_state') !== 'leading') {
       if (known?.server === server) known.isAble = false;
+      if (
+        server !== this.unlisted &&
+        info.get('master_link_status') === 'up' &&
+        count('durable_counts') === 1
+      )
+        this.include({ host: info.get('master_host') ?? '', port: count('master_port') });
       return;
     }
     const [group, term] = [info.get('durable_group'), count('durable_term')];
@@ -152,4 +166,8 @@ export class LeaderSearch {
     this.leader = { server, group, term, isAble };
     if (isAble || (known !== null && term > known.term)) this.onLeader(server.address, askedAtMs);
   }
+}
+
+function notYetAsked(address: HostAndPort): Asked {
+  return { address, connection: null, askedAtMs: -Infinity, isAwaited: false };
 }

@@ -77,3 +77,38 @@ describe.each([
     untilReady(world, THREE.members);
   });
 });
+
+describe('a new member that the others do not list yet', () => {
+  const NEXT = { members: ['a', 'b', 'd'] };
+
+  function withNewMember(): ServedWorld {
+    const world = formed();
+    world.kill('c');
+    world.start('d', NEXT);
+    untilReady(world, ['d']);
+    world.advance(3000);
+    return world;
+  }
+
+  test('is found without a name server by a member that restarts with its name', () => {
+    const world = withNewMember();
+    expect(call(world, 'b', 'INCR', 'n')).toBe(1);
+    world.virtualWorld.network.names.addFault({ names: null, delayMs: 30_000, fails: true });
+    for (const host of ['a', 'b']) world.kill(host);
+    world.start('b', NEXT);
+    untilReady(world, ['b']);
+    expect(call(world, 'b', 'INCR', 'n')).toBe(2);
+  });
+
+  test('is found as master by their proxies while all sentinels hang', () => {
+    const world = withNewMember();
+    for (const host of NEXT.members) world.virtualWorld.process(`${host}/sentinel`)!.pause();
+    world.virtualWorld.network.partition(['a'], ['b']);
+    expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+    world.kill('a');
+    const killedAtMs = world.nowMs;
+    expect(call(world, 'b', 'INCR', 'n')).toBe(2);
+    expect(world.masters).toEqual(['d']);
+    expect(world.nowMs - killedAtMs).toBeLessThan(5000);
+  });
+});
