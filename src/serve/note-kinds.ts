@@ -29,6 +29,8 @@ export interface Loss {
   readonly silent: readonly MemberName[];
   /** The copy to go on with. */
   readonly best: MemberName | null;
+  /** The shard has enough copies, but too few masters of the cluster can vote. */
+  readonly lacksMasters?: boolean;
 }
 
 export interface Note {
@@ -61,7 +63,15 @@ export const noteShape: Shape<Note> = v.object({
       refuses: v.fallback(v.optional(v.picklist(REFUSALS)), undefined),
     }),
   ),
-  loss: v.optional(v.object({ empty: names, newcomers: names, silent: names, best: v.nullable(memberName) })),
+  loss: v.optional(
+    v.object({
+      empty: names,
+      newcomers: names,
+      silent: names,
+      best: v.nullable(memberName),
+      lacksMasters: v.optional(v.boolean()),
+    }),
+  ),
 });
 
 export function wordsOf({ text, detail, command }: Note): string {

@@ -157,6 +157,8 @@ export interface LoginWords {
 export interface Roster {
   /** False while the members that answer have no group. */
   readonly isFormed: boolean;
+  /** A member says that its server is a master with enough replicas. */
+  readonly hasMaster: boolean;
   readonly members: readonly ListedMember[];
   readonly notes: readonly MemberNote[];
   /** The questions of one member to another that get no report. */
@@ -203,6 +205,8 @@ export interface LostCopies {
   readonly silent: readonly string[];
   /** The copy to go on with. */
   readonly best: string | null;
+  /** The shard has enough copies, but too few masters of the cluster can vote. */
+  readonly lacksMasters: boolean;
   readonly text: string;
   readonly command: string | null;
 }

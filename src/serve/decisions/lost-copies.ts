@@ -47,6 +47,7 @@ export function lostCopiesNote(
   outlook: Outlook,
   copies: readonly MemberName[],
   spareCount: number,
+  lacksMasters = false,
 ): Note | null {
   const reports = copies.flatMap((name) => outlook.reportOf(name) ?? []);
   const holders = reports.filter(({ hasData }) => hasData);
@@ -60,7 +61,7 @@ export function lostCopiesNote(
     reports.some(({ hasData, server }) => !hasData && (server?.offset ?? 0) === 0);
   if (empty.length + newcomers.length + silent.length <= spareCount || isStarting || isCopying) return null;
   const best = bestCopy(holders)?.name ?? null;
-  const loss = { empty, newcomers, silent, best };
+  const loss = { empty, newcomers, silent, best, lacksMasters };
   const note = { kind: 'lost-copies', text: factsOf(loss), loss } as const;
   if (best === null && silent.length > 0)
     return { ...note, detail: 'The group waits for a member with its data.' };
@@ -69,7 +70,10 @@ export function lostCopiesNote(
   const command = `vedette group accept-loss ${best ?? copies.toSorted()[0]}`;
   if (best === null) return { ...note, detail: 'To go on without data:', command };
   const condition = silent.length === 0 ? 'To' : 'Start the silent members. If they are lost for ever, to';
-  const detail = `The group waits, because ${best} may lack the last writes. ${condition} go on with its data:`;
+  const reason = lacksMasters
+    ? `Too few masters are left to elect ${best}.`
+    : `The group waits, because ${best} may lack the last writes.`;
+  const detail = `${reason} ${condition} go on with its data:`;
   return { ...note, detail, command };
 }
 

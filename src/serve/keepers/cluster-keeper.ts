@@ -1,11 +1,12 @@
 /** Keeps the node of a member of a cluster: in touch with the others, and in its shard of the layout (decisions/layout.ts). */
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { Proxy } from '../../proxy/proxy.js';
+import { SLOT_COUNT } from '../../resp/key-slot.js';
 import { firstSlots, labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
 import { lostCopiesNote, STALL_MS } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
-import { addressOf, type MemberName } from '../member-list.js';
+import { addressOf, majorityOf, type MemberName } from '../member-list.js';
 import { waiting, type Note } from '../note-kinds.js';
 import { serverLines } from '../parts/configuration.js';
 import type { Part } from '../parts/part.js';
@@ -63,7 +64,12 @@ export class ClusterKeeper implements Keeper {
     const isStuck = lasting.hasHeld('out', isOut, context.settings.downAfterMs + PATIENCE_MS);
     const loss = shard !== undefined && isOut ? lostCopiesNote(outlook, shard.members, 1) : null;
     const isStalled = lasting.hasHeld('stalled', isStuck && isHeadless, STALL_MS);
-    const note = shard !== undefined && isStalled ? lostCopiesNote(outlook, shard.members, 0) : loss;
+    const lacksMasters =
+      isHeadless && loss === null && own.hasData && view !== null && lacksVoters(view.nodes);
+    const note =
+      shard !== undefined && (isStalled || lacksMasters)
+        ? lostCopiesNote(outlook, shard.members, 0, lacksMasters)
+        : loss;
     // An empty node must not stand in for its predecessor while the shard may still fail over, or if too many are empty.
     const mayStart =
       context.folder.hasNodesFile || (outlook.hasAskedAll && (!isHeadless || (isStuck && loss === null)));
@@ -73,7 +79,7 @@ export class ClusterKeeper implements Keeper {
     }
     if (view !== null) {
       this.meet(outlook, view.nodes);
-      this.forgetGhosts(outlook, view.nodes);
+      this.forgetGhosts(outlook, view);
       if (layout !== null && shard !== undefined) this.takePlace(outlook, layout, shard, view.nodes);
     }
 
@@ -156,7 +162,9 @@ export class ClusterKeeper implements Keeper {
   }
 
   /** When all listed members are there, a silent node without slots is that of a lost disk or of a member that has left. */
-  private forgetGhosts(outlook: Outlook, nodes: readonly NodeView[]): void {
+  private forgetGhosts(outlook: Outlook, { nodes, info }: OwnServer): void {
+    // A new node never learns the slots of a dead master. Its FORGET would spread, and that shard would get no votes.
+    const knowsAllOwners = Number(info.get('cluster_slots_assigned')) === SLOT_COUNT;
     const isWhole = outlook.agreementOn(outlook.list)?.every(({ server }) => server !== null) === true;
     const ids = outlook.all.map(({ server }) => server?.node?.id);
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
@@ -168,7 +176,7 @@ export class ClusterKeeper implements Keeper {
         !isConnected &&
         !flags.has('handshake'),
     );
-    if (!this.lasting.isDue('ghosts', isWhole && ghosts.length > 0, PATIENCE_MS)) return;
+    if (!this.lasting.isDue('ghosts', isWhole && knowsAllOwners && ghosts.length > 0, PATIENCE_MS)) return;
     for (const { id } of ghosts) this.server.order(['CLUSTER', 'FORGET', id]);
   }
 
@@ -222,6 +230,13 @@ export class ClusterKeeper implements Keeper {
     this.orderedAtMs.set(subject, nowMs);
     return true;
   }
+}
+
+/** A replica needs the votes of most masters with slots. */
+function lacksVoters(nodes: readonly NodeView[]): boolean {
+  const owners = nodes.filter(({ slots }) => slots.length > 0);
+  const failing = owners.filter(({ flags }) => flags.has('fail') || flags.has('fail?'));
+  return owners.length - failing.length < majorityOf(owners.length);
 }
 
 function knows(nodes: readonly NodeView[], id: string | undefined): boolean {

@@ -39,6 +39,7 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
   return {
     isFormed:
       reports.length === 0 || reports.some(({ group, trouble }) => group !== null || trouble !== undefined),
+    hasMaster: active.some(({ server }) => server?.isLeading === true && server.counts),
     members: [...names].map((name) => ({
       name: shortName(name),
       addresses: [...new Set([name, ...partAddresses(name, list)])],
@@ -175,6 +176,7 @@ function lossesIn(report: Report, words: OrderWords): LostCopies[] {
           emptied: [...loss.empty, ...loss.newcomers].map(shortName),
           silent: loss.silent.map(shortName),
           best: loss.best === null ? null : shortName(loss.best),
+          lacksMasters: loss.lacksMasters === true,
           text: shown(wordsOf(note)),
           command: command === undefined ? null : orderLine(command, words),
         },

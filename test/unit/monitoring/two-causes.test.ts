@@ -5,7 +5,7 @@ import { headlineOf } from '../../../src/monitoring/headline.js';
 import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
-import { call, connect, formed, THREE } from '../../support/served-calls.js';
+import { call, connect, formed, THREE, untilReady } from '../../support/served-calls.js';
 
 const SETTLING_MS = 5000;
 const OTHER_LIST = 'c has another list of members';
@@ -148,4 +148,31 @@ test('a replica outside the list is no member, and changes no finding about the 
     'c is down',
     'A server outside the list copies the data',
   ]);
+});
+
+test.each([false, true])(
+  'the advice for two lost masters of three mends the cluster; empty members run: %s',
+  async (areBack) => {
+    const members = 'abcdefghi'.split('');
+    const world = after(formed({ members, isCluster: true }));
+    const lost = ['a', 'd'];
+    for (const host of lost) world.loseDisk(host);
+    world.advance(SETTLING_MS);
+    if (areBack) for (const host of lost) world.start(host);
+    world.advance(3 * SETTLING_MS);
+    const { causes } = await statusAt(world, 'g');
+    expect(JSON.stringify(causes)).toContain('Too few masters are left to elect');
+    expect(JSON.stringify(causes)).not.toMatch(/may lack|empty folder|Restart \w+:0/);
+    const [, host] = /^vedette group accept-loss (\w)$/.exec(causes[0].commands[0])!;
+    expect(world.order(host, 'accept-loss')).toBeNull();
+    for (const each of lost) world.start(each);
+    untilReady(world, members);
+  },
+);
+
+test('sentinels that all hang do not hide that the group has a master', async () => {
+  const world = after(formed(), (each) => {
+    for (const host of THREE.members) each.virtualWorld.process(`${host}/sentinel`)!.pause();
+  });
+  expect(headlineOf(await statusAt(world, 'a'), 0).join(' ')).toContain('The group has a master');
 });

@@ -17,7 +17,9 @@ export const OF_OUTAGE: readonly FindingCode[] = [
 export function withLostCopies(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
   let drafts = [...causes];
   const told = new Set<string>();
-  for (const loss of served.roster.losses) {
+  // An empty member does not know which masters are missing, so the word of a member with data comes first.
+  const losses = served.roster.losses.toSorted((a, b) => Number(b.lacksMasters) - Number(a.lacksMasters));
+  for (const loss of losses) {
     // The members of a shard say nearly the same.
     if (told.has(loss.author)) continue;
     const group = scene.groups.find(
@@ -47,7 +49,9 @@ interface ShardLoss extends LostCopies {
 function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembers): Draft[] {
   const namesIn = ({ members }: Draft): string[] => members.map((each) => served.nameOf(each));
   const own = causes.filter((cause) => namesIn(cause).some((name) => loss.mates.includes(name)));
-  const isAbsent = (name: string): boolean => served.absent.some((member) => member.name === name);
+  // When all members answer, an absent node is that of a lost disk, which nobody can start.
+  const absent = served.absent.filter(({ state }) => state !== 'unlisted' || loss.silent.length > 0);
+  const isAbsent = (name: string): boolean => absent.some((member) => member.name === name);
   const absences = own.filter((cause) => cause.isAbsence === true && namesIn(cause).some(isAbsent));
   const troubles = own.filter(({ code }) => code === 'member-trouble');
   const troubled = troubles.flatMap(namesIn);
@@ -80,7 +84,7 @@ function lastResortOf(loss: ShardLoss, served: ServedMembers): Step[] {
   const absent = served.absent.filter(({ name }) => loss.mates.includes(name));
   const isRash = absent.some(
     ({ name, parts, refuses }) =>
-      name === loss.master ||
+      (name === loss.master && !loss.lacksMasters) ||
       refuses !== undefined ||
       parts.some(({ problem }) => problem?.isReached === true),
   );
@@ -89,15 +93,21 @@ function lastResortOf(loss: ShardLoss, served: ServedMembers): Step[] {
   const waits =
     loss.best === null
       ? 'The group waits for a member with its data.'
-      : `The group waits, because ${loss.best} may lack the last writes.`;
+      : loss.lacksMasters
+        ? `Too few masters are left to elect ${loss.best}.`
+        : `The group waits, because ${loss.best} may lack the last writes.`;
   const start = `${waits} If ${enumerated(absent.map(({ name }) => name))} ${verb} lost for ever,`;
   return isRash || loss.command === null || loss.best === null
     ? [advice(`${start} start ${fresh}, and ask again (docs/production.md has the steps).`)]
     : [advice(`${start} go on with the data of ${loss.best}:`), ...stepsOf(loss)];
 }
 
-function tooFewCopies({ text, command }: LostCopies): Draft {
-  return draftOfNote({ title: 'Too many copies of the data are lost', reason: text, command });
+function tooFewCopies({ text, command, lacksMasters }: LostCopies): Draft {
+  return draftOfNote({
+    title: `Too many ${lacksMasters ? 'masters' : 'copies of the data'} are lost`,
+    reason: text,
+    command,
+  });
 }
 
 function withoutData(names: readonly string[]): Draft {
