@@ -161,6 +161,7 @@ test.each([false, true])(
     if (areBack) for (const host of lost) world.start(host);
     world.advance(3 * SETTLING_MS);
     const { causes } = await statusAt(world, 'g');
+    expect(causes).toHaveLength(1);
     expect(JSON.stringify(causes)).toContain('Too few masters are left to elect');
     expect(JSON.stringify(causes)).not.toMatch(/may lack|empty folder|Restart \w+:0/);
     const [, host] = /^vedette group accept-loss (\w)$/.exec(causes[0].commands[0])!;

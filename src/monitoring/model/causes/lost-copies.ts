@@ -14,6 +14,8 @@ export const OF_OUTAGE: readonly FindingCode[] = [
   ...(['broken-replication', 'disagreement', 'member-down'] as const),
 ];
 
+const LOST_MASTERS = 'Too many masters are lost';
+
 export function withLostCopies(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
   let drafts = [...causes];
   const told = new Set<string>();
@@ -69,13 +71,15 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
     })),
     ...troubles,
   ];
-  if (loss.silent.length === 0 && roots.length === 0) roots.push(tooFewCopies(loss));
+  // When one shard has a master again, the others may be able to elect theirs.
+  const ofOtherShard = causes.find(({ title }) => loss.lacksMasters && title === LOST_MASTERS);
+  if (loss.silent.length === 0 && roots.length === 0) roots.push(ofOtherShard ?? tooFewCopies(loss));
   else if (emptied.length > 0) roots.push(withoutData(emptied));
   if (roots.length === 0) return [...causes];
   const effects = own.filter(({ code }) => OF_OUTAGE.includes(code));
   return [
     ...roots.map((root) => absorbing({ ...root, severity: 'down' }, effects)),
-    ...causes.filter((each) => !effects.includes(each) && !troubles.includes(each)),
+    ...causes.filter((each) => !effects.includes(each) && !roots.includes(each)),
   ];
 }
 
@@ -104,7 +108,7 @@ function lastResortOf(loss: ShardLoss, served: ServedMembers): Step[] {
 
 function tooFewCopies({ text, command, lacksMasters }: LostCopies): Draft {
   return draftOfNote({
-    title: `Too many ${lacksMasters ? 'masters' : 'copies of the data'} are lost`,
+    title: lacksMasters ? LOST_MASTERS : 'Too many copies of the data are lost',
     reason: text,
     command,
   });
