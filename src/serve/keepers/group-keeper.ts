@@ -43,6 +43,8 @@ export class GroupKeeper implements Keeper {
   private readonly sentinel: Part<OwnSentinel>;
   private readonly lasting: Lasting<'leaderless' | 'refused' | 'ghosts' | 'leaving'>;
   private hasData = false;
+  /** The last run of the sentinel that has answered. */
+  private answeredRun: number | null = null;
 
   constructor(private readonly context: KeeperContext) {
     const { settings, users, machine } = context;
@@ -58,7 +60,14 @@ export class GroupKeeper implements Keeper {
   }
 
   get hasAllParts(): boolean {
-    return this.server?.view !== null && this.sentinel.view !== null;
+    return this.server?.view !== null && (this.sentinel.view !== null || this.canSpareSentinel);
+  }
+
+  /** A durable group serves and fails over while its sentinels hang, so that must not take its members from a load balancer. */
+  private get canSpareSentinel(): boolean {
+    return (
+      this.sentinel.run === this.answeredRun && this.context.folder.state.group?.size.acknowledgements !== 0
+    );
   }
 
   describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'> {
@@ -77,6 +86,7 @@ export class GroupKeeper implements Keeper {
   look(outlook: Outlook): Condition {
     const { own, list } = outlook;
     const leader = leaderOf(outlook);
+    if (this.sentinel.view !== null) this.answeredRun = this.sentinel.run;
     this.keepSentinel(outlook, leader);
     const notes = [...this.startServer(outlook), ...this.keepServer(outlook, leader)];
     this.saveProgress(outlook);
@@ -90,8 +100,9 @@ export class GroupKeeper implements Keeper {
     const works =
       serves &&
       outlook.hasMajority &&
-      own.sentinel !== null &&
-      (leader === null || own.sentinel.master === leader.name);
+      (own.sentinel === null
+        ? this.canSpareSentinel
+        : leader === null || own.sentinel.master === leader.name);
     const isKnownTo = (other: Report): boolean =>
       other.sentinel === null ||
       ((other === own ||

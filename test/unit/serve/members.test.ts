@@ -260,6 +260,16 @@ describe('a formed group', () => {
     ]);
   });
 
+  test('stays ready while all sentinels hang, also in a failover', () => {
+    const world = formed();
+    for (const host of THREE.members) world.virtualWorld.process(`${host}/sentinel`)!.pause();
+    const isOneUnready = (): boolean => !world.isReady('b') || !world.isReady('c');
+    expect(world.until(isOneUnready, 15_000)).toBe(false);
+    world.kill('a');
+    expect(world.until(isOneUnready, 15_000)).toBe(false);
+    expect(call(world, 'b', 'INCR', 'n')).toBe(1);
+  });
+
   test('keeps the other members ready while one is away, and starts a dead part again', () => {
     const world = formed();
     const client = new ServedClient(world, 'list', () => ['b']);
