@@ -11,13 +11,12 @@ import type { KeptConnection } from '../../client/kept-connection.js';
 import { parseJson } from '../../platform/json-shapes.js';
 import type { Timer, Timers } from '../../platform/platform.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
+import { askLeads } from '../parts/lead-proof.js';
 import type { Part } from '../parts/part.js';
 import type { OwnServer } from '../parts/views.js';
 
 const TIMEOUT_MS = 3000;
 const RETRY_MS = 50;
-/** A server confirms a read within a round trip to its replicas. */
-const LEAD_TIMEOUT_MS = 1000;
 
 export class ServerLink {
   /** Null until the running process has answered. */
@@ -72,20 +71,12 @@ export class ServerLink {
     this.send({ runId: '', trial }, (answer) => callback(answer?.problems ?? null));
   }
 
-  /** Whether the server is the master at this moment. A durable master answers a read only while no other one can have been elected. */
   askLeads(callback: (leads: boolean) => void): void {
     const kept = this.server.connect();
-    const connection = kept.open();
-    let hasRead = false;
-    connection.ask(['DBSIZE'], (_error, reply) => (hasRead = typeof reply === 'number'), LEAD_TIMEOUT_MS);
-    connection.ask(
-      ['ROLE'],
-      (_error, reply) => {
-        kept.close();
-        callback(hasRead && Array.isArray(reply) && reply[0] === 'master');
-      },
-      LEAD_TIMEOUT_MS,
-    );
+    askLeads(kept.open(), (leads) => {
+      kept.close();
+      callback(leads);
+    });
   }
 
   close(): void {

@@ -9,7 +9,8 @@ import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import { ServeError } from '../../serve/errors.js';
-import { addressOf, type MemberName } from '../../serve/member-list.js';
+import { addressOf, type MemberList, type MemberName } from '../../serve/member-list.js';
+import { askLeads } from '../../serve/parts/lead-proof.js';
 import { askMember, type Order, type PeerAnswer } from '../../serve/peers/protocol.js';
 import type { Report } from '../../serve/report.js';
 import { passwordHash, passwordToken } from '../../serve/users.js';
@@ -82,6 +83,19 @@ export class MemberAccess {
     const outcomes = await Promise.allSettled(others.map((other) => this.ask(other)));
     // The first member's notes name the members that do not answer.
     return [first, ...outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))];
+  }
+
+  /** Whether a member's server is a working master. It can be one while the member's own process hangs. */
+  async leads(name: MemberName, { isCluster }: MemberList): Promise<boolean> {
+    const address = addressOf(name, isCluster ? 'clients' : 'server');
+    const connection = new ClientConnection(this.machine, {
+      address,
+      connectTimeoutMs: this.timeoutMs,
+      ...this.credentials,
+    });
+    const leads = await new Promise<boolean>((resolve) => askLeads(connection, resolve));
+    connection.close();
+    return leads;
   }
 
   /** For a command that runs for long. The function gives the latest reports, and asks for new ones when they are old. */

@@ -1,8 +1,9 @@
 /** Gives an order to a member, and waits until the group serves. */
 import { delay } from '../../platform/delay.js';
+import { shardOf } from '../../serve/decisions/layout.js';
 import { objectionToLoss } from '../../serve/decisions/lost-copies.js';
 import { ServeError } from '../../serve/errors.js';
-import type { MemberName } from '../../serve/member-list.js';
+import { majorityOf, type MemberName } from '../../serve/member-list.js';
 import type { Report } from '../../serve/report.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from './member-access.js';
@@ -38,8 +39,14 @@ export async function takeOver(
 export async function acceptLoss(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
   // This machine may reach members from which that one is cut off.
   const [own, ...others] = await access.askAll(member);
+  const refusal = (reason: string): ServeError =>
+    new ServeError('REFUSED', `${member} must not take over: ${reason}`);
   const objection = own.trouble === undefined ? objectionToLoss(own, others) : null;
-  if (objection !== null) throw new ServeError('REFUSED', `${member} must not take over: ${objection}`);
+  if (objection !== null) throw refusal(objection);
+  const mates = shardOf(own.group?.layout ?? null, own.name)?.members ?? own.list.names;
+  const silent = mates.filter((name) => ![own, ...others].some((report) => report.name === name));
+  const leads = await Promise.all(silent.map((name) => access.leads(name, own.list)));
+  if (leads.includes(true)) throw refusal(`the server of ${silent[leads.indexOf(true)]} works as master`);
   const formerTerm = own.server?.term ?? 0;
   await access.ask(member, 'accept-loss');
   // A member that has copied the data can take over before the next report.
@@ -49,6 +56,10 @@ export async function acceptLoss(access: MemberAccess, screen: Screen, member: M
     ({ server }) => server !== null && (server.isLeading || (server.counts && server.term > formerTerm)),
   );
   screen.line(`${server?.master ?? member} is the master. Members without data copy it.`);
+  if (silent.length < majorityOf(mates.length)) return;
+  screen.line(
+    `Warning: ${silent.join(', ')} did not answer. If they are only cut off, they may still take writes, and lose these when they reach ${member}. In that case stop ${member} now, and start it with an empty folder.`,
+  );
 }
 
 /** @throws ServeError */

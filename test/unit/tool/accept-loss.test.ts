@@ -13,9 +13,10 @@ function reportOf(name: string, server: unknown) {
 }
 
 /** Resolves to the printed lines. Each question and each order takes one of `servers`. */
-async function run(servers: unknown[], others: readonly object[] = []): Promise<string[]> {
+async function run(servers: unknown[], others: readonly object[] = [], leader?: string): Promise<string[]> {
   const ask = () => Promise.resolve(reportOf('a:6379', servers.shift()));
-  const access = { machine: createNodePlatform(), ask, askAll: async () => [await ask(), ...others] };
+  const leads = (name: string) => Promise.resolve(name === leader);
+  const access = { machine: createNodePlatform(), ask, leads, askAll: async () => [await ask(), ...others] };
   const lines: string[] = [];
   const screen = { line: (text: string) => lines.push(text) };
   await acceptLoss(access as unknown as MemberAccess, screen as unknown as Screen, 'a:6379' as MemberName);
@@ -27,7 +28,10 @@ it.each([
   ['c:6379', { master: 'c:6379', isLeading: false, counts: true, term: 11 }],
 ])('ends when %s leads in a later term', async (master, last) => {
   const servers = [WAITING, WAITING, WAITING, last];
-  expect(await run(servers)).toEqual([`${master} is the master. Members without data copy it.`]);
+  expect(await run(servers)).toEqual([
+    `${master} is the master. Members without data copy it.`,
+    expect.stringMatching(/^Warning: b:6379, c:6379 did not answer/),
+  ]);
   expect(servers).toEqual([]);
 });
 
@@ -35,5 +39,11 @@ it('gives no order if another member serves', async () => {
   const servers = [WAITING, WAITING];
   const master = reportOf('b:6379', { ...WAITING, master: null, isLeading: true });
   await expect(run(servers, [master])).rejects.toThrow('the group works, and b:6379 is its master');
+  expect(servers).toHaveLength(1);
+});
+
+it('gives no order if the server of a silent member serves', async () => {
+  const servers = [WAITING, WAITING];
+  await expect(run(servers, [], 'c:6379')).rejects.toThrow('the server of c:6379 works as master');
   expect(servers).toHaveLength(1);
 });
