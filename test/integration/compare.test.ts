@@ -6,12 +6,13 @@ import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { LocalObserver } from '../../src/monitoring/live/local-observer.js';
 import { parseResults } from '../../src/tool/compare/results-file.js';
 import type { CompareResults } from '../../src/tool/compare/results.js';
 import { ELECTION_DELAYS, whySkipped } from '../../src/tool/compare/settings.js';
 import { startSubject } from '../../src/tool/compare/subject.js';
 import { runVedette } from '../../src/tool/program.js';
-import { Member } from '../../src/topologies/member.js';
+import { SentinelTopology } from '../../src/topologies/sentinel-topology.js';
 import { exampleResults } from '../support/comparison.js';
 import { shellBlocks } from '../support/documentation.js';
 import { oracleProgram } from '../support/oracles.js';
@@ -64,29 +65,25 @@ function inDirectory(flags: readonly string[]): string[] {
 
 /** As in a split vote, the next topology's surviving sentinels give their votes to a candidate that does not win. */
 async function spoilFirstElection(): Promise<void> {
-  const start = vi.spyOn(Member.prototype, 'start');
-  const kill = vi.spyOn(Member.prototype, 'kill');
+  const started = vi.spyOn(SentinelTopology.prototype, 'start').mock.contexts as SentinelTopology[];
   onTestFinished(() => void vi.restoreAllMocks());
-  const patiently = { timeout: TRIALS_LIMIT_MS, interval: 200 };
-  await vi.waitUntil(() => kill.mock.contexts.length >= 2, patiently);
-  const [killed, master] = kill.mock.contexts as Member[];
-  const voters = (start.mock.contexts as Member[]).filter(
-    (each) => each.role === 'sentinel' && each !== killed,
-  );
-  const request = [
-    'SENTINEL',
-    'IS-MASTER-DOWN-BY-ADDR',
-    master.announced.host,
-    String(master.announced.port),
-  ];
-  // The first election begins up to two seconds after the timeout.
-  const electionAtMs = performance.now() + DOWN_AFTER_MS + 2000;
   let epoch = 0;
-  await vi.waitUntil(async () => {
-    epoch++;
-    await Promise.all(voters.map((each) => each.call(...request, String(epoch), 'f'.repeat(40))));
-    return performance.now() >= electionAtMs;
-  }, patiently);
+  const vote = async (): Promise<void> => {
+    const { servers, sentinels } = started.at(-1)!;
+    const { host, port } = servers[0].announced;
+    const request = ['IS-MASTER-DOWN-BY-ADDR', host, String(port), String(++epoch), 'f'.repeat(40)];
+    await Promise.all(sentinels.slice(1).map((each) => each.call('SENTINEL', ...request)));
+  };
+  // The first vote comes before the fault, so that no election can be quicker.
+  const { start } = LocalObserver.prototype;
+  vi.spyOn(LocalObserver.prototype, 'start').mockImplementation(function (this: LocalObserver) {
+    return vote().then(() => start.call(this));
+  });
+  const patiently = { timeout: TRIALS_LIMIT_MS, interval: 200 };
+  await vi.waitUntil(() => epoch > 0 && started.at(-1)!.servers[0].state === 'down', patiently);
+  // The first election would begin up to two seconds after the timeout.
+  const electionAtMs = performance.now() + DOWN_AFTER_MS + 2000;
+  await vi.waitUntil(() => vote().then(() => performance.now() >= electionAtMs), patiently);
 }
 
 /** A trial continues until all clients can write again, which may take long on a busy machine. */
