@@ -11,6 +11,7 @@ import { splitWords } from '../resp/ascii.js';
 import { firstKeyring, keyringShape, type Keyring } from './access/keyring.js';
 import { ServeError } from './errors.js';
 import { memberName, type MemberName } from './member-list.js';
+import { failsAsWhole } from './repair/disk-check.js';
 import { groupShape, type Group } from './report.js';
 import type { MemberSettings, PartKind } from './settings.js';
 
@@ -207,6 +208,8 @@ export class Folder {
         'BAD_FOLDER',
         `${this.statePath} has format ${format}, of a later release. With an empty folder the member joins anew.`,
       );
+    if (failsAsWhole(this.disk, this.settings.directory))
+      throw new ServeError('BAD_FOLDER', `the disk of ${this.settings.directory} gives I/O errors`);
     this.stateProblem = `${this.statePath} is not valid`;
     return null;
   }

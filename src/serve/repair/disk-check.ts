@@ -1,15 +1,30 @@
 /** Tries a write now and then, because a server without clients does not notice that its disk is full or read-only. */
 import { join } from 'node:path';
 import { MEMBER_DIRECTORY } from '../../launch/member-files.js';
-import type { Platform } from '../../platform/platform.js';
-import { systemErrorText } from '../../platform/system-errors.js';
+import type { Disk, Platform } from '../../platform/platform.js';
+import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 
 const INTERVAL_MS = 2000;
 const URGENT_INTERVAL_MS = 200;
 /** More than the files that the parts need for their start. */
 const BYTES = Buffer.alloc(16 * 1024, 'x');
+const PRIVATE = 0o600;
 /** These tell of the process, and not of the disk. */
 const OTHER_CAUSES = ['EMFILE', 'ENFILE', 'ENOMEM'];
+
+/** Whether a new file gets I/O errors too. Such a disk may return with all its files, so an unreadable one is not known to be damaged. */
+export function failsAsWhole(disk: Disk, directory: string): boolean {
+  const path = join(directory, MEMBER_DIRECTORY, 'check.tmp-1');
+  try {
+    disk.replaceFileSync(path, BYTES, PRIVATE);
+    disk.readFileSync(path);
+    disk.unlinkSync(path);
+    return false;
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    return 'code' in error && error.code === 'EIO';
+  }
+}
 
 export class DiskCheck {
   /** The system's text for the last failure; null while the disk works. */

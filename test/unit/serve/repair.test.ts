@@ -100,6 +100,19 @@ describe('a member with damaged files', () => {
   });
 });
 
+test('a member whose whole disk gives I/O errors at its start ends, and keeps its files', () => {
+  const world = withKey();
+  world.kill('c');
+  const mend = world.virtualWorld.host('c').disk.faults.add({ operation: 'open', code: 'EIO' });
+  world.start('c');
+  world.advance(3000);
+  expect(world.machine('c').failure?.message).toMatch(/gives I\/O errors/);
+  mend();
+  world.start('c');
+  untilReady(world, THREE.members);
+  expect(filesAside(world, 'c')).toEqual([]);
+});
+
 describe.each([[[]], [['appendfsync always']]])('a master with a failing disk (%j)', (directives) => {
   test.each(['full disk', 'read-only disk'] as const)(
     'gives way before the timeout, and hides a %s from clients',
