@@ -534,13 +534,15 @@ export class GroupMachine {
     }
     const record = this.leader?.record;
     if (record !== undefined) {
-      step.actions.push({ do: 'append', record: { ...record, acknowledgements: 0 } }, { do: 'announce' });
+      step.actions.push({ do: 'append', record: { ...record, acknowledgements: 0 } });
       this.#dissolved = [{ group: record.group, term: record.term }, ...this.#dissolved].slice(
         0,
         KEPT_DISSOLVED_GROUPS,
       );
       for (const { link } of step.facts.replicas) step.actions.push({ do: 'count', link, id: null });
     }
+    // Sentinels that take a master for durable promote none of its plain replicas. That holds also if it does not lead.
+    if (step.facts.master === null) step.actions.push({ do: 'announce' });
     this.#leave(step);
     this.member.thaw();
   }

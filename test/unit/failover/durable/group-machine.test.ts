@@ -197,3 +197,11 @@ it('a master tells the sentinels when durable mode is switched off', () => {
   master.start();
   expect(master.send({ kind: 'look' }, { acknowledgements: 0 }).actions).toContainEqual({ do: 'announce' });
 });
+
+it('a master that does not lead tells the sentinels too', () => {
+  const master = new DrivenMachine();
+  master.start();
+  master.send({ kind: 'vote-requested', request: 1, term: LATER_TERM });
+  expect(master.machine.leader).toBeNull();
+  expect(master.send({ kind: 'look' }, { acknowledgements: 0 }).actions).toContainEqual({ do: 'announce' });
+});
