@@ -31,7 +31,12 @@ export type SuccessionRefusal =
   /** Another server has more of the data, or is better placed. */
   | { readonly kind: 'behind'; readonly best: MemberId }
   /** The voters that did not answer could go on under another master. */
-  | { readonly kind: 'too-few-answers'; readonly answers: number; readonly needed: number }
+  | {
+      readonly kind: 'too-few-answers';
+      readonly answers: number;
+      readonly needed: number;
+      readonly missing: readonly MemberAddress[];
+    }
   /** A write could be on these servers only. */
   | { readonly kind: 'missing-copies'; readonly missing: readonly MemberAddress[] }
   /** The candidate has lost its master, but too few other members have. */
@@ -102,8 +107,11 @@ export function decideSuccession(
   if (best !== own && mannerOf(best, ballot) !== null) return refuse({ kind: 'behind', best: best.id });
   const short = membershipsOf(record).find((membership) => !hasPromises(membership, answers));
   if (short !== undefined) {
-    const count = countVoters(short, answers);
-    return refuse({ kind: 'too-few-answers', answers: count, needed: answersNeeded(short) });
+    const voters = votersOf(short, answers);
+    const missing = short.members
+      .filter(({ id }) => !voters.has(id))
+      .map((each) => bestAddress(record, each));
+    return refuse({ kind: 'too-few-answers', answers: voters.size, needed: answersNeeded(short), missing });
   }
   const missing = writeSets(record, own.history).flatMap(({ copies }) => silent(copies, ballot));
   if (missing.length === 0)
@@ -190,12 +198,12 @@ function areGone(
 }
 
 function hasPromises(membership: Membership, answers: readonly GroupAnswer[]): boolean {
-  return countVoters(membership, answers) >= answersNeeded(membership);
+  return votersOf(membership, answers).size >= answersNeeded(membership);
 }
 
 /** A voter that was reached at two addresses counts once. */
-function countVoters(membership: Membership, answers: readonly GroupAnswer[]): number {
-  return new Set(answers.flatMap((answer) => voterOf(answer, membership) ?? [])).size;
+function votersOf(membership: Membership, answers: readonly GroupAnswer[]): ReadonlySet<MemberId> {
+  return new Set(answers.flatMap((answer) => voterOf(answer, membership) ?? []));
 }
 
 /** An heir has a voter's file under a new id, and votes for that voter. */
@@ -238,7 +246,7 @@ export function describeSuccessionRefusal(why: SuccessionRefusal): string {
     case 'too-few-answers':
       return (
         `${why.answers} members have answered, and ${why.needed} are needed to be sure that no acknowledged write is ` +
-        'missing'
+        `missing; no vote came from ${why.missing.map(formatAddress).join(' or ')}`
       );
     case 'missing-copies':
       return `an acknowledged write may be only at ${why.missing.map(formatAddress).join(' or ')}, which does not answer`;

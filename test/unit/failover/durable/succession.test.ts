@@ -102,7 +102,12 @@ describe('A candidate in a durable group', () => {
   it('is refused while a write could be on members that did not answer', () => {
     expect(decide(answer(B, 100))).toEqual({
       kind: 'refuse',
-      why: { kind: 'too-few-answers', answers: 1, needed: 2 },
+      why: {
+        kind: 'too-few-answers',
+        answers: 1,
+        needed: 2,
+        missing: [A, C].map((each) => ({ host: member(each).host, port: 6379 })),
+      },
     });
   });
 

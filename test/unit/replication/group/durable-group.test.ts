@@ -59,6 +59,9 @@ describe('A durable group', () => {
     expect(String(reply)).toContain('1 members have answered, and 2 are needed');
     expect(group.info('b')).toMatchObject({ role: 'slave' });
     expect(group.info('b').durable_refusal).toContain('2 are needed');
+    expect(group.info('b').durable_refusal).toContain(
+      `no vote came from ${group.address('a')}:6379 or ${group.address('c')}:6379`,
+    );
   });
 
   it('gets no master that lacks data which another member has', () => {
