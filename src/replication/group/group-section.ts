@@ -14,7 +14,8 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('min_replicas_to_acknowledge', group.acknowledgements);
   info.field('durable_state', group.stateName);
   info.field('durable_group', record?.group ?? '');
-  info.field('durable_member', group.memberId);
+  // The id is in the group's file, which the server reads after its dataset.
+  info.field('durable_member', group.hasStarted ? group.memberId : '');
   info.field('durable_term', group.promised.number);
   info.field('durable_history_term', record === null ? '' : formatTerm(history.term));
   info.field('durable_history_offset', history.offset);

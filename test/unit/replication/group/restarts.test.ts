@@ -260,3 +260,18 @@ it('without that setting no replica replaces a dead master by itself', () => {
   group.advance(20_000);
   expect(leaderOf(group)).toBeUndefined();
 });
+
+describe('a server that loads its files', () => {
+  it('shows no other id than the one in its group file', () => {
+    const group = safeGroup([...EVERYSEC, 'key-load-delay 1000']);
+    const id = group.info('c').durable_member;
+    group.call('a', 'EVAL', "for i = 1, 3000 do redis.call('SET', i, i) end", 0);
+    group.advance(100);
+    group.kill('c');
+    group.restart('c');
+    group.untilHolds(() => String(group.call('c', 'INFO', 'persistence')).includes('\nloading:1'));
+    expect(group.info('c').durable_member).toBe('');
+    group.untilUp('c');
+    expect(group.info('c').durable_member).toBe(id);
+  });
+});
