@@ -24,8 +24,8 @@ const SHUT_OUT = /^(WRONGPASS|NOPERM|ERR No such master)/;
 const MOST_EXITS = 5;
 const EXITS_PERIOD_MS = 60_000;
 const RESTART_STEP_MS = 200;
-/** A server needs this time at most to hand over and to wait for its replicas. */
-const STOP_LIMIT_MS = 25_000;
+/** A server needs this time at most to hand over and to wait for its replicas. A sentinel has saved each vote already. */
+const STOP_LIMITS_MS: Readonly<Record<PartKind, number>> = { server: 25_000, sentinel: 5000 };
 /** A server refuses to stop while it writes its first log, as after a full synchronisation. */
 const STOP_AGAIN_MS = 1000;
 /** The errors of a process that will accept the command later. */
@@ -132,10 +132,9 @@ export class Part<View> {
     if (state.kind !== 'running') return void state.stopCallbacks.push(callback);
     const { timers } = this.context.machine.platform;
     const repetition = timers.every(STOP_AGAIN_MS, () => state.process.kill('SIGTERM'));
-    const limit = timers.after(STOP_LIMIT_MS, () => {
-      this.context.log.warning(
-        `The ${this.definition.kind} has not ended in ${STOP_LIMIT_MS} ms, and is killed.`,
-      );
+    const { kind } = this.definition;
+    const limit = timers.after(STOP_LIMITS_MS[kind], () => {
+      this.context.log.warning(`The ${kind} has not ended in ${STOP_LIMITS_MS[kind]} ms, and is killed.`);
       state.process.kill('SIGKILL');
     });
     this.state = { kind: 'ending', timers: [repetition, limit], stopCallbacks: [callback] };

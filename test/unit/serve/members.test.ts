@@ -270,6 +270,13 @@ describe('a formed group', () => {
     expect(call(world, 'b', 'INCR', 'n')).toBe(1);
   });
 
+  test('stops within seconds while its sentinel hangs', () => {
+    const world = formed();
+    world.virtualWorld.process('c/sentinel')!.pause();
+    world.terminate('c');
+    expect(world.until(() => !world.isRunning('c'), 8000)).toBe(true);
+  });
+
   test('keeps the other members ready while one is away, and starts a dead part again', () => {
     const world = formed();
     const client = new ServedClient(world, 'list', () => ['b']);
