@@ -1,13 +1,16 @@
 /** The connection of a client to the proxy, with its commands and its output. A subclass leads the commands to a group or a cluster. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
-import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import type { Connection, ConnectionHandler, Timer } from '../../platform/platform.js';
 import type { ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
 import { CommandQueue } from '../state/command-queue.js';
 
 /** As Redis's `tcp-keepalive`. */
 const KEEP_ALIVE_SECONDS = 300;
+/** A client that is closed against its will gets this time for its last replies, and more for each byte of them. */
+const LINGER_MS = 10_000;
+const SLOWEST_BYTES_PER_MS = 100;
 
 export abstract class AcceptedClient implements ConnectionHandler {
   readonly name: string;
@@ -22,6 +25,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
   protected isPaused = false;
   /** The replies that the connection holds, as they are counted in the proxy's memory. */
   protected unreadBytes = 0;
+  private linger: Timer | null = null;
 
   constructor(
     readonly context: ProxyContext,
@@ -67,6 +71,8 @@ export abstract class AcceptedClient implements ConnectionHandler {
 
   onClose(): void {
     this.release();
+    this.linger?.cancel();
+    this.countUnread(0);
     this.onGone(this);
   }
 
@@ -82,6 +88,13 @@ export abstract class AcceptedClient implements ConnectionHandler {
     if (lastReply !== undefined) this.output.add(lastReply);
     this.output.flush();
     this.release();
+    const { bufferedBytes } = this.connection;
+    this.countUnread(bufferedBytes);
+    // Otherwise a client that never reads would keep its place among `maxClients` for ever.
+    if (bufferedBytes > 0 && !this.hasEnded && !this.isStopping) {
+      const delayMs = LINGER_MS + Math.ceil(bufferedBytes / SLOWEST_BYTES_PER_MS);
+      this.linger = this.context.platform.timers.after(delayMs, () => this.destroy());
+    }
     this.connection.end();
   }
 

@@ -49,7 +49,10 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
       },
     });
     const recorder = new StateRecorder(context, queue, state, peer);
-    const replies = new ClientReplies(queue, state, recorder, this.output, () => this.close());
+    const replies = new ClientReplies(queue, state, recorder, this.output, () => {
+      this.hasEnded = true;
+      this.close();
+    });
     const refusals = new RefusalJudge((digest) => context.scripts.find(digest, context.platform.hash));
     this.conversation = {
       context,

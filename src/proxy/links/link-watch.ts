@@ -1,4 +1,4 @@
-/** Looks at one link each second, and gives it up when it is silent without a reason (verdicts.ts). */
+/** Looks at one link each second, and gives it up when it is silent without a reason (verdicts.ts). Finds the end of a paused link. */
 import type { Inspector } from './inspector.js';
 import type { ServerLink } from './server-link.js';
 import { judgeSilence, NO_SUSPICION, type Expectation } from './verdicts.js';
@@ -39,6 +39,7 @@ export class LinkWatch {
     this.inspector.refresh();
     this.slowTicks = link.isPaused ? SLOW_TICKS : Math.max(0, this.slowTicks - 1);
     this.quietTicks = link.hasHeard || link.isPaused ? 0 : this.quietTicks + 1;
+    if (link.isPaused && !link.hasHeard && !this.isAsking) this.lookForEnd();
     link.hasHeard = false;
     if (this.quietTicks === 0 || expected === null) {
       this.suspicion = NO_SUSPICION;
@@ -52,6 +53,15 @@ export class LinkWatch {
 
   private get mayBeQueued(): boolean {
     return this.link.carrier?.isMoving === true && this.quietTicks < MOST_QUEUED_TICKS;
+  }
+
+  private lookForEnd(): void {
+    const { link } = this;
+    this.isAsking = true;
+    this.inspector.look(link.clientId, ({ is }) => {
+      this.isAsking = false;
+      if (!link.isClosed && (is === 'gone' || is === 'dismissed')) link.readRest();
+    });
   }
 
   private ask(expected: Expectation): void {

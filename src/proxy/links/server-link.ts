@@ -10,6 +10,9 @@ import { KEEP_ALIVE_SECONDS, type ProxyLink } from '../servers/proxy-link.js';
 import type { Term, WatchedServer } from '../servers/watched-server.js';
 import type { EndCause } from './verdicts.js';
 
+/** More than the window of a virtual connection, or the buffers of two sockets, can hold. */
+const MOST_REST_BYTES = 16 * 1024 * 1024;
+
 /** A command of the proxy itself. The client does not see its reply. */
 export interface OwnRequest {
   /** It was sent before the client's command with this number. */
@@ -68,6 +71,8 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   /** The start of a reply. It waits for its end, so that a broken link leaves no half reply at the client. */
   private readonly partial: ByteQueue;
   private scannedBytes = 0;
+  /** The input that is still read without a pause; null until {@link readRest}. */
+  private restBytes: number | null = null;
   /** Gets all input without a look. */
   private tunnel: ReplyOutput | null = null;
 
@@ -117,11 +122,18 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     this.tunnel = output;
   }
 
-  setPaused(isPaused: boolean): void {
+  setPaused(shouldPause: boolean): void {
+    const isPaused = shouldPause && !this.mayReadRest;
     if (isPaused === this.isPaused) return;
     this.isPaused = isPaused;
     if (isPaused) this.connection.pause();
     else this.connection.resume();
+  }
+
+  /** The server has dropped the connection. A paused link would never see that end, because it follows the unread input. */
+  readRest(): void {
+    this.restBytes ??= MOST_REST_BYTES;
+    this.owner.onProgress();
   }
 
   trim(): void {
@@ -155,6 +167,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     if (this.isClosed) return;
     this.hasHeard = true;
     this.receivedBytes += chunk.length;
+    if (this.restBytes !== null) this.restBytes -= chunk.length;
     if (this.tunnel !== null) {
       this.tunnel.add(chunk);
     } else if (partial.end === 0) {
@@ -182,6 +195,11 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     if (this.isClosed) return;
     this.owner.onEnded(causeOf(error), error?.message ?? 'it has closed the connection');
     this.owner.onProgress();
+  }
+
+  private get mayReadRest(): boolean {
+    const { memory, settings } = this.context;
+    return this.restBytes !== null && this.restBytes > 0 && memory.usedBytes <= settings.maxTotalBytes;
   }
 
   /** Passes on the replies in `bytes[first, end)`, of which those before `from` are scanned. Returns the start of the rest. */

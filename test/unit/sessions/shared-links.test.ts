@@ -67,7 +67,7 @@ function start(count: number, lines: string[] = [], further = {}) {
     world.until(() => clients.every(({ replies }) => replies.length > 0));
     return clients.flatMap(({ replies }) => replies.splice(0));
   };
-  return { world, clients, callAll, links: world.service(MASTER).server.sharedLinks };
+  return { world, proxy, clients, callAll, links: world.service(MASTER).server.sharedLinks };
 }
 
 const PROXY_LOGIN = { masterUsername: 'proxy', masterPassword: 'secret' };
@@ -266,6 +266,54 @@ it('the proxy does not collect a large command of a client that has to log in', 
   );
   world.advance(50);
   expect(received).toBe('-ERR Protocol error: unauthenticated bulk length\r\nend');
+});
+
+/** A client that sends its commands, and reads nothing until its connection is resumed. */
+function connectWithoutReading(world: SimulatedSentinels, commands: string) {
+  const seen = { bytes: 0 };
+  const connection = world.virtualWorld.createProcess('stuck').network.connect(
+    { host: world.address('proxy'), port: 6380 },
+    {},
+    {
+      onConnect: () => {
+        connection.pause();
+        connection.write(Buffer.from(commands));
+      },
+      onData: (chunk) => (seen.bytes += chunk.length),
+      onDrain: () => undefined,
+      onEnd: () => connection.end(),
+      onClose: () => undefined,
+    },
+  );
+  world.advance(100);
+  return { connection, seen };
+}
+
+it.each([
+  ['a shared link', '+@all'],
+  ['a link of its own', '+@all -client|unblock'],
+])(
+  'a subscriber that does not read loses its place at the proxy when the server drops it from %s',
+  (_, rights) => {
+    const lines = [`user proxy on >secret ${rights}`, 'client-output-buffer-limit pubsub 1mb 0 0'];
+    const { world, proxy, clients } = start(1, lines, PROXY_LOGIN);
+    connectWithoutReading(world, 'SUBSCRIBE news\r\n');
+    const publish = () => clients[0].call(`PUBLISH news ${'x'.repeat(100_000)}`);
+    while (publish() === 1) world.advance(10);
+    expect(proxy.counters.clients).toBe(2);
+    world.advance(60_000);
+    expect([proxy.counters.clients, publish()]).toEqual([1, 0]);
+  },
+);
+
+it.each(['', 'QUIT\r\n'])('a client that reads late gets its whole reply; its last command: %j', (last) => {
+  const { world, clients } = start(1);
+  clients[0].call('SETRANGE large 4999999 x');
+  const { connection, seen } = connectWithoutReading(world, `GET large\r\n${last}`);
+  world.advance(90_000);
+  connection.resume();
+  world.advance(1000);
+  expect(seen.bytes).toBe(5_000_000 + `$5000000\r\n\r\n${last === '' ? '' : '+OK\r\n'}`.length);
 });
 
 it('the writes of a turn share one mark, from which the next master answers each client', () => {
