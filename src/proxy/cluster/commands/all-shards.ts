@@ -3,6 +3,7 @@ import { maxOf, minOf } from '../../../platform/arrays.js';
 import { isEventChannel } from '../../../resp/event-channels.js';
 import { Effect, effectOf, Kind } from '../../commands/kinds.js';
 import { elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
+import type { Lane } from '../lanes/lane.js';
 import { ANY_SHARD } from '../order/part.js';
 import { joinInfo } from './info.js';
 import type { Answer, Job } from './job.js';
@@ -200,26 +201,50 @@ const kill = atAvailableMasters((answers) => {
   );
 });
 
-/** The replicas that have all writes of the client. Writes whose slots may have moved count as not confirmed. */
+/** The counts in a reply to WAIT or WAITAOF. */
+function countsIn(reply: Buffer, isAof: boolean): number[] {
+  return (isAof ? elementsOf(reply) : [reply]).map(integerIn);
+}
+
+/** Whether the last WAIT or WAITAOF of a lane has reached the counts that these arguments ask for. */
+function isConfirmed({ confirmedCounts }: Lane, args: readonly string[]): boolean {
+  return (
+    confirmedCounts?.length === args.length - 2 &&
+    confirmedCounts.every((count, at) => count >= Number(args[1 + at]))
+  );
+}
+
+/**
+ * The replicas that have all writes of the client. Writes whose slots may have moved count as not confirmed. A failed shard is
+ * left out if it has confirmed the writes before.
+ */
 function wait(job: Job): void {
+  const { args, kind } = job;
   const { lanes } = job.routing;
+  const isAof = args.length === 4;
   const written = lanes.all.filter(({ lossCountAtWrite }) => lossCountAtWrite !== null);
   const isLost =
     lanes.hasLostWrites || written.some((lane) => lane.lossCountAtWrite !== lane.shard.lossCount);
-  const end = (replies: Buffer[]): Buffer => {
-    const least = (a: number, b: number): number => (isLost ? 0 : Math.min(a, b));
-    lanes.hasLostWrites = false;
-    for (const lane of written) lane.lossCountAtWrite = lane.shard.lossCount;
-    if (job.args.length === 4) return byElement([...replies, replies[0]], least);
-    return integer(replies.map(integerIn).reduce(least, Infinity));
+  const end = (answers: readonly Answer[]): void => {
+    const join = (): Buffer => {
+      const known = new Map(answers.map(({ lane, reply }) => [lane, countsIn(reply, isAof)]));
+      const counts: (readonly number[])[] = [...known.values()];
+      for (const lane of written) {
+        const own = known.get(lane) ?? lane.confirmedCounts;
+        if (own !== null) counts.push(own);
+        lane.confirmedCounts = isLost ? null : own;
+        lane.lossCountAtWrite = lane.shard.lossCount;
+      }
+      lanes.hasLostWrites = false;
+      const least = (at: number): number => (isLost ? 0 : minOf(counts.map((each) => each[at])));
+      return isAof ? aggregate([0, 1].map((at) => integer(least(at)))) : integer(least(0));
+    };
+    job.end(joined(job, answers, join));
   };
-  if (written.length === 0) job.askOne(ANY_SHARD, true, (answer) => job.end(joined(job, [answer], end)));
-  else
-    job.askEach(
-      written.map(({ shard }) => shard),
-      false,
-      (answers) => job.end(joined(job, answers, end)),
-    );
+  job.ask(
+    written.map((lane) => ({ to: lane.shard, args, kind, isMovable: isConfirmed(lane, args) })),
+    (answers) => (answers.length > 0 ? end(answers) : job.askOne(ANY_SHARD, true, (answer) => end([answer]))),
+  );
 }
 
 const TABLE: readonly (readonly [string, Handler])[] = [

@@ -57,6 +57,8 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   isUsed = false;
   /** The shard's count of losses before the writes that no WAIT has covered; null without any write. */
   lossCountAtWrite: number | null = null;
+  /** The counts of the last WAIT or WAITAOF; null if a write has followed it. */
+  confirmedCounts: readonly number[] | null = null;
   isAwake = false;
   isClosed = false;
 

@@ -352,5 +352,7 @@ function fitsAnyShard({ slot, shard, isMovable }: Part): boolean {
 }
 
 function noteWrite(lane: Lane, kind: Kind): void {
-  if (kind !== Kind.Read && effectOf(kind) === Effect.Data) lane.lossCountAtWrite ??= lane.shard.lossCount;
+  if (kind === Kind.Read || effectOf(kind) !== Effect.Data) return;
+  lane.lossCountAtWrite ??= lane.shard.lossCount;
+  lane.confirmedCounts = null;
 }

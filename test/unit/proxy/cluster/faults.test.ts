@@ -99,6 +99,31 @@ describe.each([
 });
 
 describe('a shard without a master', () => {
+  it.each(['kill', 'pause'] as const)(
+    'delays WAIT only for writes that it has not confirmed: %s',
+    (fault) => {
+      const directives = ['cluster-replica-no-failover yes'];
+      const cluster = new ProxiedCluster({ replicas: 1, directives });
+      const { world } = cluster;
+      const clients = Array.from({ length: 5 }, () => cluster.connect());
+      const [confirmed, withoutOtherShard, writesAgain, wantsMore, wantsDisk] = clients;
+      for (const client of clients) expect(client.pipeline('SET b 1', 'WAIT 1 1000')).toEqual(['OK', 1]);
+      writesAgain.call('SET b 2');
+      world[fault]('m1');
+      writesAgain.send('WAIT 1 100');
+      wantsMore.send('WAIT 2 100');
+      wantsDisk.send('WAITAOF 0 1 100');
+      confirmed.send('SET c 1', 'WAIT 1 1000');
+      expect(confirmed.take(2, 3000)).toEqual(['OK', 1]);
+      const startMs = world.nowMs;
+      expect(confirmed.pipeline('SET c 2', 'WAIT 1 1000')).toEqual(['OK', 1]);
+      expect(withoutOtherShard.call('WAIT 1 1000')).toBe(1);
+      expect(world.nowMs - startMs).toBeLessThan(100);
+      world.advance(1000);
+      expect([writesAgain, wantsMore, wantsDisk].flatMap(({ received }) => received)).toEqual([]);
+    },
+  );
+
   it.each(['kill', 'pause'] as const)('delays only the clients that use it: %s', (fault) => {
     const cluster = new ProxiedCluster({ replicas: 0, settings: { maxWaitMs: 8000 } });
     const { world } = cluster;
