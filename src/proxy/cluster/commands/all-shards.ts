@@ -34,8 +34,11 @@ export type Handler = (job: Job) => void;
 
 const first: Join = (replies) => replies[0];
 
-/** For commands about keys: each master, and those last that keys are moving to. */
-function atEveryMaster(join: Join): Handler {
+/**
+ * For commands about keys: each master, and those last that keys are moving to.
+ * @param needlessError the error of a master that has nothing to change; it counts only if no master has another reply
+ */
+function atEveryMaster(join: Join, needlessError?: string): Handler {
   return (job) => {
     const { map } = job.routing;
     const round = (count: number): void => {
@@ -55,7 +58,11 @@ function atEveryMaster(join: Join): Handler {
         );
       ask(false, (early) =>
         ask(true, (late) => {
-          const reply = joined(job, [...early, ...late], join);
+          const answers = [...early, ...late];
+          const needed = answers.filter(
+            ({ reply }) => !isErrorReply(reply) || errorTextOf(reply) !== needlessError,
+          );
+          const reply = joined(job, needed.length > 0 ? needed : answers, join);
           if (job.kind !== Kind.Read || isErrorReply(reply) || count === MOST_ROUNDS) return job.end(reply);
           job.withFreshMap(() => (map.layout === layout ? job.end(reply) : round(count + 1)));
         }),
@@ -252,7 +259,8 @@ const TABLE: readonly (readonly [string, Handler])[] = [
   ['keys', atEveryMaster(union)],
   ['randomkey', atEveryMaster(anyKey)],
   ['flushall flushdb save bgsave bgrewriteaof client|pause client|unpause', atEveryMaster(first)],
-  ['function|load function|delete function|flush function|restore', atEveryMaster(first)],
+  ['function|load function|flush function|restore', atEveryMaster(first)],
+  ['function|delete', atEveryMaster(first, 'ERR Library not found')],
   ['script|flush', flushScripts],
   ['script|load slowlog|reset memory|purge', atAvailable(first)],
   ['script|exists', atAvailable(knownScripts)],

@@ -267,6 +267,16 @@ describe('scripts', () => {
     ]);
     expect(client.pipeline('FCALL one 1 a', 'FCALL one 1 b', 'FCALL one 0')).toEqual([1, 1, 1]);
   });
+
+  it('as functions are deleted without an error if only some shards have them', () => {
+    const library = "#!lua name=own\nredis.register_function('one', function() return 1 end)";
+    cluster.world.call('m2', 'FUNCTION', 'LOAD', library);
+    expect(client.codes('FUNCTION DELETE own', 'FCALL one 1 c', 'FUNCTION DELETE own')).toEqual([
+      'OK',
+      'ERR',
+      'ERR',
+    ]);
+  });
 });
 
 describe('a connection', () => {
