@@ -59,9 +59,11 @@ function followsId(args: readonly string[], at: number): boolean {
   return before > 1 && (isWord(args[before], 'id') || isWord(args[before], 'not-id'));
 }
 
-/** A client of this proxy has the line of the shard that it has used last. */
+/** A client of this proxy has the line of the shard at which it is blocked, or else of the one that it has used last. */
 function joinLists(answers: Answer[], { routing }: Job): Buffer {
-  const idleOf = (line = ''): number => Number(/ idle=(\d+)/.exec(line)?.[1] ?? Infinity);
+  // The idle time is in whole seconds, so it is often the same at several shards.
+  const idleOf = (line = ''): number =>
+    / flags=\w*b/.test(line) ? -1 : Number(/ idle=(\d+)/.exec(line)?.[1] ?? Infinity);
   const lines = new Map<number, string>();
   for (const { reply, lane } of answers) {
     if (lane === null) continue;

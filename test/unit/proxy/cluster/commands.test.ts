@@ -323,6 +323,14 @@ describe('a connection', () => {
     expect(client.call('PING')).toBe('PONG');
   });
 
+  it.each(['a', 'b', 'c'])('is listed as blocked at whichever shard it waits: %s', (key) => {
+    const other = cluster.connect();
+    const [, id] = other.pipeline('MGET a b c', 'CLIENT ID') as [unknown, number];
+    other.send(`BLPOP ${key} 0`);
+    cluster.world.advance(20);
+    expect(client.call(`CLIENT LIST ID ${id}`)).toMatch(/ flags=b .* cmd=blpop /);
+  });
+
   it('is idle only if it uses no shard', () => {
     client.pipeline('CONFIG SET timeout 1', 'GET a');
     for (let count = 0; count < 8; count++) {
