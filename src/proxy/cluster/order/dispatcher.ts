@@ -19,7 +19,7 @@ import type { ShardMap } from '../map/shard-map.js';
 import type { Shard } from '../map/shard.js';
 import { Fifo } from './fifo.js';
 import { ANY_SHARD, commandOf, Company, MESSAGE_SHARD, type Part } from './part.js';
-import type { Redirection } from './redirections.js';
+import { expiredReply, type Redirection } from './redirections.js';
 import type { ReplyOrder } from './reply-order.js';
 
 /** A redirection makes all later parts in flight useless. So only one follows it, and each reply permits one more. */
@@ -107,7 +107,8 @@ export class Dispatcher {
     if (this.redirected.length === 0) this.endTrouble();
   }
 
-  onRedirected(part: Part, lane: Lane, { kind, text, slot, address }: Redirection): void {
+  onRedirected(part: Part, lane: Lane, redirection: Redirection): void {
+    const { kind, text, slot, address } = redirection;
     const { map } = this;
     const source = lane.shard;
     this.inFlight--;
@@ -115,7 +116,8 @@ export class Dispatcher {
     if (part.shard !== null) return this.answer(part, errorReply(text));
     // A command that has been blocked since the last redirection has not waited for a shard.
     if (part.blockedAtMs !== null && this.nowMs - this.sentAtMs > LEAST_BLOCKED_MS) this.endTrouble();
-    if (kind !== 'fenced' && this.hasExpired()) return this.expire(part, `${text}.`);
+    if (kind !== 'fenced' && this.hasExpired())
+      return this.expire(part, expiredReply(redirection, part.wasAsked, this.context.settings.maxWaitMs));
     this.redirected.push(part);
     if (kind === 'fenced') return;
     this.window = 1;
@@ -309,10 +311,8 @@ export class Dispatcher {
       return false;
     }
     const hasShards = part.slot === ANY_SHARD || part.slot === MESSAGE_SHARD;
-    this.expire(
-      part,
-      (hasShards ? map.owners.find((owner) => owner !== null)?.problem : null) ?? map.problem,
-    );
+    const reason = (hasShards ? map.owners.find((owner) => owner !== null)?.problem : null) ?? map.problem;
+    this.expire(part, noMaster(`within ${this.context.settings.maxWaitMs} ms`, reason));
     return true;
   }
 
@@ -321,10 +321,9 @@ export class Dispatcher {
     return nowMs - (this.troubleSinceMs ??= nowMs) >= this.context.settings.maxWaitMs;
   }
 
-  private expire(part: Part, reason: string): void {
-    const { counters, settings } = this.context;
-    counters.expiredCommands++;
-    this.answer(part, noMaster(`within ${settings.maxWaitMs} ms`, reason));
+  private expire(part: Part, error: Buffer): void {
+    this.context.counters.expiredCommands++;
+    this.answer(part, error);
     // The commands that have waited behind it fail with it. Later ones have their own time.
     if (this.queue.sent === this.queue.tail && this.waiting.length <= 1) this.endTrouble();
   }

@@ -351,6 +351,22 @@ describe('a slot that moves key by key', () => {
     expect(client.take(3)).toEqual(['OK', 11, 11]);
   });
 
+  it('is named as the reason when a command has waited too long', () => {
+    const cluster = new ProxiedCluster({ replicas: 0, settings: { maxWaitMs: 500 } });
+    const client = cluster.connect();
+    client.pipeline('SET {b}old 1', 'ACL SETUSER app on >pw ~* +@all -asking', 'AUTH app pw');
+    cluster.moveByKeys('b', 'm2', undefined, 2);
+    cluster.world.advance(20);
+    const reasons = {
+      'MSET {b}old 2 {b}new 2': 'only some of its keys have moved',
+      'SET {b}new 2': "the right to 'asking'",
+    };
+    for (const [command, reason] of Object.entries(reasons))
+      expect(client.call(command)).toEqual(
+        new ErrorReply(expect.stringMatching(`^MASTERDOWN .* its slot was still moving .*${reason}`)),
+      );
+  });
+
   it('serves a client that was blocked before the slot was opened', () => {
     const cluster = new ProxiedCluster({ replicas: 0 });
     const client = cluster.connect();
