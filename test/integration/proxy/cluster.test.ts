@@ -167,10 +167,11 @@ test('the way from a group to a cluster keeps the data and the address', { timeo
     for (const offset of [1, 2, 3]) await expect.poll(() => isReady(host, offset), PATIENTLY).toBe(true);
   await expect.poll(() => cli('MSET a 1 b 2 c 3'), PATIENTLY).toBe('OK\n');
 
-  await run([...prefix, ...linesOf('copy').map(local)].join('\n'));
+  await run([...prefix, ...[...linesOf('users'), ...linesOf('copy')].map(local)].join('\n'));
   await stopGroup();
   start([...prefix, ...linesOf('address').map(local)]);
   await expect.poll(() => cli('MGET a b c'), PATIENTLY).toBe('1\n2\n3\n');
+  expect(await cli('--user app --pass app-secret MGET a b c')).toBe('1\n2\n3\n');
   expect(await run(`vedette-cli -h 127.0.8.2 -p ${port + 1002} -a secret --no-auth-warning DBSIZE`)).toBe(
     '3\n',
   );
