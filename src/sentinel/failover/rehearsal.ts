@@ -45,7 +45,8 @@ function rehearseOrder(
   if (ip === '' || (replica.suspected && replica.pingProblem === ''))
     return done({ code: 'no-answer', reason: 'it is down' });
   const sourceAddress = sentinel.config.values['bind-source-addr'];
-  const link = new CommandLink(sentinel.network, { host: ip, port }, sourceAddress ? { sourceAddress } : {}, {
+  const host = sentinel.resolver.hostToConnect(replica.address);
+  const link = new CommandLink(sentinel.network, { host, port }, sourceAddress ? { sourceAddress } : {}, {
     onConnect: () => undefined,
     onClose: (error) => done({ code: 'no-answer', reason: error?.message ?? 'it closes the connection' }),
   });

@@ -53,7 +53,7 @@ export interface LinkParts {
   readonly log: Logger;
   /** Resolves the host of an address. Calls back with null if that fails. */
   readonly resolve: (address: InstanceAddress, callback: (resolved: InstanceAddress | null) => void) => void;
-  readonly hasSeveralIps: (host: string) => boolean;
+  readonly hostToConnect: (address: InstanceAddress) => string;
   readonly sourceAddress: () => string | undefined;
   /** The arguments of AUTH; null without a password. */
   readonly credentials: () => readonly string[] | null;
@@ -435,9 +435,8 @@ export class InstanceLink {
   }
 
   #open(channel: Channel, owner: ConstructorParameters<typeof CommandLink>[3]): CommandLink {
-    const { host: name, ip, port } = this.#address;
-    // The network tries all addresses of a name, and the instance may listen on only one of them.
-    const host = this.#parts.hasSeveralIps(name) ? name : ip;
+    const { port } = this.#address;
+    const host = this.#parts.hostToConnect(this.#address);
     const sourceAddress = this.#parts.sourceAddress();
     const options = sourceAddress === undefined ? {} : { sourceAddress };
     const link = new CommandLink(this.#parts.network, { host, port }, options, owner);

@@ -36,8 +36,9 @@ export class Resolver {
     return this.#last.get(host)?.hasFailed === true;
   }
 
-  hasSeveralIps(host: string): boolean {
-    return this.#last.get(host)?.hasSeveralIps === true;
+  /** The host to connect to. The network tries all addresses of a name, and the instance may listen on only one of them. */
+  hostToConnect({ host, ip }: InstanceAddress): string {
+    return this.#last.get(host)?.hasSeveralIps === true ? host : ip;
   }
 
   /** Calls back with the resolved address, at once for an IP address; with null if the name has never resolved. */

@@ -86,3 +86,19 @@ it('a replica that has never looked up the new master follows it while no name e
   const replica = servers.slice(1).find((name) => group.role(name) === 'slave')!;
   expect(group.call(replica, 'INFO', 'replication')).toContain('master_link_status:up');
 });
+
+it('SENTINEL CKFAILOVER reaches a replica that answers at only one address of its name', () => {
+  const group = namedGroup(2, 1);
+  const { names } = group.virtualWorld.network;
+  const [working, silent] = [names.addressOf('server-2')!, '10.9.9.9'];
+  names.set('server-2', silent);
+  group.kill('sentinel-1');
+  group.restart('sentinel-1');
+  group.advance(500);
+  const lookUp = names.lookUp.bind(names);
+  names.lookUp = (asker, name, callback) =>
+    lookUp(asker, name, (error, found) => callback(error, name === 'server-2' ? [working, silent] : found));
+  group.advance(20_000);
+  const rows = group.call('sentinel-1', 'SENTINEL', 'CKFAILOVER', MASTER_NAME) as string[][];
+  expect(rows.filter((row) => row[1] === 'replica').map((row) => row[5])).toEqual(['ok']);
+});

@@ -38,7 +38,7 @@ function partsOf(
     periods: defaultPeriods(),
     log: SILENT,
     resolve: (address, callback) => callback(address),
-    hasSeveralIps: () => false,
+    hostToConnect: ({ ip }) => ip,
     sourceAddress: () => undefined,
     credentials: () => null,
     commandName: (name) => name,
