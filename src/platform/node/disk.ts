@@ -18,10 +18,12 @@ import {
   unlink,
   unlinkSync,
   writeFileSync,
+  type Stats,
 } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Disk, FileHandle, FileIdentity, FileStatus, OpenMode, Randomness } from '../platform.js';
 import { isRenameRefusal, isText } from '../in-place-replacement.js';
+import { isSystemError } from '../system-errors.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../temporary-paths.js';
 import { NodeFileHandle } from './file-handle.js';
 import { fileIdentity } from './file-identity.js';
@@ -141,7 +143,7 @@ export class NodeDisk implements Disk {
   }
 
   statusSync(path: string): FileStatus | null {
-    const status = statSync(path, { throwIfNoEntry: false });
+    const status = statusOf(path);
     if (status === undefined) return null;
     return {
       isFile: status.isFile(),
@@ -214,5 +216,15 @@ function isAccessible(path: string, mode: number): boolean {
     return true;
   } catch {
     return false;
+  }
+}
+
+/** A path through a file leads to nothing, but Node 20 throws there. */
+function statusOf(path: string): Stats | undefined {
+  try {
+    return statSync(path, { throwIfNoEntry: false });
+  } catch (error) {
+    if (isSystemError(error) && 'code' in error && error.code === 'ENOTDIR') return undefined;
+    throw error;
   }
 }

@@ -235,3 +235,8 @@ describe('files by path', () => {
     expect(disk.absolutePath('/x/../y')).toBe('/y');
   });
 });
+
+test('a path through a file has no status', () => {
+  writeFileSync(join(directory, 'plain'), '');
+  expect(disk.statusSync(join(directory, 'plain', 'below'))).toBeNull();
+});
