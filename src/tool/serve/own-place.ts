@@ -44,7 +44,13 @@ export async function findPlace(
   });
   for (;;) {
     const place = await tryToFind(platform, flags, list);
-    if (typeof place !== 'string') return place;
+    if (typeof place !== 'string') {
+      if (await isHiddenByBind(platform, flags, list, place))
+        log.warning(
+          `With --bind ${flags.bind} the members on other machines cannot reach this one. Add the address to which ${hostOf(place.self)} leads, or give no --bind.`,
+        );
+      return place;
+    }
     notes.replace([waiting(place)]);
     await delay(platform.timers, RETRY_MS);
   }
@@ -66,6 +72,17 @@ async function tryToFind(
   const bindHosts =
     bind === undefined ? await hostsOfName(platform, self, list) : await hostsOfFlag(platform, bind, self);
   return typeof bindHosts === 'string' ? bindHosts : { self, bindHosts };
+}
+
+/** This is no error, because a sidecar may pass connections on to loopback. */
+async function isHiddenByBind(
+  platform: Platform,
+  { bind, proxyOnly }: ServeFlags,
+  list: MemberList,
+  { bindHosts }: OwnPlace,
+): Promise<boolean> {
+  if (bind === undefined || proxyOnly === true || list.names.length === 1) return false;
+  return bindHosts.every(isLoopbackHost) && isAnyRemote(platform, list);
 }
 
 async function findSelf(
