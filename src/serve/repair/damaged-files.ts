@@ -13,6 +13,7 @@ import type { MemberSettings } from '../settings.js';
 /** A server that cannot write does not start either, but its files are sound. */
 const FAILING_DISK = /No space left on device|Disk quota exceeded|Read-only file system|Too many open files/;
 const FEW_DATABASES = /DB index is out of range|to handle more than \d+ databases/;
+const LOG_FILE = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
 
 const MOST_LINE_LENGTH = 160;
 
@@ -22,6 +23,8 @@ export interface Damage {
   readonly problem: string;
   /** The files may be sound, and a new copy would not load either. */
   readonly lacksDatabases?: boolean;
+  /** How to go on with these files, if the usual tools cannot mend them. */
+  readonly repair?: string;
 }
 
 export class DamagedFiles {
@@ -46,6 +49,8 @@ export class DamagedFiles {
     const problem = nodesProblem ?? this.problemOf(groupFilePath, (text) => parseState(text) !== null);
     if (problem !== null)
       return { paths: [groupFilePath, ...(nodesProblem === null ? [] : [nodesPath])], problem };
+    const logDamage = this.findLogWithoutManifest();
+    if (logDamage !== null) return logDamage;
     const isDamaged = loadProblem !== null && !FAILING_DISK.test(loadProblem) && this.dataPaths().length > 0;
     return isDamaged
       ? { paths: [], problem: loadProblem, lacksDatabases: FEW_DATABASES.test(loadProblem) }
@@ -67,18 +72,49 @@ export class DamagedFiles {
   private dataPaths(): string[] {
     const { disk } = this.platform;
     const { directory, config } = this.settings;
-    const manifest = join(directory, config.manifestFile);
-    const logDirectory = dirname(manifest);
-    const names =
-      disk.statusSync(logDirectory)?.isDirectory === true ? disk.listDirectorySync(logDirectory) : [];
     const paths = [
       ...[config.snapshotFile, `${config.snapshotFile}.origin`, config.oldLogFile].map((name) =>
         join(directory, name),
       ),
-      manifest,
-      ...names.filter((name) => name.startsWith(config.oldLogFile)).map((name) => join(logDirectory, name)),
+      this.manifestPath,
+      ...this.logPaths(),
+      dirname(this.manifestPath),
     ];
     return [...new Set(paths)].filter((path) => disk.statusSync(path)?.isFile === true);
+  }
+
+  private get manifestPath(): string {
+    return join(this.settings.directory, this.settings.config.manifestFile);
+  }
+
+  private logPaths(): string[] {
+    const { disk } = this.platform;
+    const logDirectory = dirname(this.manifestPath);
+    if (disk.statusSync(logDirectory)?.isDirectory !== true) return [];
+    return disk
+      .listDirectorySync(logDirectory)
+      .filter((name) => name.startsWith(this.settings.config.oldLogFile))
+      .map((name) => join(logDirectory, name));
+  }
+
+  /** Without a manifest a server starts empty, and writes over the files of the log. */
+  private findLogWithoutManifest(): Damage | null {
+    const { folder, manifestPath } = this;
+    const { disk } = this.platform;
+    // A founder makes the first log from its snapshot, and may have ended before the manifest.
+    if (folder.hasLog || (folder.state.isFounding && folder.hasSnapshot)) return null;
+    const logDirectory = dirname(manifestPath);
+    if (disk.statusSync(logDirectory)?.isFile === true)
+      return { paths: [], problem: `${logDirectory} is no folder`, repair: 'restore that folder' };
+    const hasWrites = this.logPaths().some((path) => {
+      const [, sequence, kind] = LOG_FILE.exec(path) ?? [];
+      // A first start that ends before the manifest leaves the first base and an empty increment.
+      return kind === 'base' ? sequence !== '1' : kind === 'incr' && disk.statusSync(path)?.sizeBytes !== 0;
+    });
+    if (!hasWrites) return null;
+    const repair =
+      'write that file again, with the line `file NAME seq NUMBER type b` for the newest base, and a line with `type i` for each increment after it';
+    return { paths: [], problem: `${manifestPath} is missing`, repair };
   }
 
   private takeLoadProblem(): string | null {

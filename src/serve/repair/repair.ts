@@ -155,21 +155,21 @@ export class Repair {
     );
   }
 
-  private lastResort({ paths }: Damage): string {
+  private lastResort({ paths, repair = this.usualRepair }: Damage): string {
     const { settings, folder } = this.context;
     if (paths.includes(folder.statePath) && !settings.list.isCluster)
       return `remove ${folder.statePath} and empty the other members' folders. The group then forms from these data.`;
     if (paths.length > 0) return `restore that file, or remove it.`;
-    const manifest = join(
-      settings.directory,
-      folder.hasLog ? settings.config.manifestFile : settings.config.snapshotFile,
-    );
-    const repair = folder.hasLog
-      ? `copy the folder, and cut the damage off with \`vedette-check-aof --fix ${manifest}\``
-      : `replace ${manifest}`;
     return this.hasOtherCopies
       ? `${repair}. Or give these data up, and start with an empty folder. \`vedette status\` then tells how to go on.`
       : `${repair}. Or empty the folder, and restore a backup.`;
+  }
+
+  private get usualRepair(): string {
+    const { directory, config } = this.context.settings;
+    return this.context.folder.hasLog
+      ? `copy the folder, and cut the damage off with \`vedette-check-aof --fix ${join(directory, config.manifestFile)}\``
+      : `replace ${join(directory, config.snapshotFile)}`;
   }
 
   private get nowMs(): number {

@@ -11,6 +11,7 @@ import {
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 const LOG = /\.incr\.aof$/;
+const MANIFEST = `${DIRECTORY}/appendonlydir/appendonly.aof.manifest`;
 
 function withKey(options: ServedOptions = THREE): ServedWorld {
   const world = formed(options);
@@ -29,6 +30,12 @@ function filesAside(world: ServedWorld, host: string): string[] {
 function restartDamaged(world: ServedWorld, host: string, pattern: RegExp): void {
   world.kill(host);
   damageFiles(world, host, pattern);
+  world.start(host);
+}
+
+function restartWithout(world: ServedWorld, host: string, path: string): void {
+  world.kill(host);
+  world.virtualWorld.host(host).disk.unlink(path);
   world.start(host);
 }
 
@@ -77,6 +84,48 @@ describe('a member with damaged files', () => {
     disk.put(path, text);
     untilReady(world, ['a']);
     expect(call(world, 'a', 'GET', 'n')).toBe('10');
+  });
+
+  test.each([false, true])(
+    'that is alone does not start empty without its manifest (rewritten: %s)',
+    (isRewritten) => {
+      const world = withKey({ members: ['a'] });
+      if (isRewritten) call(world, 'a', 'BGREWRITEAOF');
+      world.advance(2500);
+      const { disk } = world.virtualWorld.host('a');
+      const text = disk.text(MANIFEST)!;
+      restartWithout(world, 'a', MANIFEST);
+      world.advance(5000);
+      expect(world.notesOf('a')).toEqual([expect.stringMatching(/manifest is missing.*only copy.*type b/)]);
+      disk.put(MANIFEST, text);
+      untilReady(world, ['a']);
+      expect(call(world, 'a', 'GET', 'n')).toBe('10');
+    },
+  );
+
+  test('sets a log without a manifest aside, and copies the data', () => {
+    const world = withKey();
+    restartWithout(world, 'c', MANIFEST);
+    untilReady(world, THREE.members);
+    expect(filesAside(world, 'c')).toContainEqual(expect.stringMatching(LOG));
+  });
+
+  test('sets a file aside that has the name of the folder of its log', () => {
+    const world = withKey();
+    const { disk } = world.virtualWorld.host('c');
+    world.kill('c');
+    disk.removeTree(`${DIRECTORY}/appendonlydir`);
+    disk.put(`${DIRECTORY}/appendonlydir`, 'x');
+    world.start('c');
+    untilReady(world, THREE.members);
+    expect(filesAside(world, 'c')).toContain('appendonlydir');
+  });
+
+  test('starts with the files of a first start that has ended before the manifest', () => {
+    const world = formed({ members: ['a'] });
+    world.virtualWorld.host('a').disk.put(`${DIRECTORY}/appendonlydir/appendonly.aof.1.incr.aof`, '');
+    restartWithout(world, 'a', MANIFEST);
+    untilReady(world, ['a']);
   });
 
   test('in a group of two copies the data from the other one', () => {
