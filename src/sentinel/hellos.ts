@@ -116,7 +116,7 @@ export class Hellos {
       return;
     }
     const master = this.sentinel.masters.get(hello.masterName);
-    if (master === undefined) return;
+    if (master === undefined || this.#isFromPredecessor(hello)) return;
     const { resolver } = this.sentinel;
     const sender = resolver.known(hello.host, hello.port);
     const known = master.peers.get(hello.runId);
@@ -130,6 +130,11 @@ export class Hellos {
       if (!this.sentinel.isWatched(master)) return;
       this.#process(master, hello, resolved === null ? null : this.#findOrAddPeer(master, hello, resolved));
     });
+  }
+
+  /** A replica that catches up repeats old hellos. One from this sentinel's own address would make it count its vote twice. */
+  #isFromPredecessor({ host, port }: Hello): boolean {
+    return host === this.sentinel.options.announceIp && port === this.sentinel.announcedPort;
   }
 
   /** @param peer null if the sender's name does not resolve */

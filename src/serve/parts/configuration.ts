@@ -147,10 +147,11 @@ export function sentinelLines(
   const { settings, users, passwordHashes } = facts;
   const { list, downAfterMs, self } = settings;
   const { username, password } = users.loginOf('sentinel');
+  const peers = list.names.filter((name) => name !== self);
   const isKept = ([first, option, , host, port]: readonly string[]): boolean =>
     first === 'sentinel' &&
     (['myid', 'current-epoch', 'leader-epoch'].includes(option) ||
-      (option === 'known-sentinel' && list.names.includes(nameAt({ host, port: Number(port) }, 'sentinel'))));
+      (option === 'known-sentinel' && peers.includes(nameAt({ host, port: Number(port) }, 'sentinel'))));
   const ofMaster = [
     `down-after-milliseconds ${downAfterMs}`,
     `failover-timeout ${Math.max(LEAST_FAILOVER_TIMEOUT_MS, 3 * downAfterMs)}`,

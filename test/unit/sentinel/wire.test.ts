@@ -441,6 +441,14 @@ describe('hello messages', () => {
     expect(group.maps('sentinel-1', 'SENTINELS', MASTER_NAME)).toEqual([]);
   });
 
+  it('a hello of a former sentinel at the own announced address adds no voter', () => {
+    group.call('sentinel-1', 'SENTINEL', 'CONFIG', 'SET', 'announce-ip', '10.9.9.9');
+    hear(hello('0'));
+    expect(group.maps('sentinel-1', 'SENTINELS', MASTER_NAME)).toEqual([]);
+    hear(hello('0').replace('26379', '26380'));
+    expect(group.maps('sentinel-1', 'SENTINELS', MASTER_NAME)).toHaveLength(1);
+  });
+
   it('hellos also arrive by PUBLISH, on their channel only', () => {
     expect(group.call('sentinel-1', 'PUBLISH', CHANNEL, hello('3'))).toBe(1);
     expect(group.call('sentinel-1', 'PUBLISH', CHANNEL, 'garbage')).toBe(1);
