@@ -11,6 +11,7 @@ import { FENCE, harmOf } from './harmful-values.js';
 import { MEMBER_COMMAND, OWN_USER_PREFIX } from './protocol.js';
 
 const CHANGE_THE_LIST = 'The members keep the group as their list says. Change --members.';
+const MOVE_SLOTS = 'To move slots, use `vedette group rebalance`.';
 const NO_MEMBER = 'Only members take part in elections. To add one, change --members.';
 
 /** The way for each command that is refused with any arguments. */
@@ -20,7 +21,8 @@ const WAYS: Readonly<Record<string, string>> = {
   'cluster|forget': CHANGE_THE_LIST,
   'cluster|replicate': CHANGE_THE_LIST,
   'cluster|reset': CHANGE_THE_LIST,
-  'cluster|flushslots': 'To move slots, use `vedette group rebalance`.',
+  'cluster|flushslots': MOVE_SLOTS,
+  'cluster|delslotsrange': MOVE_SLOTS,
 };
 
 export function isOwnPart({ isTrusted, user }: Client): boolean {
@@ -82,6 +84,9 @@ function wayForArguments(client: Client, { fullName }: Command, request: Request
         : null;
     case 'psync':
       return request.count > 3 && request.isWord(3, 'failover') ? NO_MEMBER : null;
+    case 'cluster|delslots':
+      // `--cluster fix` gives a slot its owner in a transaction that begins with this command.
+      return client.transaction === null ? MOVE_SLOTS : null;
     case 'acl|setuser':
       return request.text(2) === DEFAULT_USER
         ? wayForDefaultUser(client.server, request.texts(3))

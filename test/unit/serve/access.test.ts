@@ -306,6 +306,18 @@ describe('a cluster', () => {
     world.kill(hosts[1]);
     expect(textOf(world, 'a', ...APP)).toBe('OK');
     expect(textOf(world, 'a', 'CLUSTER', 'RESET')).toMatch(/refused.*--members/);
+    expect(textOf(world, 'a', 'CLUSTER', 'DELSLOTS', '1')).toMatch(/refused.*rebalance/);
+    expect(textOf(world, 'a', 'CLUSTER', 'DELSLOTSRANGE', '1', '9')).toMatch(/refused.*rebalance/);
+    const repair = send(
+      world,
+      'a',
+      ['MULTI'],
+      ['CLUSTER', 'DELSLOTS', '1'],
+      ['CLUSTER', 'ADDSLOTS', '1'],
+      ['EXEC'],
+    );
+    world.until(() => repair.length === 4, LIMIT_MS);
+    expect(repair[3]).toEqual(['OK', 'OK']);
 
     // The proxy makes each change once, and needs no answer from the dead node.
     const ask = connect(world, 'a', 7379);
