@@ -4,10 +4,12 @@
  */
 import type { Timer } from '../platform/platform.js';
 import type { Request } from '../resp/request.js';
+import { DEFAULT_USER } from '../server/acl/acl.js';
 import type { Client } from '../server/clients/client.js';
 import { tellsOfData } from '../server/clients/plain-replies.js';
 import type { Command } from '../server/dispatch/command.js';
 import type { Server } from '../server/server.js';
+import { isOwnPart } from './guards.js';
 import { OWN_USER_PREFIX } from './protocol.js';
 
 /** A member that cannot reach a majority confirms a working server within this time. Later commands get an error at once. */
@@ -35,7 +37,10 @@ export class Doubt {
     this.number = ++this.count;
     this.isPromoted = cause === 'promotion';
     this.holding?.cancel();
-    this.holding = this.server.platform.timers.after(HOLD_MS, () => this.release());
+    this.holding = this.server.platform.timers.after(HOLD_MS, () => {
+      this.dismissListeners();
+      this.release();
+    });
     this.onChange();
   }
 
@@ -58,6 +63,18 @@ export class Doubt {
     client.postponed = request.keep();
     this.waiting.add(client);
     return true;
+  }
+
+  /** These clients get data without sending a command, so no error reaches them. The group may have revoked their users. */
+  private dismissListeners(): void {
+    const { clients } = this.server;
+    for (const client of [...clients.all()]) {
+      const { kind, isMonitor, tracking, blocked, user } = client;
+      const isListener =
+        kind === 'pubsub' || kind === 'replica' || isMonitor || tracking !== null || blocked !== null;
+      if (isListener && user.name !== DEFAULT_USER && !isOwnPart(client))
+        clients.dismiss(client, 'this member cannot tell whether its user is still valid');
+    }
   }
 
   private release(): void {

@@ -141,6 +141,30 @@ describe('a change by command', () => {
     for (const ask of clients) expect(ask('PING')).toMatch(/closed/i);
   });
 
+  test('ends the subscriptions of a deleted user at a replica that cannot learn of it', () => {
+    const world = formed();
+    call(world, 'a', ...APP);
+    const listen = (user: string, password: string, ...command: string[]): void => {
+      const ask = connect(world, 'c', 16379, 100);
+      ask('AUTH', user, password);
+      ask('CLIENT', 'SETNAME', `listening-${user}`);
+      ask(...command);
+    };
+    listen('app', 'word', 'SUBSCRIBE', 'news');
+    listen('app', 'word', 'XREAD', 'BLOCK', '0', 'STREAMS', 'news', '$');
+    listen('app', 'word', 'CLIENT', 'TRACKING', 'ON', 'BCAST');
+    listen('default', PASSWORD, 'SUBSCRIBE', 'news');
+    const listeners = (): string[] =>
+      [...world.serverOf('c')!.server.clients.all()].flatMap(
+        ({ name }) => /^listening-(.*)/.exec(name ?? '')?.[1] ?? [],
+      );
+    expect(listeners()).toHaveLength(4);
+    world.machine('c').process?.pause();
+    expect(call(world, 'b', 'ACL', 'DELUSER', 'app')).toBe(1);
+    world.advance(10_000);
+    expect(listeners()).toEqual(['default']);
+  });
+
   test('is refused without an effect while most members are away', () => {
     const world = formed();
     call(world, 'a', 'CONFIG', 'SET', 'timeout', '66');
