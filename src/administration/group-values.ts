@@ -1,6 +1,7 @@
 /** Gives a server the users and directives of its group: the group's changes, and otherwise the values of its own files. */
 import { DIRECTIVES } from '../config/directives/index.js';
 import type { ConfigLine } from '../config/errors.js';
+import { directiveNameOf } from '../config/server-config.js';
 import { DEFAULT_USER } from '../server/acl/acl.js';
 import type { Client } from '../server/clients/client.js';
 import type { Server } from '../server/server.js';
@@ -52,7 +53,10 @@ export class GroupValues {
 
   read(subject: Subject): Words {
     const { kind, name } = partsOf(subject);
-    if (kind === 'setting') return this.server.config.get([name]).map(([, value]) => value);
+    if (kind === 'setting') {
+      const directive = directiveNameOf(name);
+      return directive === null ? [] : [this.server.config.wholeText(directive)];
+    }
     const rules = this.server.acl.find(name)?.rules() ?? [];
     return name === DEFAULT_USER ? rules.filter((rule) => !isPasswordRule(rule)) : rules;
   }

@@ -35,6 +35,8 @@ export interface ValueType<Value> {
   parse(words: readonly string[], context: ParseContext<Value>): Parsed<Value>;
   /** The reply of CONFIG GET, which `parse` accepts. */
   format(value: Value): string;
+  /** The text that `parse` turns into the same value. Needed by types whose reply leaves out a part, as Redis's does. */
+  formatWhole?(value: Value): string;
   equals(a: Value, b: Value): boolean;
   /** The words of a line that cancels earlier lines. Needed by types whose value can be written as no line at all. */
   readonly clearingWords?: string;

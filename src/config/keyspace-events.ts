@@ -95,6 +95,7 @@ export function keyspaceEvents(traits: Traits = {}): Directive<number> {
       parse,
       // Stock servers do not show `n` beside `A`. A rewritten file keeps it, because `A` does not include it.
       format: (bits) => format((bits & ALL) === ALL ? bits & ~KeyspaceEvents.NewKey : bits),
+      formatWhole: format,
       equals: (a, b) => a === b,
       rewrite: (bits) => [{ text: `"${format(bits)}"`, force: bits !== 0 }],
     },

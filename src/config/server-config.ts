@@ -212,6 +212,12 @@ export class ServerConfig {
     return [...matches];
   }
 
+  /** The text with which CONFIG SET restores the present value. CONFIG GET may show less. */
+  wholeText(name: DirectiveName): string {
+    const { type }: Directive<unknown> = DIRECTIVES[name];
+    return type.formatWhole?.(this.settable[name]) ?? type.format(this.settable[name]);
+  }
+
   /** The directives that included files have set. */
   get includedNames(): DirectiveName[] {
     return [...this.includedValues.keys()];

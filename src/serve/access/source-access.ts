@@ -122,5 +122,9 @@ function settingsIn(reply: Reply): SourceAccess {
       ? [`The source has ${name} ${value}. If the group needs that, put it into --config.`]
       : [];
   });
+  if (/^[^n]*A[^n]*$/.test(values.get('notify-keyspace-events') ?? ''))
+    remarks.push(
+      'The source does not show whether notify-keyspace-events has the letter n. If clients need the events of new keys, add it with CONFIG SET.',
+    );
   return { assignments, remarks };
 }

@@ -2,6 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
+import { KeyspaceEvents } from '../../../src/config/keyspace-events.js';
+import { accessOfSource } from '../../../src/serve/access/source-access.js';
 import { ServedClient } from '../../../src/simulator/serve/served-client.js';
 import {
   DIRECTORY,
@@ -163,6 +165,21 @@ describe('a change by command', () => {
     expect(call(world, 'b', 'ACL', 'DELUSER', 'app')).toBe(1);
     world.advance(10_000);
     expect(listeners()).toEqual(['default']);
+  });
+
+  test('keeps the part of a value that CONFIG GET does not show', () => {
+    const world = formed({ ...THREE, directives: [`${EVENTS} EAn`] });
+    const tellsOfNewKeys = (): boolean[] =>
+      THREE.members.map(
+        (host) => (world.serverOf(host)!.server.config.values[EVENTS] & KeyspaceEvents.NewKey) !== 0,
+      );
+    expect(call(world, 'b', 'CONFIG', 'SET', EVENTS, 'KEAn')).toBe('OK');
+    restart(world, 'c');
+    expect(tellsOfNewKeys()).toEqual([true, true, true]);
+    expect(call(world, 'b', 'CONFIG', 'SET', EVENTS, 'EA')).toBe('OK');
+    expect(tellsOfNewKeys()).toEqual([false, false, false]);
+    expect(world.order('b', 'revert', `setting ${EVENTS}`)).toBeNull();
+    expect(tellsOfNewKeys()).toEqual([true, true, true]);
   });
 
   test('is refused without an effect while most members are away', () => {
@@ -513,4 +530,10 @@ test('a take-over brings the users and settings of the source, unless the file h
   expect([login(world, 'b', 'shop', 'word'), login(world, 'b', 'both', 'file')]).toEqual(['OK', 'OK']);
   expect([setting(world, 'c', EVENTS), setting(world, 'c', 'timeout')]).toEqual(['xE', '60']);
   expect(setting(world, 'c', 'appendfsync')).toBe('always');
+});
+
+test('a take-over says that the source hides whether it sends events of new keys', () => {
+  const remarksOn = (letters: string): readonly string[] =>
+    accessOfSource([[], [EVENTS, letters]], []).remarks;
+  expect([remarksOn('AKE'), remarksOn('xE')]).toEqual([[expect.stringContaining('letter n')], []]);
 });
