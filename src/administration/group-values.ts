@@ -65,7 +65,9 @@ export class GroupValues {
   take(changes: Changes): void {
     const before = bySubject(this.changes);
     this.changes = mergeChanges(this.changes, changes);
-    for (const { subject, words, version, author } of this.changes.list) {
+    // One directive can change another, so a server that starts applies them in the order in which they were made.
+    const inOrder = this.changes.list.toSorted((a, b) => a.version - b.version);
+    for (const { subject, words, version, author } of inOrder) {
       const known = before.get(subject);
       before.delete(subject);
       if (known?.version !== version || known.author !== author) this.apply(subject, words);
@@ -96,9 +98,9 @@ export class GroupValues {
       else this.setUser(name, words);
     } else if (kind === 'setting' && isOfGroup(name) && words.length === 1) {
       this.setDirective(name, words[0]);
-      // A size that was set has switched this directive off.
-      if (name === 'repl-backlog-size' && changed === null)
-        this.apply(subjectOf('setting', 'repl-backlog-follows-maxmemory'), null);
+      // A size switches this directive off, also at a server that has just that size.
+      if (name === 'repl-backlog-size')
+        this.apply(subjectOf('setting', 'repl-backlog-follows-maxmemory'), changed && ['no']);
     }
   }
 

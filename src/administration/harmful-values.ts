@@ -41,6 +41,10 @@ const RULES: Rules = {
     maxmemory > 0 && bytes > maxmemory / 2
       ? 'The backlog would take the memory of the data. Give repl-backlog-size at most half of maxmemory.'
       : null,
+  maxmemory: ({ maxmemory, 'repl-backlog-size': bytes, 'repl-backlog-follows-maxmemory': follows }) =>
+    !follows && maxmemory > 0 && bytes > maxmemory / 2
+      ? 'The backlog would take the memory of the data. Give maxmemory at least twice repl-backlog-size, or lower that size first.'
+      : null,
   'client-output-buffer-limit': ({ 'client-output-buffer-limit': limits }) =>
     [limits.normal, limits.replica, limits.pubsub].some(
       ({ hardBytes, softBytes }) => isTight(hardBytes) || isTight(softBytes),

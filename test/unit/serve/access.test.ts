@@ -182,6 +182,22 @@ describe('a change by command', () => {
     expect(tellsOfNewKeys()).toEqual([true, true, true]);
   });
 
+  test('of the size of the backlog, or of its rule, holds until the other one changes', () => {
+    const world = formed();
+    const [size, follows] = ['repl-backlog-size', 'repl-backlog-follows-maxmemory'];
+    const sizesAfter = (...commands: string[][]): number[] => {
+      for (const words of commands) expect(call(world, 'b', 'CONFIG', 'SET', ...words)).toBe('OK');
+      restart(world, 'c');
+      return THREE.members.map((host) => Number(setting(world, host, size)) / 2 ** 20);
+    };
+    expect(sizesAfter(['maxmemory', '160mb'], [size, '10mb'], ['maxmemory', '320mb'])).toEqual([10, 10, 10]);
+    expect(sizesAfter([follows, 'yes'])).toEqual([20, 20, 20]);
+    expect(sizesAfter([size, '20mb'], ['maxmemory', '480mb'])).toEqual([20, 20, 20]);
+    expect(call(world, 'b', 'CONFIG', 'SET', 'maxmemory', '30mb')).toBe('ERR');
+    expect(world.order('b', 'revert', `setting ${size}`)).toBeNull();
+    expect(sizesAfter(['maxmemory', '32mb'])).toEqual([2, 2, 2]);
+  });
+
   test('is refused without an effect while most members are away', () => {
     const world = formed();
     call(world, 'a', 'CONFIG', 'SET', 'timeout', '66');
