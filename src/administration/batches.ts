@@ -15,7 +15,8 @@ import type { Instruction, ServerStatus } from './protocol.js';
 
 /** The member answers sooner, unless it hangs. */
 const PATIENCE_MS = 10_000;
-const NOT_MADE = 'TRYAGAIN The change was not made, because the member of this server does not answer';
+const NOT_MADE =
+  'TRYAGAIN The change was not made, because the member of this server does not answer. Restart the member that `vedette status` names';
 const NOT_CONFIRMED =
   'INCOMPLETE The member of this server has not confirmed the change, which may still take effect';
 

@@ -3,7 +3,8 @@ import { subjectOf } from '../../administration/changes.js';
 import { directiveNameOf } from '../../config/server-config.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import { ServeError } from '../../serve/errors.js';
-import type { MemberName } from '../../serve/member-list.js';
+import { majorityOf, type MemberName } from '../../serve/member-list.js';
+import type { Report } from '../../serve/report.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from './member-access.js';
 import { untilReport } from './orders.js';
@@ -25,10 +26,17 @@ export async function changes(
     screen.line(`The ${subject} follows the files again.`);
   }
   if (subjects.length > 0) return;
-  const { changes: listed = [] } = await access.request(member, 'list-changes');
+  const { changes: listed = [], report } = await access.request(member, 'list-changes');
   if (listed.length === 0) screen.line('The users and settings are those of the files.');
   for (const { subject, value, inFile } of listed)
     screen.line(`${subject}: ${value}${inFile === null ? '' : ` (--config: ${inFile})`}`);
+  if (mayLackChanges(report))
+    screen.line(`Warning: ${member} has not heard most members, so it may lack changes. Ask another member.`);
+}
+
+function mayLackChanges({ access, list, reachedRuns = [] }: Report): boolean {
+  const reached = reachedRuns.filter(({ name }) => list.names.includes(name));
+  return access?.isInformed !== true || reached.length + 1 < majorityOf(list.names.length);
 }
 
 /** @throws ServeError */

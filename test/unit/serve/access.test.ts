@@ -209,6 +209,12 @@ describe('a change by command', () => {
     expect(setting(world, 'c', 'timeout')).toBe('66');
   });
 
+  test('is refused with the next step while the member of the master hangs', () => {
+    const world = formed();
+    world.machine('a').process?.pause();
+    expect(textOf(world, 'b', ...APP)).toMatch(/^TRYAGAIN .* Restart the member/);
+  });
+
   test('works in a transaction and a pipeline, and errors change nothing', () => {
     const world = formed();
     const replies = send(
