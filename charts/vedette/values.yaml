@@ -2,6 +2,9 @@
 # and behind proxies for any client.
 # A release keeps its mode.
 mode: group
+# For several copies in one parent chart: the objects get the name RELEASE-THIS. Choose it at the installation, because another
+# name begins with empty volumes.
+nameOverride: ''
 
 # The copies of the data in a group. With three one may fail, and with five two.
 members: 3

@@ -1,10 +1,11 @@
 /** The chart as Helm renders it. test/kubernetes/ runs it on a cluster. */
 import { spawnSync } from 'node:child_process';
-import { lstatSync, readdirSync, readFileSync } from 'node:fs';
+import { cpSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { HELM } from '../../scripts/oracles.mjs';
 import { needs } from '../support/programs.js';
 
@@ -208,8 +209,28 @@ describe('the chart', () => {
   });
 
   test('takes the values of a release that lacks the newer ones', () => {
-    const [older, newer] = [{ sharedNodes: null, stopWaitSeconds: null }, {}].map((values) => render(values));
+    const [older, newer] = [{ nameOverride: null, sharedNodes: null, stopWaitSeconds: null }, {}].map(
+      (values) => render(values),
+    );
     expect(ofKind(older, 'StatefulSet')).toEqual(ofKind(newer, 'StatefulSet'));
+  });
+
+  test('keeps two copies in a parent chart apart, or refuses them', () => {
+    const parent = mkdtempSync(join(tmpdir(), 'vedette-parent-'));
+    onTestFinished(() => rmSync(parent, { recursive: true }));
+    cpSync(CHART, join(parent, 'charts', 'vedette'), { recursive: true });
+    const dependencies = ['cache', 'queue'].map((alias) => ({ name: 'vedette', version: '*', alias }));
+    const chart = { apiVersion: 'v2', name: 'parent', version: '1.0.0', dependencies };
+    writeFileSync(join(parent, 'Chart.yaml'), JSON.stringify(chart));
+    expect(helm({}, 'template', 'shop', parent).stderr).toContain('nameOverride');
+    for (const release of ['shop', 'vedette', 'long'.repeat(13)]) {
+      const { stdout, stderr } = helm({ queue: { nameOverride: 'queue' } }, 'template', release, parent);
+      const manifests = yaml.safeLoadAll(stdout).filter(Boolean) as Manifest[];
+      const names = manifests.map(({ kind, metadata }) => `${kind} ${metadata.name}`);
+      expect(new Set(names).size, stderr).toBe(2 * render({}).length);
+      const [cache, queue] = ofKind(manifests, 'StatefulSet');
+      expect(cache.spec.selector).not.toEqual(queue.spec.selector);
+    }
   });
 
   test('gives each release its own alerts and dashboard', () => {

@@ -1,10 +1,16 @@
+{{/* Older releases lack the value, and `--reuse-values` does not add it. */}}
+{{- define "vedette.application" -}}
+{{ .Values.nameOverride | default "vedette" }}
+{{- end -}}
+
 {{/* Short enough for the suffixes, because the name of a StatefulSet may have 52 characters. */}}
 {{- define "vedette.name" -}}
-{{- $name := contains "vedette" .Release.Name | ternary .Release.Name (printf "%s-vedette" .Release.Name) | replace "." "-" -}}
+{{- $own := printf "%s-%s" .Release.Name (include "vedette.application" .) -}}
+{{- $name := and (not .Values.nameOverride) (contains "vedette" .Release.Name) | ternary .Release.Name $own | replace "." "-" -}}
 {{- /* The name of a Service begins with a letter. */ -}}
 {{- $name = regexReplaceAll "^[0-9]" $name "v${0}" -}}
 {{- if gt (len $name) 42 -}}
-{{- printf "%s-%s" (trunc 35 $name) (sha256sum .Release.Name | trunc 6) -}}
+{{- printf "%s-%s" (trunc 35 $name) (empty .Values.nameOverride | ternary .Release.Name $own | sha256sum | trunc 6) -}}
 {{- else -}}
 {{- $name -}}
 {{- end -}}
@@ -50,7 +56,7 @@
 {{- end -}}
 
 {{- define "vedette.selector" -}}
-app.kubernetes.io/name: vedette
+app.kubernetes.io/name: {{ include "vedette.application" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 

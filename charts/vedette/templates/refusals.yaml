@@ -1,5 +1,11 @@
 {{- /* Upgrades that the schema cannot judge, because they depend on the running release. */}}
 {{- $name := include "vedette.name" . }}
+{{- /* All charts of a release share the object .Release, so a copy sees the names of the others there. */}}
+{{- $claim := printf "vedette/%s" (include "vedette.application" .) }}
+{{- if ne (get .Release $claim | default .Template.BasePath) .Template.BasePath }}
+{{- fail "Two copies of this chart in one release would share their pods and data. Give each a nameOverride of its own." }}
+{{- end }}
+{{- $_ := set .Release $claim .Template.BasePath }}
 {{- $group := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $cluster := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-shard0" $name) }}
 {{- if eq .Values.mode "group" | ternary $cluster $group }}
