@@ -61,6 +61,16 @@ const CASES: readonly [title: string, series: Record<string, string>, firing: st
   ['an outage that is over', { 'vedette_health{}': '2x50 0x10' }, []],
   ['a risk', { 'vedette_survives_one_failure{name="m"}': '0x60' }, ['CannotFailOver']],
   ['a dead member', { 'redis_up{addr="b"}': '0x60' }, ['MemberDown']],
+  [
+    'a dead member with two parts',
+    { 'redis_up{addr="b"}': '0x60', 'redis_up{addr="s"}': '0x60', 'vedette_member_up{addr="m"}': '0x60' },
+    ['MemberDown'],
+  ],
+  [
+    'an outage behind its clients',
+    { 'vedette_health{}': '2x60', 'vedette_proxy_has_master{}': '0x60' },
+    ['Down'],
+  ],
   ['a replica without a link', { 'redis_master_link_up{addr="b"}': '0x60' }, ['ReplicaUnlinked']],
   [
     'a link that is up and silent',

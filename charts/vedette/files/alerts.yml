@@ -42,19 +42,22 @@ groups:
         annotations:
           summary: 'vedette watch gives no metrics, so no other alert can begin.'
       - alert: VedetteProxyHasNoMaster
-        expr: vedette_proxy_has_master == 0
+        expr: vedette_proxy_has_master == 0 unless on (namespace, job) vedette_health == 2
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: 'The proxy {{ $labels.instance }} has no master.'
       - alert: VedetteMemberDown
-        expr: max without (instance, pod, container, endpoint) (redis_up == 0)
+        # A member of `vedette serve` stands for its server and its sentinel.
+        expr: >-
+          max without (instance, pod, container, endpoint) (
+          vedette_member_up == 0 or (redis_up == 0 unless on (namespace, job) vedette_member_up))
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.addr }} does not answer.'
+          summary: '{{ $labels.addr }} does not work. vedette status tells why.'
       - alert: VedetteMembersShareMachine
         expr: max without (instance, pod, container, endpoint) (vedette_findings{code="majority-on-one-machine"}) > 0
         for: 15m

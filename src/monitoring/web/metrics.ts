@@ -4,7 +4,7 @@ import { fieldsOfValue } from '../../client/info.js';
 import type { HttpResponse } from '../../platform/http.js';
 import { certificateEnds } from '../model/certificates.js';
 import { flagsOf } from '../model/sentinel-views.js';
-import { FINDING_CODES, type Status } from '../model/status.js';
+import { FINDING_CODES, type ServedMemberStatus, type Status } from '../model/status.js';
 import { listedReplicas, numberIn, partsOf } from '../reading/member-text.js';
 import type { Answer, Readings } from '../reading/reading.js';
 import { respond } from './site.js';
@@ -73,6 +73,8 @@ const LINK_METRICS: ReadonlySet<string> = new Set([
   'slave_repl_offset',
 ]);
 
+const FAULTS: readonly ServedMemberStatus['state'][] = ['down', 'hanging', 'disk fails', 'load fails'];
+
 /** The values of one scrape. A name that ends with `_total` is a counter. */
 export class Scrape {
   readonly registry = new Registry();
@@ -117,6 +119,13 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
       status.findings.filter((finding) => finding.code === code).length,
       { code },
     );
+  }
+  for (const { name: addr, state, addresses } of status.served ?? []) {
+    const answers = addresses.every((address) => readings.byAddress.get(address)?.answer);
+    const works = answers && !FAULTS.includes(state);
+    scrape.add('vedette_member_up', 'The member answers with all its parts, and its files work.', works, {
+      addr,
+    });
   }
   for (const { address: addr, lagBytes } of status.members) {
     const answer = readings.byAddress.get(addr)?.answer ?? null;
