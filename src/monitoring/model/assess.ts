@@ -5,6 +5,7 @@ import { backupStatus } from './backup.js';
 import { clusterTopology } from './cluster-topology.js';
 import { causesIn } from './causes/causes.js';
 import { outlookOf } from './causes/outlook.js';
+import { withFailingDisks } from './failing-disks.js';
 import { findingsFrom, observationsIn } from './findings/findings.js';
 import { Shell } from './findings/shell.js';
 import { membersOf } from './members.js';
@@ -15,11 +16,13 @@ import type { Topology } from './topology.js';
 import { judge } from './verdict.js';
 
 /** @param cli the words that begin a command of vedette-cli for these members, with their options for TLS */
-export function assess(readings: Readings, cli: readonly string[]): Status {
-  const { mode, timeMs } = readings;
-  const topology = topologyOf(readings);
-  const judged = topology.groups.map((group) => ({ ...group, ...judge(group, mode, timeMs) }));
+export function assess(answers: Readings, cli: readonly string[]): Status {
+  const { mode, timeMs } = answers;
+  const seen = topologyOf(answers);
+  const readings = withFailingDisks(answers, servedIn(answers, seen));
+  const topology = readings === answers ? seen : topologyOf(readings);
   const served = servedIn(readings, topology);
+  const judged = topology.groups.map((group) => ({ ...group, ...judge(group, mode, timeMs) }));
   const shell = new Shell(cli, mode, readings.served, readings.logins);
   const scene = { readings, topology, groups: judged, shell, served };
   const observations = observationsIn(scene);

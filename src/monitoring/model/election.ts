@@ -14,6 +14,8 @@ export interface Doubt {
   readonly members: readonly Peer[];
   /** The verdict rests on it. */
   readonly isDecisive: boolean;
+  /** The trial was allowed, but the group has changed since. */
+  readonly isOutdated?: boolean;
 }
 
 export interface Election {

@@ -81,6 +81,11 @@ function hasDataOf(info: Fields, master: Server): boolean {
   return id === master.info.get('master_replid') || id === master.info.get('master_replid2');
 }
 
+/** Whether a replica loads its files, or copies the dataset of its master. Meanwhile it may report the priority 0. */
+export function isGettingData({ answer }: Server): boolean {
+  return ['loading', 'master_sync_in_progress'].some((field) => answer?.info.get(field) === '1');
+}
+
 export interface Lag {
   readonly lagBytes: number | null;
   readonly lagSeconds: number | null;

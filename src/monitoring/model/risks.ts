@@ -2,9 +2,10 @@
 import { formatDuration, listed } from '../format.js';
 import { numberIn } from '../reading/member-text.js';
 import { certificateEnds } from './certificates.js';
-import { followersOf, linkCheck, type Doubt, type Election } from './election.js';
+import { fileProblem, followersOf, linkCheck, type Doubt, type Election } from './election.js';
 import { blame, blameFaulty, type Blame } from './findings/rule.js';
-import { NEW_CERTIFICATE, PASSWORD, type Shell, type Step } from './findings/shell.js';
+import { PASSWORD, type Shell, type Step } from './findings/shell.js';
+import { isGettingData } from './replica-facts.js';
 import type { FindingCode } from './status.js';
 import { settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
 import { keyCount, lacksReplicas, replicasNeededBy, unfitnessOf } from './writes.js';
@@ -71,7 +72,7 @@ export function* expiredCertificates(servers: readonly Server[], timeMs: number)
       title: 'Clients cannot connect with TLS',
       text: `the certificate of ${server.address} has expired, so new TLS connections to it fail`,
       members: [server],
-      mend: (shell) => [shell.set(server, 'tls-cert-file', NEW_CERTIFICATE)],
+      mend: (shell) => [shell.renew(server, 'tls-cert-file')],
       causedBy: [{ address: server.address, codes: ['certificate'] }],
     };
   }
@@ -99,6 +100,9 @@ function* risksAt(
   if (unfitness !== null) {
     const { text, mend } = unfitness;
     const title = 'The successor would not serve as the master does';
+    const unfit = replicas.filter(
+      (each) => each !== winner && (isGettingData(each) || fileProblem(each) !== null),
+    );
     yield {
       code: 'no-successor',
       title,
@@ -106,8 +110,12 @@ function* risksAt(
       members,
       mend: (shell) => [mend ? shell.set(winner, mend[0], mend[1]) : shell.at(winner, 'INFO')],
       causedBy:
-        followers.length < replicasNeededBy(winner) && replicas.some(({ isAlive }) => !isAlive)
-          ? blameFaulty(replicas)
+        followers.length < replicasNeededBy(winner) &&
+        (unfit.length > 0 || replicas.some(({ isAlive }) => !isAlive))
+          ? [
+              ...blameFaulty(replicas),
+              ...unfit.map((each) => blame(each, 'broken-replication', 'unwritable-file')),
+            ]
           : [mend ? { ...blame(winner, 'settings-differ'), setting: mend[0] } : blame(winner)],
     };
   }
@@ -189,7 +197,8 @@ export function* doubtsAboutSuccessor(election: Election, { replicas }: Group): 
   ) {
     // That release has no such trial, so no right or repair could end the doubt.
     const isDecisive = info.get('vedette_version') !== '0.1.0';
-    yield { text: `whether ${address} reaches the other replicas`, members: [winner], isDecisive };
+    const text = `whether ${address} reaches the other replicas`;
+    yield { text, members: [winner], isDecisive, isOutdated: answer.checks.own.has('') };
   }
   const dependsOnSettings =
     info.has('min_slaves_good_slaves') || info.get('rdb_last_bgsave_status') === 'err';

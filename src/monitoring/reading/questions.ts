@@ -71,7 +71,8 @@ export async function askMember(
   ]);
   const info = fieldsOfLines(textOf(infoText));
   if (kind === 'server') return { id: info.get('run_id') ?? '', info, settings, masters: [], cluster: null };
-  if (info.get('cluster_enabled') !== '1') throw new ClientError('BAD_ANSWER', 'it is no node of a cluster');
+  if (info.get('cluster_enabled') !== '1')
+    throw new ClientError('BAD_ANSWER', 'it is no node of a cluster; for sentinels use --sentinel');
   for (const [name, value] of fieldsOfLines(textOf(clusterText))) info.set(name, value);
   const isUnchanged = VIEW_FIELDS.every((name) => info.get(name) === earlier?.info.get(name));
   const cluster =
@@ -120,7 +121,11 @@ async function askSentinel(ask: Ask): Promise<Facts> {
     ask('SENTINEL', 'MASTERS'),
   ]);
   const info = fieldsOfLines(textOf(infoText));
-  if (!info.has('sentinel_masters')) throw new ClientError('BAD_ANSWER', 'it is no sentinel');
+  if (!info.has('sentinel_masters'))
+    throw new ClientError(
+      'BAD_ANSWER',
+      'it is no sentinel; those usually have port 26379, and a cluster needs --cluster',
+    );
   if (list instanceof ReplyError) throw list;
   const masters = await Promise.all(elementsOf(list).map((master) => askAboutMaster(ask, master)));
   // Sentinels before Redis 6.2 do not tell their id.

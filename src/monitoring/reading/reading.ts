@@ -234,6 +234,8 @@ export interface Served {
 /** The machines of a group or shard of `vedette serve`. */
 export interface Placement {
   readonly size: number;
+  /** The members that do not answer. */
+  readonly silentCount: number;
   /** Those that answer and have `--machine`. */
   readonly members: readonly { readonly name: string; readonly machine: string }[];
 }

@@ -70,6 +70,7 @@ function placementsOf(reports: readonly Report[]): Placement[] {
   const sets = list.isCluster ? (group?.layout?.shards.map(({ members }) => members) ?? []) : [list.names];
   return sets.map((names) => ({
     size: names.length,
+    silentCount: names.filter((name) => !reports.some((report) => report.name === name)).length,
     members: names.flatMap((name) => {
       const machine = reports.find((report) => report.name === name)?.machine;
       return machine === undefined ? [] : [{ name, machine }];

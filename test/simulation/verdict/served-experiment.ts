@@ -2,6 +2,7 @@
 import { credentialsFromText } from '../../../src/client/credentials.js';
 import { assess } from '../../../src/monitoring/model/assess.js';
 import type { Status } from '../../../src/monitoring/model/status.js';
+import type { Readings } from '../../../src/monitoring/reading/reading.js';
 import { Survey } from '../../../src/monitoring/reading/survey.js';
 import { shortName } from '../../../src/serve/member-list.js';
 import type { Report } from '../../../src/serve/report.js';
@@ -94,8 +95,20 @@ export async function statusAt(
   host: string,
   hanging: readonly string[] = [],
 ): Promise<Status> {
+  return assess(await readingsAt(world, host, hanging), ['vedette-cli']);
+}
+
+/** @param edit changes the report of each member */
+export async function readingsAt(
+  world: ServedWorld,
+  host: string,
+  hanging: readonly string[] = [],
+  edit = (report: Report): Report => report,
+): Promise<Readings> {
   const reportOf = (machine: string): Report[] =>
-    world.isRunning(machine) && !hanging.includes(machine) ? [world.machine(machine).member!.report] : [];
+    world.isRunning(machine) && !hanging.includes(machine)
+      ? [edit(world.machine(machine).member!.report)]
+      : [];
   const [, ...others] = namesKnownTo(world.machine(host).member!.report);
   const reports = [host, ...others.map(shortName)].flatMap(reportOf);
   const process = world.virtualWorld.createProcess(`status-${world.nowMs}`);
@@ -111,5 +124,5 @@ export async function statusAt(
     await new Promise(setImmediate);
   }
   survey.close();
-  return assess(await readings, ['vedette-cli']);
+  return readings;
 }

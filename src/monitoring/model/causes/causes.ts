@@ -3,6 +3,7 @@ import { joined } from '../findings/findings.js';
 import type { Blame, Observation, Scene } from '../findings/rule.js';
 import { SEVERITIES, type Cause } from '../status.js';
 import { absencesIn } from './absences.js';
+import { withCopies } from './copies.js';
 import { absorbing, concernedBy, draftOf, type Draft } from './draft.js';
 import { withMemberNotes } from './member-notes.js';
 
@@ -10,7 +11,7 @@ export function causesIn(scene: Scene, observations: readonly Observation[]): Ca
   const { served } = scene;
   const drafts = [
     ...absencesIn(scene, observations),
-    ...observations.filter(({ code }) => code !== 'member-down').map(draftOf),
+    ...withCopies(observations.filter(({ code }) => code !== 'member-down').map(draftOf), scene),
   ];
   const roots = joined(folded(drafts, scene));
   const all = served === null ? roots : withMemberNotes(roots, scene, served);

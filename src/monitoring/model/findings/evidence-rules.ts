@@ -6,7 +6,7 @@ import { isPingRefused, viewOf } from '../sentinel-views.js';
 import { isVedette, type Group, type Peer } from '../topology.js';
 import { refusesPing } from '../writes.js';
 import { addressesOf, allServers, blame, type Observation, type Rule, type Scene } from './rule.js';
-import type { Shell, Step } from './shell.js';
+import { advice, type Shell, type Step } from './shell.js';
 
 export const EVIDENCE_RULES: readonly Rule[] = [
   risks,
@@ -44,7 +44,7 @@ function* risks({ groups, shell }: Scene): Iterable<Observation> {
 }
 
 function* unchecked({ groups, shell }: Scene): Iterable<Observation> {
-  for (const { text, members, isDecisive } of groups.flatMap((group) => group.doubts)) {
+  for (const { text, members, isDecisive, isOutdated = false } of groups.flatMap((group) => group.doubts)) {
     if (!isDecisive) continue;
     const problem = members.find((member) => member.answer === null)?.problem;
     const cause =
@@ -58,15 +58,17 @@ function* unchecked({ groups, shell }: Scene): Iterable<Observation> {
       severity: 'at-risk',
       title: `It could not be checked ${text}`,
       members: addressesOf(members),
-      reason: cause,
-      commands: members.map((member) =>
-        member.answer === null
-          ? shell.at(member, 'PING')
-          : shell.inWords(
-              `Give that user the rights ${RIGHTS_OF_THIS_PROGRAM.join(' ')}.`,
-              shell.at(member, 'ACL', 'SETUSER', 'YOUR_USER', RIGHTS_OF_THIS_PROGRAM),
-            ),
-      ),
+      reason: isOutdated ? 'The group has changed during the check.' : cause,
+      commands: isOutdated
+        ? [advice('Ask again.')]
+        : members.map((member) =>
+            member.answer === null
+              ? shell.at(member, 'PING')
+              : shell.inWords(
+                  `Give that user the rights ${RIGHTS_OF_THIS_PROGRAM.join(' ')}.`,
+                  shell.at(member, 'ACL', 'SETUSER', 'YOUR_USER', RIGHTS_OF_THIS_PROGRAM),
+                ),
+          ),
       causedBy: members.map((member) => blame(member)),
     };
   }

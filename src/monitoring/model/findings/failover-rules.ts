@@ -1,6 +1,7 @@
 /** Findings about masters that are down, and about replicas that could not replace them. */
 import { listed } from '../../format.js';
-import { canLogIn, linkCheck } from '../election.js';
+import { canLogIn, fileProblem, linkCheck } from '../election.js';
+import { isGettingData } from '../replica-facts.js';
 import type { Candidate, Group, Peer, Server } from '../topology.js';
 import { demandsTooManyReplicas, lacksReplicas } from '../writes.js';
 import { relieve } from './client-rules.js';
@@ -164,7 +165,9 @@ function blamesForReplica(replica: Candidate, group: Group, shell: Shell): Blame
   const refused = voters.filter((voter) => refusingLogin(voter, group).includes(replica));
   if (refused.length > 0 && replica.facts.priority !== 0)
     return refused.map((voter) => blame(voter, 'passwords-differ'));
+  if (isGettingData(replica)) return [blame(replica, 'broken-replication')];
   if (blameFaulty([replica]).length > 0 || replica.facts.priority === 0) return [blame(replica)];
+  if (fileProblem(replica) !== null) return [blame(replica, 'unwritable-file')];
   if (mendReplica(replica, group, shell).length === 0) return [];
   if (!master.isAlive && replica.isLinked === false) return [blame(master)];
   return [blame(replica, 'broken-replication', 'order-refused', 'passwords-differ', 'unwritable-file')];
@@ -177,6 +180,9 @@ function mendReplica(replica: Candidate, group: Group, shell: Shell): Step[] {
   // Such a replica needs its master. Without the master the operator can only give up the data.
   if (facts.isUnsynchronised === true)
     return [master.isAlive ? shell.at(replica, 'INFO', 'replication') : shell.start(master, 'server')];
+  // These report the priority 0, whatever their setting is.
+  if (isGettingData(replica) || info.has('replica_dataset'))
+    return [shell.at(replica, 'INFO', 'replication')];
   if (facts.priority === 0) return [shell.set(replica, 'replica-priority', 100)];
   if (replica.answer?.cluster?.myself.flags.has('nofailover')) {
     return [shell.set(replica, 'cluster-replica-no-failover', 'no')];

@@ -7,7 +7,7 @@ import { isPingRefused, SUSPECTS_MASTER, viewOf } from '../sentinel-views.js';
 import type { Peer } from '../topology.js';
 import { isOverloaded } from './client-rules.js';
 import { allServers, blameFaulty, type Blame, type Observation, type Rule, type Scene } from './rule.js';
-import { advice, PASSWORD, NEW_CERTIFICATE, type Shell, type Step } from './shell.js';
+import { advice, PASSWORD, type Shell, type Step } from './shell.js';
 import { leftOverIn } from './voter-rules.js';
 
 export const MEMBER_RULES: readonly Rule[] = [
@@ -38,14 +38,19 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
       : ['CONFIG', 'SET', `${serverPrefix}-ip`];
     if (problem?.kind === 'denied') {
       const option = isSentinel ? '--sentinel-password' : '--password';
+      // If all refuse, the password of this program is the wrong one.
+      const isOdd = (isSentinel ? topology.sentinels : allServers(topology)).some(
+        ({ answer }) => answer !== null,
+      );
+      const correction = isSentinel
+        ? setSentinelPassword(member, shell)
+        : shell.set(member, 'requirepass', PASSWORD);
       yield {
         ...common,
         code: 'no-access',
         title: 'Members refuse this program',
-        reason: `They reply "${problem.text}" Give the password with ${option}. If theirs differs from the others, set it.`,
-        commands: [
-          isSentinel ? setSentinelPassword(member, shell) : shell.set(member, 'requirepass', PASSWORD),
-        ],
+        reason: `They reply "${problem.text}" Give the password with ${option}.${isOdd ? ' If theirs differs from the others, set it.' : ''}`,
+        commands: isOdd ? [correction] : [],
       };
     } else if (isAlive && problem === null && isSuspected && repliesWithErrors(member, groups)) {
       if (!isSentinel) continue;
@@ -93,7 +98,7 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
 }
 
 /** The servers and sentinels of such a member would still fail over, so no other rule notices it. */
-function* hangingMembers({ served }: Scene): Iterable<Observation> {
+function* hangingMembers({ served, readings }: Scene): Iterable<Observation> {
   const hanging = served?.hanging ?? [];
   if (hanging.length === 0) return;
   const names = enumerated(hanging.map(({ name }) => name));
@@ -103,6 +108,14 @@ function* hangingMembers({ served }: Scene): Iterable<Observation> {
     severity: 'at-risk',
     members: hanging.map(({ parts }) => parts[0].address),
   } as const;
+  const isUnproven = served?.roster.members.every(({ state }) => state === 'silent') === true;
+  const otherWay = isUnproven
+    ? [
+        advice(
+          `No member has answered. For instances that \`vedette serve\` does not run, use --${readings.mode} HOST:PORT.`,
+        ),
+      ]
+    : [];
   yield hanging.length === 1
     ? {
         ...common,
@@ -111,6 +124,7 @@ function* hangingMembers({ served }: Scene): Iterable<Observation> {
           `Its server or sentinel runs, so that process hangs, or its port ${ports} is blocked. ` +
           'A process that hangs serves no client, and restarts no part.',
         commands: [
+          ...otherWay,
           advice(`Restart the member ${names} if that port is open, with SIGKILL if it does not end.`),
         ],
       }
@@ -119,6 +133,7 @@ function* hangingMembers({ served }: Scene): Iterable<Observation> {
         title: `The processes \`vedette serve\` of ${names} do not answer`,
         reason: `Their servers or sentinels run. A machine is overloaded, the port for members (${ports}) is blocked, or they hang.`,
         commands: [
+          ...otherWay,
           advice(
             'Ask again with a longer --timeout. Restart only a member that serves no client, and one at a time.',
           ),
@@ -247,7 +262,7 @@ function* certificates({ readings, topology, shell }: Scene): Iterable<Observati
         members: [member.address],
         reason: `New connections fail without a valid ${directive}, also those of a failover. Renew the file.`,
         commands: [
-          isSentinel ? shell.at(member, 'INFO', 'tls') : shell.set(member, directive, NEW_CERTIFICATE),
+          isSentinel && !shell.isServed ? shell.at(member, 'INFO', 'tls') : shell.renew(member, directive),
         ],
       };
     }

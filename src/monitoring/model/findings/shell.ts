@@ -24,7 +24,7 @@ export interface Blank {
 
 export const PASSWORD: Blank = { word: 'PASSWORD', meaning: 'the password of the other servers' };
 export const MORE: Blank = { word: 'MORE', meaning: 'a higher value' };
-export const NEW_CERTIFICATE: Blank = { word: 'NEW_FILE', meaning: 'a renewed certificate' };
+const NEW_CERTIFICATE: Blank = { word: 'NEW_FILE', meaning: 'a renewed certificate' };
 
 type Words = readonly (string | number | readonly string[])[];
 type Addressee = Pick<Peer, 'address'> & Partial<Pick<Peer, 'lastAnswer'>>;
@@ -94,6 +94,13 @@ export class Shell {
     return means.startsWith('--')
       ? advice(`Check ${means} of ${address}, and restart that member.`)
       : this.change(server);
+  }
+
+  /** Gives a server a renewed certificate. `vedette serve` notices a changed file. */
+  renew(server: Peer, directive: string): Step {
+    if (this.served === undefined) return this.set(server, directive, NEW_CERTIFICATE);
+    const flag = directive === 'tls-ca-cert-file' ? '--cacert' : '--cert';
+    return advice(`The members read the file of ${flag} again, and need no restart.`);
   }
 
   /** Changes a sentinel's setting for a master. */

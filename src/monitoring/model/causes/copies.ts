@@ -1,0 +1,24 @@
+/** The causes that are replicas which load or copy their data. They end by themselves, and a restart would begin them again. Pure. */
+import type { Scene } from '../findings/rule.js';
+import { advice } from '../findings/shell.js';
+import { isGettingData } from '../replica-facts.js';
+import type { Draft } from './draft.js';
+
+/** Each takes the place of the finding about that replica's link, so the same blames lead to it. */
+export function withCopies(drafts: readonly Draft[], { groups }: Scene): Draft[] {
+  const replicas = groups.flatMap(({ replicas, verdict }) =>
+    verdict.outage === null ? replicas.filter(isGettingData) : [],
+  );
+  const isLinkOf = (address: string, { code, severity, members }: Draft): boolean =>
+    code === 'broken-replication' && severity === 'advice' && members.includes(address);
+  const copies = replicas.map(({ address, info }): Draft => ({
+    code: 'broken-replication',
+    codes: drafts.some((draft) => isLinkOf(address, draft)) ? ['broken-replication'] : [],
+    severity: 'advice',
+    title: `A replica is ${info.get('master_sync_in_progress') === '1' ? 'copying the' : 'loading its'} data`,
+    members: [address],
+    reason: 'It does not count until that has ended.',
+    commands: [advice('Wait, and ask again. If it begins again and again, its log tells why.')],
+  }));
+  return [...copies, ...drafts.filter((draft) => !replicas.some(({ address }) => isLinkOf(address, draft)))];
+}
