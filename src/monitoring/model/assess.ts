@@ -22,7 +22,10 @@ export function assess(answers: Readings, cli: readonly string[]): Status {
   const readings = withFailingDisks(answers, servedIn(answers, seen));
   const topology = readings === answers ? seen : topologyOf(readings);
   const served = servedIn(readings, topology);
-  const judged = topology.groups.map((group) => ({ ...group, ...judge(group, mode, timeMs) }));
+  const judged = topology.groups.map((group) => {
+    const parts = served?.all.find(({ addresses }) => addresses.includes(group.master.address))?.addresses;
+    return { ...group, ...judge(group, mode, timeMs, parts) };
+  });
   const shell = new Shell(cli, mode, readings.served, readings.logins);
   const scene = { readings, topology, groups: judged, shell, served };
   const observations = observationsIn(scene);

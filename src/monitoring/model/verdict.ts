@@ -7,8 +7,8 @@
 import { counted, formatBytes, formatDuration, listed } from '../format.js';
 import type { Mode } from '../reading/reading.js';
 import { clusterElection } from './cluster-election.js';
-import type { Doubt, Elect, Election } from './election.js';
-import { blameFaulty } from './findings/rule.js';
+import { fileProblem, type Doubt, type Elect, type Election } from './election.js';
+import { blame, blameFaulty } from './findings/rule.js';
 import { lagOf } from './replica-facts.js';
 import { doubtsAboutSuccessor, expiredCertificates, risksOf, type Risk } from './risks.js';
 import { sentinelElection } from './sentinel-election.js';
@@ -32,7 +32,8 @@ interface HostLoss extends Pick<Election, 'winners' | 'doubts'> {
 
 const ELECTIONS: Readonly<Record<Mode, Elect>> = { sentinel: sentinelElection, cluster: clusterElection };
 
-export function judge(group: Group, mode: Mode, timeMs: number): Judgement {
+/** @param parts the addresses of the master's member of `vedette serve`, which fail together even on one host */
+export function judge(group: Group, mode: Mode, timeMs: number, parts: readonly string[] = []): Judgement {
   const outage = outageOf(group);
   const election = ELECTIONS[mode](group, new Set());
   const { votes, refused } = election;
@@ -43,7 +44,7 @@ export function judge(group: Group, mode: Mode, timeMs: number): Judgement {
     obstacle === null
       ? [...risksOf(election, group), ...expiredCertificates([group.master, ...winners], timeMs)]
       : [];
-  const hostLoss = outage === null && obstacle === null ? hostLossOf(group, mode) : null;
+  const hostLoss = outage === null && obstacle === null ? hostLossOf(group, mode, parts) : null;
   const risks = ownRisks.length === 0 && hostLoss?.risk ? [hostLoss.risk] : ownRisks;
   const doubts = [
     ...(outage === null ? [doubtAboutWrites(group.master) ?? []].flat() : []),
@@ -88,13 +89,15 @@ function replicaObstacleIn({ winners, refused }: Election): string | null {
   return listed(refused.map(({ replica, reason }) => `${replica} (${reason})`));
 }
 
-/** Null if the master has its host to itself, or if all members are on one host, which the finding `one-host` tells. */
-function hostLossOf(group: Group, mode: Mode): HostLoss | null {
+/** Null if nothing fails with the master. If all are on one host, which the finding `one-host` tells, only its parts do. */
+function hostLossOf(group: Group, mode: Mode, parts: readonly string[]): HostLoss | null {
   const { master, replicas, voters } = group;
   const host = machineOf(master);
   const others: Peer[] = [...replicas, ...voters].filter((member) => member !== master);
-  const members = others.filter((member) => machineOf(member) === host);
-  if (host === LOOPBACK || members.length === 0 || members.length === others.length) return null;
+  const neighbours = others.filter((member) => machineOf(member) === host);
+  const isOneHost = host === LOOPBACK || neighbours.length === others.length;
+  const members = isOneHost ? others.filter(({ address }) => parts.includes(address)) : neighbours;
+  if (members.length === 0) return null;
   const election = ELECTIONS[mode](group, new Set(members));
   const obstacle = voteObstacleIn(election, mode) ?? replicaObstacleIn(election);
   const cause =
@@ -106,10 +109,15 @@ function hostLossOf(group: Group, mode: Mode): HostLoss | null {
   const risk: Risk = {
     code: 'shared-host',
     title: 'A master shares its host with members that its failover needs',
-    text: `if the host ${host} failed, ${cause}`,
+    text: `if ${isOneHost ? 'its whole member' : `the host ${host}`} failed, ${cause}`,
     members: [master, ...members],
     mend: (shell) => [lacksVotes ? shell.addVoter(voters) : shell.addReplica(master)],
-    causedBy: blameFaulty(others.filter(({ isAlive }) => !isAlive)),
+    causedBy: [
+      ...blameFaulty(others.filter(({ isAlive }) => !isAlive)),
+      ...voters
+        .filter((voter) => fileProblem(voter, mode === 'sentinel' ? group.name : '') !== null)
+        .map((voter) => blame(voter, 'unwritable-file')),
+    ],
   };
   return { winners, doubts, risk };
 }
