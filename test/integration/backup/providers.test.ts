@@ -26,7 +26,13 @@ const MB = 1024 * 1024;
 const LARGE = Buffer.alloc(17 * MB, 'seven b');
 
 type Verdict =
-  [status: number, code: string] | 'lose request' | 'lose reply' | 'cut reply' | 'hang' | undefined;
+  | [status: number, code: string]
+  | 'lose request'
+  | 'lose reply'
+  | 'cut reply'
+  | 'hang'
+  | { page: string }
+  | undefined;
 
 async function listening(server: Server): Promise<number> {
   onTestFinished(() => void server.close().closeAllConnections());
@@ -60,6 +66,7 @@ describe('S3', () => {
     if (verdict === 'lose request') return void response.destroy();
     if (Array.isArray(verdict))
       return void response.writeHead(verdict[0]).end(`<Error><Code>${verdict[1]}</Code></Error>`);
+    if (typeof verdict === 'object') return void response.end(verdict.page);
     const { method, url: path, headers } = request;
     const [answer] = (await once(
       forward({ host: '127.0.0.1', port: minio.port, method, path, headers }).end(body),
@@ -149,6 +156,17 @@ describe('S3', () => {
     rule = ({ method, url }) => (seen.size < seen.add(`${method} ${url}`).size ? verdict : undefined);
     await expectEverything(await placeBehindFront());
   });
+
+  it.each(['<html><body>Maintenance</body></html>', '<?xml version="1.0"?>  '])(
+    'does not take status 200 with %j for a stored object',
+    async (page) => {
+      const place = await placeBehindFront(2);
+      const seen = new Set<string>();
+      rule = ({ method, url }) =>
+        /PUT|POST/.test(method!) && seen.size < seen.add(`${method} ${url}`).size ? { page } : undefined;
+      await expectEverything(place);
+    },
+  );
 
   it('repeats a request without an answer, and outlasts long throttling', async () => {
     rule = () => (requests.length === 1 ? 'hang' : requests.length < 12 ? [503, 'SlowDown'] : undefined);

@@ -48,6 +48,13 @@ export class S3Failure extends StorageError {
   }
 }
 
+/** A gateway may answer with status 200 and a page of its own. The request is repeated. */
+export function notFromS3(): never {
+  throw Object.assign(new Error('the server does not answer like S3'), {
+    $metadata: { httpStatusCode: 200 },
+  });
+}
+
 interface SdkError extends NodeJS.ErrnoException {
   readonly $metadata?: { readonly httpStatusCode?: number; readonly clockSkewCorrected?: boolean };
 }
@@ -216,7 +223,9 @@ export class S3Requests {
 
 function kindOf({ name, code = '', $metadata }: SdkError, status: number): keyof typeof PATIENCE_MS {
   if (status === 429 || status === 503 || THROTTLED.test(name)) return 'throttled';
+  // An error with status 200 is an answer that ends early, or that is not from S3.
   if (
+    status === 200 ||
     (status >= 500 && status !== 501) ||
     status === 408 ||
     PASSING.test(name) ||

@@ -1,7 +1,7 @@
 /** A prefix in a bucket of an S3 server as a storage. It keeps to what AWS, R2, B2, GCS and MinIO have in common. */
 import { createHash } from 'node:crypto';
 import { StorageError, type ByteRange, type Storage } from '../../storage.js';
-import { S3Failure, S3Requests, unlessAnswer, type S3Platform } from './s3-requests.js';
+import { notFromS3, S3Failure, S3Requests, unlessAnswer, type S3Platform } from './s3-requests.js';
 
 const MB = 1024 * 1024;
 /** An object is read in blocks, so a broken connection costs one block. */
@@ -104,7 +104,7 @@ export class S3Storage implements Storage {
 
   async upload(name: string, bytes: AsyncIterable<Buffer>, expectedBytes = 0): Promise<void> {
     const { clock } = this.platform;
-    const tags: Promise<string | undefined>[] = [];
+    const tags: Promise<string>[] = [];
     let uploadId: string | undefined;
     let [sizeBytes, atOnce] = [0, 1];
     try {
@@ -180,38 +180,38 @@ export class S3Storage implements Storage {
     const input = { ...this.objectOf(name), ...checked(body), IfNoneMatch: condition };
     await this.requests.send(
       input.Key,
-      ({ sdk, client, options }) => client.send(new sdk.PutObjectCommand(input), options),
+      async ({ sdk, client, options }) => {
+        const { ETag } = await client.send(new sdk.PutObjectCommand(input), options);
+        // Without a tag, only the object itself shows that it is stored.
+        if (ETag === undefined && (await this.sizeOf(name)) !== body.length) notFromS3();
+      },
       body.length,
     );
   }
 
-  private async beginUpload(name: string): Promise<string | undefined> {
+  private beginUpload(name: string): Promise<string> {
     const input = this.objectOf(name);
-    const answer = await this.requests.send(input.Key, ({ sdk, client, options }) =>
-      client.send(new sdk.CreateMultipartUploadCommand(input), options),
+    return this.requests.send(
+      input.Key,
+      async ({ sdk, client, options }) =>
+        (await client.send(new sdk.CreateMultipartUploadCommand(input), options)).UploadId ?? notFromS3(),
     );
-    return answer.UploadId;
   }
 
-  private async uploadPart(
-    name: string,
-    uploadId: string | undefined,
-    number: number,
-    body: Buffer,
-  ): Promise<string | undefined> {
+  private uploadPart(name: string, uploadId: string, number: number, body: Buffer): Promise<string> {
     const input = { ...this.objectOf(name), ...checked(body), UploadId: uploadId, PartNumber: number };
-    const answer = await this.requests.send(
+    return this.requests.send(
       input.Key,
-      ({ sdk, client, options }) => client.send(new sdk.UploadPartCommand(input), options),
+      async ({ sdk, client, options }) =>
+        (await client.send(new sdk.UploadPartCommand(input), options)).ETag ?? notFromS3(),
       body.length,
     );
-    return answer.ETag;
   }
 
   private async completeUpload(
     name: string,
     uploadId: string | undefined,
-    tags: readonly (string | undefined)[],
+    tags: readonly string[],
     sizeBytes: number,
   ): Promise<void> {
     const parts = tags.map((tag, at) => ({ ETag: tag, PartNumber: at + 1 }));
@@ -220,7 +220,10 @@ export class S3Storage implements Storage {
     try {
       await this.requests.send(
         input.Key,
-        ({ sdk, client, options }) => client.send(new sdk.CompleteMultipartUploadCommand(input), options),
+        async ({ sdk, client, options }) => {
+          const { ETag } = await client.send(new sdk.CompleteMultipartUploadCommand(input), options);
+          if (ETag === undefined && (await this.sizeOf(name)) !== sizeBytes) notFromS3();
+        },
         workBytes,
       );
     } catch (error) {
