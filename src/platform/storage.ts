@@ -18,6 +18,8 @@ export interface StorageAccess {
   spool(path: string): Promise<Spool>;
   /** Expands gzip, and passes other bytes on. The code of an error of the compression begins with `Z_`. */
   uncompressed(blocks: AsyncIterable<Buffer>): AsyncIterable<Buffer>;
+  /** Follows symbolic links. The path of a missing file stays as it is. @throws the system's error */
+  realPath(path: string): Promise<string>;
   /** Gives a file that root has written to the owner of a folder. */
   giveToOwnerOf(folder: string, path: string): Promise<void>;
 }

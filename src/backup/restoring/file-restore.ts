@@ -28,7 +28,10 @@ export async function restoreToFile(
   request: RestoreRequest,
   observer: RestoreObserver,
 ): Promise<RestoreResult> {
-  if (!request.replaces && platform.disk.statusSync(path) !== null)
+  const status = platform.disk.statusSync(path);
+  // The rename would replace a pipe or a device, and its reader would get nothing.
+  if (status?.isFile === false) throw new RestoreError('REFUSED', `${path} is not a regular file.`);
+  if (!request.replaces && status !== null)
     throw new RestoreError('NOT_EMPTY', `${path} exists. With --replace it is overwritten.`);
   const dataset = await request.source.open(request.untilMs);
   // The file keeps expired keys. The server that loads it decides by its own clock.
@@ -40,7 +43,8 @@ export async function restoreToFile(
   const dialects = [...versions].map(dialectOf);
   if (dialects.includes('redis') && dialects.includes('valkey'))
     unfit('the backup has types of both Redis and Valkey, which no file holds. Restore it into a server.');
-  if (!request.isDryRun) {
+  if (request.isDryRun) await publish(platform, path, null);
+  else {
     await publish(platform, path, async (file) => {
       const [written, writer] = [new Contents(), new RawWriter()];
       writer.output.rawText(magicOf(maxOf(versions)));
@@ -61,28 +65,34 @@ export async function restoreToFile(
   return { timeMs: dataset.timeMs, contents, targets: [path], replacedKeys: 0, isRepeated: false };
 }
 
+/** @param write null only tries whether a file can be made there */
 async function publish(
   platform: StoragePlatform,
-  path: string,
-  write: (file: FileHandle) => Promise<void>,
+  name: string,
+  write: ((file: FileHandle) => Promise<void>) | null,
 ): Promise<void> {
   const { disk, processes, random } = platform;
+  const explain = (error: unknown): never => {
+    throw isSystemError(error) ? new RestoreError('REFUSED', `${name}: ${systemErrorText(error)}`) : error;
+  };
+  const path = await platform.storage.realPath(name).catch(explain);
   const prefix = replacementPrefix(path);
   const temporary = temporaryPath(prefix, processes.pid, random.hex(UNIQUE_DIGITS));
   try {
-    removeLeftovers(platform, prefix);
+    if (write !== null) removeLeftovers(platform, prefix);
     const file = disk.openSync(temporary, 'create', PRIVATE_FILE_MODE);
     try {
-      await write(file);
+      await write?.(file);
     } finally {
       await new Promise<void>((resolve, reject) =>
         file.close((error) => (error === null ? resolve() : reject(error))),
       );
     }
+    if (write === null) return disk.unlinkSync(temporary);
     await platform.storage.giveToOwnerOf(dirname(path), temporary);
     disk.publishFileSync(temporary, path);
   } catch (error) {
     if (disk.statusSync(temporary) !== null) disk.unlinkSync(temporary);
-    throw isSystemError(error) ? new RestoreError('REFUSED', `${path}: ${systemErrorText(error)}`) : error;
+    explain(error);
   }
 }

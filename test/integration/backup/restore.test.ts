@@ -7,6 +7,7 @@ import {
   readdirSync,
   readFileSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -364,6 +365,18 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
     expect(warnings[0]).toContain('The restore begins again');
     for (const server of group.servers.filter((other) => other !== first))
       await expect.poll(() => digest(server), PATIENCE).toEqual(await digest(source));
+  });
+
+  test('--to-file writes through a link, and refuses what is no file, also in a dry run', async () => {
+    const [real, link] = ['real.rdb', 'link.rdb'].map((name) => join(shared.directory, name));
+    const write = (path: string, ...flags: string[]) =>
+      vedette(['restore', '--from', file, '--replace', '--to-file', path, ...flags]);
+    writeFileSync(real, 'old');
+    symlinkSync(real, link);
+    await write(link);
+    expect(readFileSync(real, 'latin1')).toMatch(/^REDIS/);
+    expect((await write(shared.directory, '--dry-run')).errors).toContain('not a regular file');
+    expect((await write(join(shared.directory, 'absent', 'dump.rdb'), '--dry-run')).status).toBe(1);
   });
 
   test('--to-file writes a file that Redis 7.0 loads, overwrites only on request, and is as private as a place', async () => {

@@ -1,6 +1,8 @@
 /** Adds the real machine's storages to a platform. They are no part of each platform, so that servers do not load them. */
+import { realpath } from 'node:fs/promises';
 import type { Platform } from '../../platform.js';
 import type { StorageAccess, StoragePlatform } from '../../storage.js';
+import { unless } from '../../system-errors.js';
 import { spool, uncompressed } from '../input-streams.js';
 import { giveToOwnerOf } from '../owners.js';
 import { FolderStorage } from './folder.js';
@@ -12,6 +14,7 @@ export function withStorage(platform: Platform): StoragePlatform {
     bucket: (url, ending) => new S3Storage(platform, url, ending),
     spool,
     uncompressed,
+    realPath: async (path) => (await realpath(path).catch(unless('ENOENT'))) ?? path,
     giveToOwnerOf,
   };
   return { ...platform, storage };
