@@ -11,7 +11,7 @@ import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { encodeFunctionsPayload } from '../../persistence/rdb/dump-payload.js';
 import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
-import { hasCode } from '../errors.js';
+import { BackupError, hasCode } from '../errors.js';
 import { findMasters } from '../taking/masters.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
@@ -40,6 +40,12 @@ const MARKER_WAIT_MS = 1000;
 const FREEING_PAUSE_MS = 50;
 const FREEING_LIMIT_MS = 60_000;
 
+interface Marker {
+  readonly text: string;
+  /** It is that of another restore, whose missing keys this one does not bring. */
+  readonly stays: boolean;
+}
+
 interface PresentData {
   readonly keys: number;
   readonly libraries: number;
@@ -48,6 +54,8 @@ interface PresentData {
 export class ServerRestore {
   /** Whether the target may have been changed. */
   hasWritten = false;
+  /** Whether the target is known to have the marker after a failure. */
+  isMarked = false;
   private readonly selection: Selection;
 
   constructor(
@@ -78,10 +86,13 @@ export class ServerRestore {
         ] as const,
     );
     const dataset = await this.openDataset(marker);
-    const isRepeated = marker === this.markerOf(dataset);
+    const ownText = this.markerOf(dataset) + this.patternSuffix;
+    // Earlier releases wrote no suffix.
+    const isRepeated = marker === ownText || marker === this.markerOf(dataset);
+    const stays = marker !== '' && !isRepeated && !marker.endsWith(this.patternSuffix);
     const needsEmptyTarget = !isRepeated && !request.replaces;
     if (needsEmptyTarget) refuseData(first, request.pattern);
-    const checked = new Needs(versions, finder.description.kind === 'cluster');
+    const checked = new Needs(versions, finder.description.kind === 'cluster', this.selection.nowMs);
     const add = checked.add.bind(checked);
     await checkDataset(request, observer, dataset, this.selection, add, checked.contents);
     // The check may take long. Meanwhile masters change, idle connections time out, and clients write.
@@ -93,7 +104,15 @@ export class ServerRestore {
       await checkMemory(masters, checked, request.pattern);
       const present = await this.presentData(masters);
       if (needsEmptyTarget) refuseData(present, request.pattern);
-      if (!request.isDryRun) await this.writeWithRetries(finder, masters, dataset, checked);
+      if (!request.isDryRun)
+        await this.writeWithRetries(finder, masters, dataset, checked, {
+          text: stays ? marker : ownText,
+          stays,
+        });
+      if (stays)
+        observer.onWarning(
+          `Another restore into the target is incomplete, so the key ${MARKER_KEY} stays. Finish that restore, or delete the key if the data are right.`,
+        );
       return {
         timeMs: dataset.timeMs,
         contents: checked.contents,
@@ -108,6 +127,12 @@ export class ServerRestore {
   private markerOf({ timeMs, identity }: Pick<Dataset, 'timeMs' | 'identity'>): string {
     const { source, pattern } = this.request;
     return `${timeMs ?? '-'} ${this.platform.hash.sha256Hex(encodeURI(JSON.stringify([source.name, pattern])))} ${identity}`;
+  }
+
+  /** Ends the marker of a restore of some keys. Empty for a restore of all keys, which ends every other restore. */
+  private get patternSuffix(): string {
+    const { pattern } = this.request;
+    return pattern === null ? '' : ` ${this.platform.hash.sha256Hex(encodeURI(pattern))}`;
   }
 
   /**
@@ -161,18 +186,36 @@ export class ServerRestore {
     first: Masters,
     dataset: Dataset,
     checked: Needs,
+    marker: Marker,
   ): Promise<void> {
     let masters = first;
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.write(masters, dataset, checked);
+        return await this.write(masters, dataset, checked, marker);
       } catch (error) {
-        if (!isPassing(error) || attempt === MOST_ATTEMPTS) throw error;
+        if (!isPassing(error) || attempt === MOST_ATTEMPTS) {
+          if (this.hasWritten && isFault(error)) this.isMarked = await this.markAgain(finder, marker.text);
+          throw error;
+        }
         this.observer.onWarning(`${error.message}. The restore begins again.`);
       } finally {
         masters.close();
       }
       masters = await this.reopen(finder, attempt * RETRY_PAUSE_MS);
+    }
+  }
+
+  /** An eviction or a flush may have taken the marker too. Resolves to whether the target has one. */
+  private async markAgain(finder: MasterFinder, marker: string): Promise<boolean> {
+    try {
+      return await closing(await Masters.open(finder, this.target), async (masters) => {
+        await masters.linkOf(MARKER_KEY).ask(['SET', MARKER_KEY, marker, 'NX']);
+        return (await readMarker(masters)) !== '';
+      });
+    } catch (error) {
+      if (!isFault(error)) throw error;
+      this.observer.onWarning(`The key ${MARKER_KEY} cannot be checked: ${error.message}`);
+      return false;
     }
   }
 
@@ -192,10 +235,10 @@ export class ServerRestore {
   private async write(
     masters: Masters,
     dataset: Dataset,
-    { contents, conversion, lastingKeys }: Needs,
+    { contents, conversion, lifetimes }: Needs,
+    { text: marker, stays }: Marker,
   ): Promise<void> {
     const markerLink = masters.linkOf(MARKER_KEY);
-    const marker = this.markerOf(dataset);
     await this.prepare(masters, marker, contents);
     const sent = new Contents();
     const sender = new KeySender(masters, conversion, () => this.observer.onProgress(sent, contents));
@@ -204,10 +247,13 @@ export class ServerRestore {
     await masters.expectNoFailover();
     await masters.each(refuseEvictions);
     const keys = (await masters.each(({ link }) => countKeys(link))).reduce((a, b) => a + b);
-    if ((await readMarker(masters)) !== marker || keys <= lastingKeys)
+    const timesUs = await masters.each(({ link }) => infoNumber(link, 'server', 'server_time_usec'));
+    const countedAtMs = Math.max(this.platform.clock.nowMs(), ...timesUs.map((timeUs) => timeUs / 1000));
+    if ((await readMarker(masters)) !== marker || keys <= lifetimes.keysAt(countedAtMs))
       throw new RestoreError('REFUSED', 'another client has deleted or replaced keys of the restore');
     await masters.each((master) => waitForReplicas(this.platform, master));
     await masters.expectNoFailover();
+    if (stays) return;
     await markerLink.call('DEL', MARKER_KEY);
     // A replica that is promoted now should not have the marker.
     const replicas = listedReplicas(
@@ -277,6 +323,10 @@ function closing<Open extends { close(): void }, Result>(
   use: (open: Open) => Promise<Result>,
 ): Promise<Result> {
   return use(open).finally(() => open.close());
+}
+
+function isFault(error: unknown): error is RestoreError | BackupError {
+  return error instanceof RestoreError || error instanceof BackupError;
 }
 
 function isPassing(error: unknown): error is RestoreError {

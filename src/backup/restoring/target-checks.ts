@@ -37,6 +37,29 @@ const MOST_MEASURED_KEYS = 1000;
 const LEAST_BULK_LIMIT_BYTES = 1024 * 1024;
 const TRIED_WORD_BYTES = 64;
 
+/** Counts keys by the power of two of their remaining time, so its memory does not grow with them. */
+class Lifetimes {
+  private readonly counts = new Float64Array(33);
+
+  constructor(private readonly startMs: number) {}
+
+  /** @param expiresAtMs -1 for never */
+  add(expiresAtMs: number): void {
+    this.counts[this.classOf(expiresAtMs === -1 ? Infinity : expiresAtMs)]++;
+  }
+
+  /** At least so many keys have not expired at this time. */
+  keysAt(timeMs: number): number {
+    return this.counts.subarray(Math.min(this.classOf(timeMs), 31) + 1).reduce((a, b) => a + b);
+  }
+
+  private classOf(timeMs: number): number {
+    return timeMs === Infinity
+      ? 32
+      : 32 - Math.clz32(Math.min(Math.max(0, timeMs - this.startMs) / 1000, 2 ** 30));
+  }
+}
+
 /** What a dataset needs of its target. */
 export class Needs {
   readonly contents = new Contents();
@@ -46,15 +69,16 @@ export class Needs {
   /** An example of each command, by its name. */
   readonly commands = new Map<string, Words>();
   longestWordBytes = 0;
-  /** The keys that cannot expire. */
-  lastingKeys = 0;
+  readonly lifetimes: Lifetimes;
   readonly conversion: Conversion;
 
   /** @param versions see {@link acceptedVersions} */
   constructor(
     versions: readonly number[],
     private readonly isCluster: boolean,
+    nowMs: number,
   ) {
+    this.lifetimes = new Lifetimes(nowMs);
     this.conversion = new Conversion(versions, unfit);
   }
 
@@ -62,7 +86,7 @@ export class Needs {
     const { conversion, samples } = this;
     this.memory.add(this.isCluster ? slotOfRange(entry.key.bytes, entry.key.start, entry.key.end) : 0, entry);
     if (!conversion.isAcceptedAsItIs(entry)) return this.addConverted(entry);
-    if (entry.expiresAtMs === -1) this.lastingKeys++;
+    this.lifetimes.add(entry.expiresAtMs);
     this.addWord(isSentPlain(entry) ? entry.stringBytes : 1 + entry.end - entry.valueStart + FOOTER_BYTES);
     if (!isForeign(entry.type)) return;
     const type = entry.type === ValueTypeCode.Array ? 'array' : entry.moduleName;

@@ -70,9 +70,10 @@ export async function restore(
     if (screen.isJson)
       screen.json({ ok: false, error: error.message, code: error.code, targetChanged: isChanged });
     screen.error(`vedette: ${error.message}`);
+    const mark = intoServers?.isMarked === true ? `, and the key ${MARKER_KEY} marks it` : '';
     screen.error(
       isChanged
-        ? `The restore is incomplete, and the key ${MARKER_KEY} marks it. Run the same command again.`
+        ? `The restore is incomplete${mark}. Run the same command again.`
         : 'The target is unchanged.',
     );
     return 1;
