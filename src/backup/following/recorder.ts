@@ -8,8 +8,8 @@ import { encodeSegment } from '../format/segments.js';
 import { isMidRestore } from '../format/snapshots.js';
 import { summaryOf } from '../format/summaries.js';
 import { restorableSpans } from '../format/timeline.js';
-import type { Fork, Manifest, Summary } from '../format/types.js';
-import { MID_RESTORE_TEXT, suddenlyEmpty } from '../listing/overview.js';
+import type { Fork, Manifest, ShardState, Summary } from '../format/types.js';
+import { MID_RESTORE_TEXT, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
 import { replayTest } from '../restoring/stream-commands.js';
 import type { ServerState } from '../taking/server-state.js';
 import { CheckpointLog } from './checkpoint-log.js';
@@ -54,6 +54,7 @@ export class Recorder {
   private sealedAtMs = -Infinity;
   private nameMs = 0;
   private restorablePeriod = '';
+  private hasUnownedSlots = false;
 
   constructor(
     private readonly context: FollowerContext,
@@ -120,6 +121,7 @@ export class Recorder {
     try {
       const states = await masters.read();
       const shards = shardStates(states, null) ?? shardStates(states, await masters.read());
+      if (shards !== null) this.noteSlots(shards);
       this.follow(states);
       this.settle();
       // The time is taken last, so a checkpoint has no write of a later time.
@@ -131,6 +133,12 @@ export class Recorder {
       if (!(error instanceof BackupError)) throw error;
       notes.problem('masters', error.message);
     }
+  }
+
+  private noteSlots(shards: readonly ShardState[]): void {
+    const text = unownedSlotsText(shards.flatMap(({ slots, arriving }) => [slots, arriving?.slots ?? []]));
+    if (text !== null && !this.hasUnownedSlots) this.context.notes.warn(`From now on each moment ${text}`);
+    this.hasUnownedSlots = text !== null;
   }
 
   private follow(masters: readonly ServerState[]): void {

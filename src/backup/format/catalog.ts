@@ -11,14 +11,16 @@ import {
   INDEX_NAME,
   INDEXES,
   MANIFEST_NAME,
+  manifestName,
   SEGMENT_NAME,
   SEGMENTS,
+  snapshotName,
   SNAPSHOTS,
 } from './names.js';
 import { readSegment } from './segments.js';
-import { readManifest } from './snapshots.js';
+import { checkSize, readManifest, snapshotsOf } from './snapshots.js';
 import { summaryOf } from './summaries.js';
-import type { Archive, SourceDescription, Summary } from './types.js';
+import type { Archive, Manifest, SourceDescription, Summary } from './types.js';
 
 export const READS_AT_ONCE = 16;
 
@@ -141,6 +143,31 @@ export async function readCatalog(place: Place): Promise<Catalog> {
     readManifest(place, archive, name),
   );
   return { ...identity, manifests, summaries, indexCount: indexes.length, problems };
+}
+
+/**
+ * The catalog for a listing or a restore. A backup with a file that is missing, unreadable or cut off is one of its problems.
+ * @throws BackupError
+ */
+export async function readRestorable(place: Place): Promise<Catalog> {
+  const catalog = await readCatalog(place);
+  const problems = [...catalog.problems];
+  const isIntact = async (manifest: Manifest): Promise<boolean> => {
+    for (const file of snapshotsOf(manifest)) {
+      try {
+        await checkSize(place, file);
+      } catch (error) {
+        if (!(error instanceof BackupError)) throw error;
+        // Retention may have deleted the backup since the catalog was read. It deletes the manifest first.
+        if ((await place.list(snapshotName(file.id, ''))).includes(manifestName(file.id)))
+          problems.push({ name: snapshotName(file.id, file.name), error });
+        return false;
+      }
+    }
+    return true;
+  };
+  const verdicts = await inParallel(catalog.manifests, READS_AT_ONCE, isIntact);
+  return { ...catalog, manifests: catalog.manifests.filter((_, at) => verdicts[at]), problems };
 }
 
 /** A text that sorts between a segment's name and all smaller names. */

@@ -28,7 +28,7 @@ export function encodeSegment(
   return Buffer.concat([encodeDocument(hash, 'segment', archive, header), ...bytes]);
 }
 
-/** Reads the header. @throws BackupError */
+/** Reads the header, and checks that the last byte is there. @throws BackupError */
 export async function readSegment(place: Place, archive: string, name: string): Promise<Segment> {
   for (let length = FIRST_READ_BYTES; length <= MOST_HEADER_BYTES; length *= 8) {
     const bytes = await readWhole(place, name, { start: 0, length });
@@ -41,6 +41,8 @@ export async function readSegment(place: Place, archive: string, name: string): 
       end += piece.to - piece.from;
       return { ...piece, segment: name, start };
     });
+    if (end > bytes.length && (await readWhole(place, name, { start: end - 1, length: 1 })).length === 0)
+      throw damaged(name, 'it is cut off');
     return { ...header, name, pieces };
   }
   throw damaged(name, 'its header has no end');

@@ -1,6 +1,6 @@
 /** Writes and reads the RDB files of an archive and their manifests. */
 import { BackupError } from '../errors.js';
-import type { Place } from '../place.js';
+import { readWhole, type Place } from '../place.js';
 import { walkPart } from '../restoring/dataset.js';
 import { RestoreError } from '../restoring/errors.js';
 import { damaged, encodeDocument, readDocument } from './documents.js';
@@ -73,6 +73,15 @@ export async function* readSnapshot(place: Place, file: StoredSnapshot): AsyncIt
   if (sizeBytes !== file.sizeBytes)
     throw damaged(name, `it has ${sizeBytes} bytes instead of ${file.sizeBytes}`);
   if (digest.hex() !== file.sha256) throw damaged(name, 'its checksum is wrong');
+}
+
+/** Reads only the end of a file. @throws BackupError */
+export async function checkSize(place: Place, { id, name, sizeBytes }: StoredSnapshot): Promise<void> {
+  const end = await readWhole(place, snapshotName(id, name), {
+    start: Math.max(0, sizeBytes - 1),
+    length: 2,
+  });
+  if (end.length !== 1) throw damaged(snapshotName(id, name), `it does not have ${sizeBytes} bytes`);
 }
 
 export async function writeManifest(place: Place, archive: string, manifest: Manifest): Promise<void> {

@@ -1,8 +1,8 @@
 /** The moments that a place can restore, and the faults that show without reading its data. */
+import { counted } from '../../monitoring/format.js';
 import { BackupError } from '../errors.js';
 import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
 import type { Contents } from '../format/histories.js';
-import { manifestName, snapshotName, SNAPSHOTS } from '../format/names.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import {
   isMidRestore,
@@ -13,10 +13,10 @@ import {
 } from '../format/snapshots.js';
 import { joinRanges } from '../format/summaries.js';
 import { momentAtOrBefore, timelineOf, type Timeline, type Window } from '../format/timeline.js';
-import type { Manifest, Mark, RestoreMark } from '../format/types.js';
+import type { Manifest, Mark, RestoreMark, SlotRanges } from '../format/types.js';
 import { inParallel } from '../../platform/in-parallel.js';
 import type { Place } from '../place.js';
-import { walkPart } from '../restoring/dataset.js';
+import { slotMask, walkPart } from '../restoring/dataset.js';
 import { RestoreError } from '../restoring/errors.js';
 
 const MOST_COUNTED_BYTES = 64 * 1024;
@@ -49,12 +49,6 @@ export async function overviewOf(place: Place, catalog: Catalog): Promise<Overvi
   );
   const snapshots = manifests.flatMap(snapshotsOf);
   const problems = catalog.problems.map(({ error }) => error.message);
-  const stored = new Set(await place.list(SNAPSHOTS));
-  for (const { id, name } of snapshots) {
-    // Retention may have deleted the snapshot since the catalog was read. It deletes the manifest first.
-    if (stored.has(manifestName(id)) && !stored.has(snapshotName(id, name)))
-      problems.push(`${snapshotName(id, name)} is missing.`);
-  }
   const unreachableMs = unreachableUntilMs(catalog, timeline.windows);
   if (unreachableMs !== null)
     problems.push(
@@ -117,14 +111,35 @@ export function keysOf({ files }: Manifest): number | null {
     : files.reduce((sum, { keys = 0 }) => sum + keys, 0);
 }
 
-/** The backups without keys that follow one with keys. The snapshot of one shard is compared with the last one of its history. */
+/** Tells of the slots of a cluster that are in none of the ranges; null if there are none. @param parts null for all slots */
+export function unownedSlotsText(parts: readonly (SlotRanges | null)[]): string | null {
+  if (parts.includes(null)) return null;
+  const { length } = slotMask(parts.flatMap((slots) => slots ?? [])).filter((isOwned) => isOwned === 0);
+  return length === 0 ? null : `lacks ${counted(length, 'slot')} without a master`;
+}
+
+/** For a backup of {@link suddenlyEmpty}. */
+export function emptyText(manifest: Manifest): string {
+  return keysOf(manifest) === 0 ? 'empty' : 'empty in a shard';
+}
+
+/**
+ * The backups without keys that follow one with keys, and those in which this holds for one shard. The snapshot of one shard
+ * is compared with the last one of its history.
+ */
 export function suddenlyEmpty(manifests: readonly Manifest[]): Manifest[] {
   const last = new Map<string | undefined, Manifest>();
   return manifests.filter((manifest) => {
     const scope = manifest.isWhole ? '' : manifest.files[0].position?.replid;
     const before = last.get(scope);
     last.set(scope, manifest);
-    return keysOf(manifest) === 0 && before !== undefined && keysOf(before) !== 0;
+    if (before === undefined) return false;
+    const hadKeys = ({ slots }: Manifest['files'][number]): boolean =>
+      slots !== null &&
+      before.files.some((file) => String(file.slots) === String(slots) && (file.keys ?? 0) > 0);
+    return keysOf(manifest) === 0
+      ? keysOf(before) !== 0
+      : manifest.files.some((file) => file.keys === 0 && hadKeys(file));
   });
 }
 

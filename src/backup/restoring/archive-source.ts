@@ -2,13 +2,20 @@
 import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { counted } from '../../monitoring/format.js';
-import { readCatalog, type Catalog } from '../format/catalog.js';
+import { readRestorable, type Catalog } from '../format/catalog.js';
 import { Holds } from '../format/holds.js';
 import { ARCHIVE_NAME, idIn, snapshotName } from '../format/names.js';
 import { planRestore, readSteps, type PlanPart, type RestorePlan } from '../format/restore-plan.js';
 import { readSnapshot } from '../format/snapshots.js';
 import { timelineOf } from '../format/timeline.js';
-import { formatMoment, sourceChanges, suddenlyEmpty, unreachableUntilMs } from '../listing/overview.js';
+import {
+  emptyText,
+  formatMoment,
+  sourceChanges,
+  suddenlyEmpty,
+  unownedSlotsText,
+  unreachableUntilMs,
+} from '../listing/overview.js';
 import type { Place } from '../place.js';
 import { slotMask, type Part, type Source } from './dataset.js';
 import { RestoreError } from './errors.js';
@@ -51,7 +58,11 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
         plan.parts.some(({ snapshot, steps }) => snapshot.id === id && steps.length === 0),
       );
       if (empty !== undefined)
-        warn(`The backup of ${formatMoment(empty.atMs)} is empty, and the one before it is not.`);
+        warn(
+          `The backup of ${formatMoment(empty.atMs)} is ${emptyText(empty)}, and the one before it is not.`,
+        );
+      const unowned = unownedSlotsText(plan.parts.map(({ slots, snapshot }) => slots ?? snapshot.slots));
+      if (unowned !== null) warn(`This moment ${unowned}.`);
       const parts = plan.parts.map((part) => partOf(platform, place, part, plan.atMs, warn));
       // Only the files of a whole backup of a cluster have slots. A stream may delete the marker of other files.
       const isMidRestore = plan.parts.some(
@@ -68,7 +79,7 @@ async function catalogUntil(
   untilMs: number | null,
 ): Promise<Catalog> {
   for (;;) {
-    const catalog = await readCatalog(place);
+    const catalog = await readRestorable(place);
     const ageMs = clock.nowMs() - (untilMs ?? 0);
     if (untilMs === null || ageMs < 0 || ageMs > FOLLOWER_WAIT_MS || catalog.summaries.length === 0)
       return catalog;

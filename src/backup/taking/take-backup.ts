@@ -11,7 +11,7 @@ import { idOf, snapshotName } from '../format/names.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { writeManifest, writeSnapshot } from '../format/snapshots.js';
 import type { Manifest, SnapshotFile } from '../format/types.js';
-import { suddenlyEmpty } from '../listing/overview.js';
+import { emptyText, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
 import { claimPlace, originOf, type Claimant } from '../ownership.js';
 import { readWhole, type Place } from '../place.js';
 import { answersOf, type Masters } from './masters.js';
@@ -91,7 +91,9 @@ export async function takeBackup(
       await expectFiles(place, manifest);
       const manifests = [...catalog.manifests, manifest];
       if (suddenlyEmpty(manifests).includes(manifest))
-        listener.onWarning('This backup is empty, and the one before it is not.');
+        listener.onWarning(`This backup is ${emptyText(manifest)}, and the one before it is not.`);
+      const unowned = unownedSlotsText(manifest.files.map(({ slots }) => slots));
+      if (unowned !== null) listener.onWarning(`This backup ${unowned}.`);
       const expired = keepMs === null ? 0 : await tidy({ ...catalog, manifests }).catch(warn);
       return { manifest, servers, deletedCount: (deletedCount ?? 0) + (expired ?? 0) };
     } catch (error) {

@@ -1,14 +1,16 @@
 /** `vedette backups`: prints the moments that a place can restore, its gaps and its flushes. */
-import { readCatalog, type Catalog } from '../../backup/format/catalog.js';
+import { readRestorable, type Catalog } from '../../backup/format/catalog.js';
 import { isMidRestore } from '../../backup/format/snapshots.js';
 import type { Gap, Window } from '../../backup/format/timeline.js';
 import type { Manifest } from '../../backup/format/types.js';
 import {
+  emptyText,
   formatMoment,
   keysOf,
   overviewOf,
   sourceChanges,
   suddenlyEmpty,
+  unownedSlotsText,
   type Flush,
   type Overview,
   type Restore,
@@ -33,7 +35,7 @@ export async function backups(
   verifies: boolean,
 ): Promise<number> {
   const place = await openPlace(withStorage(platform), placeText);
-  const catalog = await readCatalog(place);
+  const catalog = await readRestorable(place);
   const overview = await overviewOf(place, catalog);
   if (!screen.isJson) print(screen, place.description, catalog, overview, platform.clock.nowMs());
   const verification = new Verification(platform, place, catalog, (activity) => {
@@ -76,7 +78,10 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
     const kind = !manifest.isWhole ? 'snapshot of a shard' : isSingle ? 'backup' : 'snapshot';
     const text = `${kind}: ${keys === null ? '' : `${counted(keys, 'key')}, `}${size}`;
     if (isMidRestore(manifest)) return screen.colors.red(`${text}; incomplete, taken during a restore`);
-    return empty.includes(manifest) ? screen.colors.red(`${text}; empty, unlike the one before`) : text;
+    if (empty.includes(manifest))
+      return screen.colors.red(`${text}; ${emptyText(manifest)}, unlike the one before`);
+    const unowned = unownedSlotsText(manifest.files.map(({ slots }) => slots));
+    return unowned === null ? text : screen.colors.red(`${text}; ${unowned}`);
   };
   const { colors } = screen;
   const owner = source.name === null ? `a ${source.kind}` : `the group ${source.name}`;

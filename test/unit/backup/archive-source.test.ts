@@ -1,10 +1,10 @@
 /** Restores and verifications of archives that the test writes itself, so that their streams and faults are exact. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { openArchive, readCatalog } from '../../../src/backup/format/catalog.js';
+import { openArchive, readRestorable } from '../../../src/backup/format/catalog.js';
 import { sha256Of } from '../../../src/backup/format/documents.js';
 import { idOf, segmentName, snapshotName } from '../../../src/backup/format/names.js';
 import { encodeSegment } from '../../../src/backup/format/segments.js';
@@ -99,7 +99,7 @@ async function restored(untilMs: number | null): Promise<string[]> {
 }
 
 async function problems(): Promise<string> {
-  const catalog = await readCatalog(place);
+  const catalog = await readRestorable(place);
   const overview = await overviewOf(place, catalog);
   const verification = new Verification(platform, place, catalog, () => undefined);
   await verification.run(overview);
@@ -176,6 +176,39 @@ describe('an archive with a fault', () => {
       expect(await problems()).toMatch(message);
     },
   );
+
+  const cutOff = (path: string): void => truncateSync(path, statSync(path).size - 1);
+  const listed = async () => overviewOf(place, await readRestorable(place));
+
+  it.each([cutOff, rmSync])(
+    'lists no moment that needs a lost snapshot, and replays an earlier one (%#)',
+    async (lose) => {
+      const first = await addSnapshot(0, snapshotOf({ a: '1' }));
+      await addWrites(1, 'INCR a');
+      lose(await addSnapshot(1, snapshotOf({ a: '2' })));
+      await addWrites(2, 'INCR a');
+      expect(await listed()).toMatchObject({
+        windows: [{ fromMs: at(0), toMs: at(2) }],
+        problems: [expect.stringContaining('0.rdb')],
+      });
+      expect(await restored(null)).toEqual(['0 a=3']);
+      lose(first);
+      expect((await listed()).windows).toEqual([]);
+    },
+  );
+
+  it('does not take an older backup silently for a newer one that is cut off', async () => {
+    await addSnapshot(0, snapshotOf({ a: '1' }));
+    cutOff(await addSnapshot(5, snapshotOf({ a: '2' })));
+    await expect(restored(null)).rejects.toThrow(/damaged.*you can choose 2020-01-01T00:00:00/);
+  });
+
+  it('lists no moment that needs a segment that is cut off', async () => {
+    await addSnapshot(0, snapshotOf({ a: '1' }));
+    await addWrites(1, 'INCR a');
+    cutOff(await addWrites(2, 'INCR a'));
+    expect((await listed()).windows).toEqual([{ fromMs: at(0), toMs: at(1) }]);
+  });
 
   it('refuses a segment of another archive, and restores the moments before it', async () => {
     await addSnapshot(0, snapshotOf({ a: '1' }));

@@ -36,8 +36,8 @@ async function backUp(keepMs: number | null = 0): Promise<boolean[]> {
   return (await readCatalog(place)).manifests.map(isMidRestore);
 }
 
-async function interruptRestore(): Promise<void> {
-  const interrupted = backups.restore(server, {}, () => {
+async function interruptRestore(pattern: string | null = null): Promise<void> {
+  const interrupted = backups.restore(server, { pattern }, () => {
     throw new Error('interrupted');
   });
   await expect(interrupted).rejects.toThrow('interrupted');
@@ -98,6 +98,86 @@ describe('a backup during an incomplete restore', () => {
     await follower.untilCurrent();
     expect(await overview()).toMatchObject({ restores: [{ isEnd: false }, { isEnd: true }], problems: [] });
     await follower.stop();
+  });
+});
+
+describe('a restore whose keys another client deletes', () => {
+  /** Runs the command when the target has got the keys. */
+  function restoreBeside(...command: string[]) {
+    let calls = 0;
+    return backups.restore(server, {}, () => {
+      if (++calls > 1) return;
+      world.advance(50);
+      world.call('master', ...command);
+    });
+  }
+
+  it('fails, and leaves the marker although that was deleted too', async () => {
+    await backUp();
+    await expect(restoreBeside('FLUSHALL')).rejects.toThrow('another client');
+    expect(await backUp()).toEqual([false, true]);
+  });
+
+  it('fails also for a key with an expire time, unless that time has come', async () => {
+    world.call('master', 'SET', 'session', '1', 'EX', '3600');
+    await backUp();
+    await expect(restoreBeside('DEL', 'session')).rejects.toThrow('another client');
+    world.call('master', 'SET', 'short', '1', 'EX', '5');
+    world.call('master', 'DEL', MARKER_KEY);
+    await backUp();
+    let calls = 0;
+    const { contents } = await backups.restore(server, {}, () => ++calls === 1 && world.advance(4000));
+    expect([contents.keys, world.call('master', 'DBSIZE')]).toEqual([3, 2]);
+  });
+});
+
+describe('a cluster that has lost a part of its data', () => {
+  let cluster: ReshardingWorld;
+  beforeEach(() => {
+    cluster = ReshardingWorld.withReplicas(0);
+    backups = new SimulatedBackups(cluster.virtualWorld, place);
+    server = { mode: 'cluster', seeds: [{ host: cluster.address('m3'), port: PORT }] };
+    for (const key of ['a', 'b', 'c']) cluster.routed('SET', key, '1');
+  });
+
+  it('is told if one shard is suddenly empty', async () => {
+    await backUp();
+    cluster.call('m3', 'FLUSHALL');
+    await backUp();
+    expect(backups.warnings).toEqual([expect.stringContaining('empty in a shard')]);
+  });
+
+  it('is told by a backup, a follower and a restore if slots have no master', async () => {
+    for (const name of ['m1', 'm2', 'm3']) cluster.call(name, 'CLUSTER', 'DELSLOTS', '7', '8');
+    await backUp();
+    await backups.stringsAt(null);
+    const follower = backups.follow(server);
+    await follower.untilCurrent();
+    await follower.stop();
+    await backups.stringsAt(null);
+    expect(backups.warnings).toEqual(
+      Array.from({ length: 4 }, () => expect.stringContaining('lacks 2 slots')),
+    );
+  });
+});
+
+describe('a restore of some keys', () => {
+  it('leaves the marker of an interrupted restore of other keys', async () => {
+    await backUp();
+    await interruptRestore();
+    await backups.restore(server, { pattern: 'a' });
+    expect(backups.warnings).toEqual([expect.stringContaining('Another restore')]);
+    expect(await backups.restore(server, { replaces: false })).toMatchObject({ isRepeated: true });
+    expect(world.call('master', 'EXISTS', MARKER_KEY)).toBe(0);
+  });
+
+  it('ends an interrupted restore of the same keys from another moment', async () => {
+    await backUp();
+    const untilMs = backups.machine.clock.nowMs();
+    await backUp(null);
+    await interruptRestore('a');
+    await backups.restore(server, { pattern: 'a', untilMs });
+    expect(world.call('master', 'EXISTS', MARKER_KEY)).toBe(0);
   });
 });
 
