@@ -9,6 +9,7 @@ import { keyCountIn } from '../../client/info.js';
 import { counted } from '../../monitoring/format.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { encodeFunctionsPayload } from '../../persistence/rdb/dump-payload.js';
+import { maxOf } from '../../platform/arrays.js';
 import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { BackupError, hasCode } from '../errors.js';
@@ -248,7 +249,7 @@ export class ServerRestore {
     await masters.each(refuseEvictions);
     const keys = (await masters.each(({ link }) => countKeys(link))).reduce((a, b) => a + b);
     const timesUs = await masters.each(({ link }) => infoNumber(link, 'server', 'server_time_usec'));
-    const countedAtMs = Math.max(this.platform.clock.nowMs(), ...timesUs.map((timeUs) => timeUs / 1000));
+    const countedAtMs = Math.max(this.platform.clock.nowMs(), maxOf(timesUs) / 1000);
     if ((await readMarker(masters)) !== marker || keys <= lifetimes.keysAt(countedAtMs))
       throw new RestoreError('REFUSED', 'another client has deleted or replaced keys of the restore');
     await masters.each((master) => waitForReplicas(this.platform, master));
