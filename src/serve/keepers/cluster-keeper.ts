@@ -189,7 +189,7 @@ export class ClusterKeeper implements Keeper {
       folder.save({ wasPlaced: true, isFounding: false }, () => undefined);
     } else if (!folder.state.wasPlaced && index >= 0) {
       const range = firstSlots(index, layout.firstOwners.length).map(String);
-      if (this.isDue('slots')) server.order(['CLUSTER', 'ADDSLOTSRANGE', ...range]);
+      if (this.isDue('slots')) server.ensure('slots', ['CLUSTER', 'ADDSLOTSRANGE', ...range]);
       return;
     }
     const head = headOf(outlook, shard, nodes);

@@ -116,6 +116,7 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
       : settings.bindHost;
   return [
     'cluster-enabled yes',
+    'databases 1',
     'min-replicas-to-acknowledge 1',
     `cluster-node-timeout ${settings.downAfterMs}`,
     'cluster-down-when-refused yes',

@@ -34,6 +34,8 @@ const PASSING = new RegExp(
       'Diskless rdb transfer, last replica dropped',
       'Cluster state changed',
     ],
+    // A client asks in plain text when its handshake is slow, as at a start. A client without TLS gets an error of its own.
+    'Error accepting a client connection: the other side does not speak TLS',
     ...['This server does not lead its durable group', 'This master cannot acknowledge writes'],
     ...['The write of the durable-group-file does not end', 'There is a child ', 'Manual failover timed out'],
   ].join('|')})`,
@@ -55,7 +57,7 @@ const SHAPES = {
 /** A warning that comes again within this time tells of the same state. */
 const REPEAT_MS = 60_000;
 /** Each new connection of a client has other fields. */
-const CLIENT_FIELD = / [a-z-]+=\S*/g;
+const CLIENT_FIELD = /[ (][a-z-]+=\S*/g;
 const MOST_REMEMBERED = 100;
 
 export interface LineRules {

@@ -58,6 +58,14 @@ test('a warning of a part is logged once while it keeps coming', () => {
   expect(shown).toEqual([line, null, null, null, line]);
 });
 
+test('failed handshakes are one warning, whatever their ports', () => {
+  const lines = new PartLines(RULES);
+  const failures = [40_001, 40_002].map((port) =>
+    warning(`Error accepting a client connection: timeout (addr=10.0.0.2:${port} laddr=10.0.0.1:16379)`),
+  );
+  expect(failures.map((line) => lines.shown('server', line, 0))).toEqual([failures[0], null]);
+});
+
 test.each([
   'Bad file format reading the append only file a.aof: make a backup of your AOF file, then use ./redis-check-aof',
   'This master cannot reach enough members of its durable group, and serves no data until they are back.',

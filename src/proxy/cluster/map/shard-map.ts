@@ -23,6 +23,8 @@ const HURRIED_POLL_MS = 15;
 const HURRY_MS = 1000;
 /** A view that lacks most of the known nodes counts only when no better one has come for this long. */
 const SHRINKING_MS = 3000;
+/** The nodes of a new cluster may have slots before they know each other. */
+const MEETING_MS = 5000;
 
 /** A node in the latest view. */
 export interface ClusterNode {
@@ -56,8 +58,8 @@ export class ShardMap {
   private turn = 0;
   private polledAtMs = -Infinity;
   private lastWarning = '';
-  /** The addresses at which another cluster was reported in the log. */
-  private readonly strangers = new Set<string>();
+  /** The addresses at which another cluster answers, and when to say so in the log; Infinity after that. */
+  private readonly strangers = new Map<string, number>();
 
   /** @param onChange called when an answer of this map or of one of its shards may have changed */
   constructor(
@@ -229,6 +231,7 @@ export class ShardMap {
     this.problem = 'The slot has no owner.';
     if (isAlone || myself === undefined) return;
     if (!this.isOwnCluster(members)) return this.onOtherCluster(source, myself, members);
+    this.strangers.delete(formatAddress(source));
     this.answeredAtMs = this.nowMs;
     const answer = members
       .map(({ id, address, masterId, configEpoch, flags, slots }) =>
@@ -271,8 +274,9 @@ export class ShardMap {
     if (shard !== undefined) shard.hasLeft = myself.slots.length > 0;
     this.review(false);
     const name = formatAddress(source);
-    if (this.strangers.has(name)) return;
-    this.strangers.add(name);
+    const dueMs = this.strangers.get(name) ?? this.nowMs + MEETING_MS;
+    this.strangers.set(name, this.nowMs < dueMs ? dueMs : Infinity);
+    if (this.nowMs < dueMs) return;
     this.context.log.warning(
       `${name} belongs to another cluster, and gets no commands. If that cluster replaces the former one, restart the proxy.`,
     );

@@ -272,6 +272,17 @@ describe('another cluster at the address of a node', () => {
     expect(client.call('SET a 1')).toBe('OK');
   });
 
+  it('is reported only when it lasts, because the nodes of a new cluster look the same', () => {
+    const cluster = new ProxiedCluster({ replicas: 0 });
+    const reports = () => cluster.logLines.filter((line) => line.includes('belongs to another cluster'));
+    for (const name of ['m2', 'm3']) cluster.world.kill(name);
+    replaceFirst(cluster);
+    cluster.world.advance(4500);
+    expect(reports()).toEqual([]);
+    cluster.world.advance(20_000);
+    expect(reports()).toHaveLength(1);
+  });
+
   it('gets no command on a new link while the first connection still reaches the own node', () => {
     const addressMap = (address: HostAndPort): HostAndPort => ({ ...address, host: `at-${address.host}` });
     const cluster = new ProxiedCluster({ replicas: 0, settings: { maxWaitMs: 1000, addressMap } });
