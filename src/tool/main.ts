@@ -3,6 +3,7 @@ import { programArguments } from '../platform/node/arguments.js';
 import { createNodePlatform } from '../platform/node/index.js';
 import { whyNoServers } from '../platform/node/runtime.js';
 import { createNodeTerminal } from '../platform/node/terminal.js';
+import { systemErrorText } from '../platform/system-errors.js';
 import { runVedette } from './program.js';
 
 /** The commands that start servers, which some runtimes cannot run. */
@@ -12,8 +13,15 @@ const SERVER_COMMANDS = ['serve', 'up', 'compare'];
 export async function main(): Promise<void> {
   const args = programArguments();
   const platform = createNodePlatform();
-  const terminal = createNodeTerminal();
-  const refusal = SERVER_COMMANDS.includes(args[0]) ? whyNoServers() : null;
+  const runsServers = SERVER_COMMANDS.includes(args[0]);
+  const losses = new Set<string>();
+  const terminal = createNodeTerminal((error) => {
+    // A reader may have enough, as `head` does. The output of servers is only a log.
+    if (error.code !== 'EPIPE' && !runsServers) losses.add(systemErrorText(error));
+  });
+  const refusal = runsServers ? whyNoServers() : null;
   if (refusal !== null) terminal.writeError(`${refusal}\n`);
-  platform.processes.exit(refusal === null ? await runVedette(platform, terminal, args) : 1);
+  const status = refusal === null ? await runVedette(platform, terminal, args) : 1;
+  for (const loss of losses) terminal.writeError(`The output is incomplete: ${loss}\n`);
+  platform.processes.exit(status === 0 && losses.size > 0 ? 1 : status);
 }

@@ -9,9 +9,11 @@ const STDIN = 0;
 const STDOUT = 1;
 const STDERR = 2;
 
-/** @param onReaderGone called when standard output was closed by its reader; later output is dropped */
-export function createNodeTerminal(onReaderGone: () => void = () => undefined): Terminal {
-  return new NodeTerminal(onReaderGone);
+type LossListener = (error: NodeJS.ErrnoException) => void;
+
+/** @param onOutputLost called when standard output takes no bytes, because its reader has closed it or its disk is full */
+export function createNodeTerminal(onOutputLost: LossListener = () => undefined): Terminal {
+  return new NodeTerminal(onOutputLost);
 }
 
 class NodeTerminal implements Terminal {
@@ -19,10 +21,11 @@ class NodeTerminal implements Terminal {
   readonly isInputTerminal = isatty(STDIN);
   readonly isOutputTerminal = isatty(STDOUT);
 
-  constructor(private readonly onReaderGone: () => void) {}
+  constructor(private readonly onOutputLost: LossListener) {}
 
   write(bytes: string): void {
-    if (!writeAll(STDOUT, bytes)) this.onReaderGone();
+    const error = writeAll(STDOUT, bytes);
+    if (error !== null) this.onOutputLost(error);
   }
 
   writeError(bytes: string): void {
@@ -67,9 +70,9 @@ class NodeTerminal implements Terminal {
 
 /**
  * Writes synchronously, so that no output is lost when the process exits right afterwards.
- * @returns false if the reader has closed the stream
+ * @returns the error with which the stream has refused the bytes, or null
  */
-function writeAll(descriptor: typeof STDOUT | typeof STDERR, bytes: string): boolean {
+function writeAll(descriptor: typeof STDOUT | typeof STDERR, bytes: string): NodeJS.ErrnoException | null {
   const buffer = Buffer.from(bytes, 'latin1');
   let written = 0;
   while (written < buffer.length) {
@@ -77,9 +80,10 @@ function writeAll(descriptor: typeof STDOUT | typeof STDERR, bytes: string): boo
       written += writeSync(descriptor, buffer, written);
     } catch (error) {
       // EAGAIN: another process that shares the pipe has made it non-blocking, and the reader is slow.
-      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') return false;
+      const refusal = error as NodeJS.ErrnoException;
+      if (refusal.code !== 'EAGAIN') return refusal;
       blockingSleep(1);
     }
   }
-  return true;
+  return null;
 }
