@@ -203,7 +203,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     let refusal: ReplyError | null = null;
     first.forEach((args, index) => {
       this.link.send(args, (reply) => {
-        if (reply instanceof ReplyError) {
+        if (reply instanceof ReplyError && args[0] !== 'CLIENT') {
           // The PING behind an optional login shows whether the server needs one.
           if (args[0] === 'AUTH' && this.options.isOptional) refusal = reply;
           else if (args[0] !== 'PING') return this.close(reply);
@@ -221,12 +221,14 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
   }
 }
 
-function setupCommands({ username, password, isOptional, database = 0 }: ConnectionOptions): string[][] {
+function setupCommands(options: ConnectionOptions): string[][] {
+  const { username, password, isOptional, clientName, database = 0 } = options;
   const first: string[][] = [];
   if (password !== undefined) {
     first.push(username === undefined ? ['AUTH', password] : ['AUTH', username, password]);
     if (isOptional) first.push(['PING']);
   }
+  if (clientName !== undefined) first.push(['CLIENT', 'SETNAME', clientName]);
   if (database !== 0) first.push(['SELECT', String(database)]);
   return first;
 }

@@ -15,6 +15,8 @@ export interface Credentials {
   readonly formerPassword?: string;
   /** A server that serves this client without a login may refuse the login. */
   readonly isOptional?: true;
+  /** For CLIENT SETNAME. A user that may not set it is served without a name. */
+  readonly clientName?: string;
 }
 
 export const passwordOption: OptionReader<Password> = {
@@ -54,10 +56,12 @@ export function credentialsFromText(
   };
 }
 
-/** The same login with `isOptional`. A spread would freeze its passwords. */
-export function optionalLogin(credentials: Credentials): Credentials {
-  return Object.defineProperties<Credentials>(
-    { isOptional: true },
-    Object.getOwnPropertyDescriptors(credentials),
-  );
+/** The same login with further fields. A spread would freeze its passwords. */
+export function loginWith(credentials: Credentials, further: Credentials): Credentials {
+  return Object.defineProperties<Credentials>({ ...further }, Object.getOwnPropertyDescriptors(credentials));
+}
+
+/** @param name as text */
+export function namedLogin(credentials: Credentials, name: string | undefined): Credentials {
+  return name === undefined ? credentials : loginWith(credentials, { clientName: bytesFromText(name) });
 }

@@ -12,11 +12,11 @@ import type { Timer } from '../platform/platform.js';
 import { addressTranslation, formatAddress, type AddressMap, type HostAndPort } from './address.js';
 import { FailureFilter } from './failure-filter.js';
 import type { ClientConnection, ClientPlatform } from './connection.js';
-import type { Credentials } from './credentials.js';
+import { namedLogin, type Credentials } from './credentials.js';
 import { ClientError, reasonForNoAnswer, stoppedError } from './errors.js';
 import { checkMaster } from './master-check.js';
 import { MasterWatch, type LivenessPing } from './master-watch.js';
-import { milliseconds, type OptionReaders, yesOrNo } from './options.js';
+import { milliseconds, type OptionReaders, text, yesOrNo } from './options.js';
 import { tls, type TlsOptions } from './tls-options.js';
 import { Waiters } from './waiters.js';
 
@@ -40,6 +40,8 @@ export interface DiscoveryOptions {
   readonly tls?: TlsOptions | boolean;
   /** A server or sentinel that needs no login may refuse the given one; false when absent. */
   readonly optionalLogin?: boolean;
+  /** The name in CLIENT LIST of the connections that check and watch masters. */
+  readonly clientName?: string;
 }
 
 /** Validates and converts the options. */
@@ -50,6 +52,7 @@ export const DISCOVERY_OPTIONS: OptionReaders<DiscoveryOptions> = {
       typeof given === 'function' || typeof given === 'object' ? (given as AddressMap) : undefined,
   },
   optionalLogin: yesOrNo,
+  clientName: text,
   masterTimeoutMs: milliseconds,
   pollIntervalMs: milliseconds,
   retryDelayMs: milliseconds,
@@ -141,13 +144,15 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
   private round: Round | null = null;
   private poll: Timer | null = null;
   private retry: Timer | null = null;
+  private readonly masterCredentials: Credentials;
 
   protected constructor(
     private readonly platform: ClientPlatform,
-    private readonly masterCredentials: Credentials,
+    masterCredentials: Credentials,
     options: DiscoveryOptions,
   ) {
     super();
+    this.masterCredentials = namedLogin(masterCredentials, options.clientName);
     this.pollIntervalMs = options.pollIntervalMs ?? 1000;
     this.retryDelayMs = options.retryDelayMs ?? 200;
     this.masterTimeoutMs = options.masterTimeoutMs ?? 1000;

@@ -107,6 +107,7 @@ function groupMaster(servers: Servers, source: Source, name: string): Pick<Maste
     sentinelUsername: text(sentinelCredentials.username),
     sentinelPassword: password(sentinelCredentials),
     optionalLogin: true,
+    clientName: text(serverCredentials.clientName),
   });
   discovery.start();
   const read = async (): Promise<ServerState[]> => {

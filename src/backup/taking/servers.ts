@@ -1,7 +1,7 @@
 /** The connections over which a backup asks servers about their state. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';
-import { optionalLogin, type Credentials } from '../../client/credentials.js';
+import { loginWith, type Credentials } from '../../client/credentials.js';
 import { KeptConnection } from '../../client/kept-connection.js';
 import { QueryPool } from '../../client/query-pool.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
@@ -17,7 +17,13 @@ export type Words = readonly string[];
 
 export class Servers {
   private readonly connections = new QueryPool(
-    (address) => new KeptConnection(this.platform, address, optionalLogin(this.credentials), this.timeoutMs),
+    (address) =>
+      new KeptConnection(
+        this.platform,
+        address,
+        loginWith(this.credentials, { isOptional: true }),
+        this.timeoutMs,
+      ),
   );
   private isClosed = false;
 

@@ -13,6 +13,7 @@ export interface BackupFlags extends ServerFlags {
   readonly keep?: number;
   readonly snapshotEvery?: number;
   readonly bufferMb: number;
+  readonly clientName?: string;
   readonly json?: true;
 }
 
@@ -31,6 +32,7 @@ export function addBackupCommand(
     .option('--keep <duration>', 'delete what older moments need; 7d with --follow', parseDuration)
     .option('--snapshot-every <duration>', 'the time between snapshots of --follow; 6h', parseDuration)
     .option('--buffer-mb <number>', 'memory for writes while the storage fails', countFrom(1), 128)
+    .option('--client-name <name>', 'the name of its connections in CLIENT LIST')
     .option('--json', 'print JSON, one object a line');
   addServerOptions(backupCommand).action(async (_member: unknown, flags: BackupFlags, command: Command) => {
     if (flags.snapshotEvery !== undefined && flags.follow === undefined)

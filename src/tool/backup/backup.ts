@@ -8,6 +8,7 @@ import { formatMoment, keysOf, MID_RESTORE_TEXT } from '../../backup/listing/ove
 import { openPlace, type Place } from '../../backup/place.js';
 import { findMasters, type Masters } from '../../backup/taking/masters.js';
 import { takeBackup } from '../../backup/taking/take-backup.js';
+import { namedLogin } from '../../client/credentials.js';
 import { counted, formatBytes, formatDuration, listed } from '../../monitoring/format.js';
 import { machineName } from '../../platform/node/machine.js';
 import { withStorage } from '../../platform/node/storage/index.js';
@@ -52,7 +53,8 @@ export async function backup(
   try {
     const place = await openPlace(withStorage(platform), flags.to, ending.signal);
     const timeoutMs = isPatient ? PATIENT_TIMEOUT_MS : servers.timeoutMs;
-    masters = await findMasters(machine, { ...servers, timeoutMs }, machineName());
+    const serverCredentials = namedLogin(servers.serverCredentials, flags.clientName);
+    masters = await findMasters(machine, { ...servers, serverCredentials, timeoutMs }, machineName());
     const run = { machine, masters, place, screen, flags, signal: ending.signal };
     if (!flags.follow) return await once(run);
     await follow(run);

@@ -11,6 +11,7 @@ import type { Logger } from '../../log/logger.js';
 import type { BackupReport } from '../../monitoring/model/backup.js';
 import type { Timer } from '../../platform/platform.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
+import { OBSERVER_NAME } from '../../resp/observers.js';
 import { backupDuty } from '../../serve/decisions/backup-duty.js';
 import { ServeError } from '../../serve/errors.js';
 import { Lasting } from '../../serve/keepers/lasting.js';
@@ -114,6 +115,7 @@ export class MemberBackup {
       to: report.place,
       keep: backupKeep === undefined ? undefined : `${backupKeep / 1000}s`,
       'buffer-mb': String(BUFFER_MB),
+      'client-name': OBSERVER_NAME,
       'password-file': passwordFile,
       cert,
       'cert-key': certKey,

@@ -1,9 +1,12 @@
 /** `vedette serve --backup` with real members. */
+import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Status } from '../../../src/monitoring/model/status.js';
 import { freeMemberPort } from '../../support/ports.js';
+import { OUR_CLI } from '../../support/running-server.js';
 import { ServedMembers } from '../../support/served-members.mjs';
 
 const ALL = [1, 2, 3];
@@ -30,6 +33,11 @@ test('one member follows, and another one goes on when it is killed', { timeout:
       { timeout: 120_000, interval: 500 },
     );
   await untilCurrent(3);
+  for (const number of ALL) {
+    const server = ['-h', group.hostOf(number), '-p', String(group.port + 10_000), '-a', 'secret'];
+    const { stdout } = await promisify(execFile)(OUR_CLI, [...server, 'INFO', 'clients']);
+    expect(stdout, 'only this question is an application').toContain('application_clients:1\r');
+  }
   const victim = ALL.find((number) => group.members.get(number)?.log.includes('is restorable')) ?? 0;
   const survivor = victim === 3 ? 2 : 3;
   await group.stop(victim, 'SIGKILL');
