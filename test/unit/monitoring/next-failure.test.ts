@@ -114,6 +114,18 @@ test.each([
   expect(flat(status)).not.toMatch(/replica-priority|no link/);
 });
 
+test('a former master whose server is loading is not to be restarted', async () => {
+  const directives = ['key-load-delay 100000', 'loading-process-events-interval-bytes 1024'];
+  const world = formed({ ...THREE, directives });
+  call(world, 'a', 'EVAL', "for i = 1, 1000 do redis.call('SET', i, i) end", '0');
+  world.advance(1500);
+  world.killPart('a', 'server');
+  world.advance(8000);
+  const status = await statusAt(world, 'c');
+  expect(status.causes).toMatchObject([{ title: 'A replica is loading its data', members: ['a'] }]);
+  expect(flat(status)).not.toMatch(/disagree|Restart/);
+});
+
 test('a trial that is older than a member does not ask for rights', async () => {
   const readings = withAnswers(await readingsAt(formed(), 'a'), ({ checks }) => {
     const own = new Map(checks.own);
