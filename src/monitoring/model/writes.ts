@@ -49,15 +49,22 @@ function memoryOutage(master: Server): string {
   const limit = formatBytes(numberIn(master.info, 'maxmemory') ?? 0);
   const hog = memoryHogOf(master);
   if (hog === null) return OUT_OF_MEMORY;
-  const user = hog === 'backlog' ? 'its backlog takes' : 'the buffers of its clients take';
-  return `${OUT_OF_MEMORY}: ${user} most of its maxmemory of ${limit}`;
+  return `${OUT_OF_MEMORY}: ${HOGS[hog].text} most of its maxmemory of ${limit}`;
 }
 
+const HOGS = {
+  backlog: { field: 'mem_replication_backlog', text: 'its backlog takes' },
+  clients: { field: 'mem_clients_normal', text: 'the buffers of its clients take' },
+  scripts: { field: 'used_memory_scripts_eval', text: 'its cached scripts take' },
+};
+type Hog = keyof typeof HOGS;
+
 /** The part of a server besides its data that takes most of `maxmemory`; null without one. */
-export function memoryHogOf({ info }: Server): 'backlog' | 'clients' | null {
+export function memoryHogOf({ info }: Server): Hog | null {
   const halfBytes = Math.max(LEAST_HOG_BYTES, (numberIn(info, 'maxmemory') || Infinity) / 2);
-  if ((numberIn(info, 'mem_replication_backlog') ?? 0) > halfBytes) return 'backlog';
-  return (numberIn(info, 'mem_clients_normal') ?? 0) > halfBytes ? 'clients' : null;
+  return (
+    (Object.keys(HOGS) as Hog[]).find((hog) => (numberIn(info, HOGS[hog].field) ?? 0) > halfBytes) ?? null
+  );
 }
 
 /** Null if the master has accepted a write, or if its INFO and its settings leave no reason for a refusal. */

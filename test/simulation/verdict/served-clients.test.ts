@@ -79,12 +79,19 @@ const MISTAKES: Record<string, { directives?: string[]; make: (group: Group) => 
     cause: /It has reached maxclients/,
   },
   'the operator has given the backlog all memory': {
+    directives: ['repl-backlog-follows-maxmemory no', 'repl-backlog-size 8mb', 'maxmemory 3mb'],
     make: (group) => {
-      group.ask('a', 6379, 'CONFIG', 'SET', 'repl-backlog-size', '8mb');
-      for (let count = 0; count < 20; count++) group.ask('a', 6379, 'SET', 'key', 'x'.repeat(200_000));
-      group.ask('a', 6379, 'CONFIG', 'SET', 'maxmemory', '3mb');
+      group.ask('a', 6379, 'EVAL', "for i = 1, 20 do redis.call('SET', 'key', ('x'):rep(200000)) end", '0');
     },
     cause: /its backlog takes most of its maxmemory/,
+  },
+  'a client has filled the memory with scripts': {
+    directives: ['maxmemory 3mb'],
+    make: (group) => {
+      for (let count = 0; count < 20; count++)
+        group.ask('a', 6379, 'SCRIPT', 'LOAD', `return ${count} --${'x'.repeat(200_000)}`);
+    },
+    cause: /its cached scripts take most of its maxmemory/,
   },
   'all members are dead': {
     make: ({ world }) => HOSTS.forEach((host) => world.kill(host)),

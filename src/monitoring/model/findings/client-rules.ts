@@ -27,6 +27,8 @@ export function relieve(master: Server, shell: Shell): Step[] | null {
       ];
     case 'clients':
       return [shell.at(master, 'CLIENT', 'LIST'), shell.set(master, 'maxmemory-clients', '25%')];
+    case 'scripts':
+      return [shell.at(master, 'SCRIPT', 'FLUSH')];
     case null:
       return [shell.at(master, 'INFO', 'memory'), shell.set(master, 'maxmemory', MORE)];
   }
