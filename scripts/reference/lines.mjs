@@ -106,7 +106,8 @@ export const LINES = {
     durable_state:
       '`leading`; `standing` (a candidate); `not-leading` (a master that may not serve); `following`; `apart` (a replica without its link)',
     min_replicas_to_acknowledge: 'the setting',
-    'durable_group durable_member': 'the ids of the group and of this server',
+    'durable_group durable_member':
+      'the ids of the group and of this server; empty until the server has loaded its files',
     'durable_term durable_history_term':
       'the latest term that the server has promised, and the term of its data',
     durable_history_offset: 'the offset of its data in that term',
