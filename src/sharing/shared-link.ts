@@ -2,7 +2,7 @@
  * Carries many virtual connections over one real one, so that the commands of many clients cross the kernel together. Both ends use
  * this class. docs/internals/proxy.md describes the protocol.
  */
-import type { Connection, ConnectionHandler, Timers } from '../platform/platform.js';
+import type { Connection, ConnectionHandler, Platform } from '../platform/platform.js';
 import { allocateBytes, copyBytes, withView } from '../resp/byte-ranges.js';
 import { FrameWriter } from './frame-writer.js';
 import { FrameReader, LAST_NUMBER, LONGEST_ADDRESS_BYTES, type FrameHandler } from './frames.js';
@@ -50,7 +50,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   /** The link writes nothing before {@link start}. @param memory counts the input of paused connections */
   constructor(
     readonly connection: Connection,
-    private readonly timers: Timers,
+    readonly platform: Pick<Platform, 'clock' | 'timers'>,
     readonly memory: MemoryAccount,
     private readonly owner: SharedLinkOwner,
   ) {
@@ -237,7 +237,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   private scheduleSettling(): void {
     if (this.isSettlingScheduled) return;
     this.isSettlingScheduled = true;
-    this.timers.endOfTurn(() => {
+    this.platform.timers.endOfTurn(() => {
       this.isSettlingScheduled = false;
       this.settle();
     });

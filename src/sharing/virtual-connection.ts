@@ -9,6 +9,9 @@ import { FIRST_WINDOW_BYTES, LARGEST_WINDOW_BYTES, LONGEST_DATA_BYTES } from './
 import { Inbox } from './inbox.js';
 import type { SharedLink } from './shared-link.js';
 
+/** A window waits in the kernel before the frames of other connections. So it grows only if half of it has arrived within this time. */
+const GROWTH_MS = 50;
+
 /** The handler until the owner has set its own. */
 const NO_OWNER: ConnectionHandler = {
   onConnect() {},
@@ -46,6 +49,7 @@ export class VirtualConnection implements Connection {
   /** The credit that the peer has, and the input that the owner has taken since the last credit. */
   private allowedBytes = FIRST_WINDOW_BYTES;
   private takenBytes = 0;
+  private firstTakenAtMs = 0;
   private isPaused = false;
   private inbox: Inbox | null = null;
 
@@ -212,6 +216,7 @@ export class VirtualConnection implements Connection {
   }
 
   private deliver(chunk: Buffer): void {
+    if (this.takenBytes === 0) this.firstTakenAtMs = this.link.platform.clock.monotonicMs();
     this.takenBytes += chunk.length;
     this.handler.onData(chunk);
     if (this.phase !== Phase.Open || 2 * this.takenBytes < this.windowBytes) return;
@@ -222,7 +227,11 @@ export class VirtualConnection implements Connection {
   /** A window grows when half of it is used up between two credits, because the sender would have to wait soon. */
   private returnCredit(): void {
     const { windowBytes, takenBytes } = this;
-    const mayGrow = 2 * takenBytes >= windowBytes && windowBytes < LARGEST_WINDOW_BYTES && !this.isPaused;
+    const mayGrow =
+      2 * takenBytes >= windowBytes &&
+      windowBytes < LARGEST_WINDOW_BYTES &&
+      !this.isPaused &&
+      this.link.platform.clock.monotonicMs() - this.firstTakenAtMs < GROWTH_MS;
     const grownBytes = mayGrow && this.link.reserveWindow(windowBytes) ? windowBytes : 0;
     this.windowBytes += grownBytes;
     this.allowedBytes += takenBytes + grownBytes;

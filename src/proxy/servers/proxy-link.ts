@@ -43,7 +43,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
     const { platform, memory } = context;
     this.name = platform.random.hex(NAME_DIGITS);
     this.connection = platform.network.connect(server.address, { writesDirectly: true }, this);
-    this.link = new SharedLink(this.connection, platform.timers, memory, this);
+    this.link = new SharedLink(this.connection, platform, memory, this);
   }
 
   get isClosed(): boolean {

@@ -133,7 +133,7 @@ export class SharedLinks {
         if (problem !== null) server.log.warning(`Closing the shared link of ${peer}: ${problem}`);
       },
     };
-    const link = new SharedLink(connection, server.platform.timers, this.memory, owner);
+    const link = new SharedLink(connection, server.platform, this.memory, owner);
     this.links.add(link);
     connection.handler = {
       onConnect: () => undefined,

@@ -1,6 +1,6 @@
 /** The frames of a shared link and its virtual connections, over pipes that take and deliver bytes as a test decides. */
 import { describe, expect, it } from 'vitest';
-import type { Connection, ConnectionHandler, Timers } from '../../../src/platform/platform.js';
+import type { Clock, Connection, ConnectionHandler, Timers } from '../../../src/platform/platform.js';
 import { SeededRandom } from '../../../src/platform/virtual/index.js';
 import { FIRST_WINDOW_BYTES, Frame, FrameReader, writeHeader } from '../../../src/sharing/frames.js';
 import { SharedLink } from '../../../src/sharing/shared-link.js';
@@ -62,10 +62,12 @@ class Pair {
   readonly accepted: Owner[] = [];
   readonly problems: (string | null)[] = [];
   readonly links: SharedLink[];
+  nowMs = 0;
   private readonly turnEnd: (() => void)[] = [];
 
   constructor() {
     const timers = { endOfTurn: (callback) => void this.turnEnd.push(callback) } as Timers;
+    const clock = { monotonicMs: () => this.nowMs } as Clock;
     const accept = (connection: Connection): void => {
       const owner = new Owner();
       owner.connection = connection;
@@ -74,7 +76,7 @@ class Pair {
     };
     this.links = this.pipes.map(
       (pipe, side) =>
-        new SharedLink(pipe as unknown as Connection, timers, this.memory, {
+        new SharedLink(pipe as unknown as Connection, { clock, timers }, this.memory, {
           onOutput: () => timers.endOfTurn(() => this.links[side].flush()),
           onOpened: side === 0 ? null : accept,
           onLinkClosed: (problem) => this.problems.push(problem),
@@ -112,6 +114,24 @@ describe('virtual connections', () => {
     expect(ends.map(([, far]) => String(far.received))).toEqual(ends.map(() => 'PING'));
     ends[19][0].connection.write(Buffer.from('PING'));
     expect(pair.pipes[0].writes - before).toBe(2);
+  });
+
+  it.each([
+    ['keep the first window on a slow network', 8, false],
+    ['get a larger window on a fast network', 0.1, true],
+  ])('%s', (_, turnMs, grows) => {
+    const pair = new Pair();
+    const [sender, receiver] = pair.open();
+    sender.connection.write(Buffer.alloc(20_000_000));
+    for (let turn = 0; turn < 300; turn++) {
+      pair.turn(8000);
+      pair.nowMs += turnMs;
+    }
+    const receivedBytes = receiver.received.length;
+    receiver.connection.pause();
+    pair.run();
+    expect(receivedBytes).toBeGreaterThan(2_000_000);
+    expect(20_000_000 - sender.connection.bufferedBytes - receivedBytes > FIRST_WINDOW_BYTES).toBe(grows);
   });
 
   it('hold one window for an owner that does not read, and the others go on', () => {
