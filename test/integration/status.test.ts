@@ -58,7 +58,14 @@ test('settings, passwords, the backlog and announced addresses', async () => {
   await finds(args, 'small-backlog', 0, /repl-backlog-size 1mb/);
   await finds(args, 'passwords-differ', 0, /masterauth PASSWORD/);
   expect(JSON.stringify(await statusOf(args))).not.toContain('secret');
-  await finds(args.slice(0, 2), 'no-access', 1, /requirepass/);
+  const { exit, findings } = await statusOf(args.slice(0, 2));
+  expect([exit, findings.find(({ code }) => code === 'no-access')]).toMatchObject([
+    1,
+    { reason: expect.stringContaining('--password') as string, commands: [] },
+  ]);
+  await replicas[1].call('CONFIG', 'SET', 'requirepass', 'odd');
+  await expect.poll(async () => JSON.stringify(await statusOf(args)), WAIT).toMatch(/SET requirepass/);
+  await replicas[1].call('CONFIG', 'SET', 'requirepass', 'secret');
   await replicas[1].call('CONFIG', 'SET', 'replica-announce-port', await freePort());
   await replicas[1].call('CLIENT', 'KILL', 'TYPE', 'master');
   await finds(args, 'unreachable-address', 0, /replica-announce-ip/);
