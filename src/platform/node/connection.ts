@@ -236,13 +236,19 @@ export class NodeConnection implements Connection {
     this.socket.setKeepAlive(seconds > 0, silenceBeforeProbes(seconds) * 1000);
   }
 
-  end(): void {
+  end(graceMs = 0): void {
     if (this.finished) return;
     this.finished = true;
     // Input is still read and dropped, because closing a socket with unread input resets the connection, and the peer
     // might lose the last reply.
-    this.socket.resume();
-    this.socket.destroySoon();
+    const { socket } = this;
+    socket.resume();
+    if (graceMs === 0) return socket.destroySoon();
+    socket.end(() => {
+      if (socket.destroyed) return;
+      const limit = setTimeout(() => socket.destroy(), graceMs);
+      socket.once('close', () => clearTimeout(limit));
+    });
   }
 
   destroy(): void {

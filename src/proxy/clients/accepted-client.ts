@@ -11,6 +11,8 @@ const KEEP_ALIVE_SECONDS = 300;
 /** A client that is closed against its will gets this time for its last replies, and more for each byte of them. */
 const LINGER_MS = 10_000;
 const SLOWEST_BYTES_PER_MS = 100;
+/** At a stop a client may send further commands before it has read its last replies and the end. */
+const STOP_GRACE_MS = 500;
 
 export abstract class AcceptedClient implements ConnectionHandler {
   readonly name: string;
@@ -95,7 +97,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
       const delayMs = LINGER_MS + Math.ceil(bufferedBytes / SLOWEST_BYTES_PER_MS);
       this.linger = this.context.platform.timers.after(delayMs, () => this.destroy());
     }
-    this.connection.end();
+    this.connection.end(this.isStopping ? STOP_GRACE_MS : 0);
   }
 
   /** Closes the connection at once, and drops the replies that the client has not taken. */
