@@ -118,8 +118,8 @@ export interface Connection {
    * Sends the buffered bytes, then closes both directions. After this call, as after `destroy` and `reset`, the owner
    * only gets `onClose`, and `write` does nothing.
    *
-   * @param graceMs the time for the peer to close its side too. A peer that writes to a closed socket gets a reset, and may lose
-   * the bytes that it has not read.
+   * @param graceMs the socket stays until the peer has closed its side too, or is silent for this time. A peer that writes to a
+   * closed socket gets a reset, and may lose the bytes that it has not read.
    */
   end(graceMs?: number): void;
   /** Closes at once and drops the buffered bytes. */

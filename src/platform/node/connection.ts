@@ -244,11 +244,7 @@ export class NodeConnection implements Connection {
     const { socket } = this;
     socket.resume();
     if (graceMs === 0) return socket.destroySoon();
-    socket.end(() => {
-      if (socket.destroyed) return;
-      const limit = setTimeout(() => socket.destroy(), graceMs);
-      socket.once('close', () => clearTimeout(limit));
-    });
+    socket.end(() => socket.setTimeout(graceMs, () => socket.destroy()));
   }
 
   destroy(): void {
