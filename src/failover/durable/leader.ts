@@ -71,6 +71,8 @@ export class Leader {
   #revision: number;
   /** The last record of this term that is committed. */
   #committed: GroupRecord | null = null;
+  /** A raised setting that too few replicas are there to record. It holds all the same, because the operator wants no write with fewer copies. */
+  #unrecordedAcknowledgements = 0;
   #gatheringSinceMs = Infinity;
   #unableSinceMs = Infinity;
   readonly #absentSinceMs = new Map<MemberId, number>();
@@ -245,9 +247,14 @@ export class Leader {
     if (!member.saves.hasSaved(this.#revision)) return;
     if (member.proposal === null) {
       const next = this.#nextRecord(step, present);
-      if (next === null) return;
-      this.#revision = member.propose(next, step.facts.offset);
+      const isHeldBack = next !== null && !this.#mayPropose(next, present);
+      const unrecorded =
+        isHeldBack && next.acknowledgements > this.#record.acknowledgements ? next.acknowledgements : 0;
+      if (next !== null && !isHeldBack) this.#revision = member.propose(next, step.facts.offset);
+      else if (unrecorded !== this.#unrecordedAcknowledgements) this.#unrecordedAcknowledgements = unrecorded;
+      else return;
     } else {
+      this.#unrecordedAcknowledgements = 0;
       this.#record = member.record = member.proposal;
       member.proposal = null;
       this.#recordOffset = Infinity;
@@ -261,12 +268,13 @@ export class Leader {
     const { proposal, formerIds } = this.member;
     const record = this.#record;
     const proposed = proposal === null ? null : { ...record, away: proposal.away };
-    this.requirements = [...new Set([record, this.#committed, proposed])].flatMap((each) =>
+    const acknowledgements = this.#unrecordedAcknowledgements;
+    const raised = acknowledgements === 0 ? null : { ...record, acknowledgements };
+    this.requirements = [...new Set([record, this.#committed, proposed, raised])].flatMap((each) =>
       each === null ? [] : requirementsOf(each, formerIds),
     );
   }
 
-  /** A change that the present replicas cannot commit would block all later changes. */
   #nextRecord(step: Step, present: readonly ReplicaLink[]): GroupRecord | null {
     const record = this.#record;
     const facts = this.#membershipFacts(step, present);
@@ -275,10 +283,14 @@ export class Leader {
     if (!this.#isCommitted)
       return couldCommit || record === this.firstRecord ? null : revertedRecord(record, facts);
     if (record.former !== null) return nextRecord(record, facts);
-    const next = couldCommit && !this.#isGathering(step, facts) ? nextRecord(record, facts) : null;
-    // A new setting takes effect in any case, because the operator wants no write with fewer copies.
-    if (next?.acknowledgements !== record.acknowledgements) return next;
-    return hasQuorum(next, next, confirmations) ? next : null;
+    return couldCommit && !this.#isGathering(step, facts) ? nextRecord(record, facts) : null;
+  }
+
+  /** A change that the present replicas cannot commit would block all later changes, and no later master could take it back. */
+  #mayPropose(next: GroupRecord, present: readonly ReplicaLink[]): boolean {
+    const { former, acknowledgements } = this.#record;
+    if (former !== null || next.acknowledgements < acknowledgements) return true;
+    return hasQuorum(next, next, this.#confirmations(this.#withWitness(present)));
   }
 
   #isGathering({ nowMs }: Step, { replicas, witness, listedCount }: MembershipFacts): boolean {
