@@ -13,6 +13,10 @@ export interface SnapshotLoadContext {
   readonly detachReplicas: () => void;
 }
 
+/** Why no snapshot is loaded once the final work of a shutdown has begun: the files would not be those of the dataset. */
+export const SHUTTING_DOWN =
+  'MASTER <-> REPLICA sync: The snapshot is not loaded, because this server shuts down';
+
 /** A second dataset, into which a snapshot is loaded while it arrives. */
 export class DatasetAside {
   readonly loader: KeyspaceLoader;

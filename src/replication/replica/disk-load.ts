@@ -19,6 +19,7 @@ import {
   discardDataset,
   announceDataset,
   DatasetAside,
+  SHUTTING_DOWN,
   type SnapshotLoadContext,
 } from './dataset-replacement.js';
 
@@ -140,6 +141,10 @@ export class DiskLoad implements SnapshotLoad {
 
   private load(file: TemporaryFile): void {
     const { server, persistence } = this.context;
+    if (server.shutdown.isFinishing) {
+      this.abandon();
+      return this.listener.onFailed(SHUTTING_DOWN);
+    }
     this.state = 'loading';
     discardDataset(this.context);
     server.log.notice('MASTER <-> REPLICA sync: Loading DB in memory');

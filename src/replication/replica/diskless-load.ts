@@ -7,7 +7,12 @@ import type { KeyspaceLoader } from '../../persistence/loading/keyspace-loader.j
 import { RdbError } from '../../rdb/errors.js';
 import type { Timer } from '../../platform/platform.js';
 import type { AnnouncedPayload, SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';
-import { announceDataset, DatasetAside, type SnapshotLoadContext } from './dataset-replacement.js';
+import {
+  announceDataset,
+  DatasetAside,
+  SHUTTING_DOWN,
+  type SnapshotLoadContext,
+} from './dataset-replacement.js';
 
 export class DisklessLoad implements SnapshotLoad {
   private readonly aside: DatasetAside;
@@ -88,6 +93,11 @@ export class DisklessLoad implements SnapshotLoad {
   private install(): void {
     const { context, loader } = this;
     const { server, persistence } = context;
+    if (server.shutdown.isFinishing) {
+      this.stop();
+      this.aside.discard();
+      return this.listener.onFailed(SHUTTING_DOWN);
+    }
     const problem = persistence.snapshots.takeFunctions(loader.facts.functions);
     if (problem !== null) return this.fail({ offset: loader.reader.offset, reason: problem });
     this.stop();
