@@ -75,6 +75,9 @@ const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
   ['replication', '26', 'a replica executed writes after its final snapshot, while it saved its group file'],
   ['replication', '900645', 'a replaced member stayed beside its successor, and later masters waited for it'],
   ['cluster', '1500020', 'a master deleted the keys of a lost slot during the last fsync of its shutdown'],
+  ['replication', '93100111', 'a replica discarded its dataset for a snapshot after its final save'],
+  ['sentinel', '93000236', 'a later master inherited a raised setting that the group could never commit'],
+  ['cluster', '93200196', 'a master stood aside for the older data of a group that it had left itself'],
 ];
 
 const WITH_PROXY = 'random,proxy,hand-overs';

@@ -495,7 +495,8 @@ export class GroupMachine {
     const hasOtherData =
       other !== null && (hasFormed(other) || (step.facts.isEmpty && !hasLedAlone(replica)));
     // The operator has chosen this server's data, for example over those of a replica that has missed the end of its group.
-    const isChosen = 'isForced' in this.#role && this.#role.isForced && !step.facts.isEmpty;
+    const isForced = 'isForced' in this.#role && this.#role.isForced;
+    const isChosen = (isForced || member.hasLeftAhead(replica)) && !step.facts.isEmpty;
     if (hasOtherData && !isChosen && (own === null || !hasFormed(own))) {
       this.#standAside(step);
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
@@ -519,7 +520,7 @@ export class GroupMachine {
       step.actions.push({ do: 'log', level: 'warning', text });
     }
     this.#endCandidacy(step);
-    if (this.member.record !== null) this.member.leaveGroup();
+    if (this.member.record !== null) this.member.leaveGroup(step.facts);
     this.#becomeDeposed(step, STAND_ASIDE_MS);
   }
 
@@ -553,7 +554,7 @@ export class GroupMachine {
     this.follower.refusal = null;
     this.#hasMetGroup = false;
     this.follower.noteNewMaster();
-    if (this.member.record !== null) this.member.leaveGroup();
+    if (this.member.record !== null) this.member.leaveGroup(step.facts);
     else if (this.member.promised.number > 0) this.member.forgetGroup();
     // A master begins a new group, unless it becomes a replica in this turn.
     if (this.#isEnabled && step.facts.master === null) this.#becomeDeposed(step, 1);
