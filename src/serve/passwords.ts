@@ -31,6 +31,7 @@ export class Passwords {
     MemberName,
     { readonly hashes: readonly string[]; readonly heardAtMs: number }
   >();
+  private hashByPassword: ReadonlyMap<string, string> = new Map();
   private formerOwnHashes: readonly string[];
   /** The passwords that this member has had while they were in use, by their hash and version. */
   private readonly onceOwn = new Set<string>();
@@ -47,8 +48,14 @@ export class Passwords {
     this.lasting = new Lasting(platform.clock);
   }
 
+  /** A member needs them several times at each look, so they are computed only for new passwords. */
   get ownHashes(): string[] {
-    return this.settings.passwords().map((password) => passwordHash(this.platform.hash, password));
+    const known = this.hashByPassword;
+    const passwords = this.settings.passwords();
+    const hashes = passwords.map((each) => known.get(each) ?? passwordHash(this.platform.hash, each));
+    if (known.size !== passwords.length || passwords.some((each) => !known.has(each)))
+      this.hashByPassword = new Map(passwords.map((each, index) => [each, hashes[index]]));
+    return hashes;
   }
 
   get acceptedHashes(): string[] {
