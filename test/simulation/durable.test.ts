@@ -78,6 +78,11 @@ const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
   ['replication', '93100111', 'a replica discarded its dataset for a snapshot after its final save'],
   ['sentinel', '93000236', 'a later master inherited a raised setting that the group could never commit'],
   ['cluster', '93200196', 'a master stood aside for the older data of a group that it had left itself'],
+  [
+    'replication',
+    '95100115',
+    'a replica forgot in a restart where the master was that did not know its own host',
+  ],
 ];
 
 const WITH_PROXY = 'random,proxy,hand-overs';

@@ -47,18 +47,6 @@ export function addressesOf(
   return [...addresses.values()];
 }
 
-/** A master that has died before it learned its own host is recorded with the host at which its replica has reached it. */
-export function withMasterHost(record: GroupRecord, host: string): GroupRecord {
-  const complete = (members: readonly GroupMember[]): GroupMember[] =>
-    members.map((each) => (each.id === record.master && each.host === '' ? { ...each, host } : each));
-  const { members, former } = record;
-  return {
-    ...record,
-    members: complete(members),
-    former: former && { ...former, members: complete(former.members) },
-  };
-}
-
 /**
  * The local addresses of these members. Such an address can also lead to a server of another group, which must not be
  * asked for a promise.

@@ -12,7 +12,7 @@ import {
   masterBehind,
   type FollowingRefusal,
 } from './following.js';
-import type { GroupRecord } from './group-record.js';
+import type { GroupMember, GroupRecord } from './group-record.js';
 import { compareHistories } from './history.js';
 import type { MemberState } from './member-state.js';
 import { isFormed } from './quorum.js';
@@ -145,7 +145,24 @@ export class Follower {
     return compareHistories(member.history(facts), master.history) >= 0;
   }
 
+  /** A master learns its own host only from a replica. If it dies before its next record, no other server could tell its successor. */
+  withMasterHost(record: GroupRecord, { master: upstream }: ServerFacts): GroupRecord {
+    const lacksHost = ({ id, host }: GroupMember): boolean => id === record.master && host === '';
+    if (upstream === null || this.masterId !== record.master || !record.members.some(lacksHost))
+      return record;
+    const complete = (members: readonly GroupMember[]): GroupMember[] =>
+      members.map((each) => (lacksHost(each) ? { ...each, host: upstream.host } : each));
+    const { members, former } = record;
+    return {
+      ...record,
+      members: complete(members),
+      former: former && { ...former, members: complete(former.members) },
+    };
+  }
+
   advance(step: Step): void {
+    const { record } = this.member;
+    if (record !== null) this.member.amend(this.withMasterHost(record, step.facts));
     if (this.#isCaughtUp(step.facts)) this.member.noteWhole();
     if (step.facts.isLinkUp && this.#isOutOfDate(step.facts)) this.#reconnect(step);
   }

@@ -5,7 +5,6 @@
  * A server leads only after it has won an election (candidacy.ts), or when it begins a new group. That holds whether an
  * operator, a sentinel or the cluster has ordered the promotion, or its own timer (lookout.ts).
  */
-import { withMasterHost } from './addresses.js';
 import type { DissolvedGroup, GroupAnswer } from './answer.js';
 import { Candidacy, type Defeat, type Victory } from './candidacy.js';
 import { foundingRecord, successorRecord } from './first-record.js';
@@ -338,8 +337,7 @@ export class GroupMachine {
       // The other candidate is outbid. If this server still left it time, both would wait for each other for ever.
       this.lookout.promisedAtMs = -Infinity;
       this.lookout.lookAtMs = Infinity;
-      const upstream = this.follower.masterId === outcome.record.master ? step.facts.master : null;
-      const record = upstream === null ? outcome.record : withMasterHost(outcome.record, upstream.host);
+      const record = this.follower.withMasterHost(outcome.record, step.facts);
       this.#setRole(step, { kind: 'elected', victory: { ...outcome, record }, isForced: false });
       if (step.facts.master === null) this.#lead(step);
       else if (candidacy.cause === 'leaderless') step.actions.push({ do: 'promote' });

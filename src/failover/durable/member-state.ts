@@ -227,6 +227,13 @@ export class MemberState {
     return (this.#recordRevision = this.saves.noteChange());
   }
 
+  /** Takes the present record with better addresses. */
+  amend(record: GroupRecord): void {
+    if (record === this.record) return;
+    this.record = record;
+    this.saves.noteChange();
+  }
+
   /** A server that is back in the group that it has left votes for its former id, once it knows all that this id knew. */
   resumeVote(record: GroupRecord): void {
     const left = this.#left;
