@@ -12,14 +12,15 @@ const POLYNOMIAL = 0x1021;
 export const SLOT_COUNT = 16384;
 const SLOT_MASK = SLOT_COUNT - 1;
 
+/** Entry `256 * n + byte` is the CRC of this byte and `n` zeros. So four bytes take one step, whose lookups do not wait for each other. */
 const TABLE = crcTable();
 
 function crcTable(): Uint16Array {
-  const table = new Uint16Array(256);
-  for (let byte = 0; byte < 256; byte++) {
-    let crc = byte << 8;
+  const table = new Uint16Array(4 * 256);
+  for (let index = 0; index < table.length; index++) {
+    let crc = index < 256 ? index << 8 : table[index - 256];
     for (let bit = 0; bit < 8; bit++) crc = (crc & 0x8000) === 0 ? crc << 1 : (crc << 1) ^ POLYNOMIAL;
-    table[byte] = crc & 0xffff;
+    table[index] = crc & 0xffff;
   }
   return table;
 }
@@ -31,22 +32,21 @@ export function keySlot(key: string): number {
 
 /** As {@link keySlot}, for a key that lies in a buffer. */
 export function slotOfRange(bytes: Buffer, start: number, end: number): number {
-  let crc = 0;
-  let tagCrc = 0;
-  /** The position after the first `{`; -1 before it, and `end` after an empty tag. */
-  let tagStart = -1;
-  for (let i = start; i < end; i++) {
-    const byte = bytes[i];
-    crc = nextCrc(crc, byte);
-    if (tagStart === -1) {
-      if (byte === OPENING_BRACE) tagStart = i + 1;
-    } else if (byte !== CLOSING_BRACE) tagCrc = nextCrc(tagCrc, byte);
-    else if (i > tagStart) return tagCrc & SLOT_MASK;
-    else tagStart = end;
-  }
-  return crc & SLOT_MASK;
+  let opening = start;
+  while (opening < end && bytes[opening] !== OPENING_BRACE) opening++;
+  let closing = opening + 1;
+  while (closing < end && bytes[closing] !== CLOSING_BRACE) closing++;
+  const hasTag = closing < end && closing > opening + 1;
+  return (hasTag ? crcOf(bytes, opening + 1, closing) : crcOf(bytes, start, end)) & SLOT_MASK;
 }
 
-function nextCrc(crc: number, byte: number): number {
-  return ((crc << 8) & 0xffff) ^ TABLE[((crc >> 8) ^ byte) & 0xff];
+function crcOf(bytes: Buffer, start: number, end: number): number {
+  let crc = 0;
+  let at = start;
+  for (; at + 4 <= end; at += 4) {
+    const carried = TABLE[768 + ((crc >> 8) ^ bytes[at])] ^ TABLE[512 + ((crc & 0xff) ^ bytes[at + 1])];
+    crc = carried ^ TABLE[256 + bytes[at + 2]] ^ TABLE[bytes[at + 3]];
+  }
+  for (; at < end; at++) crc = ((crc << 8) & 0xffff) ^ TABLE[(crc >> 8) ^ bytes[at]];
+  return crc;
 }
