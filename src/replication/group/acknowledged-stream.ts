@@ -59,8 +59,6 @@ const NO_GROUP: AcknowledgingGroup = {
   requirements: [],
 };
 
-/** A lease is renewed in advance when this part of it has passed. */
-const RENEWAL_SHARE = 0.5;
 /** The time between two requests while none is answered. */
 const REQUEST_INTERVAL_MS = 50;
 
@@ -135,7 +133,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   /** A reply that depends on the dataset waits, or is sent under the lease. */
   noteNeed(): void {
     this.timer ??= this.server.platform.timers.after(this.timeoutMs, () => this.dropLate());
-    if (this.leaseAgeMs >= this.lease.usableMs * RENEWAL_SHARE) this.requestConfirmation();
+    if (this.leaseAgeMs >= this.lease.renewalMs) this.requestConfirmation();
   }
 
   /**
@@ -181,7 +179,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
       this.leadingSinceMs = Math.min(this.leadingSinceMs, this.nowMs);
       const reachedOffset = Math.min(members.reachedOffset, stream.offset, group.limitOffset);
       this.reachedOffset = Math.max(this.reachedOffset, reachedOffset);
-      lease.noteReached(this.reachedOffset);
+      lease.noteReached(this.reachedOffset, this.nowMs);
     } else {
       lease.end();
       this.requestedMs = -Infinity;

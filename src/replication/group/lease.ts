@@ -14,6 +14,9 @@ const DRIFT_MARGIN = 0.1;
 const SAMPLE_INTERVAL_MS = 10;
 /** Later samples are left out while so many wait for their acknowledgement. */
 const MOST_SAMPLES = 32;
+/** A renewal wakes all replicas, so it begins late: so many round trips and a margin before the end, but in the second half. */
+const RENEWAL_ROUND_TRIPS = 3;
+const RENEWAL_MARGIN_MS = 3;
 
 /** One moment on both clocks. The monotonic clock stands still while the machine is suspended; the wall clock may be set. */
 interface Moment {
@@ -33,9 +36,12 @@ export class Lease {
   private confirmed: Moment = NEVER;
   /** The master relies on a promise for so long. */
   readonly usableMs: number;
+  /** The age at which a lease that is in use should be renewed. */
+  renewalMs: number;
 
   constructor(lengthMs: number) {
     this.usableMs = lengthMs * (1 - DRIFT_MARGIN);
+    this.renewalMs = this.usableMs / 2;
   }
 
   /** Enough replicas have acknowledged bytes that were appended at this time of the monotonic clock, or later. */
@@ -56,10 +62,12 @@ export class Lease {
   }
 
   /** Enough replicas have acknowledged everything up to `offset`. */
-  noteReached(offset: number): void {
-    const { samples } = this;
+  noteReached(offset: number, nowMs: number): void {
+    const { samples, usableMs } = this;
     while (samples.length > 0 && samples.at(0).offset <= offset) {
       this.confirmed = samples.popFront() ?? this.confirmed;
+      const leadMs = RENEWAL_ROUND_TRIPS * (nowMs - this.confirmed.monotonicMs) + RENEWAL_MARGIN_MS;
+      this.renewalMs = usableMs - Math.min(leadMs, usableMs / 2);
     }
   }
 

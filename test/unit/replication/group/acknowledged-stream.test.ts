@@ -201,8 +201,8 @@ describe('a read', () => {
       world.advance(5);
     }
     const requests = (master.offset - offset) / '*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n'.length;
-    expect(requests).toBeGreaterThan(10);
-    expect(requests).toBeLessThan(40);
+    expect(requests).toBeGreaterThan(2000 / LEASE_MS);
+    expect(requests).toBeLessThan(12);
   });
 
   it('is not answered by a master that was cut off', () => {
