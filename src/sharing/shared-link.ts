@@ -31,10 +31,13 @@ export interface SharedLinkOwner {
 export class SharedLink implements ConnectionHandler, FrameHandler {
   readonly writer: FrameWriter;
   isClosed = false;
+  /** How many frames of data in a row were for the same connection as the one before. */
+  repeatedFrames = 0;
   private readonly reader = new FrameReader(this);
   private readonly connections = new Map<number, VirtualConnection>();
   private lastNumber = 0;
   private lastWriter = 0;
+  private lastReader = 0;
   private isFlushScheduled = false;
   /** The connections with credit whose output waits for the link, in the order of their turns. */
   private readonly rotation = new Set<VirtualConnection>();
@@ -147,6 +150,8 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   }
 
   onDataFrame(number: number, bytes: Buffer, start: number, end: number): void {
+    this.repeatedFrames = number === this.lastReader ? Math.min(this.repeatedFrames + 1, LAST_NUMBER) : 0;
+    this.lastReader = number;
     if (this.find(number)?.onDataFrame(bytes, start, end) === false)
       this.onInvalidFrame(`connection ${number} has sent more than its credit`);
   }

@@ -20,6 +20,7 @@ const REQUIRED_COMMAND = encodeCommand(['CLIENT', 'UNBLOCK', '0']);
 /** The time for the answer to a probe is counted in steps, so that a stall of this server does not use it up. */
 const PROBE_STEPS = 6;
 const PROBE_STEP_MS = 500;
+const LONE_FRAMES = 4;
 
 export class SharedLinks {
   /** True while the frames of one read are executed. The short writes among them share an execution unit. */
@@ -32,6 +33,7 @@ export class SharedLinks {
   private probing: Timer | null = null;
   private readonly unflushed: SharedLink[] = [];
   private isEndingTurn = false;
+  private lastRead: SharedLink | null = null;
   /** The input of paused clients. Their windows limit it, as the kernel does for sockets. */
   private readonly memory = { usedBytes: 0 };
 
@@ -105,6 +107,19 @@ export class SharedLinks {
     }
   }
 
+  /** A client that is heard several times in a row is probably the only busy one, so no other commands would join its turn. */
+  private read(link: SharedLink, chunk: Buffer): void {
+    const { server } = this;
+    const holdsTurnEnd = server.holdTurnEnd();
+    if (link !== this.lastRead) link.repeatedFrames = 0;
+    this.lastRead = link;
+    this.isReading = true;
+    link.onData(chunk);
+    this.isReading = false;
+    server.propagation.endSharedUnit();
+    if (holdsTurnEnd) server.releaseTurnEnd(link.repeatedFrames >= LONE_FRAMES);
+  }
+
   private permits(user: User): boolean {
     const { acl, commands } = this.server;
     const request = new Request();
@@ -129,6 +144,7 @@ export class SharedLinks {
       onLinkClosed: (problem) => {
         this.links.delete(link);
         this.silent.delete(link);
+        this.lastRead = null;
         onClosed();
         if (problem !== null) server.log.warning(`Closing the shared link of ${peer}: ${problem}`);
       },
@@ -139,10 +155,7 @@ export class SharedLinks {
       onConnect: () => undefined,
       onData: (chunk) => {
         if (this.probing !== null) this.silent.delete(link);
-        this.isReading = true;
-        link.onData(chunk);
-        this.isReading = false;
-        server.propagation.endSharedUnit();
+        this.read(link, chunk);
       },
       onDrain: () => link.onDrain(),
       onEnd: () => link.onEnd(),
