@@ -15,6 +15,9 @@ const SILENT_TICKS = 2;
 const MOVING_TICKS = 3;
 /** After a refusal, for example by a full server, clients get sockets of their own for this long. */
 const REFUSAL_MS = 5000;
+/** A write costs both sides more than several commands, and before a cluster each link gets only a part of a turn. */
+const MOST_BATCH_TURNS = 4;
+const FULL_BATCH_BYTES = 16 * 1024;
 const LONGEST_ANSWER_BYTES = 4096;
 const NAME_DIGITS = 32;
 const OK = '+OK';
@@ -34,7 +37,19 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   private idleTicks = 0;
   private silentTicks = 0;
   private stillTicks = Infinity;
-  private readonly flush = (): void => this.link.flush();
+  /** The turns for which the present batch has waited, and its size at the end of the last one. */
+  private waitedTurns = 0;
+  private batchBytes = 0;
+  /** A batch that grows waits for the commands that have arrived meanwhile. The loop does not sleep for that. */
+  private readonly endTurn = (): void => {
+    const { length } = this.link.writer;
+    if (length > this.batchBytes && length < FULL_BATCH_BYTES && ++this.waitedTurns < MOST_BATCH_TURNS) {
+      this.batchBytes = length;
+      return this.onOutput();
+    }
+    this.waitedTurns = this.batchBytes = 0;
+    this.link.flush();
+  };
 
   constructor(
     private readonly context: ProxyContext,
@@ -97,7 +112,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   }
 
   onOutput(): void {
-    this.context.platform.timers.endOfTurn(this.flush);
+    this.context.platform.timers.endOfTurn(this.endTurn);
   }
 
   onLinkClosed(problem: string | null): void {
