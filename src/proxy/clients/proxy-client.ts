@@ -131,10 +131,10 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
   private applyLimits(): boolean {
     const { queue, upstream, context } = this;
     const limitBytes = context.settings.maxClientBytes;
-    if (queue.settled.size > 0 && queue.isEmpty) queue.dropPartial();
+    if (queue.hasSettled && queue.isEmpty) queue.dropPartial();
     if (queue.neededBytes > SMALL_BYTES && queue.isEmpty) upstream.usableLeg?.checkLogin();
     if (queue.neededBytes <= limitBytes && !this.isOverLimit) return queue.entryBytes > MAX_ENTRY_BYTES;
-    if (queue.isEmpty && queue.settled.size > 0) return false;
+    if (queue.isEmpty && queue.hasSettled) return false;
     if (upstream.hasNoServer) {
       upstream.giveUp(`before the commands that wait had reached the proxy's limit of memory`);
       return false;
@@ -157,7 +157,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
       sender.sendPartial();
       queue.forgetSent();
     } else {
-      queue.settled.set(queue.tail, READ_ONLY_PORT);
+      queue.settle(queue.tail, READ_ONLY_PORT);
     }
   }
 

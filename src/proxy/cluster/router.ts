@@ -271,7 +271,7 @@ export class Router {
     const mode = kind === Kind.Reset ? 'on' : kind === Kind.ReplyMode && runs ? replyModeIn(args) : undefined;
     if (mode !== undefined && !(mode === 'skip' && this.replyMode === 'off')) this.replyMode = mode;
     const isMuted = mode === undefined ? wasMuted && kind !== Kind.Subscription : this.replyMode !== 'on';
-    if (isMuted) this.routing.replies.muted.add(number);
+    if (isMuted) this.routing.replies.mute(number);
   }
 
   /** New lanes have none of the state. */

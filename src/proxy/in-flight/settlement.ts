@@ -62,7 +62,7 @@ export function settleInFlight(conversation: Conversation, evidence: Evidence): 
     if (fate === OUTCOME_UNKNOWN && kind === Kind.Exec && queuesState) isStateKnown = false;
     if (kind === Kind.Multi || endsTransaction(kind)) isQueuing = kind === Kind.Multi;
     queuesState = isQueuing && (queuesState || outlastsTransaction(kind));
-    if (typeof fate !== 'string') queue.settled.set(queue.head + index, fate);
+    if (typeof fate !== 'string') queue.settle(queue.head + index, fate);
   }
   let keptFrom = queue.head;
   while (keptFrom <= queue.tail && !queue.isKept(keptFrom)) keptFrom++;
@@ -91,7 +91,7 @@ export function failUpTo(
   const result = { count: 0, keepsIdentity: true };
   for (const [index, reply] of failuresOf(kinds, state.transaction !== null, error).entries()) {
     if (queue.settled.has(queue.head + index)) continue;
-    queue.settled.set(queue.head + index, reply);
+    queue.settle(queue.head + index, reply);
     if (reply === error) result.count++;
     if (changesIdentity(kinds[index])) result.keepsIdentity = false;
   }

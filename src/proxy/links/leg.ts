@@ -79,7 +79,7 @@ export class Leg {
     for (let head = -1; head !== queue.head && mayContinue();) {
       head = queue.head;
       this.sender.send();
-      if (queue.settled.size === 0 || !mayContinue()) return;
+      if (!queue.hasSettled || !mayContinue()) return;
       replies.deliverSettled();
       this.link.reader.lookAtNextReply();
     }

@@ -92,7 +92,7 @@ export class ReplyRouter implements ReplyReader {
       this.link.nextOwnRequest === null &&
       queue.head < queue.sent &&
       queue.kindOf(queue.head) <= Kind.Other &&
-      queue.settled.size === 0
+      !queue.hasSettled
     ) {
       this.output.add(bytes, start, end);
       queue.shift();
@@ -144,7 +144,7 @@ export class ReplyRouter implements ReplyReader {
     // A full server may answer a request of the proxy before it has decided about the connection.
     const mayBeRejection = !this.hasReplied || this.expectsOwnReply();
     this.hasReplied = true;
-    if (queue.settled.size > 0 && queue.head < queue.sent) replies.deliverSettled();
+    if (queue.hasSettled && queue.head < queue.sent) replies.deliverSettled();
     if (link.isClosed) return;
     const isError = isErrorReply(reply);
     if (mayBeRejection && isRejection(reply)) events.onRejected(reply);

@@ -159,7 +159,7 @@ export class Sender {
   private endOfPlainCommands(): number {
     const { queue } = this.conversation;
     const lastPlainKind = this.session.admitsWrites ? this.lastPlainKind : Kind.Read;
-    const hasSettled = queue.settled.size > 0;
+    const { hasSettled } = queue;
     let number = queue.sent;
     for (; number < queue.tail; number++) {
       const kind = queue.kindOf(number);
@@ -178,7 +178,7 @@ export class Sender {
     if ((kind === Kind.Monitor || kind === Kind.Login) && queue.head < number) return false;
     const reply = queue.settled.get(number) ?? this.ownReplyTo(kind);
     if (reply === null) return this.sendUnsettled(kind);
-    queue.settled.set(number, reply);
+    queue.settle(number, reply);
     queue.skip();
     if (isErrorReply(reply) && kind !== Kind.Exec) {
       // The server does not see this error, and would run the transaction without the command.

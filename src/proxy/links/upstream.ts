@@ -47,6 +47,8 @@ export class Upstream implements LegOwner, SetupOwner {
   /** The commands before this number were in flight when a server was lost. */
   suspectEnd = 0;
   private state: LinkState = UNLINKED;
+  /** The leg of the phase `ready`, for the hot path. */
+  private readyLeg: Leg | null = null;
   /** The last link, until its commands in flight are settled. */
   lost: LostLink | null = null;
   /** The server for the next link, if the route permits it. */
@@ -89,8 +91,8 @@ export class Upstream implements LegOwner, SetupOwner {
 
   /** The link on which new commands can be sent; null if they have to wait. */
   get usableLeg(): Leg | null {
-    const { state } = this;
-    return state.phase === 'ready' && !state.leg.isRefused ? state.leg : null;
+    const { readyLeg } = this;
+    return readyLeg === null || readyLeg.isRefused ? null : readyLeg;
   }
 
   /** Whether commands wait for a master, and not just for a connection or the end of a short hold. */
@@ -103,7 +105,7 @@ export class Upstream implements LegOwner, SetupOwner {
   /** Sends what can be sent, and takes the next step towards a usable link. */
   advance(): void {
     const { queue, replies } = this.conversation;
-    if (queue.sent < queue.tail || queue.settled.size > 0) this.usableLeg?.sendCommands(this.maySend);
+    if (queue.sent < queue.tail || queue.hasSettled) this.usableLeg?.sendCommands(this.maySend);
     const leg = this.usableLeg;
     if (leg !== null) {
       if (leg.link.receivedBytes > UNCONFIRMED_BYTES) this.confirmSoon(leg);
@@ -317,6 +319,7 @@ export class Upstream implements LegOwner, SetupOwner {
   private enter(next: LinkState): void {
     const { state } = this;
     this.state = next;
+    this.readyLeg = next.phase === 'ready' ? next.leg : null;
     this.conversation.context.idleReturns.remove(this.returnIdle);
     if (state.phase === 'inquiring') state.inquiry.cancel();
     else if (state.phase === 'resting') state.timer.cancel();

@@ -67,9 +67,8 @@ export class ClientReplies {
   deliverSettled(): void {
     const { queue } = this;
     while (!queue.isEmpty && this.stream === null) {
-      const reply = queue.settled.get(queue.head);
+      const reply = queue.takeSettled();
       if (reply === undefined) return;
-      queue.settled.delete(queue.head);
       this.answer(reply, this.settledCursorTag);
     }
   }

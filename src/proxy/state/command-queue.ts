@@ -1,6 +1,7 @@
 /**
  * The commands of one client that have no reply yet, with their bytes. Commands are numbered from 0 in the order of their arrival.
- * Positions count all bytes that the client has sent.
+ * Positions count the bytes that the client has sent. They are kept small and in a plain array, because V8 gives each field that has
+ * once held a number from a Float64Array, or a large one, an object of its own. That spreads to all offsets on the hot path.
  */
 import { effectOf, Kind, kindWithoutArguments } from '../commands/kinds.js';
 import { kindOfArguments } from '../commands/names.js';
@@ -13,6 +14,8 @@ import { INCOMPLETE, INVALID } from '../framing/scanner.js';
 const FIRST_CAPACITY = 16;
 /** The kind and the end of a command. */
 const ENTRY_BYTES = 9;
+/** Positions begin at 0 again after so many bytes. */
+const LAST_POSITION = 2 ** 29;
 
 export class CommandQueue {
   /** The oldest command without a reply. */
@@ -21,16 +24,17 @@ export class CommandQueue {
   sent = 0;
   /** The command that has not arrived completely. */
   tail = 0;
-  /** Replies that are decided without the present server, by the command's number. Such a command is not sent. */
-  readonly settled = new Map<number, Buffer>();
+  /** Whether {@link settled} has a reply. The hot path asks this, because the size of a map lies two objects away. */
+  hasSettled = false;
   /** Why the bytes after the last command are no command; null if nothing is wrong. */
   protocolError: string | null = null;
 
   private readonly bytes: ByteQueue;
   private readonly scanner = new CommandScanner();
+  private readonly settledReplies = new Map<number, Buffer>();
   /** Rings, indexed by the low bits of a command's number. */
   private kinds = new Uint8Array(FIRST_CAPACITY);
-  private ends = new Float64Array(FIRST_CAPACITY);
+  private ends = new Array<number>(FIRST_CAPACITY).fill(0);
   private mask = FIRST_CAPACITY - 1;
   private headPosition = 0;
   private sentPosition = 0;
@@ -70,6 +74,25 @@ export class CommandQueue {
   /** The kind of the command that has arrived in part. */
   get partialKind(): Kind {
     return this.scanner.kind;
+  }
+
+  /** Replies that are decided without the present server, by the command's number. Such a command is not sent. */
+  get settled(): ReadonlyMap<number, Buffer> {
+    return this.settledReplies;
+  }
+
+  settle(number: number, reply: Buffer): void {
+    this.settledReplies.set(number, reply);
+    this.hasSettled = true;
+  }
+
+  /** Removes the settled reply of the oldest command, if it has one. */
+  takeSettled(): Buffer | undefined {
+    const { settledReplies, head } = this;
+    const reply = settledReplies.get(head);
+    settledReplies.delete(head);
+    this.hasSettled = settledReplies.size > 0;
+    return reply;
   }
 
   kindOf(number: number): Kind {
@@ -142,6 +165,7 @@ export class CommandQueue {
     this.headPosition = end;
     if (this.sent < this.head) this.rewind();
     if (end > this.keptPosition) this.dropUpTo(end);
+    if (end > LAST_POSITION) this.countFromHead();
   }
 
   /** Sends the commands from `sent` up to `end` as they are. */
@@ -244,6 +268,16 @@ export class CommandQueue {
     this.keptPosition = position;
   }
 
+  private countFromHead(): void {
+    const { headPosition, ends, mask } = this;
+    for (let number = this.head; number < this.tail; number++) ends[number & mask] -= headPosition;
+    this.headPosition = 0;
+    this.sentPosition -= headPosition;
+    this.scannedPosition -= headPosition;
+    this.uploadPosition -= headPosition;
+    this.keptPosition -= headPosition;
+  }
+
   private save(number: number): void {
     const copy = Buffer.from(this.bytesOf(number));
     this.saved.set(number, copy);
@@ -257,7 +291,7 @@ export class CommandQueue {
 
   private resize(capacity: number): void {
     const kinds = new Uint8Array(capacity);
-    const ends = new Float64Array(capacity);
+    const ends = new Array<number>(capacity).fill(0);
     for (let number = this.head; number < this.tail; number++) {
       kinds[number & (capacity - 1)] = this.kinds[number & this.mask];
       ends[number & (capacity - 1)] = this.ends[number & this.mask];

@@ -15,6 +15,25 @@ function queueOf(bytes: Buffer, pieceBytes = bytes.length): CommandQueue {
   return queue;
 }
 
+it('a queue that is never empty keeps its commands apart beyond a gigabyte', () => {
+  const queue = new CommandQueue({ usedBytes: 0 });
+  const command = encodeRequest(['SET', 'key', 'v'.repeat(4_000_000)]);
+  const marker = (number: number): Buffer => encodeRequest(['GET', `key${number}`]);
+  const sent: Buffer[] = [];
+  const output = {
+    add: (bytes: Buffer, start: number, end: number) => sent.push(bytes.subarray(start, end)),
+  };
+  for (let round = 0; round < 300; round++) {
+    queue.append(command);
+    queue.append(marker(round));
+    queue.sendUpTo(queue.tail - 1, output as never);
+    while (queue.head < queue.sent) queue.shift();
+    expect(queue.bytesOf(queue.head)).toEqual(marker(round));
+    expect(sent.pop()?.length).toBe(command.length + (round === 0 ? 0 : marker(round - 1).length));
+    expect(queue.neededBytes).toBe(marker(round).length);
+  }
+});
+
 it('a queue keeps a large buffer for the next value only while there is plenty of memory', () => {
   const account = { usedBytes: 0, plentyBytes: 3e6 };
   const queues = [new ByteQueue(account), new ByteQueue(account)];

@@ -100,7 +100,7 @@ export class Listening {
     }
     for (const channel of wanted.ssubscribe) {
       const slot = keySlot(channel);
-      if (!followed.has(channel) && map.owners[slot]?.isAvailable === true)
+      if (!followed.has(channel) && map.owners.of(slot)?.isAvailable === true)
         ask(slot, ['ssubscribe', channel]);
     }
     job.ask(questions, (answers) => {

@@ -31,7 +31,7 @@ export function sendSplit(
   const bySlot = piecesOf(args, step);
   if (bySlot.length < 2) return false;
   // A node refuses several keys of a slot that moves key by key, unless it has all of them.
-  const isMoving = ({ slot }: Piece): boolean => map.owners[slot]?.migrating.has(slot) === true;
+  const isMoving = ({ slot }: Piece): boolean => map.owners.of(slot)?.migrating.has(slot) === true;
   const pieces = bySlot.flatMap((piece) => (kind === Kind.Read && isMoving(piece) ? byKey(piece) : piece));
   if ((args.length - 1) % step !== 0) {
     replies.reply(number, errorReply(`ERR wrong number of arguments for '${name}' command`));

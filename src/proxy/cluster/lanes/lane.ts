@@ -51,8 +51,8 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   readonly upstream: Upstream;
   /** Whether the server keeps the order after a redirection. */
   hasFence = false;
-  /** Without a fence: the slots that have a part in flight. */
-  readonly busySlots = new Set<number>();
+  /** Without a fence: the slots that have a part in flight. Null if there are none. */
+  busySlots: Set<number> | null = null;
   /** It has carried a command for a slot, or a message. */
   isUsed = false;
   /** The shard's count of losses before the writes that no WAIT has covered; null without any write. */
@@ -71,7 +71,8 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   private sentEnd = 0;
   /** The node that the present link is meant for. */
   private nodeId = '';
-  /** The first redirection among the replies of the present errand. */
+  /** The replies to the present errand so far, and the first redirection among them. */
+  private errandReplies: Buffer[] | null = null;
   private redirection: Redirection | null = null;
 
   constructor(
@@ -126,7 +127,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
       if (reply === undefined || refusalOf(reply) === null) return false;
       if (isScriptCall(queue.kindOf(number), queue.bytesOf(number))) return false;
     }
-    return queue.sent === queue.head && queue.settled.size === 0;
+    return queue.sent === queue.head && !queue.hasSettled;
   }
 
   /** The server's id of the lane's connection; null if it has none at the moment. */
@@ -157,7 +158,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
 
   /** Sends what can be sent. */
   work(): void {
-    if ((this.isFenced || this.queue.settled.size > 0) && this.upstream.usableLeg !== null) this.withdraw();
+    if ((this.isFenced || this.queue.hasSettled) && this.upstream.usableLeg !== null) this.withdraw();
     this.upstream.advance();
     if (this.queue.sent > this.sentEnd) this.sentEnd = this.queue.sent;
   }
@@ -202,12 +203,12 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     const { redirection } = this;
     if (redirection !== null) this.isFenced = true;
     if (part.errand !== null) {
-      (part.replies ??= []).push(Buffer.from(bytes.subarray(start, end)));
-      if (part.replies.length < part.errand.commands.length) return;
+      (this.errandReplies ??= []).push(Buffer.from(bytes.subarray(start, end)));
+      if (this.errandReplies.length < part.errand.commands.length) return;
     }
-    const { replies } = part;
-    part.replies = this.redirection = null;
-    if (this.busySlots.size > 0) this.busySlots.delete(part.slot);
+    const { errandReplies: replies, busySlots } = this;
+    this.errandReplies = this.redirection = null;
+    if (busySlots?.delete(part.slot) === true && busySlots.size === 0) this.busySlots = null;
     if (isError && isBusy(bytes.subarray(start, end)) && this.owner.evades(part, this)) return;
     if (redirection !== null) this.owner.onRedirected(part, this, redirection);
     else if (replies !== null) this.owner.onErrandDone(part, this, replies);
@@ -294,7 +295,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
       const part = parts.at(number - queue.head);
       if (reply !== undefined) isBehindFence ||= this.redirectionOf(reply, number) !== null;
       else if (isBehindFence && number >= queue.sent && part !== null && part.slot >= 0)
-        queue.settled.set(number, fencedReply(this.owner.mark));
+        queue.settle(number, fencedReply(this.owner.mark));
     }
   }
 }

@@ -11,11 +11,11 @@ import { ReplyError } from '../../../client/reply.js';
 import { SlotMap, slotsText, type SlotOwner } from '../../../client/slot-map.js';
 import { isError } from '../../../platform/is-error.js';
 import type { Timer } from '../../../platform/platform.js';
-import { SLOT_COUNT } from '../../../resp/key-slot.js';
 import type { ProxyContext } from '../../context.js';
 import { RESTING_POLL_MS } from '../../servers/watched-server.js';
 import { NodePoll } from './node-poll.js';
 import { Shard } from './shard.js';
+import { SlotOwners } from './slot-owners.js';
 
 const POLL_MS = 100;
 /** The successor of a master that has ended comes soon, so the rounds are quicker for a time. */
@@ -33,7 +33,7 @@ export interface ClusterNode {
 }
 
 export class ShardMap {
-  readonly owners = new Array<Shard | null>(SLOT_COUNT).fill(null);
+  readonly owners = new SlotOwners<Shard>();
   /** Counts the changes of {@link owners}. */
   version = 0;
   /** Counts the times that slots were opened for a move key by key. */
@@ -76,7 +76,7 @@ export class ShardMap {
 
   get master(): HostAndPort | null {
     const isWhole = this.shards.every((shard) => shard.slotCount === 0 || shard.choose() !== null);
-    return (isWhole ? this.owners[0]?.choose()?.address : null) ?? null;
+    return (isWhole ? this.owners.of(0)?.choose()?.address : null) ?? null;
   }
 
   /** The shards that may have keys, in an order that all proxies agree on. Keys that move one by one move towards its end. */
@@ -309,14 +309,11 @@ export class ShardMap {
       hasNewServer = shard.setMaster(id, reachable) || hasNewServer;
       shard.claim = `${configEpoch} ${slotsText(slots)}`;
       for (const { first, last } of slots) {
-        for (let slot = first; slot <= last; slot++) {
-          const former = owners[slot];
-          if (former === shard) continue;
+        owners.assign(first, last, shard, (former) => {
           losers.add(former);
           if (former !== null) former.slotCount--;
           shard.slotCount++;
-          owners[slot] = shard;
-        }
+        });
       }
     }
     for (const loser of losers) if (loser !== null) loser.lossCount++;
@@ -389,7 +386,7 @@ export class ShardMap {
     const { available, messageShard, owners } = this;
     if (messageShard !== null && available.includes(messageShard)) return messageShard;
     // All proxies begin with the same shard, whichever answers first.
-    const first = owners.find((owner) => owner !== null && (owner.isAvailable || owner.isNew));
+    const first = owners.find((owner) => owner.isAvailable || owner.isNew);
     return first?.isAvailable === true ? first : null;
   }
 }

@@ -128,7 +128,7 @@ export class Dispatcher {
     }
     part.slot = slot;
     if (kind === 'ask') part.importer = map.importerOf(source, slot, address);
-    const knowsWay = part.importer !== null || map.owners[slot] !== source;
+    const knowsWay = part.importer !== null || map.owners.of(slot) !== source;
     const isRepeated = this.attempts > QUICK_ATTEMPTS;
     if (!knowsWay || isRepeated) map.noteRedirection(source, address);
     this.mustRest ||= !knowsWay || isRepeated;
@@ -147,7 +147,7 @@ export class Dispatcher {
       const hasOtherWay = ({ slot, wasAsked }: Part): boolean =>
         slot < 0
           ? hasRunNothing && messageShard !== null
-          : hasSentNothing && !wasAsked && owners[slot] !== shard;
+          : hasSentNothing && !wasAsked && owners.of(slot) !== shard;
       const mayLeave = (part: Part): boolean => part.isMovable || (part.shard === null && hasOtherWay(part));
       if (parts.length === 0 ? shard.slotCount === 0 : parts.every(mayLeave)) this.leave(lane);
     }
@@ -186,7 +186,6 @@ export class Dispatcher {
     this.lanes.close(lane);
     this.inFlight -= parts.length;
     for (const part of parts) {
-      part.replies = null;
       if (part.shard === null) this.redirected.push(part);
       else part.errand?.onReplies([], null);
     }
@@ -221,17 +220,18 @@ export class Dispatcher {
       return false;
     }
     const { slot } = part;
-    const shard = part.shard ?? part.importer ?? (slot >= 0 ? map.owners[slot] : this.shardFor(slot));
+    const shard = part.shard ?? part.importer ?? (slot >= 0 ? map.owners.of(slot) : this.shardFor(slot));
     if (shard === null) return this.waitForShard(part);
     if (part.isMovable && part.shard !== null && !shard.isAvailable && !shard.isNew) {
       part.errand?.onReplies([], null);
       return true;
     }
     const lane = lanes.find(shard) ?? lanes.open(shard);
-    if (slot >= 0 && !lane.hasFence && lane.busySlots.has(slot)) return false;
+    const blocksSlot = slot >= 0 && !lane.hasFence;
+    if (blocksSlot && lane.busySlots?.has(slot) === true) return false;
     if (!this.write(part, lane)) return false;
     if (slot !== ANY_SHARD) lane.isUsed = true;
-    if (slot >= 0 && !lane.hasFence) lane.busySlots.add(slot);
+    if (blocksSlot) (lane.busySlots ??= new Set()).add(slot);
     lanes.latest = lane;
     this.inFlight++;
     return true;
@@ -311,7 +311,7 @@ export class Dispatcher {
       return false;
     }
     const hasShards = part.slot === ANY_SHARD || part.slot === MESSAGE_SHARD;
-    const reason = (hasShards ? map.owners.find((owner) => owner !== null)?.problem : null) ?? map.problem;
+    const reason = (hasShards ? map.owners.find(() => true)?.problem : null) ?? map.problem;
     this.expire(part, noMaster(`within ${this.context.settings.maxWaitMs} ms`, reason));
     return true;
   }

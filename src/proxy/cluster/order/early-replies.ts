@@ -5,7 +5,7 @@ import type { MemoryAccount } from '../../framing/byte-queue.js';
 const FIRST_CAPACITY_BYTES = 4096;
 const FIRST_PLACES = 16;
 const ABSENT = -1;
-const NO_PLACES = new Float64Array(0);
+const NO_PLACES: number[] = [];
 
 export class EarlyReplies {
   sizeBytes = 0;
@@ -68,8 +68,8 @@ export class EarlyReplies {
   private growRings(head: number): void {
     const { starts, lengths, mask } = this;
     const places = Math.max(FIRST_PLACES, 2 * starts.length);
-    this.starts = new Float64Array(places);
-    this.lengths = new Float64Array(places).fill(ABSENT);
+    this.starts = new Array<number>(places).fill(0);
+    this.lengths = new Array<number>(places).fill(ABSENT);
     this.mask = places - 1;
     for (let number = head; number <= head + mask; number++) {
       this.starts[number & this.mask] = starts[number & mask];

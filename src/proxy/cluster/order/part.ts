@@ -43,8 +43,6 @@ export class Part {
   /** The last attempt had ASKING. */
   wasAsked = false;
   callsScript = false;
-  /** The replies so far of an errand in flight. */
-  replies: Buffer[] | null = null;
   /** For a blocking command: when it was first sent. */
   blockedAtMs: number | null = null;
   /** For a blocking command: the form in which it is sent, if that is not the client's. */

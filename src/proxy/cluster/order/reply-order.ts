@@ -6,8 +6,8 @@ import type { CommandQueue } from '../../state/command-queue.js';
 import { EarlyReplies } from './early-replies.js';
 import { Fifo } from './fifo.js';
 
-/** The first replies of a pipeline wait this long for those of the other shards, unless they are this large. */
-const GATHER_MS = 5;
+/** The first replies of a pipeline wait up to twice this long for those of the other shards, unless they are this large. */
+const GATHER_MS = 3;
 const GATHERED_BYTES = 16 * 1024;
 
 interface HeldMessage {
@@ -17,8 +17,8 @@ interface HeldMessage {
 }
 
 export class ReplyOrder {
-  /** The commands whose replies are dropped because of CLIENT REPLY. */
-  readonly muted = new Set<number>();
+  /** The commands whose replies are dropped because of CLIENT REPLY. Null until there is one. */
+  private muted: Set<number> | null = null;
   private readonly early: EarlyReplies;
   private otherBytes = 0;
   private readonly messages = new Fifo<HeldMessage>();
@@ -26,9 +26,12 @@ export class ReplyOrder {
   private lastPromised = -1;
   /** The replies to the commands before this number are written together. */
   private pipelineEnd = 0;
+  /** It runs on when its pipeline is answered, because a timer for each pipeline would cost as much as several commands. */
   private gathering: Timer | null = null;
+  private timedEnd = 0;
   private readonly endGathering = (): void => {
-    this.pipelineEnd = 0;
+    this.gathering = null;
+    if (this.pipelineEnd === this.timedEnd) this.pipelineEnd = 0;
     this.advance();
   };
 
@@ -58,6 +61,10 @@ export class ReplyOrder {
     while (early.take(queue.head)) this.deliver(early.buffer, early.start, early.end);
   }
 
+  mute(number: number): void {
+    (this.muted ??= new Set()).add(number);
+  }
+
   message(bytes: Buffer): void {
     if (this.lastPromised < this.queue.head) return this.output.add(bytes);
     this.messages.push({ after: this.lastPromised, bytes: Buffer.from(bytes) });
@@ -78,12 +85,10 @@ export class ReplyOrder {
   flush(): void {
     const { output } = this;
     if (this.queue.head >= this.pipelineEnd || output.length >= GATHERED_BYTES) {
-      this.gathering?.cancel();
-      this.gathering = null;
       output.flush();
     } else if (output.length > 0) {
       output.keep();
-      this.gathering ??= this.context.platform.timers.after(GATHER_MS, this.endGathering);
+      if (this.gathering === null) this.limitGathering();
     }
     this.early.onFlushed();
   }
@@ -98,9 +103,14 @@ export class ReplyOrder {
     this.early.free();
   }
 
+  private limitGathering(): void {
+    this.timedEnd = this.pipelineEnd;
+    this.gathering = this.context.platform.timers.after(GATHER_MS, this.endGathering);
+  }
+
   private deliver(bytes: Buffer, start: number, end: number): void {
     const { queue, muted, messages, output } = this;
-    const isMuted = muted.size > 0 && muted.delete(queue.head);
+    const isMuted = muted?.delete(queue.head) === true;
     if (end > start && !isMuted) output.add(bytes, start, end);
     queue.shift();
     while (messages.length > 0 && messages.at(0).after < queue.head) {

@@ -1,0 +1,42 @@
+/**
+ * The shard of each slot. Slots mostly lie in long ranges, so a short table answers for whole blocks. It stays in the processor's
+ * cache, and the table of all slots does not.
+ */
+import { SLOT_COUNT } from '../../../resp/key-slot.js';
+
+const BLOCK_BITS = 6;
+const BLOCK_SLOTS = 1 << BLOCK_BITS;
+
+export class SlotOwners<Owner> {
+  private readonly bySlot = new Array<Owner | null>(SLOT_COUNT).fill(null);
+  /** Null unless one owner has the whole block. */
+  private readonly byBlock = new Array<Owner | null>(SLOT_COUNT / BLOCK_SLOTS).fill(null);
+
+  of(slot: number): Owner | null {
+    return this.byBlock[slot >> BLOCK_BITS] ?? this.bySlot[slot];
+  }
+
+  /** The owner of the lowest slot among those that fit. */
+  find(fits: (owner: Owner) => boolean): Owner | null {
+    return this.bySlot.find((owner) => owner !== null && fits(owner)) ?? null;
+  }
+
+  /** @param onTaken called with the former owner of each slot that changes hands */
+  assign(first: number, last: number, owner: Owner, onTaken: (former: Owner | null) => void): void {
+    const { bySlot, byBlock } = this;
+    for (let block = first >> BLOCK_BITS; block <= last >> BLOCK_BITS; block++) {
+      if (byBlock[block] === owner) continue;
+      let isWhole = true;
+      for (let slot = block * BLOCK_SLOTS; slot < (block + 1) * BLOCK_SLOTS; slot++) {
+        if (bySlot[slot] === owner) continue;
+        if (slot < first || slot > last) {
+          isWhole = false;
+        } else {
+          onTaken(bySlot[slot]);
+          bySlot[slot] = owner;
+        }
+      }
+      byBlock[block] = isWhole ? owner : null;
+    }
+  }
+}
