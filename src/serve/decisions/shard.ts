@@ -44,7 +44,8 @@ export function headOf(outlook: Outlook, shard: Shard, nodes: readonly NodeView[
 export function shouldTakeBack(outlook: Outlook, layout: Layout, shard: Shard): boolean {
   const { own } = outlook;
   if (shard.members[0] !== own.name || own.server?.isLeading !== false) return false;
-  if (outlook.agreementOn(outlook.list)?.every(({ isReady }) => isReady) !== true) return false;
+  const stays = ({ isReady, isLeaving }: Report): boolean => isReady && isLeaving !== true;
+  if (outlook.agreementOn(outlook.list)?.every(stays) !== true) return false;
   const zoneOf = zonesIn(outlook.all);
   const masterZones = outlook.all.filter(isOwner).map(({ name }) => zoneOf(name));
   const zones = new Set(layout.shards.flatMap(({ members }) => members.map(zoneOf)));

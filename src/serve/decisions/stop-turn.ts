@@ -6,6 +6,7 @@
  */
 import { majorityOf, type MemberName } from '../member-list.js';
 import type { Report } from '../report.js';
+import { isOwner } from './shard.js';
 
 /** Members that are asked at the same moment hear of each other within this time. */
 const NEWS_MS = 1000;
@@ -23,6 +24,28 @@ export type StopTurn =
 
 /** @param others the reports of the other members that answer */
 export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn {
+  const turn = turnAmongMates(own, others);
+  const rival = turn.kind === 'stop' && turn.afterMs === NEWS_MS ? rivalOf(own, others) : undefined;
+  return rival === undefined
+    ? turn
+    : { kind: 'wait', reason: `Waiting to stop until ${rival.name} has handed over.` };
+}
+
+/**
+ * The master of another shard that goes first. A rollout stops a member of each shard together. Their elections would end each
+ * other, and a node that waits for its own turn has paused its writes already.
+ */
+function rivalOf(own: Report, others: readonly Report[]): Report | undefined {
+  const isAboutToStop = (other: Report): boolean => {
+    const turn = turnAmongMates(other, [own, ...others.filter((each) => each !== other)]);
+    return other.isLeaving === true && turn.kind === 'stop' && turn.afterMs <= NEWS_MS;
+  };
+  const goesFirst = (other: Report): boolean =>
+    other.phase === 'stopping' || (other.name < own.name && isAboutToStop(other));
+  return isOwner(own) ? others.filter(isOwner).find(goesFirst) : undefined;
+}
+
+function turnAmongMates(own: Report, others: readonly Report[]): StopTurn {
   const names = matesOf(own);
   const answering = others.filter(({ name }) => names.includes(name));
   const running = answering.filter(({ phase }) => phase === 'running');

@@ -55,6 +55,36 @@ test('a member of a cluster waits only for its shard', () => {
   expect([turnIn('-rrrr*', own), turnIn('rrr-r*', own)]).toEqual([1000, 'm3']);
 });
 
+test('masters of a cluster hand over one after the other', () => {
+  const shards = [0, 3].map((first) => ({ members: [0, 1, 2].map((index) => `m${first + index}`) }));
+  const list = { names: shards.flatMap(({ members }) => members), isCluster: true };
+  /** The masters m0 and m3 are asked to stop. */
+  const turnsWith = (changes: Record<string, object>): string[] => {
+    const reports = list.names.map((name, index) => ({
+      name,
+      list,
+      group: { layout: { shards } },
+      phase: 'running',
+      isReady: true,
+      isLeaving: index % 3 === 0,
+      server: { counts: true, node: { slots: index % 3 === 0 ? 8192 : 0 } },
+      ...changes[name],
+    })) as unknown as Report[];
+    return [reports[0], reports[3]].map(
+      (own) =>
+        decideStopTurn(
+          own,
+          reports.filter((each) => each !== own),
+        ).kind,
+    );
+  };
+  expect(turnsWith({})).toEqual(['stop', 'wait']);
+  expect(turnsWith({ m3: { phase: 'stopping' } })).toEqual(['wait', 'stop']);
+  // A master that waits for its own shard holds no other one up.
+  expect(turnsWith({ m1: { isReady: false } })).toEqual(['wait', 'stop']);
+  expect(turnsWith({ m0: { phase: 'stopping', server: { node: { slots: 0 } } } })).toEqual(['stop', 'stop']);
+});
+
 test('a member does not rely on the last report of one that has just gone silent', () => {
   const world = formed();
   world.advance(2000);
