@@ -86,9 +86,11 @@ export class Front {
       contacts.flatMap(([, contact]) => (contact.kind === 'answered' ? [contact.report] : [])),
     );
     this.isReady ||= running?.proxy.isReady === true;
-    const notes = contacts.map(([name, contact]) =>
-      'reason' in contact ? waitingFor(name, contact) : waiting(`Waiting for ${name}: it has no group yet.`),
-    );
+    const notes = contacts.flatMap(([name, contact]) => {
+      if ('reason' in contact) return [waitingFor(name, contact)];
+      const hasNoGroup = contact.kind === 'answered' && contact.report.group === null;
+      return hasNoGroup ? [waiting(`Waiting for ${name}: it has no group yet.`)] : [];
+    });
     this.notes.replace(running === null ? notes : []);
     if (running !== null)
       running.keyring = keyrings.reduce((a, b) => (isLater(b, a) ? b : a), running.keyring);
