@@ -121,7 +121,10 @@ export class Member {
       portConnections,
       () => this.keeper?.witness ?? null,
     );
-    const owner = { request: () => this.exchange.request(), onChange: () => this.lookSoon() };
+    const owner = {
+      request: (receiver?: MemberName) => this.exchange.request(receiver),
+      onChange: () => this.lookSoon(),
+    };
     this.peers = new Peers(
       { timers: platform.timers, network },
       { ...owner, take: (answer) => this.exchange.take(answer) },

@@ -49,7 +49,7 @@ export class Admitter {
   ) {
     const { machine, settings, folder } = context;
     const { timers, clock } = machine.platform;
-    const request: PeersOwner['request'] = () => ({ ...owner.request(), sender: null });
+    const request: PeersOwner['request'] = (name) => ({ ...owner.request(name), sender: null });
     this.ownPlaces = new Peers(
       { timers, network: machine.network },
       { onChange: () => owner.onChange(), request },

@@ -50,11 +50,18 @@ export class Exchange {
     this.visitors = new Visitors(context.machine.platform.clock);
   }
 
-  /** Tells the others if the report has changed. The offset changes with each write, and can wait for the next question. */
+  /** Tells the others if the report has changed. All ask back then, so what changes often, or at all members together, waits for their next question. */
   announce(): void {
-    const text = JSON.stringify(this.owner.report(), (key, value: unknown) =>
-      key === 'offset' || key === 'notes' || key === 'typedNotes' || key === 'newestMs' ? undefined : value,
-    );
+    const report = this.owner.report();
+    const text = JSON.stringify({
+      ...report,
+      server: report.server && { ...report.server, offset: undefined },
+      backup: report.backup && { ...report.backup, newestMs: undefined },
+      notes: undefined,
+      typedNotes: undefined,
+      reachedRuns: undefined,
+      addresses: undefined,
+    });
     this.announcedLedger = this.ledgerState;
     if (text === this.announced) return;
     this.announced = text;
@@ -72,11 +79,14 @@ export class Exchange {
     return `${ledger.digest} ${administrator.report.appliedLedger}`;
   }
 
-  private get stamp(): string {
-    return `${this.context.runId} ${this.revision}`;
+  /** A member that starts waits until it is reached, so that is news for it alone. */
+  private stampFor(name: MemberName | undefined): string {
+    const { runId, peers } = this.context;
+    return `${runId} ${this.revision} ${name === undefined ? '' : peers.runOf(name)}`;
   }
 
-  request(): PeerRequest {
+  /** @param receiver undefined unless the request is one of the regular ones */
+  request(receiver?: MemberName): PeerRequest {
     const { machine, settings, folder, users, passwords, ledger, administrator } = this.context;
     const { group, names } = folder.state;
     const { keyring } = folder;
@@ -85,7 +95,7 @@ export class Exchange {
       groupId: group?.id,
       passwordTokens: passwords.ownTokens,
       wantsSecret: !this.owner.hasParts(),
-      sender: { name: settings.self, stamp: this.stamp },
+      sender: { name: settings.self, stamp: this.stampFor(receiver) },
       order: null,
       keyring: {
         origin: keyring.origin,
@@ -147,7 +157,7 @@ export class Exchange {
           ? new ReplyError(`REFUSED ${refusal}`)
           : {
               report: this.owner.report(),
-              stamp: this.stamp,
+              stamp: this.stampFor(sender?.name),
               secret: getsSecret ? keyring.secret : null,
               keyring: getsKeyring && request.keyring?.stamp !== stampOf(hash, keyring) ? keyring : undefined,
               ledger: isFellow && hasOtherLedger ? ledger.shared : undefined,

@@ -33,9 +33,10 @@ type News =
 export type Contacts = ReadonlyMap<MemberName, Contact>;
 
 export interface PeersOwner {
-  request(): PeerRequest;
+  request(receiver: MemberName): PeerRequest;
   /** Sees each answer of the right member first, and returns the one to keep. */
   take?(answer: PeerAnswer): PeerAnswer;
+  /** Not called for an answer without news. */
   onChange(): void;
 }
 
@@ -57,6 +58,11 @@ export class Peers {
     return [...this.links.values()].flatMap(({ contact }) =>
       contact.kind === 'answered' ? [contact.report] : [],
     );
+  }
+
+  /** The run that answers under this name; empty if none does. */
+  runOf(name: MemberName): string {
+    return runOf(this.links.get(name)?.contact);
   }
 
   /** Asks exactly these members from now on. */
@@ -98,10 +104,22 @@ export class Peers {
   }
 }
 
+function runOf(contact: Contact | undefined): string {
+  return contact?.kind === 'answered' ? contact.report.runId : '';
+}
+
+/** Apart from the reports, which their stamps stand for. */
+function isSameNews(a: Contact, b: Contact): boolean {
+  if (a.round !== b.round || a.kind !== b.kind) return false;
+  if (a.kind !== 'answered' || b.kind !== 'answered') return true;
+  return a.secret === b.secret && a.grantsTurn === b.grantsTurn && b.keyring === undefined;
+}
+
 /** Has one request at a time, so an older report never replaces a newer one. */
 class PeerLink {
   contact: Contact = { kind: 'untried', round: 0 };
   seenStamp = '';
+  private answeredStamp = '';
   private readonly connection: KeptConnection;
   private state: 'idle' | 'asking' | 'asking-again' | 'closed' = 'idle';
   private timer: Timer;
@@ -122,7 +140,7 @@ class PeerLink {
     this.state = 'asking';
     this.timer.cancel();
     const round = this.round();
-    askMember(this.connection.open(), this.owner.request(), PEER_TIMEOUT_MS, (answer) =>
+    askMember(this.connection.open(), this.owner.request(this.name), PEER_TIMEOUT_MS, (answer) =>
       this.take(answer, round),
     );
   }
@@ -135,14 +153,16 @@ class PeerLink {
 
   private take(answer: PeerAnswer | Error, round: number): void {
     if (this.state === 'closed') return;
+    const { contact: before, answeredStamp } = this;
     if (isError(answer)) this.connection.close();
-    else this.seenStamp = answer.stamp;
-    this.contact = { round, ...this.newsIn(answer) };
+    else this.seenStamp = this.answeredStamp = answer.stamp;
+    const contact = (this.contact = { round, ...this.newsIn(answer) });
+    const isNewRun = contact.kind === 'answered' && runOf(contact) !== runOf(before);
     const delayMs =
-      this.state === 'asking-again' ? 0 : this.contact.kind === 'absent' ? RETRY_MS : INTERVAL_MS;
+      this.state === 'asking-again' || isNewRun ? 0 : contact.kind === 'absent' ? RETRY_MS : INTERVAL_MS;
     this.state = 'idle';
     this.timer = this.platform.timers.after(delayMs, () => this.ask());
-    this.owner.onChange();
+    if (this.answeredStamp !== answeredStamp || !isSameNews(before, contact)) this.owner.onChange();
   }
 
   private newsIn(answer: PeerAnswer | Error): News {
