@@ -40,13 +40,16 @@ function judge(index, value, expected) {
 }
 
 let client = null;
+/** The part of the present pause that was spent on new connections. */
+let connectingMs = 0;
 
 /** Resolves to the counter after the command, or to null after a failure. */
 async function attempt(command, index) {
   try {
     if (client === null || client.status === 'end') {
       const isFirst = client === null;
-      client = await connect();
+      const startMs = Date.now();
+      client = await connect().finally(() => (connectingMs += Date.now() - startMs));
       if (!isFirst) result.disconnections++;
     }
     return Number(await client[command](`counter:${index}`));
@@ -71,7 +74,8 @@ async function main() {
     if (value === null) continue;
     judge(index, value, counters[index] + 1);
     if (sentAtMs === null) console.log('writing');
-    else result.pauses.push({ ms: Date.now() - sentAtMs, endMs: Date.now() });
+    else result.pauses.push({ ms: Date.now() - sentAtMs, endMs: Date.now(), connectingMs });
+    connectingMs = 0;
     result.writes++;
     await sleep(REST_MS);
     sentAtMs = Date.now();

@@ -61,6 +61,12 @@ async function saveLogs(release, label, logs) {
   console.log(`Logs: ${folder}`);
 }
 
+/** The time of day finds the pause in the logs. */
+function describePause({ ms, endMs, connectingMs }) {
+  const connecting = connectingMs > 0 ? ` (${connectingMs} to connect)` : '';
+  return `${ms}${connecting} until ${new Date(endMs).toISOString().slice(11, 21)}`;
+}
+
 async function rowOf(release, event) {
   const skipReason = event.skipReason?.(options) ?? null;
   if (skipReason !== null) return { event: event.title, verdict: `skipped: ${skipReason}` };
@@ -70,7 +76,7 @@ async function rowOf(release, event) {
   return {
     event: event.title,
     verdict: isFailed ? 'FAILED' : 'ok',
-    'longest pauses, ms': result.pauses.map(({ ms }) => ms).join(' '),
+    'longest pauses, ms': result.pauses.map(describePause).join(', '),
     target: event.target,
     writes: result.writes,
     errors: result.errors.length,
