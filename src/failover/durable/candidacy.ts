@@ -17,6 +17,7 @@ import {
 import { haveLostMaster, type Lookout } from './lookout.js';
 import type { MemberState } from './member-state.js';
 import type { AddressedAnswer, Poll, Poller } from './poll.js';
+import { answersNeeded } from './quorum.js';
 import type { CampaignCause, GroupRandom, Step } from './steps.js';
 import {
   decideSuccession,
@@ -133,7 +134,11 @@ export class Candidacy {
   }
 
   #beginPreVote(step: Step): void {
-    this.#phase = { kind: 'pre-vote', poll: this.poller.begin(step, this.#preVoteAddresses(step), NO_TERM) };
+    const poll = this.poller.begin(step, this.#preVoteAddresses(step), NO_TERM);
+    // The clients of a master wait for the verdict, and so does a sentinel after its order.
+    const isAwaited = this.cause === 'incumbent' || (this.cause === 'ordered' && !step.facts.isClusterNode);
+    if (!isAwaited && answersNeeded(this.record) > 1) poll.bePatient();
+    this.#phase = { kind: 'pre-vote', poll };
   }
 
   #countPreVote(step: Step, { poll }: PreVote): Outcome | null {

@@ -204,7 +204,7 @@ export class GroupMachine {
           member.noteAnnouncement(event.record, event.peerHost);
         return this.#noteLeader(step, event.record);
       case 'answered':
-        return this.#poller.take(event.poll, event.address, event.result, event.peerHost);
+        return this.#poller.take(step, event.poll, event.address, event.result, event.peerHost);
       case 'appended':
         return this.leader?.noteAppended(event.offset);
       case 'record-received':

@@ -9,6 +9,8 @@ import { STALL_MS } from './save-progress.js';
 const TIMEOUT_MS = 500;
 /** A member that has just answered gets this time to save its promise, because its disk may be slow. */
 const SAVING_TIMEOUT_MS = STALL_MS;
+/** On a busy machine all members are slow, and a new poll would be no faster. */
+const PATIENT_TIMEOUT_MS = 2000;
 
 export interface AddressedAnswer {
   readonly address: MemberAddress;
@@ -24,15 +26,26 @@ export class Poll {
   failures = 0;
   /** The deadlines by address. */
   readonly #awaited: Map<string, number>;
+  #isPatient = false;
 
   constructor(
     readonly id: number,
     addresses: readonly MemberAddress[],
-    nowMs: number,
+    private readonly startMs: number,
     saving: readonly MemberAddress[],
   ) {
-    this.#awaited = new Map(addresses.map((address) => [formatAddress(address), nowMs + TIMEOUT_MS]));
-    for (const address of saving) this.#awaited.set(formatAddress(address), nowMs + SAVING_TIMEOUT_MS);
+    this.#awaited = new Map(addresses.map((address) => [formatAddress(address), startMs + TIMEOUT_MS]));
+    for (const address of saving) this.#awaited.set(formatAddress(address), startMs + SAVING_TIMEOUT_MS);
+  }
+
+  /** For a poll that is of no use without an answer. It waits longer for the first one, and twice its time for the others. */
+  bePatient(): void {
+    this.#isPatient = true;
+    this.#setTimeout(PATIENT_TIMEOUT_MS);
+  }
+
+  #setTimeout(timeoutMs: number): void {
+    for (const address of this.#awaited.keys()) this.#awaited.set(address, this.startMs + timeoutMs);
   }
 
   /** No more answers will come. */
@@ -48,11 +61,14 @@ export class Poll {
     return [...this.#awaited.values()].reduce((a, b) => Math.min(a, b), Infinity);
   }
 
-  take(address: MemberAddress, result: AskResult, peerHost?: string): void {
+  take(nowMs: number, address: MemberAddress, result: AskResult, peerHost?: string): void {
     if (!this.#awaited.delete(formatAddress(address))) return;
     if (typeof result === 'string') this.failures++;
     else this.answers.push({ address, answer: result, peerHost });
     if (result === 'refused') this.refusing.push(address);
+    if (!this.#isPatient || typeof result === 'string') return;
+    this.#isPatient = false;
+    this.#setTimeout(Math.min(PATIENT_TIMEOUT_MS, Math.max(TIMEOUT_MS, 2 * (nowMs - this.startMs))));
   }
 
   /** Gives up the answers that are missing at this time. */
@@ -91,8 +107,8 @@ export class Poller {
     return poll;
   }
 
-  take(id: number, address: MemberAddress, result: AskResult, peerHost?: string): void {
-    if (this.#current?.id === id) this.#current.take(address, result, peerHost);
+  take({ nowMs }: Step, id: number, address: MemberAddress, result: AskResult, peerHost?: string): void {
+    if (this.#current?.id === id) this.#current.take(nowMs, address, result, peerHost);
   }
 
   advance(step: Step): void {

@@ -83,6 +83,20 @@ describe('a candidate', () => {
     expect(replica.actions('campaign-ended')).toMatchObject([{ refusal: null }]);
   });
 
+  it('waits for members that are all slow, and gives up a silent one after twice their time', () => {
+    const replica = startReplica();
+    const startMs = replica.nowMs;
+    replica.send({ kind: 'campaign', request: 1, cause: 'master-failed' });
+    const { poll, address } = replica.actions('ask').find((ask) => ask.address.host === 'other')!;
+    replica.nowMs += 800;
+    replica.send({ kind: 'look' });
+    expect(replica.actions('campaign-ended')).toEqual([]);
+    const answer = answerOf(2, replica.record);
+    const result = { ...answer, history: { ...answer.history, offset: 200 } };
+    replica.send({ kind: 'answered', poll, address, result });
+    expect(replica.machine.wakeAtMs).toBe(startMs + 1600);
+  });
+
   it('answers each caller, also when its role changes meanwhile', () => {
     const replica = startReplica();
     for (const request of [1, 2]) replica.send({ kind: 'campaign', request, cause: 'ordered' });
