@@ -49,6 +49,8 @@ export interface CandidateParts {
 }
 
 export class Candidate {
+  private awaitsConsent = false;
+
   constructor(private readonly parts: CandidateParts) {}
 
   /** Another replica asks for votes. */
@@ -86,6 +88,9 @@ export class Candidate {
     const isFast = this.isFast(master);
     election.useDelays(isFast ? 'fast' : 'standard');
     if (isFast) placement.compare(master);
+    // The time of an attempt is for the votes. A slow group must not use it up.
+    if (this.awaitsConsent && election.candidacy.epoch === null) election.candidacy.holdBack(nowMs);
+    this.awaitsConsent = false;
     for (;;) {
       const step = election.candidacy.step(nowMs, this.facts(master, isManual, isFast));
       const untilMs = this.take(step, master, isManual);
@@ -97,6 +102,7 @@ export class Candidate {
   private rest(master: KnownNode | null): void {
     const { context, election, manualFailover, group, placement } = this.parts;
     const isFast = context.values['cluster-election-delay'] === 'fast';
+    this.awaitsConsent = false;
     // A master that acknowledges writes again has asked its group after this replica, so the attempt is worthless.
     if (group.isEnabled || isFast) election.candidacy.reset();
     if (!manualFailover.isRefused) election.clearReason();
@@ -213,6 +219,7 @@ export class Candidate {
         this.takeOver();
         return Infinity;
       case 'awaited':
+        this.awaitsConsent = true;
         return Infinity;
       case 'refused': {
         this.publishHold(master, { cause: 'own-candidacy', why: 'not-safe', refusal: consent.refusal ?? '' });
