@@ -78,6 +78,12 @@ const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
   ['replication', '93100111', 'a replica discarded its dataset for a snapshot after its final save'],
   ['sentinel', '93000236', 'a later master inherited a raised setting that the group could never commit'],
   ['cluster', '93200196', 'a master stood aside for the older data of a group that it had left itself'],
+  ['cluster', '97200136', 'the same, while the last member of that group had more of its stream'],
+  [
+    'cluster',
+    '97200243',
+    'each attempt to be elected expired while the group was asked at its former addresses',
+  ],
   [
     'replication',
     '95100115',

@@ -1,7 +1,7 @@
 /** The rules for which master a member of a durable group may follow. */
 import { answersFor, type GroupAnswer } from './answer.js';
 import { allMembers, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
-import { hasFormed, isFormed } from './quorum.js';
+import { answersNeeded, hasFormed, isFormed } from './quorum.js';
 import { compareTerms } from './term.js';
 
 /** Why a member of a durable group does not follow a master. A replica that follows gives up its own data. */
@@ -64,6 +64,13 @@ export function hasDissolved(master: GroupAnswer, { record, promised }: GroupAns
   return (master.dissolved ?? []).some(
     ({ group, term }) => group === record?.group && compareTerms(term, promised) >= 0,
   );
+}
+
+/** Whether so many of a group's members are among these servers and have left it, that the others can elect no master. */
+export function isAbandoned(record: GroupRecord, servers: readonly GroupAnswer[]): boolean {
+  const outside = servers.filter((server) => server.record?.group !== record.group);
+  const remains = ({ id }: GroupMember): boolean => !outside.some((server) => answersFor(server, id));
+  return membershipsOf(record).some((each) => each.members.filter(remains).length < answersNeeded(each));
 }
 
 /** Whether the server's record is that of a group which it has begun itself, and which never had enough members to serve. */

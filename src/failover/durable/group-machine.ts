@@ -5,11 +5,11 @@
  * A server leads only after it has won an election (candidacy.ts), or when it begins a new group. That holds whether an
  * operator, a sentinel or the cluster has ordered the promotion, or its own timer (lookout.ts).
  */
-import type { DissolvedGroup, GroupAnswer } from './answer.js';
+import { MOST_VISITORS, type DissolvedGroup, type GroupAnswer } from './answer.js';
 import { Candidacy, type Defeat, type Victory } from './candidacy.js';
 import { foundingRecord, successorRecord } from './first-record.js';
 import { Follower } from './follower.js';
-import { hasDissolved, hasLedAlone } from './following.js';
+import { hasDissolved, hasLedAlone, isAbandoned } from './following.js';
 import { formatAddress, type GroupRecord } from './group-record.js';
 import { Leader } from './leader.js';
 import { intervalMs, Lookout } from './lookout.js';
@@ -109,6 +109,8 @@ export class GroupMachine {
   /** When this replica last refused an order to lead because of a longer history; null if that is long ago. */
   #behindAtMs: number | null = null;
   #hasMetGroup = false;
+  /** The last introductions of the replicas that have come to this master. */
+  #visitors: readonly GroupAnswer[] = [];
   /** The promise for which a replica has last ignored this master. */
   #visitorsPromise = NO_TERM;
 
@@ -302,6 +304,8 @@ export class GroupMachine {
       return;
     }
     this.refusal = lacksAnswers(why) ? describeSuccessionRefusal(why) : '';
+    // The link to a machine without power would stay up for a minute, and hide from others that the group waits.
+    if (master === null && lacksAnswers(why) && step.facts.isLinkUp) step.actions.push({ do: 'reconnect' });
     // An older master sends no heartbeats, so a silent link to it may be sound.
     if (master !== null && (master.answer.rules === 2 || !step.facts.isLinkUp))
       this.#noteLeader(step, master.answer.record);
@@ -487,6 +491,10 @@ export class GroupMachine {
     const { member, leader } = this;
     if (leader === null && !step.facts.isLinkUp) member.noteVisitor(replica);
     if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.answer(step), replica)) return;
+    this.#visitors = [replica, ...this.#visitors.filter(({ id }) => id !== replica.id)].slice(
+      0,
+      MOST_VISITORS,
+    );
     const own = member.record;
     const other = replica.record?.group === own?.group ? null : replica.record;
     // A group that is too small may have shrunk, or may have been given up at once. Only an empty master yields to it.
@@ -494,7 +502,8 @@ export class GroupMachine {
       other !== null && (hasFormed(other) || (step.facts.isEmpty && !hasLedAlone(replica)));
     // The operator has chosen this server's data, for example over those of a replica that has missed the end of its group.
     const isForced = 'isForced' in this.#role && this.#role.isForced;
-    const isChosen = (isForced || member.hasLeftAhead(replica)) && !step.facts.isEmpty;
+    const isGivenUp = other !== null && isAbandoned(other, [this.answer(step), ...this.#visitors]);
+    const isChosen = (isForced || isGivenUp) && !step.facts.isEmpty;
     if (hasOtherData && !isChosen && (own === null || !hasFormed(own))) {
       this.#standAside(step);
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
@@ -518,7 +527,7 @@ export class GroupMachine {
       step.actions.push({ do: 'log', level: 'warning', text });
     }
     this.#endCandidacy(step);
-    if (this.member.record !== null) this.member.leaveGroup(step.facts);
+    if (this.member.record !== null) this.member.leaveGroup();
     this.#becomeDeposed(step, STAND_ASIDE_MS);
   }
 
@@ -552,7 +561,7 @@ export class GroupMachine {
     this.follower.refusal = null;
     this.#hasMetGroup = false;
     this.follower.noteNewMaster();
-    if (this.member.record !== null) this.member.leaveGroup(step.facts);
+    if (this.member.record !== null) this.member.leaveGroup();
     else if (this.member.promised.number > 0) this.member.forgetGroup();
     // A master begins a new group, unless it becomes a replica in this turn.
     if (this.#isEnabled && step.facts.master === null) this.#becomeDeposed(step, 1);

@@ -8,7 +8,7 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
-import { compareHistories, NO_HISTORY, parseStoredTerm, type HistoryPosition } from './history.js';
+import { NO_HISTORY, parseStoredTerm, type HistoryPosition } from './history.js';
 import { isClaimTrue, LogClaims, type LogOffsets } from './log-claim.js';
 import { hasLoggedAll, olderStateAt, placeWithoutTerm } from './older-releases/files.js';
 import { mainFormerId, type PersistentState } from './persistent-state.js';
@@ -37,8 +37,8 @@ export class MemberState {
   announcedMaster: MemberAddress | null = null;
 
   #inheritedIds: readonly MemberId[] = [];
-  /** The vote and the data that this process had in the group that it has left, until it joins or forgets another one. */
-  #left: (PersistentState & Pick<GroupAnswer, 'history'>) | null = null;
+  /** The vote that this process had in the group that it has left, until it joins or forgets another one. */
+  #left: Pick<PersistentState, 'inheritedIds' | 'promised' | 'record'> | null = null;
   #folder: string | undefined = undefined;
   #older = olderStateAt(0);
   #promiseRevision = 0;
@@ -263,21 +263,13 @@ export class MemberState {
   }
 
   /** Leaves a group that may go on. Its master must learn that the id is retired if this server joins again. */
-  leaveGroup(facts: ServerFacts): void {
+  leaveGroup(): void {
     this.#retire(this.id);
     this.id = this.newId();
     this.#isRestored = false;
-    const left = { ...this.persistent, history: this.history(facts) };
+    const vote = this.persistent;
     this.forgetGroup();
-    this.#left = left;
-  }
-
-  /** Whether this process has left the group of that server with all the data that the server has. */
-  hasLeftAhead({ record, history }: GroupAnswer): boolean {
-    const left = this.#left;
-    return (
-      left !== null && left.record?.group === record?.group && compareHistories(left.history, history) >= 0
-    );
+    this.#left = vote;
   }
 
   noteDatasetDiscarded(): void {
