@@ -74,12 +74,11 @@ export class GroupKeeper implements Keeper {
     const server = this.server?.view?.shared ?? null;
     const sentinel = this.sentinel.view?.shared ?? null;
     this.hasData ||= server !== null && (server.counts || server.term > 0);
-    // The link to a machine without power stays up for a minute.
+    // The link to a machine without power stays up for a minute. Nothing is known of a master that is followed under another address.
+    const watched = [...this.context.settings.list.names, ...(this.sentinel.view?.down ?? [])];
+    const master = watched.find((name) => name === server?.master);
     const isLinkDead =
-      server !== null &&
-      server.master !== null &&
-      sentinel !== null &&
-      !sentinel.servers.includes(server.master);
+      server !== null && master !== undefined && sentinel?.servers.includes(master) === false;
     return { hasData: this.hasData, server: isLinkDead ? { ...server, counts: false } : server, sentinel };
   }
 
