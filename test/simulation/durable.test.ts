@@ -89,6 +89,8 @@ const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
     '95100115',
     'a replica forgot in a restart where the master was that did not know its own host',
   ],
+  ['sentinel', '98000043', 'a sentinel took a replica for another one, which had got its former IP address'],
+  ['replication', '98100247', 'the simulator replaced a machine before a lower setting had made it spare'],
 ];
 
 const WITH_PROXY = 'random,proxy,hand-overs';

@@ -1,6 +1,6 @@
 /** Replaces the machine of a data server by one at a new address. Nothing ever answers at the former address again. */
 import { groupOf } from '../plan/server-names.js';
-import { serversIn, spareReplicas } from '../run/groups.js';
+import { isLoweringSetting, serversIn, spareReplicas } from '../run/groups.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Undo } from './fault.js';
@@ -32,7 +32,8 @@ export class Relocations {
   private mayMove(member: SimulatedMember, keepsDisk: boolean): boolean {
     const { scene } = this;
     // A durable group that needs all of its servers cannot agree on a new member without the lost one.
-    if (!keepsDisk && scene.losses !== null && spareReplicas(scene, member) < 1) return false;
+    const lacksSpare = spareReplicas(scene, member) < 1 || isLoweringSetting(scene, member);
+    if (!keepsDisk && scene.losses !== null && lacksSpare) return false;
     // Cluster nodes tell each other their addresses. Any other master is found only through a successor.
     if (scene.plan.kind === 'cluster') return true;
     const isMaster = member.dataService?.replication.role === null || member.name === this.master();

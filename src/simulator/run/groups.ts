@@ -1,5 +1,6 @@
 /** The groups of a run: a master with its replicas. A cluster has one group for each shard. */
 import { infoFields } from '../../client/info.js';
+import { membershipsOf } from '../../failover/durable/group-record.js';
 import { maxOf } from '../../platform/arrays.js';
 import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -20,6 +21,17 @@ export function spareReplicas(scene: Scene, { name }: SimulatedMember): number {
   const guests = scene.plan.faults.flatMap((fault) => (fault.kind === 'guest' ? [fault.target] : []));
   const servers = serversIn(scene, groupOf(name)).filter((server) => !guests.includes(server.name));
   return servers.length - 1 - maxOf(servers.map(acknowledgementsAt));
+}
+
+/** Whether the group has not completed the change to a lower setting. Until then it has only the spare servers of the former one. */
+export function isLoweringSetting(scene: Scene, { name }: SimulatedMember): boolean {
+  return serversIn(scene, groupOf(name)).some((server) => {
+    const record = server.dataService?.replication.group.record ?? null;
+    const recorded = record === null ? [] : membershipsOf(record).map((each) => each.acknowledgements);
+    return recorded.some(
+      (count) => count > acknowledgementsAt(server) && count >= (record?.members.length ?? 0) - 1,
+    );
+  });
 }
 
 /** A field of a running data server's INFO replication; null: it has no such field. */
