@@ -59,6 +59,7 @@ test.each([
   ['7010021', 'a server that was stopped after a failed hand-over claimed more than its log said'],
   ['97400261', 'a member was never ready whose server followed its master under an IP address'],
   ['97400454', 'no member named accept-loss while a link to the dead master seemed up, and no sentinel ran'],
+  ['99400290', 'two members that had left a group of five kept their votes, and its master was lost'],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );

@@ -374,6 +374,8 @@ export class Leader {
     const returning = facts.replicas
       .filter((replica) => !this.#replicas.isCounted(replica))
       .flatMap(({ introduction }) => formerIdsOf(introduction));
+    const listed = facts.witness === null ? facts.peers : [...facts.peers, facts.witness];
+    const isUnlisted = (member: GroupMember): boolean => !listed.some((each) => isSameAddress(each, member));
     return {
       self: this.#self(facts),
       replicas: this.#admitted(present).map(asMember),
@@ -381,6 +383,7 @@ export class Leader {
       expected: [...this.expected, ...this.reconnecting(nowMs).map(([id]) => id)],
       listedCount:
         facts.peers.length === 0 ? Infinity : facts.peers.length + (facts.witness === null ? 1 : 2),
+      unlisted: facts.peers.length === 0 ? [] : this.#record.members.filter(isUnlisted).map(({ id }) => id),
       hasOlderReplica: present.some(({ introduction }) => introduction.rules !== 2),
       acknowledged:
         facts.acknowledgedOffset > this.#startOffset

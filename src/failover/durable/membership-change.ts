@@ -14,7 +14,7 @@ import type { MemberId } from './term.js';
 
 /**
  * After this time an absent member's copy does not count, and the member is removed if the group survives as many failures without
- * it. A member that a new one replaces is removed at once.
+ * it. A member that a new one replaces, or that is not listed any more, is removed at once.
  */
 export const SHORT_ABSENCE_MS = 1000;
 /** Writes wait this long for a replica that has lost its link, before the master goes on as the only copy. */
@@ -39,6 +39,8 @@ export interface MembershipFacts {
   readonly acknowledgements: number;
   /** How many voters the operator has listed; Infinity without a list. */
   readonly listedCount: number;
+  /** The members that the operator has taken off that list. */
+  readonly unlisted: readonly MemberId[];
   /** One of the replicas runs an older release. */
   readonly hasOlderReplica: boolean;
   /** No write beyond this place has been acknowledged. */
@@ -131,7 +133,8 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
   let size = connected.length + absent.length;
   for (const member of absent) {
     const isSurplus = size > 2 * acknowledgements + 1;
-    const surplusLimitMs = hasNewcomer || isVacated(member) ? 0 : SHORT_ABSENCE_MS;
+    const isReplaced = hasNewcomer || isVacated(member) || facts.unlisted.includes(member.id);
+    const surplusLimitMs = isReplaced ? 0 : SHORT_ABSENCE_MS;
     const isUnwanted = size > facts.listedCount || isVacated(member);
     const limitMs = isSurplus ? surplusLimitMs : isUnwanted ? LONG_ABSENCE_MS : Infinity;
     const isSpared = retired.has(member.id)

@@ -133,6 +133,7 @@ export class Rules {
         retired: new Set(),
         acknowledgements: record.acknowledgements,
         listedCount: 2 * record.acknowledgements + 1,
+        unlisted: [],
         hasOlderReplica: false,
         acknowledged: historyOf(acknowledged),
       };

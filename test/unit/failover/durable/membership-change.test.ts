@@ -33,6 +33,7 @@ describe.each(Object.entries(LOCATIONS))('both needed replicas were replaced %s'
       witness: null,
       expected: [],
       listedCount: Infinity,
+      unlisted: [],
       hasOlderReplica: false,
       acknowledged: { term: record.term, offset: 0 },
       absentMs: new Map(),

@@ -277,6 +277,7 @@ describe('The members of a durable group', () => {
     witness: null,
     expected: [],
     listedCount: Infinity,
+    unlisted: [],
     hasOlderReplica: false,
     acknowledged: { term: FIRST, offset: 70 },
     absentMs: new Map(),
