@@ -8,7 +8,7 @@ import { partsOf } from '../administration/changes.js';
 import { formatAddress } from '../client/address.js';
 import type { Logger } from '../log/logger.js';
 import type { Listener, Timer } from '../platform/platform.js';
-import { systemErrorText } from '../platform/system-errors.js';
+import { isSystemError, systemErrorText } from '../platform/system-errors.js';
 import type { Proxy } from '../proxy/proxy.js';
 import { Administrator } from './access/administrator.js';
 import { stampOf, type Keyring } from './access/keyring.js';
@@ -337,8 +337,16 @@ export class Member {
       return this.readiness.set(this.isReady && this.keeper?.hasAllParts === true);
     }
     const { group } = this.folder.state;
-    if (group === null) this.form();
-    else this.keep(group);
+    try {
+      if (group === null) this.form();
+      else this.keep(group);
+    } catch (error) {
+      // The parts that run do not need the file, and the next look reads it again.
+      if (!isSystemError(error)) throw error;
+      this.tell([
+        { kind: 'problem', text: `${this.settings.self} cannot use its folder: ${error.message}.` },
+      ]);
+    }
     this.addresses.follow(this.peers.contacts, this.exchange.visitors.names);
     this.exchange.announce();
   }

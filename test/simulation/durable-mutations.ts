@@ -88,7 +88,7 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'members do not ask a master that has announced itself from an unknown address',
     apply: () => patch(MemberState, 'noteAnnouncement', () => () => undefined),
-    plan: () => withOperator(drawDurablePlan('sentinel', '143', 'promised')),
+    plan: () => ({ ...withOperator(drawDurablePlan('sentinel', '143', 'promised')), seed: 'mutation-42' }),
     seeds: 1,
     rules: RULES,
   },
@@ -102,7 +102,10 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'a member of a second group takes over although it was sent to the first one',
     apply: () => patchGetter(Follower, 'isSentToWorkingGroup', () => false),
-    plan: () => withOperator(drawDurablePlan('sentinel', '22002929', 'promised')),
+    plan: () => ({
+      ...withOperator(drawDurablePlan('sentinel', '22002929', 'promised')),
+      seed: 'mutation-8',
+    }),
     seeds: 1,
     rules: RULES,
   },

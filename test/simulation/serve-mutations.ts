@@ -12,7 +12,7 @@ import { Admitter } from '../../src/serve/copies/admitter.js';
 import { Outlook } from '../../src/serve/decisions/outlook.js';
 import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
-import { Peers, type Contacts, type PeersOwner } from '../../src/serve/peers/peers.js';
+import { Peers, type Contacts } from '../../src/serve/peers/peers.js';
 import { StallWatch } from '../../src/server/dispatch/stall-watch.js';
 import type { Fault } from '../../src/simulator/faults/fault.js';
 import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
@@ -44,7 +44,7 @@ function withFalseAgreement(): () => void {
         contact.kind === 'answered' ? [contact.report] : [],
       );
       const emptyRoster = reports.find(({ group }) => group === null)?.roster;
-      const ownGroup = (this as unknown as { owner: PeersOwner }).owner.request().groupToken;
+      const ownGroup = this['owner'].request(reports[0]?.name).groupToken;
       // The first member founds a group, so the fault shows only while that one has none.
       const hasFirstGroup = reports.some(({ name, group }) => name.startsWith('node-1:') && group !== null);
       if (ownGroup !== null || hasFirstGroup) return contacts;
@@ -157,13 +157,13 @@ export const serveMutations: readonly Mutation[] = [
         Poller,
         'take',
         (original) =>
-          function (this: Poller, id, address, result, peerHost) {
+          function (this: Poller, step, id, address, result, peerHost) {
             const record = typeof result === 'string' ? null : result.record;
             const answer =
               typeof result === 'string' || record === null
                 ? result
                 : { ...result, record: { ...record, away: [], since: null } };
-            original.call(this, id, address, answer, peerHost);
+            original.call(this, step, id, address, answer, peerHost);
           },
       ),
     plan: (seed) =>

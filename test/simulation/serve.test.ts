@@ -60,6 +60,7 @@ test.each([
   ['97400261', 'a member was never ready whose server followed its master under an IP address'],
   ['97400454', 'no member named accept-loss while a link to the dead master seemed up, and no sentinel ran'],
   ['99400290', 'two members that had left a group of five kept their votes, and its master was lost'],
+  ['100400024', 'a member ended because it could not open the file of its sentinel'],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );

@@ -32,13 +32,13 @@ export class ClusterKeeper implements Keeper {
   private hasData = false;
 
   constructor(private readonly context: KeeperContext) {
+    this.readFolder();
     this.server = serverPart(context, context.settings, context.users);
     const { machine, settings, users, log } = context;
     // Clients of Redis Cluster do not need the proxy, so a port that is taken does not stop the member.
     const onFailure = ({ message }: Error): void => log.warning(`This member has no proxy. ${message}`);
     this.proxy = startGroupProxy(machine, settings, settings.self, users, onFailure, 'proxy');
     this.lasting = new Lasting(context.machine.platform.clock);
-    this.readFolder();
   }
 
   get hasAllParts(): boolean {

@@ -50,13 +50,14 @@ export class GroupKeeper implements Keeper {
     const { settings, users, machine } = context;
     const isWitness = settings.list.witnesses.includes(settings.self);
     this.server = isWitness ? null : serverPart(context, settings, users);
+    // This may throw, so nothing is started before it.
+    this.readFolder();
     this.witness = votingWitness(settings.list) === settings.self ? new Witness(context) : null;
     this.sentinel = sentinelPart(context, settings, users);
     this.proxy = isWitness
       ? null
       : startGroupProxy(machine, settings, settings.self, users, context.onFailure);
     this.lasting = new Lasting(machine.platform.clock);
-    this.readFolder();
   }
 
   get hasAllParts(): boolean {

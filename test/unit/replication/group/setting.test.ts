@@ -1,5 +1,5 @@
 /** Changes of `min-replicas-to-acknowledge` on running servers. */
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '../../../../src/platform/virtual/index.js';
 import { Group } from '../../../support/simulated-group.js';
 
@@ -109,26 +109,41 @@ it.each([0, 1])(
   },
 );
 
-it('a forced master with data does not yield to a member of a group that has ended without it', () => {
-  const group = new Group(NAMES);
-  group.kill('c');
-  for (const name of ['a', 'b']) set(group, name, 0);
-  group.call('b', 'REPLICAOF', 'NO', 'ONE');
-  group.point('a', 'b');
-  expect(group.call('b', 'SET', 'key', 'value')).toBe('OK');
-  for (const name of ['a', 'b']) set(group, name, 2);
-  // Only the former master could tell c that its group has ended.
-  group.virtualWorld.network.partition(['a'], ['c']);
-  group.restart('c');
-  group.advance(100);
-  group.point('c', 'b');
-  group.advance(3000);
-  expect(group.info('b').durable_state).toBe('not-leading');
+describe('a master with data does not yield to a member of a group that has ended without it', () => {
+  /** The server b has begun a new group, and c returns with the former one. */
+  function begin(isOtherThere: boolean): Group {
+    const group = new Group(NAMES);
+    group.kill('c');
+    for (const name of ['a', 'b']) set(group, name, 0);
+    group.call('b', 'REPLICAOF', 'NO', 'ONE');
+    group.point('a', 'b');
+    expect(group.call('b', 'SET', 'key', 'value')).toBe('OK');
+    // Only the former master could tell c that its group has ended.
+    group.virtualWorld.network.partition(['a'], ['c']);
+    set(group, 'b', 2);
+    if (isOtherThere) set(group, 'a', 2);
+    group.restart('c');
+    group.advance(100);
+    group.point('c', 'b');
+    group.advance(3000);
+    return group;
+  }
 
-  expect(group.call('b', 'FAILOVER', 'ACCEPT-LOSS')).toBe('OK');
-  group.advance(3000);
-  expect(group.info('b').durable_state).toBe('leading');
-  for (const value of [0, 2]) set(group, 'c', value);
-  group.untilWrites('b');
-  expect(group.call('c', 'GET', 'key')).toBe('value');
+  function expectData(group: Group): void {
+    expect(group.info('b').durable_state).toBe('leading');
+    for (const value of [0, 2]) set(group, 'c', value);
+    group.untilWrites('b');
+    expect(group.call('c', 'GET', 'key')).toBe('value');
+  }
+
+  it('if it knows that the others have left that group too', () => expectData(begin(true)));
+
+  it('if it is forced', () => {
+    const group = begin(false);
+    expect(group.info('b').durable_state).toBe('not-leading');
+    expect(group.call('b', 'FAILOVER', 'ACCEPT-LOSS')).toBe('OK');
+    set(group, 'a', 2);
+    group.advance(3000);
+    expectData(group);
+  });
 });
