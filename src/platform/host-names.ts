@@ -1,7 +1,7 @@
 /**
  * The addresses of host names, for all connections of one process.
  *
- * There is one look-up at a time for each name. A name that has resolved before keeps its last addresses while its look-ups
+ * Callers share the look-up of a name. A name that has resolved before keeps its last addresses while its look-ups
  * fail or take long, because the outage of a name server is no outage of the server behind the name. An address book
  * supplies those of names that this process has never resolved.
  */
@@ -24,6 +24,8 @@ export const FRESH_ANSWER_MS = 200;
 export const REUSE_MS = 500;
 /** How long a caller waits for the first answer. The system usually gives up earlier. */
 const FIRST_ANSWER_MS = 120_000;
+/** A look-up may hang although the name server is back. A further one begins after this time, and then after twice as long. */
+const FIRST_REPEAT_MS = 2000;
 /** Peers and clients can send any number of names. Beyond this number, those that were not used for longest are dropped. */
 const MAX_KNOWN_NAMES = 10_000;
 
@@ -32,6 +34,12 @@ interface Caller {
   readonly onMoved: () => void;
   /** Ends the wait; null when the caller has its answer. It also keeps a real process running while the caller waits. */
   timer: Timer | null;
+}
+
+interface Question {
+  readonly callers: Set<Caller>;
+  repeatAtMs: number;
+  repeatAfterMs: number;
 }
 
 interface KnownName {
@@ -45,8 +53,8 @@ export class HostNames {
   book: AddressBook | null = null;
   /** The least recently used name comes first. */
   private readonly known = new Map<string, KnownName>();
-  /** The callers of each look-up that is under way. */
-  private readonly lookUps = new Map<string, Set<Caller>>();
+  /** The names that are being looked up. The first answer counts. */
+  private readonly questions = new Map<string, Question>();
 
   constructor(
     private readonly lookUp: LookUp,
@@ -63,7 +71,7 @@ export class HostNames {
     if (known !== undefined && this.clock.monotonicMs() < known.answeredAtMs + REUSE_MS)
       return this.timers.after(0, () => callback(null, known.addresses, false));
     const caller: Caller = { callback, onMoved, timer: null };
-    const callers = this.lookUps.get(name) ?? this.begin(name);
+    const callers = this.ask(name);
     callers.add(caller);
     if (known === undefined) {
       caller.timer = this.timers.after(FIRST_ANSWER_MS, () => {
@@ -99,11 +107,21 @@ export class HostNames {
     return this.known.get(name);
   }
 
-  private begin(name: string): Set<Caller> {
-    const callers = new Set<Caller>();
-    this.lookUps.set(name, callers);
+  private ask(name: string): Set<Caller> {
+    const nowMs = this.clock.monotonicMs();
+    const question = this.questions.get(name) ?? {
+      callers: new Set(),
+      repeatAtMs: nowMs,
+      repeatAfterMs: FIRST_REPEAT_MS,
+    };
+    const { callers } = question;
+    if (nowMs < question.repeatAtMs) return callers;
+    question.repeatAtMs = nowMs + question.repeatAfterMs;
+    question.repeatAfterMs *= 2;
+    this.questions.set(name, question);
     this.lookUp(name, (error, found) => {
-      this.lookUps.delete(name);
+      if (this.questions.get(name) !== question) return;
+      this.questions.delete(name);
       // Other machines cannot use a link-local address, and it comes without its interface.
       const addresses = found.toSorted((a, b) => Number(isLinkLocal(a)) - Number(isLinkLocal(b)));
       const last = this.lastAnswer(name);

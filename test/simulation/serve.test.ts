@@ -61,6 +61,10 @@ test.each([
   ['97400454', 'no member named accept-loss while a link to the dead master seemed up, and no sentinel ran'],
   ['99400290', 'two members that had left a group of five kept their votes, and its master was lost'],
   ['100400024', 'a member ended because it could not open the file of its sentinel'],
+  [
+    '101400044',
+    'members at new addresses waited for look-ups that had hung since an outage of the name server',
+  ],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );

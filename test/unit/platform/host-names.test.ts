@@ -1,4 +1,4 @@
-/** One look-up for each name, and the last address meanwhile. */
+/** Shared look-ups for each name, and the last address meanwhile. */
 import { expect, test } from 'vitest';
 import {
   FRESH_ANSWER_MS,
@@ -30,6 +30,19 @@ test('callers share a look-up, and one that has cancelled gets no answer', () =>
   expect(lookUps).toHaveLength(1);
   lookUps[0](null, ['10.0.0.1', '10.0.0.2']);
   expect(answers).toEqual(['10.0.0.1', '10.0.0.1']);
+});
+
+test('a look-up that hangs is repeated at growing intervals, and the first answer counts', () => {
+  const { world, lookUps, answers, ask } = fixture();
+  const counts = [0, 1999, 1, 3999, 1].map((ms) => {
+    world.advance(ms);
+    ask();
+    return lookUps.length;
+  });
+  expect(counts).toEqual([1, 1, 2, 2, 3]);
+  lookUps[2](null, ['10.0.0.2']);
+  lookUps[0](new Error('late'), []);
+  expect(answers).toEqual(Array(5).fill('10.0.0.2'));
 });
 
 test('an answer is used again for a moment, without a look-up', () => {
