@@ -223,6 +223,11 @@ describe('no rule is broken by the seed that found a fault:', () => {
   });
 });
 
+it('after a power failure of all members a candidate asks a further replica that has come to one of them', () => {
+  const plan = withOperator(drawDurablePlan('sentinel', '143', 'promised'));
+  expect(run({ ...plan, seed: 'mutation-42' }).violations).toEqual([]);
+});
+
 it.each(['1', '2'])('the proxy of a cluster breaks no rule while slots move (seed %s)', (seed) =>
   expectNothingBroken(
     withOperator(drawDurablePlan('cluster', seed, 'promised'), ['proxy', 'resharding']),

@@ -175,7 +175,9 @@ export class Candidacy {
       this.#beginPreVote(step);
       return null;
     }
-    if (this.#learnsOfMembers(step, decision.record)) {
+    // If every copy may have lost writes, a replica that is no member may still have them.
+    const mayFindMore = answers.every(({ isRecovering }) => isRecovering === true);
+    if (this.#learnsOfMembers(step, decision.record) || (mayFindMore && this.#takesHints(step, answers))) {
       this.#beginPreVote(step);
       return null;
     }
