@@ -258,7 +258,7 @@ async function compareClusterCpu(pool, group, cluster) {
       target: 1.3,
     });
   }
-  printTable("The proxy's CPU time for a command with one key, in µs", rows);
+  printTable(`The proxy's CPU time for a command with one key, in µs; shards: ${cluster.nodes.length}`, rows);
 }
 
 async function measureClusterMemory(pool, cluster) {
@@ -299,9 +299,10 @@ async function measureCluster({ parts, shards }) {
     });
     await using(starting, (cluster) => withPool((pool) => measureClusterPauses(pool, cluster)));
   }
-  if (parts.includes('cpu'))
+  // One shard shows the cost of the router alone.
+  for (const count of parts.includes('cpu') ? [3, 1] : [])
     await using(startGroup('vedette', 0, 1), (group) =>
-      inCluster(3, (pool, cluster) => compareClusterCpu(pool, group, cluster)),
+      inCluster(count, (pool, cluster) => compareClusterCpu(pool, group, cluster)),
     );
   if (!parts.includes('memory')) return;
   const rows = [];

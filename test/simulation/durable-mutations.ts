@@ -88,9 +88,9 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'members do not ask a master that has announced itself from an unknown address',
     apply: () => patch(MemberState, 'noteAnnouncement', () => () => undefined),
-    plan: () => ({ ...withOperator(drawDurablePlan('sentinel', '143', 'promised')), seed: 'mutation-42' }),
+    plan: () => withOperator(drawDurablePlan('sentinel', '9600036', 'promised'), ['random', 'proxy']),
     seeds: 1,
-    rules: RULES,
+    rules: ['availability'],
   },
   {
     name: 'an empty server that has met the group begins another one when it is promoted',
