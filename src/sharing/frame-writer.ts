@@ -1,6 +1,6 @@
 /** Collects the frames of a shared link, and writes them together. */
 import type { Connection } from '../platform/platform.js';
-import { allocateBytes, copyBytes, NO_BYTES, writeLatin1 } from '../resp/byte-ranges.js';
+import { allocateBytes, copyBytes, NO_BYTES, withView, writeLatin1 } from '../resp/byte-ranges.js';
 import { Frame, HEADER_BYTES, LONGEST_DATA_BYTES, writeHeader } from './frames.js';
 
 /** More than this is written without waiting for the end of the turn. */
@@ -9,6 +9,11 @@ const BATCH_BYTES = 2 * (HEADER_BYTES + LONGEST_DATA_BYTES);
 const SHORT_FRAME_BYTES = 4096;
 const CONGESTED_BATCH_BYTES = 2 * BATCH_BYTES;
 const FIRST_CAPACITY_BYTES = 4096;
+/**
+ * On AMD's Zen 3 a long copy takes 17 times as long if its target is 1 to 31 bytes further into a page than its source. Large
+ * buffers tend to begin at the same place in their pages, and a header adds 8 bytes.
+ */
+const STAGGER_BYTES = 2048;
 
 export class FrameWriter {
   /** The bytes that are collected. */
@@ -77,7 +82,7 @@ export class FrameWriter {
 
   private grow(neededBytes: number): void {
     this.capacity = Math.max(FIRST_CAPACITY_BYTES, 2 * neededBytes);
-    const buffer = allocateBytes(this.capacity);
+    const buffer = withView(allocateBytes(STAGGER_BYTES + this.capacity).subarray(STAGGER_BYTES));
     this.buffer.copy(buffer, 0, 0, this.length);
     this.buffer = buffer;
   }
