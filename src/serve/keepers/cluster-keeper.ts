@@ -88,7 +88,8 @@ export class ClusterKeeper implements Keeper {
     const isAcknowledged = outlook.others.every(
       ({ server: other }) => other === null || knows(view?.nodes ?? [], other.node?.id),
     );
-    server.isUrgent = !(works && isAcknowledged);
+    // A member that is ready need not see each new one at once. All would poll together, just when the machines are busy.
+    server.isUrgent = !(works && (isAcknowledged || own.isReady));
     const isSuperseded = isSpare && outlook.successors?.every(({ isReady }) => isReady) === true;
     const notes = [
       ...(isStuck && note !== null ? [note] : []),
