@@ -184,14 +184,16 @@ export class ShardMap {
 
   private tick(): void {
     this.review(false);
-    const isResting = this.messageShard?.isResting === true && this.troubled.length === 0;
-    if (this.nowMs - this.polledAtMs >= (isResting ? RESTING_POLL_MS : POLL_MS)) {
+    // Each member of a cluster has a proxy. Those without clients would only keep the nodes from their election.
+    const isResting = this.messageShard?.isResting === true;
+    const isDue = this.nowMs - this.polledAtMs >= (isResting ? RESTING_POLL_MS : POLL_MS);
+    if (isDue) {
       const { addresses } = this;
       this.polledAtMs = this.nowMs;
       this.poll.keepOnly(addresses);
       this.poll.ask(addresses[this.turn++ % addresses.length]);
     }
-    this.askSuccessors();
+    if (isDue || !isResting) this.askSuccessors();
     this.schedule();
   }
 
