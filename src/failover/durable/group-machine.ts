@@ -238,6 +238,9 @@ export class GroupMachine {
     if (!isInsideLink) this.#poller.advance(step);
     this.#lookForMaster(step, isInsideLink);
     if (this.#candidacy === null) this.leader?.advance(step);
+    // A node that hands over would take the group back from a successor that still waits for the cluster's votes.
+    if (step.facts.isClusterNode && !step.facts.mayAppend && step.nowMs >= this.#campaignAtMs)
+      this.#campaignAtMs = step.nowMs + intervalMs(step.facts);
     if (
       this.#candidacy === null &&
       (this.leader?.mustCampaign === true || step.nowMs >= this.#campaignAtMs)
