@@ -41,10 +41,10 @@ export class Poll {
   /** For a poll that is of no use without an answer. It waits longer for the first one, and twice its time for the others. */
   bePatient(): void {
     this.#isPatient = true;
-    this.#setTimeout(PATIENT_TIMEOUT_MS);
+    this.#waitUpTo(PATIENT_TIMEOUT_MS);
   }
 
-  #setTimeout(timeoutMs: number): void {
+  #waitUpTo(timeoutMs: number): void {
     for (const address of this.#awaited.keys()) this.#awaited.set(address, this.startMs + timeoutMs);
   }
 
@@ -68,7 +68,7 @@ export class Poll {
     if (result === 'refused') this.refusing.push(address);
     if (!this.#isPatient || typeof result === 'string') return;
     this.#isPatient = false;
-    this.#setTimeout(Math.min(PATIENT_TIMEOUT_MS, Math.max(TIMEOUT_MS, 2 * (nowMs - this.startMs))));
+    this.#waitUpTo(Math.min(PATIENT_TIMEOUT_MS, Math.max(TIMEOUT_MS, 2 * (nowMs - this.startMs))));
   }
 
   /** Gives up the answers that are missing at this time. */
