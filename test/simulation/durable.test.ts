@@ -202,6 +202,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       WITH_PROXY,
       'the proxy gave up its commands at a master whose disk did not work',
     ],
+    [
+      'sentinel',
+      '103300017',
+      'random,proxy',
+      'no sentinel knew the replica with the most data, because its master did not lead',
+    ],
   ])('%s %s, with %s: %s', (kind, seed, families) =>
     expectNothingBroken(
       withOperator(drawDurablePlan(kind, seed, 'promised'), families.split(',')),

@@ -27,6 +27,7 @@ import { CopyFiles } from './copy-files.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
 import { GroupFileError } from './group-file.js';
 import { readFacts, type FactSources } from './server-facts.js';
+import { WaitingReplicas } from './waiting-replicas.js';
 
 export interface DurableGroupContext extends GroupEffects, FactSources {
   /** The replies of this master wait for acknowledgements from now on, also those of this turn. */
@@ -68,6 +69,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     },
   };
   private readonly files: CopyFiles;
+  private readonly waiting = new WaitingReplicas();
   private onSettled: (() => void) | null = null;
   private lastKeeps: LogFacts['keeps'] = 'nothing';
   private readonly createdAtMs: number;
@@ -264,6 +266,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.context.sessions().filter(({ options }) => options.introduction === null).length;
   }
 
+  get waitingReplicas(): readonly string[] {
+    return this.waiting.addresses(this.nowMs);
+  }
+
   /** The time since this server gave its promise to another candidate. */
   get promisedOtherForMs(): number {
     return this.nowMs - this.machine.lookout.promisedAtMs;
@@ -372,7 +378,9 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     this.driver.send({ kind: 'successor-introduced', successor });
   }
 
-  onReplicaIntroduced(replica: GroupAnswer): void {
+  /** @param address as INFO would list the replica */
+  onReplicaIntroduced(replica: GroupAnswer, address: MemberAddress): void {
+    if (!this.isLeading && this.isMaster) this.waiting.note(address, this.nowMs);
     this.driver.send({ kind: 'replica-introduced', replica });
   }
 

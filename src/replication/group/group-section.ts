@@ -42,6 +42,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
     info.field('durable_replicas_without_mode', group.replicasWithoutMode);
     info.field('durable_isolated', group.isIsolated);
   }
+  if (isMaster && !group.isLeading) info.field('durable_replicas_waiting', group.waitingReplicas.join(','));
   info.field('durable_disk_problem', group.hasDiskProblem);
   if (isMaster) info.field('durable_survives_failure', group.survivesFailure);
   info.field('durable_refusal', group.refusal);

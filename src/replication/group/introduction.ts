@@ -45,7 +45,7 @@ export function groupIntroduction(
 /** REPLCONF GROUP-MEMBER: a replica in durable mode introduces itself. */
 export function introduceMember(
   group: DurableGroup,
-  { reply, server }: Client,
+  { connection, reply, server }: Client,
   options: ReplconfOptions,
   text: string,
 ): void {
@@ -61,7 +61,8 @@ export function introduceMember(
   options.introduction = replica;
   if (group.isEnabled) {
     options.memberId = replica.id;
-    group.onReplicaIntroduced(replica);
+    const host = options.announcedAddress ?? connection?.remoteAddress ?? '';
+    group.onReplicaIntroduced(replica, { host, port: options.listeningPort });
   }
   const { answer } = group;
   if (group.isEnabled || hasDissolved(answer, replica)) reply.simple(`GROUP ${formatAnswer(answer)}`);

@@ -26,7 +26,7 @@ export interface DurableReport extends DurableData {
   readonly term: number;
   /** How many members the group has; 0 if the server does not know. */
   readonly members: number;
-  /** The members without the master, by the last record that the server has. */
+  /** The members without the master, by the last record that the server has, and the replicas that wait for it to lead. */
   readonly replicas: readonly ListedReplica[];
   /** How many members must answer before one of them may become master. */
   readonly answersNeeded: number;
@@ -50,7 +50,9 @@ export function parseDurableReport(fields: ReadonlyMap<string, string>): Durable
       ? count(fields.get('durable_history_offset'))
       : undefined,
     members: count(fields.get('durable_members')),
-    replicas: (fields.get('durable_replicas') ?? '').split(',').flatMap(parseMember),
+    replicas: ['durable_replicas', 'durable_replicas_waiting']
+      .flatMap((name) => fields.get(name)?.split(',') ?? [])
+      .flatMap(parseMember),
     answersNeeded: count(fields.get('durable_answers_needed')),
     refusal: fields.get('durable_refusal') ?? '',
   };
