@@ -245,21 +245,27 @@ export class Leader {
   #changeMembers(step: Step, present: readonly ReplicaLink[]): void {
     const { member } = this;
     if (!member.saves.hasSaved(this.#revision)) return;
-    if (member.proposal === null) {
-      const next = this.#nextRecord(step, present);
-      const isHeldBack = next !== null && !this.#mayPropose(next, present);
-      const unrecorded =
-        isHeldBack && next.acknowledgements > this.#record.acknowledgements ? next.acknowledgements : 0;
-      if (next !== null && !isHeldBack) this.#revision = member.propose(next, step.facts.offset);
-      else if (unrecorded !== this.#unrecordedAcknowledgements) this.#unrecordedAcknowledgements = unrecorded;
-      else return;
-    } else {
-      this.#unrecordedAcknowledgements = 0;
-      this.#record = member.record = member.proposal;
-      member.proposal = null;
-      this.#recordOffset = Infinity;
-      this.#append(step);
-    }
+    if (member.proposal !== null) return this.#appendProposal(step, member.proposal);
+    const next = this.#nextRecord(step, present);
+    if (next === null || !this.#mayPropose(next, present)) return this.#holdBack(next);
+    this.#revision = member.propose(next, step.facts.offset);
+    this.#setRequirements();
+  }
+
+  #appendProposal(step: Step, proposal: GroupRecord): void {
+    this.#unrecordedAcknowledgements = 0;
+    this.#record = this.member.record = proposal;
+    this.member.proposal = null;
+    this.#recordOffset = Infinity;
+    this.#append(step);
+    this.#setRequirements();
+  }
+
+  #holdBack(wanted: GroupRecord | null): void {
+    const setting = wanted?.acknowledgements ?? 0;
+    const unrecorded = setting > this.#record.acknowledgements ? setting : 0;
+    if (unrecorded === this.#unrecordedAcknowledgements) return;
+    this.#unrecordedAcknowledgements = unrecorded;
     this.#setRequirements();
   }
 
