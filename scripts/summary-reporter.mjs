@@ -6,6 +6,7 @@
 import { RunDirectory } from './leftovers.mjs';
 
 const SHOWN_FILES = 25;
+const SHOWN_CHARACTERS = 1500;
 
 export default class SummaryReporter {
   #directory = null;
@@ -61,7 +62,11 @@ export default class SummaryReporter {
 }
 
 function printFailure(place, errors) {
-  console.log(`FAIL ${place}: ${String(errors[0]?.message).split('\n')[0].slice(0, 300)}`);
+  const { message, actual } = errors[0] ?? {};
+  // Vitest shortens the values in its message, and the end of a log may be all that is kept of a run.
+  const found = typeof actual === 'string' && /\.\.\.|…/.test(message) ? ` Found: ${actual}` : '';
+  const text = `${String(message).split('\n')[0]}${found}`.replaceAll(/\s+/g, ' ');
+  console.log(`FAIL ${place}: ${text.slice(0, SHOWN_CHARACTERS)}`);
 }
 
 function printCpuTimes(modules) {

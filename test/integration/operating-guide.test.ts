@@ -1,7 +1,7 @@
 /** Runs all blocks of docs/operating.md in one shell, as written except for the ports, and compares the output that it shows. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { GuideProject } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
@@ -9,7 +9,7 @@ import { missingLines, shownCommands } from '../support/shown-output.js';
 
 const END = 'end of the block';
 /** These change nothing, so they are repeated until the group has got there. */
-const ONLY_READS = /^(\s*(cat|tail|grep|vedette (status|history)|vedette-cli .* PING\b).*\n)+$/;
+const ONLY_READS = /^(\s*(cat|grep|vedette (status|history)|vedette-cli .* PING\b).*\n)+$/;
 const PATIENTLY = { timeout: 120_000, interval: 1000 };
 
 test('a group on one machine goes through each procedure', { timeout: 1_500_000 }, async () => {
@@ -38,13 +38,12 @@ test('a group on one machine goes through each procedure', { timeout: 1_500_000 
   };
 
   for (const { commands, output: shown } of shownCommands('docs/operating.md')) {
-    const differences = async () => {
+    const compare = async () => {
       const real = await run(commands);
       const missing = missingLines(shown, real);
-      return missing.length === 0 ? null : { commands, missing, real };
+      if (missing.length > 0) throw new Error(JSON.stringify({ commands, missing, real }));
     };
-    if (ONLY_READS.test(commands)) await expect.poll(differences, PATIENTLY).toBeNull();
-    else expect(await differences()).toBeNull();
+    await (ONLY_READS.test(commands) ? vi.waitFor(compare, PATIENTLY) : compare());
     // The first start has nothing to warn of.
     if (commands.trim() === 'cat 7001.log') expect(await run('grep " # " *.log\n')).toBe('');
   }
