@@ -9,6 +9,7 @@ import { FrameReader, LAST_NUMBER, LONGEST_ADDRESS_BYTES, type FrameHandler } fr
 import type { MemoryAccount } from './inbox.js';
 import { VirtualConnection } from './virtual-connection.js';
 
+const LONE_FRAMES = 4;
 /** The windows of a link together grow by this much at most. That limits the input which paused connections can collect. */
 const WINDOW_GROWTH_BYTES = 32 * 1024 * 1024;
 /** Frames without data are never refused. So many of them wait only for a peer that sends and does not read. */
@@ -31,13 +32,13 @@ export interface SharedLinkOwner {
 export class SharedLink implements ConnectionHandler, FrameHandler {
   readonly writer: FrameWriter;
   isClosed = false;
-  /** How many frames of data in a row were for the same connection as the one before. */
-  repeatedFrames = 0;
   private readonly reader = new FrameReader(this);
   private readonly connections = new Map<number, VirtualConnection>();
   private lastNumber = 0;
   private lastWriter = 0;
   private lastReader = 0;
+  /** How many frames of data in a row were for that connection, up to {@link LONE_FRAMES}. */
+  private repeatedFrames = 0;
   private isFlushScheduled = false;
   /** The connections with credit whose output waits for the link, in the order of their turns. */
   private readonly rotation = new Set<VirtualConnection>();
@@ -68,6 +69,11 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
 
   get isExhausted(): boolean {
     return this.lastNumber === LAST_NUMBER;
+  }
+
+  /** A connection that is heard several times in a row is probably the only busy one. */
+  get hasLoneReader(): boolean {
+    return this.repeatedFrames === LONE_FRAMES;
   }
 
   get ends(): Ends {
@@ -149,8 +155,13 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     onOpened(this.add(number, ADDRESS.test(address) ? address : undefined));
   }
 
+  /** Another link has had input since this one. */
+  noteOtherReader(): void {
+    this.repeatedFrames = 0;
+  }
+
   onDataFrame(number: number, bytes: Buffer, start: number, end: number): void {
-    this.repeatedFrames = number === this.lastReader ? Math.min(this.repeatedFrames + 1, LAST_NUMBER) : 0;
+    this.repeatedFrames = number === this.lastReader ? Math.min(this.repeatedFrames + 1, LONE_FRAMES) : 0;
     this.lastReader = number;
     if (this.find(number)?.onDataFrame(bytes, start, end) === false)
       this.onInvalidFrame(`connection ${number} has sent more than its credit`);

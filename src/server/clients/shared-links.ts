@@ -20,7 +20,6 @@ const REQUIRED_COMMAND = encodeCommand(['CLIENT', 'UNBLOCK', '0']);
 /** The time for the answer to a probe is counted in steps, so that a stall of this server does not use it up. */
 const PROBE_STEPS = 6;
 const PROBE_STEP_MS = 500;
-const LONE_FRAMES = 4;
 
 export class SharedLinks {
   /** True while the frames of one read are executed. The short writes among them share an execution unit. */
@@ -107,17 +106,17 @@ export class SharedLinks {
     }
   }
 
-  /** A client that is heard several times in a row is probably the only busy one, so no other commands would join its turn. */
+  /** No other commands would join the turn of a lone client. */
   private read(link: SharedLink, chunk: Buffer): void {
     const { server } = this;
     const holdsTurnEnd = server.holdTurnEnd();
-    if (link !== this.lastRead) link.repeatedFrames = 0;
+    if (link !== this.lastRead) link.noteOtherReader();
     this.lastRead = link;
     this.isReading = true;
     link.onData(chunk);
     this.isReading = false;
     server.propagation.endSharedUnit();
-    if (holdsTurnEnd) server.releaseTurnEnd(link.repeatedFrames >= LONE_FRAMES);
+    if (holdsTurnEnd) server.releaseTurnEnd(link.hasLoneReader);
   }
 
   private permits(user: User): boolean {
