@@ -238,8 +238,8 @@ export class GroupMachine {
     if (!isInsideLink) this.#poller.advance(step);
     this.#lookForMaster(step, isInsideLink);
     if (this.#candidacy === null) this.leader?.advance(step);
-    // A node that hands over would take the group back from a successor that still waits for the cluster's votes.
-    if (step.facts.isClusterNode && !step.facts.mayAppend && step.nowMs >= this.#campaignAtMs)
+    // A master that hands over could acknowledge nothing. It would only take the group away from those that can.
+    if (!step.facts.mayAppend && step.nowMs >= this.#campaignAtMs)
       this.#campaignAtMs = step.nowMs + intervalMs(step.facts);
     if (
       this.#candidacy === null &&

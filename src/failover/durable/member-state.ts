@@ -125,7 +125,8 @@ export class MemberState {
       history: this.history(facts),
       boundForMs: facts.boundForMs,
       leaseMs: facts.leaseMs,
-      priority: facts.priority,
+      // Nobody should wait for a server that hands over, because it does not campaign.
+      priority: facts.mayAppend ? facts.priority : 0,
       formerIds,
       inheritedIds: this.#inheritedIds,
       isRecovering: !this.isWhole,

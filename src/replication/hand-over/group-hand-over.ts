@@ -76,14 +76,10 @@ export class GroupHandOver implements HandOverWay {
   }
 
   begin(done: (problem: string | null) => void): void {
-    const { server, replicas, announcement, addressOf, isDurable, noteProgress } = this.parts;
+    const { server, announcement, isDurable, noteProgress } = this.parts;
     const beganMs = server.steadyClock.nowMs();
     const successors = new Successors(server, noteProgress);
-    for (const session of replicas.list) {
-      if (!session.isOnline || session.port === 0) continue;
-      const isOutsider = isDurable() && session.memberId === null;
-      successors.ask(session, addressOf(session), isOutsider ? 'is no member of the durable group' : null);
-    }
+    this.askReplicas(successors);
     this.attempt = {
       done,
       beganMs,
@@ -150,12 +146,22 @@ export class GroupHandOver implements HandOverWay {
     });
   }
 
+  private askReplicas(successors: Successors): void {
+    const { replicas, addressOf, isDurable } = this.parts;
+    for (const session of replicas.list) {
+      if (!session.isOnline || session.port === 0) continue;
+      const isOutsider = isDurable() && session.memberId === null;
+      successors.ask(session, addressOf(session), isOutsider ? 'is no member of the durable group' : null);
+    }
+  }
+
   /** A replica that somebody promotes or redirects tells this server nothing. It only ends its link. */
   private lookAtReplicas(): void {
     const { attempt } = this;
     const { server, replicas, isMaster } = this.parts;
     if (attempt === null || !isMaster() || attempt.stage.name === 'ordered') return;
     server.beginTurn();
+    if (this.parts.isDurable()) this.askReplicas(attempt.successors);
     attempt.successors.noteLinked(new Set(replicas.list.map(({ name }) => name)));
   }
 

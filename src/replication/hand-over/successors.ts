@@ -40,6 +40,7 @@ export class Successors {
   /** A replica that has become a master without this server's doing. */
   promoted: Successor | null = null;
   private readonly askedMs: number;
+  private readonly asked = new Set<ReplicaSession>();
 
   constructor(
     private readonly server: Server,
@@ -48,15 +49,27 @@ export class Successors {
     this.askedMs = server.steadyClock.nowMs();
   }
 
-  /** @param obstacle known before the question */
-  ask({ name }: ReplicaSession, address: MemberAddress, obstacle: string | null): void {
+  /**
+   * Asks a replica once. It is asked again only if it has not answered, or has ended, and has come back with a new link.
+   * @param obstacle known before the question
+   */
+  ask(session: ReplicaSession, address: MemberAddress, obstacle: string | null): void {
+    if (this.asked.has(session)) return;
+    this.asked.add(session);
+    const { name } = session;
+    const former = this.all.find((each) => each.name === name);
+    if (former !== undefined) {
+      if (former.link !== null && former.priority !== null) return;
+      former.link?.close();
+      this.all.splice(this.all.indexOf(former), 1);
+    }
     const successor: Successor = {
       name,
       address,
       link: null,
       priority: null,
       obstacle,
-      linkedMs: this.askedMs,
+      linkedMs: this.server.steadyClock.nowMs(),
     };
     this.all.push(successor);
     this.connect(successor);
