@@ -65,6 +65,8 @@ test.each([
     '101400044',
     'members at new addresses waited for look-ups that had hung since an outage of the name server',
   ],
+  ['104400517', 'a master that stopped waited for a dead replica, although the others had come back'],
+  ['104400651', 'beside a witness a reset left one copy, because the replica waited for the name server'],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );

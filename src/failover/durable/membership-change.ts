@@ -17,8 +17,11 @@ import type { MemberId } from './term.js';
  * it. A member that a new one replaces, or that is not listed any more, is removed at once.
  */
 export const SHORT_ABSENCE_MS = 1000;
-/** Writes wait this long for a replica that has lost its link, before the master goes on as the only copy. */
-export const RECONNECTION_MS = 200;
+/**
+ * Writes wait this long for a replica that has lost its link, before the master goes on as the only copy. The replica needs a
+ * handshake, and may first wait 200 ms for a name server that is down.
+ */
+export const RECONNECTION_MS = 400;
 /** After this time an absent member is removed if the group has more voters than the operator wants, or another server has its address. */
 export const LONG_ABSENCE_MS = 60_000;
 
