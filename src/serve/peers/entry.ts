@@ -1,6 +1,6 @@
 /** Decides what the sender of a request may get from a member. Pure. */
 import type { Keyring } from '../access/keyring.js';
-import type { MemberName } from '../member-list.js';
+import { majorityOf, type MemberName } from '../member-list.js';
 import type { PeerRequest } from './protocol.js';
 
 export interface EntryFacts {
@@ -11,6 +11,8 @@ export interface EntryFacts {
   readonly hasRotated: boolean;
   /** The members that this one counts to the group. */
   readonly names: readonly MemberName[];
+  /** The lists of the keyring's members, as far as this one knows them. */
+  readonly lists: readonly (readonly MemberName[])[];
   readonly hasParts: boolean;
   /** Whether the sender has shown an accepted secret, and an accepted password of clients. */
   readonly hasSecret: boolean;
@@ -45,11 +47,12 @@ export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
     request.keyring === undefined ? facts.hasRotated : request.keyring.origin === keyring.origin;
   if (isSameGroup && isSameOrigin) {
     const isAhead = (request.keyring?.serial ?? 0) >= keyring.serial;
-    if (hasPassword && (isWelcome || isAhead))
-      return { isFellow: isWelcome, getsKeyring: isWelcome, getsSecret: getsSecret && isWelcome };
+    const mayReturn = isWelcome && (request.isNew === true || isListedByMost(request.sender.name, facts));
+    if (hasPassword && (mayReturn || isAhead))
+      return { isFellow: mayReturn, getsKeyring: mayReturn, getsSecret: getsSecret && mayReturn };
     if (isAhead) return { refusal: 'WRONGPASS The password is missing or wrong.' };
     return {
-      refusal: isWelcome
+      refusal: mayReturn
         ? "REMOVED The members' secret and the password have changed without it. Give it the present password."
         : 'REMOVED The others do not list it, and have changed their secret. Stop it for good, or list it again at the others.',
     };
@@ -58,4 +61,11 @@ export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   const isSeparating = hasPassword && isSameGroup && (request.wantsSecret || !hasParts);
   if (!isSeparating) return { refusal: 'OTHERGROUP This member belongs to another group.' };
   return { isFellow: false, getsKeyring: getsSecret, getsSecret };
+}
+
+/** One member that restarts with an outdated list must not bring a removed machine back. */
+function isListedByMost(name: MemberName, { keyring, lists }: EntryFacts): boolean {
+  const { names } = keyring;
+  if (names.length === 0 || names.includes(name)) return true;
+  return lists.filter((list) => list.includes(name)).length >= majorityOf(names.length);
 }

@@ -132,7 +132,7 @@ export class Exchange {
   }
 
   answer(request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void): void {
-    const { machine, settings, folder, users, passwords, ledger, administrator } = this.context;
+    const { machine, settings, folder, users, passwords, ledger, administrator, peers } = this.context;
     const { group } = folder.state;
     const { keyring } = folder;
     const { hash } = machine.platform;
@@ -142,6 +142,9 @@ export class Exchange {
       keyring,
       hasRotated: folder.hasRotated,
       names: group === null ? [] : [...membersIn({ list: settings.list, group }), ...keyring.names],
+      lists: [{ name: settings.self, list: settings.list }, ...peers.reports]
+        .filter(({ name }) => keyring.names.includes(name))
+        .map(({ list }) => list.names),
       hasParts: this.owner.hasParts(),
       hasSecret: groupToken !== null && users.accepts('peer', groupToken),
       hasPassword: passwords.accepts(request.passwordTokens),
@@ -166,7 +169,7 @@ export class Exchange {
               ...results,
             },
       );
-    if (sender !== null) this.context.peers.onVisit(sender);
+    if (sender !== null) peers.onVisit(sender);
     if (sender !== null && isFellow && !request.wantsSecret) this.visitors.onVisit(sender.name);
     if (sender !== null && group === null && groupToken !== null) this.visitors.onClaim(sender.name);
     if (order === null) answer(null);

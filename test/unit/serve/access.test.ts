@@ -469,7 +469,10 @@ describe('the secret of the members', () => {
         [expect.stringContaining('c:6379 is out of the group')],
       ]);
       const again = { members: ['a', 'b', 'c'] };
-      for (const host of ['a', 'b']) restart(world, host, again);
+      restart(world, 'a', again);
+      world.advance(5000);
+      expect(world.serverOf('c')).toBeNull();
+      restart(world, 'b', again);
       untilReady(world, again.members);
     },
   );
