@@ -36,6 +36,8 @@ export function withOnlyMembers(topology: Topology, roster: Roster): Topology {
 
 export class ServedMembers {
   readonly all: readonly ServedMember[];
+  /** No sentinel leads to the servers, so only the members tell of them. */
+  readonly servesWithoutSentinels: boolean;
   private readonly names = new Map<string, string>();
   private readonly sentinels: ReadonlySet<Peer>;
 
@@ -45,6 +47,7 @@ export class ServedMembers {
     private readonly mode: Mode,
   ) {
     this.sentinels = new Set(sentinels);
+    this.servesWithoutSentinels = mode === 'sentinel' && groups.length === 0 && roster.hasMaster;
     const servers = [
       ...groups.flatMap(({ master, replicas }) => [master, ...replicas]),
       ...spares.map(({ server }) => server),
@@ -155,6 +158,7 @@ export class ServedMembers {
     if (this.hanging.includes(member)) return 'hanging';
     if (state === 'silent' || state === 'unlisted') return mainPart?.state ?? 'down';
     if (state !== 'ready' && state !== 'not ready') return state;
+    if (this.servesWithoutSentinels) return state === 'ready' ? 'up' : state;
     if (partsDiffer || mainPart === undefined || mainPart.state === 'down') return 'not ready';
     // The sentinels also suspect a sound master that waits for its replicas.
     if (mainPart.state === 'suspected' && mainPart.role === 'master') return 'not ready';

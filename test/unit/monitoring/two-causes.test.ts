@@ -175,5 +175,23 @@ test('sentinels that all hang do not hide that the group has a master', async ()
   const world = after(formed(), (each) => {
     for (const host of THREE.members) each.virtualWorld.process(`${host}/sentinel`)!.pause();
   });
-  expect(headlineOf(await statusAt(world, 'a'), 0).join(' ')).toContain('The group has a master');
+  const status = await statusAt(world, 'a');
+  expect(headlineOf(status, 0).join(' ')).toContain('The group has a master and serves');
+  expect([status.health, ...status.served!.map(({ state }) => state)]).toEqual(['at-risk', 'up', 'up', 'up']);
+});
+
+test('a member that dies while the list grows is named as down', async () => {
+  const world = formed();
+  const longer = { members: [...THREE.members, 'd', 'e'] };
+  for (const host of ['d', 'e']) world.virtualWorld.host(host);
+  for (const host of ['d', 'e']) world.start(host, longer);
+  untilReady(world, ['d', 'e']);
+  world.kill('c');
+  for (const host of ['a', 'b']) {
+    world.kill(host);
+    world.start(host, longer);
+    untilReady(world, [host]);
+  }
+  world.advance(SETTLING_MS);
+  expect(headlineOf(await statusAt(world, 'a'), 0)[0]).toContain('c is down');
 });

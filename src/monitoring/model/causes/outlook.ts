@@ -4,16 +4,16 @@ import { blameFaulty, type Scene } from '../findings/rule.js';
 import type { Cause, Health } from '../status.js';
 
 export function outlookOf(scene: Scene, health: Health, causes: readonly Cause[]): string {
+  if (scene.served?.servesWithoutSentinels === true)
+    return "The group has a master and serves at the members' ports, but clients that ask the sentinels do not find it.";
   const sentence = health === 'down' ? outage(scene) : service(scene, causes);
   return scene.served?.named(sentence) ?? sentence;
 }
 
-function outage({ groups, readings, topology, served }: Scene): string {
+function outage({ groups, readings, topology }: Scene): string {
   const stopped = groups.filter(({ verdict }) => verdict.outage !== null);
   const isCluster = readings.mode === 'cluster';
   if (stopped.length === 0) {
-    if (!isCluster && groups.length === 0 && served?.roster.hasMaster === true)
-      return 'The group has a master, but clients that ask the sentinels do not find it.';
     return topology.uncovered.length > 0
       ? 'Some slots take no writes.'
       : `Clients find no ${isCluster ? 'node' : 'master'}.`;

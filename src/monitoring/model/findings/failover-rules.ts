@@ -19,7 +19,7 @@ import { PASSWORD, type Shell, type Step } from './shell.js';
 
 export const FAILOVER_RULES: readonly Rule[] = [noAnswer, masterDown, uncoveredSlots, noSuccessor, openSlots];
 
-function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> {
+function* noAnswer({ readings, topology, shell, served }: Scene): Iterable<Observation> {
   const { seeds, byAddress, names, mode } = readings;
   const isSilent = topology.sentinels.length === 0 && allServers(topology).length === 0;
   if (isSilent) {
@@ -29,7 +29,7 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
     const isStopped = shell.isServed && problems.every(({ kind }) => kind === 'refused');
     yield {
       code: 'no-answer',
-      severity: 'down',
+      severity: served?.servesWithoutSentinels === true ? 'at-risk' : 'down',
       title: mode === 'sentinel' ? 'No sentinel answers' : 'No node answers',
       members: seeds,
       reason: `${listed([...new Set(problems.map(({ text }) => text.replace(/\.$/, '')))])}.${advice}`,

@@ -23,9 +23,11 @@ export const LIST_SETTING = '--members';
 
 const CERTIFICATE_NOTICE_MS = 14 * 24 * 60 * 60 * 1000;
 
-function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
+function* absentMembers({ readings, topology, groups, shell, served }: Scene): Iterable<Observation> {
   // Other findings tell of these.
-  const told = new Set(groups.flatMap((group) => [group.master, ...leftOverIn(group)].map(({ id }) => id)));
+  const told = new Set(
+    groups.flatMap((group) => [group.master, ...leftOverIn(group, served)].map(({ id }) => id)),
+  );
   const sentinels = new Set<Peer>(topology.sentinels);
   const serverPrefix = readings.mode === 'cluster' ? 'cluster-announce' : 'replica-announce';
   for (const member of [...allServers(topology), ...sentinels]) {

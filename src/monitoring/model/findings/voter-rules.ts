@@ -93,20 +93,23 @@ function quorumAt(sentinel: Peer, name: string): number {
  * Sentinels that are gone for good, as far as that can be told: their address or their work has gone to another one, or
  * more are known than the quorum was chosen for.
  */
-export function leftOverIn({ name, voters }: Group): Peer[] {
+export function leftOverIn({ name, voters }: Group, served: Scene['served']): Peer[] {
   const quorum = maxOf(voters.map((voter) => quorumAt(voter, name)));
   if (quorum === 0) return [];
   const isSurplus = voters.length > Math.max(2 * quorum - 1, LEAST_VOTERS);
+  // A listed member is expected back, also while the quorum is still that of a shorter list.
+  const isListed = ({ address }: Peer): boolean =>
+    served?.roster.members.some((member) => member.name === served.nameOf(address)) === true;
   return voters.filter((voter) =>
     voter.isAlive
       ? voter.answer !== null && viewOf(voter, name) === undefined
-      : isSurplus || voter.problem?.kind === 'unexpected',
+      : (isSurplus && !isListed(voter)) || voter.problem?.kind === 'unexpected',
   );
 }
 
-function* leftOverSentinels({ groups, shell }: Scene): Iterable<Observation> {
+function* leftOverSentinels({ groups, shell, served }: Scene): Iterable<Observation> {
   for (const group of groups) {
-    const leftOver = leftOverIn(group);
+    const leftOver = leftOverIn(group, served);
     if (leftOver.length === 0) continue;
     const monitoring = group.voters.filter((voter) => viewOf(voter, group.name) !== undefined);
     yield {
@@ -131,7 +134,7 @@ function electorates({ groups, readings }: Scene): readonly Group[] {
 
 function* evenVoters(scene: Scene): Iterable<Observation> {
   for (const group of electorates(scene)) {
-    const count = group.voters.length - leftOverIn(group).length;
+    const count = group.voters.length - leftOverIn(group, scene.served).length;
     if (count % 2 === 1) continue;
     yield {
       code: 'even-voters',
