@@ -60,6 +60,13 @@ function withFalseAgreement(): () => void {
 
 export const serveMutations: readonly Mutation[] = [
   {
+    name: 'whole copies wait for ever for a longer one that cannot win',
+    apply: () => patch(Lookout, 'noteRefusal', () => () => undefined),
+    plan: () => withServedOperator(drawServedPlan('107400234')),
+    seeds: 1,
+    rules: ['majority-serves'],
+  },
+  {
     name: 'beside a witness a master goes on as the only copy at each reset of its link',
     apply: () => patch(Leader, 'reconnecting', () => () => []),
     plan: () => withServedOperator(drawServedPlan('21000084')),

@@ -84,6 +84,7 @@ export class Candidacy {
   #hintRoundsLeft = HINT_ROUNDS;
   /** The members whose disks the pre-vote has found empty. The vote does not ask all of these servers. */
   #wiped: readonly MemberId[] = [];
+  #haveRivalsFailed = false;
 
   constructor(
     private readonly member: MemberState,
@@ -159,7 +160,16 @@ export class Candidacy {
       ...answers.map(({ promised }) => promised),
     ]);
     this.#wiped = this.#others.filter((each) => isWiped(this.record, each, poll)).map(({ id }) => id);
-    const decision = decideSuccession(own.id, term, answers, poll.isComplete, this.#wiped);
+    const hasOwnTimer = this.cause === 'leaderless' && step.facts.electionTimeoutMs > 0;
+    this.#haveRivalsFailed = hasOwnTimer && this.lookout.haveRivalsFailed(step.nowMs);
+    const decision = decideSuccession(
+      own.id,
+      term,
+      answers,
+      poll.isComplete,
+      this.#wiped,
+      this.#haveRivalsFailed,
+    );
     const isMasterLost = (record: GroupRecord): boolean =>
       this.cause !== 'master-lost' ||
       haveLostMaster(record, [{ ...own, hasLostMaster: step.facts.hasLostMaster }, ...peers]);
@@ -171,9 +181,12 @@ export class Candidacy {
         lacksAnswers(decision.why) &&
         (this.#learnsOfMembers(step, latestRecord(this.record, peers)) ||
           this.#takesHints(step, [own, ...peers]));
-      if (!knowsMorePlaces) return defeat(decision.why, poll);
-      this.#beginPreVote(step);
-      return null;
+      if (knowsMorePlaces) {
+        this.#beginPreVote(step);
+        return null;
+      }
+      if (hasOwnTimer) this.lookout.noteRefusal(step.nowMs, decision.why);
+      return defeat(decision.why, poll);
     }
     // If every copy may have lost writes, a replica that is no member may still have them.
     const mayFindMore = answers.every(({ isRecovering }) => isRecovering === true);
@@ -218,6 +231,7 @@ export class Candidacy {
       this.#answers(step, poll),
       poll.isComplete || reachable?.some((address) => poll.isAwaiting(address)) === false,
       this.#wiped,
+      this.#haveRivalsFailed,
     );
     if (decision.kind === 'succeed') {
       const { record, manner } = decision;

@@ -96,7 +96,16 @@ export class Lookout {
     const better = peers.find((peer) => mayLead(peer) && comparePlaces(peer, own) > 0);
     if (better === undefined) return null;
     this.#deferredSinceMs = Math.min(this.#deferredSinceMs, nowMs);
-    return nowMs - this.#deferredSinceMs < DEFERRAL_MS ? { kind: 'behind', best: better.id } : null;
+    return this.haveRivalsFailed(nowMs) ? null : { kind: 'behind', best: better.id };
+  }
+
+  /** A poll has shown that this server would not win. The time of a rival counts only while that one could. */
+  noteRefusal(nowMs: number, { kind }: SuccessionRefusal): void {
+    this.#deferredSinceMs = kind === 'behind' ? Math.min(this.#deferredSinceMs, nowMs) : Infinity;
+  }
+
+  haveRivalsFailed(nowMs: number): boolean {
+    return nowMs - this.#deferredSinceMs >= DEFERRAL_MS;
   }
 }
 

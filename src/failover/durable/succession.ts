@@ -72,6 +72,7 @@ interface Ballot {
   readonly allAnswers: readonly GroupAnswer[];
   readonly isComplete: boolean;
   readonly wiped: readonly MemberId[];
+  readonly haveRivalsFailed: boolean;
 }
 
 /**
@@ -81,6 +82,7 @@ interface Ballot {
  * @param allAnswers includes the candidate's own
  * @param isComplete no more answers will come
  * @param wiped the members at whose addresses a server without data and without a group has answered
+ * @param haveRivalsFailed the servers with more data have had their time, and have not won
  */
 export function decideSuccession(
   candidate: MemberId,
@@ -88,6 +90,7 @@ export function decideSuccession(
   allAnswers: readonly GroupAnswer[],
   isComplete = true,
   wiped: readonly MemberId[] = [],
+  haveRivalsFailed = false,
 ): SuccessionDecision {
   const own = allAnswers.find(({ id }) => id === candidate);
   if (own === undefined || own.record === null) return refuse({ kind: 'no-member' });
@@ -100,7 +103,14 @@ export function decideSuccession(
 
   const answers = related.filter(({ record }) => record !== null);
   const record = latestRecord(own.record, answers);
-  const ballot: Ballot = { record, answers, allAnswers: related, isComplete, wiped: isComplete ? wiped : [] };
+  const ballot: Ballot = {
+    record,
+    answers,
+    allAnswers: related,
+    isComplete,
+    wiped: isComplete ? wiped : [],
+    haveRivalsFailed,
+  };
   const manner = mannerOf(own, ballot);
   if (manner !== null) return { kind: 'succeed', record, manner, waitMs: waitMs(record, answers) };
   const best = answers.reduce((a, b) => (compareHistories(b.history, a.history) > 0 ? b : a), own);
@@ -143,11 +153,11 @@ function isVoter(server: GroupAnswer, record: GroupRecord): boolean {
 }
 
 function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
-  const { record, answers, isComplete } = ballot;
+  const { record, answers, isComplete, haveRivalsFailed } = ballot;
   // A log can have been cut by hand. So a restarted copy is evidence only after all reachable servers have answered, and only if no
-  // possible master among them has more than the candidate.
+  // possible master among them has more than the candidate. That one may not reach the copies that it needs.
   const rivals = answers.filter((answer) => answer.cannotSave !== true && mayLead(answer, record));
-  const trustsLogs = isComplete && isLongest(own, rivals);
+  const trustsLogs = isComplete && (haveRivalsFailed || isLongest(own, rivals));
   const whole = answers.filter(
     ({ history, isRecovering, isRestored }) =>
       isRecovering !== true &&

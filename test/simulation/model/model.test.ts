@@ -135,7 +135,7 @@ describe('the rules of a durable group', () => {
       'A executes a write  [A*=1x B=1 C=1]',
       'B follows A, and confirms  [A*=1x B=1x C=1]',
       'A restarts (power loss), without the last 1 of its stream  [A?=1 B=1x C=1]',
-      'A is elected by C  [A*=12 B=1x C=1; record 2.1 of A, 2 of ABC]',
+      'A is elected by B  [A*=12 B=1x C=1; record 2.1 of A, 2 of ABC]',
       'A leads without the acknowledged write x, which is still on B',
     ]);
   });

@@ -157,7 +157,8 @@ export class Rules {
       if (!this.has('a candidate needs a majority of promises'))
         for (const { id } of allMembers(servers[candidate].record!))
           if (!(voters & bitsOf([id]))) answers.push(emptyPromise(answers[0], placeOf(id)));
-      const decision = decideSuccession(idOf(candidate), termOf(term), answers, true, wiped.map(idOf));
+      // The model has no time, so the time of a rival may always be over.
+      const decision = decideSuccession(idOf(candidate), termOf(term), answers, true, wiped.map(idOf), true);
       if (decision.kind === 'refuse') return null;
       const member = new MemberState({ hex: () => idOf(candidate), integer: () => 0 });
       member.record = decision.record;

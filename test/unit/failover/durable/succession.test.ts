@@ -178,6 +178,15 @@ describe('A candidate in a durable group', () => {
     expect(decide(answer(B, 100), restored, answer(C, 110))).toMatchObject({ why: { kind: 'behind' } });
   });
 
+  it('passes over a longer copy that has not won, but only with whole copies in every set', () => {
+    const longer = answer(A, 110, { isRecovering: true, isRestored: true });
+    const own = answer(B, 100, { isRestored: true });
+    const after = (third: GroupAnswer) => decideSuccession(B, SECOND, [own, longer, third], true, [], true);
+    expect(decide(own, longer, answer(C, 90))).toMatchObject({ why: { kind: 'behind' } });
+    expect(after(answer(C, 90))).toMatchObject({ kind: 'succeed' });
+    expect(after(answer(C, 90, { isRecovering: true }))).toMatchObject({ why: { kind: 'behind' } });
+  });
+
   it('waits for the end of promises to the former master, unless that has answered', () => {
     const bound = answer(C, 100, { boundForMs: 200 });
     expect(decide(answer(B, 100), bound)).toMatchObject({ waitMs: 200 });
