@@ -117,6 +117,7 @@ export const LINES = {
     'durable_witnesses durable_copies': 'the voters without data, and the servers whose copies count',
     durable_members: 'the servers that vote, with absent ones',
     durable_replicas: 'the addresses of the replicas among them',
+    durable_replicas_waiting: 'at a master that does not lead: the addresses of the replicas that ask for it',
     durable_members_connected: 'the replicas that count and respond',
     durable_replicas_needed:
       'the replicas that must have a write now; 0 if a witness lets the master go on alone',
