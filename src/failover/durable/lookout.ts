@@ -99,7 +99,7 @@ export class Lookout {
     return this.haveRivalsFailed(nowMs) ? null : { kind: 'behind', best: better.id };
   }
 
-  /** A poll has shown that this server would not win. The time of a rival counts only while that one could. */
+  /** A poll has shown that this server would not win. Only the refusal `behind` counts as waiting for a rival; any other ends the wait. */
   noteRefusal(nowMs: number, { kind }: SuccessionRefusal): void {
     this.#deferredSinceMs = kind === 'behind' ? Math.min(this.#deferredSinceMs, nowMs) : Infinity;
   }

@@ -125,7 +125,7 @@ export class MemberState {
       history: this.history(facts),
       boundForMs: facts.boundForMs,
       leaseMs: facts.leaseMs,
-      // Nobody should wait for a server that hands over, because it does not campaign.
+      // This server does not campaign while it hands over. Priority 0 tells the other candidates not to wait for it.
       priority: facts.mayAppend ? facts.priority : 0,
       formerIds,
       inheritedIds: this.#inheritedIds,

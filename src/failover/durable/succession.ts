@@ -155,7 +155,8 @@ function isVoter(server: GroupAnswer, record: GroupRecord): boolean {
 function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
   const { record, answers, isComplete, haveRivalsFailed } = ballot;
   // A log can have been cut by hand. So a restarted copy is evidence only after all reachable servers have answered, and only if no
-  // possible master among them has more than the candidate. That one may not reach the copies that it needs.
+  // possible master among them has more than the candidate. A longer copy may reach too few servers to win, so the candidate
+  // waits for it only for a limited time.
   const rivals = answers.filter((answer) => answer.cannotSave !== true && mayLead(answer, record));
   const trustsLogs = isComplete && (haveRivalsFailed || isLongest(own, rivals));
   const whole = answers.filter(
