@@ -55,7 +55,7 @@ test('the package has no install script', () => {
 
 describe('the commands that package managers install', () => {
   test.each(Object.entries(bin))("npm's shims for Windows start %s with Node", async (name, path) => {
-    needs('cmd-shim');
+    needs('cmd-shim', 'shell-tools');
     const makeShims = createRequire(import.meta.url)(npmModulePath('cmd-shim')!) as (
       target: string,
       shim: string,

@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { RunDirectory } from '../../scripts/leftovers.mjs';
 
+const WAITING = ['-e', 'setTimeout(Date,6e5)'];
+
 test.runIf(process.platform === 'linux')(
   'the processes and folders of a run are named and removed, and no others',
   async () => {
@@ -18,14 +20,15 @@ test.runIf(process.platform === 'linux')(
       { env: { ...process.env, TMPDIR: place } },
       { cwd: place },
       {},
-    ].map((options) => spawn('sleep', ['600'], options));
+    ].map((options) => spawn(process.execPath, WAITING, options));
     onTestFinished(() => void foreign.kill());
+    const commandLine = [process.execPath, ...WAITING].join(' ');
     const ended = Promise.all([once(byVariable, 'exit'), once(byDirectory, 'exit')]);
 
     expect((await run.clear([], 0)).sort()).toEqual(
       [
-        `a.test.ts left the process ${byVariable.pid}: sleep 600`,
-        `a.test.ts left the process ${byDirectory.pid}: sleep 600`,
+        `a.test.ts left the process ${byVariable.pid}: ${commandLine}`,
+        `a.test.ts left the process ${byDirectory.pid}: ${commandLine}`,
         'a.test.ts left the temporary folder vedette-left',
       ].sort(),
     );

@@ -67,6 +67,11 @@ const PROGRAMS = {
     howToGet: 'install npm as Node ships it',
     isInstalled: () => npmModulePath('cmd-shim') !== undefined,
   },
+  'shell-tools': {
+    name: 'dirname, sed and uname',
+    howToGet: 'apt-get install coreutils sed',
+    isInstalled: () => ['dirname', 'sed', 'uname'].every(isOnPath),
+  },
   curl: { name: 'curl', howToGet: 'apt-get install curl', isInstalled: () => isOnPath('curl') },
   openssl: { name: 'openssl', howToGet: 'apt-get install openssl', isInstalled: () => isOnPath('openssl') },
   script: {
