@@ -61,8 +61,7 @@ export function introduceMember(
   options.introduction = replica;
   if (group.isEnabled) {
     options.memberId = replica.id;
-    const host = options.announcedAddress ?? connection?.remoteAddress ?? '';
-    group.onReplicaIntroduced(replica, { host, port: options.listeningPort });
+    group.onReplicaIntroduced(replica, { host: options.addressOn(connection), port: options.listeningPort });
   }
   const { answer } = group;
   if (group.isEnabled || hasDissolved(answer, replica)) reply.simple(`GROUP ${formatAnswer(answer)}`);

@@ -66,7 +66,7 @@ export class DatasetOrigins {
   textFor(client: Client, options: ReplconfOptions, questionText: string): string {
     const { server, history, record } = this;
     const question = parseQuestion(questionText);
-    const address = options.announcedAddress ?? client.connection?.remoteAddress ?? '';
+    const address = options.addressOn(client.connection);
     const { listeningPort: port } = options;
     const askedMs = server.platform.clock.monotonicMs();
     this.forgetSilent();

@@ -45,6 +45,11 @@ export class ReplconfOptions implements Announcements {
   isFollower = false;
   /** The parts of the dataset that the snapshot is to contain. */
   filter: SnapshotContents = { data: true, functions: true };
+
+  /** The announced address, or else that of the connection. */
+  addressOn(connection: { readonly remoteAddress: string } | null): string {
+    return this.announcedAddress ?? connection?.remoteAddress ?? '';
+  }
 }
 
 /** Sends a snapshot to one replica. */
@@ -129,9 +134,8 @@ export class ReplicaSession implements ConnectionHandler {
     return STATE_NAMES[this.state.kind];
   }
 
-  /** The announced address, or else that of the connection. */
   get address(): string {
-    return this.options.announcedAddress ?? this.connection.remoteAddress;
+    return this.options.addressOn(this.connection);
   }
 
   get port(): number {

@@ -137,9 +137,9 @@ export class SyncService {
   private logRefusal(client: Client, request: PsyncRequest, reason: FullResyncReason): void {
     const { log } = this.context.server;
     const { replid, previous } = this.context.history.identity;
-    const { announcedAddress, listeningPort } = this.replconfOptionsOf(client);
-    const address = announcedAddress ?? client.connection?.remoteAddress ?? '';
-    const name = listeningPort === 0 ? `client id #${client.id}` : `${address}:${listeningPort}`;
+    const options = this.replconfOptionsOf(client);
+    const port = options.listeningPort;
+    const name = port === 0 ? `client id #${client.id}` : `${options.addressOn(client.connection)}:${port}`;
     switch (reason) {
       case 'requested':
         log.notice(`Full resync requested by replica ${name}`);
