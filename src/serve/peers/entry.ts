@@ -1,6 +1,7 @@
 /** Decides what the sender of a request may get from a member. Pure. */
 import type { Keyring } from '../access/keyring.js';
 import { majorityOf, type MemberName } from '../member-list.js';
+import type { Report } from '../report.js';
 import type { PeerRequest } from './protocol.js';
 
 export interface EntryFacts {
@@ -11,8 +12,8 @@ export interface EntryFacts {
   readonly hasRotated: boolean;
   /** The members that this one counts to the group. */
   readonly names: readonly MemberName[];
-  /** The lists of the keyring's members, as far as this one knows them. */
-  readonly lists: readonly (readonly MemberName[])[];
+  /** This member, and the others that it hears from. */
+  readonly reports: readonly Pick<Report, 'name' | 'list'>[];
   readonly hasParts: boolean;
   /** Whether the sender has shown an accepted secret, and an accepted password of clients. */
   readonly hasSecret: boolean;
@@ -64,8 +65,9 @@ export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
 }
 
 /** One member that restarts with an outdated list must not bring a removed machine back. */
-function isListedByMost(name: MemberName, { keyring, lists }: EntryFacts): boolean {
+function isListedByMost(name: MemberName, { keyring, reports }: EntryFacts): boolean {
   const { names } = keyring;
   if (names.length === 0 || names.includes(name)) return true;
-  return lists.filter((list) => list.includes(name)).length >= majorityOf(names.length);
+  const listing = reports.filter((each) => names.includes(each.name) && each.list.names.includes(name));
+  return listing.length >= majorityOf(names.length);
 }

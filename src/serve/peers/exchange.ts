@@ -142,9 +142,7 @@ export class Exchange {
       keyring,
       hasRotated: folder.hasRotated,
       names: group === null ? [] : [...membersIn({ list: settings.list, group }), ...keyring.names],
-      lists: [{ name: settings.self, list: settings.list }, ...peers.reports]
-        .filter(({ name }) => keyring.names.includes(name))
-        .map(({ list }) => list.names),
+      reports: [{ name: settings.self, list: settings.list }, ...peers.reports],
       hasParts: this.owner.hasParts(),
       hasSecret: groupToken !== null && users.accepts('peer', groupToken),
       hasPassword: passwords.accepts(request.passwordTokens),
