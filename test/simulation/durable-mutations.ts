@@ -287,7 +287,7 @@ export const durableMutations: readonly Mutation[] = [
     apply: () =>
       patchFacts((facts, { member }) => {
         // Each replica claims to stand in for all members.
-        const inheritedIds = member.record?.members.map(({ id }) => id);
+        const inheritedIds = member.record?.members.map(({ id }) => id) ?? [];
         const replicas = facts.replicas.map((each) => ({
           ...each,
           introduction: { ...each.introduction, inheritedIds },

@@ -10,17 +10,10 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
-import { NO_HISTORY, readHistory, writtenHistory, type HistoryPosition } from './history.js';
+import type { HistoryPosition } from './history.js';
 import { isObject, parseJsonObject } from './json-object.js';
-import {
-  compareTerms,
-  formatTerm,
-  parseMemberId,
-  parseMemberIds,
-  parseTerm,
-  type MemberId,
-  type Term,
-} from './term.js';
+import { mainFormerId, readFormerIds, readPlace, writtenPlace } from './older-releases/fields.js';
+import { formatTerm, parseMemberId, parseMemberIds, parseTerm, type MemberId, type Term } from './term.js';
 
 /** A group that its master has ended in this term, because durable mode was switched off. */
 export interface DissolvedGroup {
@@ -32,8 +25,6 @@ export interface GroupAnswer {
   /** Absent for an older release (older-releases/). */
   readonly rules?: 2;
   readonly id: MemberId;
-  /** The id that the server had before; null if it knows of none. */
-  readonly formerId: MemberId | null;
   /** The server ignores masters of earlier terms. */
   readonly promised: Term;
   /** The server is a master that leads in the promised term. */
@@ -50,10 +41,10 @@ export interface GroupAnswer {
   readonly leaseMs?: number;
   /** `replica-priority`; 0 if the server must not take over. */
   readonly priority?: number;
-  /** All ids that the server has given up. */
-  readonly formerIds?: readonly MemberId[];
+  /** All ids that the server has given up, the latest first. */
+  readonly formerIds: readonly MemberId[];
   /** The former ids whose promises the server still knows. None of them has voted in a later term than `promised`. */
-  readonly inheritedIds?: readonly MemberId[];
+  readonly inheritedIds: readonly MemberId[];
   /** The server has restarted, and has only loaded its files since then. */
   readonly isRestored?: boolean;
   /** The server may lack writes that it has acknowledged. */
@@ -84,24 +75,19 @@ export interface GroupAnswer {
 
 export const MOST_VISITORS = 16;
 
-export function formerIdsOf({ formerId, formerIds }: GroupAnswer): readonly MemberId[] {
-  return formerIds ?? (formerId === null ? [] : [formerId]);
-}
-
 /** Whether the server has this id, or has had it. */
 export function answersFor(answer: GroupAnswer, id: MemberId): boolean {
-  return answer.id === id || formerIdsOf(answer).includes(id);
+  return answer.id === id || answer.formerIds.includes(id);
 }
 
 export function formatAnswer(answer: GroupAnswer): string {
   const { history, ...fields } = answer;
   const { promised, record, local, masterAddress, dissolved } = answer;
-  const isInTerm = record !== null && compareTerms(history.term, record.term) === 0;
   return JSON.stringify({
     ...fields,
     promised: formatTerm(promised),
-    offset: isInTerm ? history.offset : 0,
-    olderHistory: isInTerm || history.offset === 0 ? undefined : writtenHistory(history),
+    formerId: mainFormerId(answer.formerIds, record),
+    ...writtenPlace(history, record),
     record: record === null ? null : formatRecord(record),
     local: local === undefined ? undefined : formatAddress(local),
     masterAddress: masterAddress === undefined ? undefined : formatAddress(masterAddress),
@@ -115,39 +101,34 @@ export function parseAnswer(text: string): GroupAnswer | null {
   const fields = parseJsonObject(text);
   if (fields === null) return null;
   const id = parseMemberId(fields.id);
-  const formerId = parseMemberId(fields.formerId);
+  const formerIds = readFormerIds(fields);
   const promised = parseTerm(fields.promised);
   const record = typeof fields.record === 'string' ? parseRecord(fields.record) : null;
   const { isMaster, isFollowing, offset, boundForMs } = fields;
-  if (id === null || promised === null) return null;
+  if (id === null || promised === null || formerIds === null) return null;
   if (typeof isMaster !== 'boolean' || typeof isFollowing !== 'boolean') return null;
   if (!isAmount(offset) || !isAmount(boundForMs)) return null;
-  if ((formerId === null && fields.formerId !== null) || (record === null && fields.record !== null))
-    return null;
+  if (record === null && fields.record !== null) return null;
   return {
     id,
-    formerId,
+    formerIds,
+    inheritedIds: parseMemberIds(fields.inheritedIds),
     promised,
     isMaster,
     isFollowing,
     record,
-    history:
-      record !== null && offset > 0
-        ? { term: record.term, offset }
-        : (readHistory(fields.olderHistory) ?? NO_HISTORY),
+    history: readPlace(offset, fields.olderHistory, record),
     boundForMs,
     ...optionalFields(fields),
   };
 }
 
 function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
-  const { formerIds, dissolved, visitors, leaseMs, priority } = fields;
+  const { dissolved, visitors, leaseMs, priority } = fields;
   return {
     rules: fields.rules === 2 ? 2 : undefined,
     leaseMs: isAmount(leaseMs) ? leaseMs : undefined,
     priority: isAmount(priority) ? priority : undefined,
-    formerIds: formerIds === undefined ? undefined : parseMemberIds(formerIds),
-    inheritedIds: parseMemberIds(fields.inheritedIds),
     isRestored: fields.isRestored === true,
     isRecovering: fields.isRecovering === true,
     isLoading: fields.isLoading === true,

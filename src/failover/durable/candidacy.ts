@@ -23,6 +23,7 @@ import {
   decideSuccession,
   lacksAnswers,
   latestRecord,
+  type Circumstances,
   type SuccessionManner,
   type SuccessionRefusal,
 } from './succession.js';
@@ -65,6 +66,8 @@ type Vote = {
   readonly revision: number;
   /** The addresses that have answered a complete pre-vote; null if the candidate has not waited for its end. */
   readonly reachable: readonly MemberAddress[] | null;
+  /** Those of the pre-vote, because the vote does not ask all servers. */
+  readonly circumstances: Circumstances;
 };
 /** Enough members have voted, but the old master may answer reads until its lease ends. */
 type LeaseWait = {
@@ -82,9 +85,6 @@ export class Candidacy {
   /** Further places at which members may be that have changed their addresses. */
   #hints: readonly MemberAddress[] = [];
   #hintRoundsLeft = HINT_ROUNDS;
-  /** The members whose disks the pre-vote has found empty. The vote does not ask all of these servers. */
-  #wiped: readonly MemberId[] = [];
-  #haveRivalsFailed = false;
 
   constructor(
     private readonly member: MemberState,
@@ -159,17 +159,11 @@ export class Candidacy {
       own.history.term,
       ...answers.map(({ promised }) => promised),
     ]);
-    this.#wiped = this.#others.filter((each) => isWiped(this.record, each, poll)).map(({ id }) => id);
+    const wiped = this.#others.filter((each) => isWiped(this.record, each, poll)).map(({ id }) => id);
     const hasOwnTimer = this.cause === 'leaderless' && step.facts.electionTimeoutMs > 0;
-    this.#haveRivalsFailed = hasOwnTimer && this.lookout.haveRivalsFailed(step.nowMs);
-    const decision = decideSuccession(
-      own.id,
-      term,
-      answers,
-      poll.isComplete,
-      this.#wiped,
-      this.#haveRivalsFailed,
-    );
+    const haveRivalsFailed = hasOwnTimer && this.lookout.haveRivalsFailed(step.nowMs);
+    const circumstances = { isComplete: poll.isComplete, wiped, haveRivalsFailed };
+    const decision = decideSuccession(own.id, term, answers, circumstances);
     const isMasterLost = (record: GroupRecord): boolean =>
       this.cause !== 'master-lost' ||
       haveLostMaster(record, [{ ...own, hasLostMaster: step.facts.hasLostMaster }, ...peers]);
@@ -197,7 +191,7 @@ export class Candidacy {
     if (!isMasterLost(decision.record)) return poll.isComplete ? defeat({ kind: 'master-in-contact' }) : null;
     if (this.cause === 'leaderless') {
       if (!poll.isComplete) return null;
-      const objection = this.lookout.objection(step, decision.record, own, peers, this.#wiped);
+      const objection = this.lookout.objection(step, decision.record, own, peers, wiped);
       if (objection !== null) return defeat(objection, poll);
     }
 
@@ -216,23 +210,18 @@ export class Candidacy {
       term,
       revision,
       reachable: poll.isComplete ? confirmed : null,
+      circumstances,
     };
     step.actions.push({ do: 'fence' });
     return null;
   }
 
-  #countVote(step: Step, { poll, term, revision, reachable }: Vote): Outcome | null {
+  #countVote(step: Step, { poll, term, revision, reachable, circumstances }: Vote): Outcome | null {
     const { saves, id } = this.member;
     if (saves.hasFailed(revision)) return defeat({ kind: 'cannot-save' });
     if (!saves.hasSaved(revision)) return null;
-    const decision = decideSuccession(
-      id,
-      term,
-      this.#answers(step, poll),
-      poll.isComplete || reachable?.some((address) => poll.isAwaiting(address)) === false,
-      this.#wiped,
-      this.#haveRivalsFailed,
-    );
+    const isComplete = poll.isComplete || reachable?.some((address) => poll.isAwaiting(address)) === false;
+    const decision = decideSuccession(id, term, this.#answers(step, poll), { ...circumstances, isComplete });
     if (decision.kind === 'succeed') {
       const { record, manner } = decision;
       const voters = poll.answers.map(({ answer }) => answer.id);

@@ -6,7 +6,6 @@
  * term is committed, and until a later one is, each write must satisfy both.
  */
 import { haveOwnAddresses, isSameAddress } from './addresses.js';
-import { formerIdsOf } from './answer.js';
 import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
 import type { HistoryPosition } from './history.js';
 import type { MemberState } from './member-state.js';
@@ -319,7 +318,7 @@ export class Leader {
 
   /** The replicas that count and respond. The link of a restarted replica's old process can seem to be up. */
   #present(replicas: readonly ReplicaLink[], nowMs: number): readonly ReplicaLink[] {
-    const retired = replicas.flatMap(({ introduction }) => formerIdsOf(introduction));
+    const retired = formerIdsOf(replicas);
     return this.#replicas
       .responsive(replicas, nowMs)
       .filter((replica) => this.#replicas.isCounted(replica) && !retired.includes(replica.introduction.id));
@@ -331,7 +330,7 @@ export class Leader {
     const retired = new Set([
       ...this.#retired,
       ...this.member.formerIds,
-      ...facts.replicas.flatMap(({ introduction }) => formerIdsOf(introduction)),
+      ...formerIdsOf(facts.replicas),
       ...this.#quorumCheck.replacedBy(this.#record, [self, ...responsive.map(asMember)]),
     ]);
     this.#retired = new Set(allMembers(this.#record).flatMap(({ id }) => (retired.has(id) ? [id] : [])));
@@ -363,7 +362,7 @@ export class Leader {
   /** All members are back, but too many of them under new ids. Only an election can begin a group of the new ids. */
   #isStranded(present: readonly ReplicaLink[]): boolean {
     const informed = this.#withWitness(present);
-    const back = new Set(present.flatMap(({ introduction }) => formerIdsOf(introduction)));
+    const back = new Set(formerIdsOf(present));
     const isBack = ({ id }: GroupMember): boolean =>
       this.member.isOwn(id) || informed.has(id) || back.has(id);
     return (
@@ -377,9 +376,7 @@ export class Leader {
 
   #membershipFacts({ nowMs, facts }: Step, present: readonly ReplicaLink[]): MembershipFacts {
     // A replica with a new id replaces its former one in one change, when it has the data again.
-    const returning = facts.replicas
-      .filter((replica) => !this.#replicas.isCounted(replica))
-      .flatMap(({ introduction }) => formerIdsOf(introduction));
+    const returning = formerIdsOf(facts.replicas.filter((replica) => !this.#replicas.isCounted(replica)));
     const listed = facts.witness === null ? facts.peers : [...facts.peers, facts.witness];
     const isUnlisted = (member: GroupMember): boolean => !listed.some((each) => isSameAddress(each, member));
     return {
@@ -427,9 +424,13 @@ function idsOf(replicas: readonly ReplicaLink[]): Set<MemberId> {
   return new Set(replicas.map(({ introduction }) => introduction.id));
 }
 
+function formerIdsOf(replicas: readonly ReplicaLink[]): MemberId[] {
+  return replicas.flatMap(({ introduction }) => introduction.formerIds);
+}
+
 function heirsAmong(replicas: readonly ReplicaLink[]): Map<MemberId, MemberId> {
   return new Map(
-    replicas.flatMap(({ introduction: { id, inheritedIds = [] } }) =>
+    replicas.flatMap(({ introduction: { id, inheritedIds } }) =>
       inheritedIds.map((old) => [old, id] as const),
     ),
   );

@@ -11,7 +11,7 @@ import {
 import { NO_HISTORY, parseStoredTerm, type HistoryPosition } from './history.js';
 import { isClaimTrue, LogClaims, type LogOffsets } from './log-claim.js';
 import { hasLoggedAll, olderStateAt, placeWithoutTerm } from './older-releases/files.js';
-import { mainFormerId, type PersistentState } from './persistent-state.js';
+import type { PersistentState } from './persistent-state.js';
 import { SaveProgress } from './save-progress.js';
 import type { GroupRandom, ServerFacts, Start } from './steps.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
@@ -118,15 +118,13 @@ export class MemberState {
     return {
       rules: 2,
       id,
-      formerId: mainFormerId(formerIds, record),
       promised,
       isFollowing: facts.isLinkUp,
       record,
       history: this.history(facts),
       boundForMs: facts.boundForMs,
       leaseMs: facts.leaseMs,
-      // This server does not campaign while it hands over. Priority 0 tells the other candidates not to wait for it.
-      priority: facts.mayAppend ? facts.priority : 0,
+      priority: facts.priority,
       formerIds,
       inheritedIds: this.#inheritedIds,
       isRecovering: !this.isWhole,

@@ -1,7 +1,8 @@
 /** The state that a voter of a durable group keeps over a restart, and its text in `durable-group-file`. */
-import { allMembers, formatRecord, parseRecord, type GroupRecord } from './group-record.js';
+import { formatRecord, parseRecord, type GroupRecord } from './group-record.js';
 import { parseJsonObject } from './json-object.js';
 import { readClaim, writtenClaim, type LogClaim } from './log-claim.js';
+import { mainFormerId } from './older-releases/fields.js';
 import { readOlderState, writtenOlderState, type OlderState } from './older-releases/files.js';
 import {
   formatTerm,
@@ -25,12 +26,6 @@ export interface PersistentState {
   readonly folder?: string;
   readonly claim: LogClaim | null;
   readonly older: OlderState;
-}
-
-/** Older releases know one former id. They need the one that the record names. */
-export function mainFormerId(formerIds: readonly MemberId[], record: GroupRecord | null): MemberId | null {
-  const members = record === null ? [] : allMembers(record);
-  return formerIds.find((id) => members.some((member) => member.id === id)) ?? formerIds.at(0) ?? null;
 }
 
 export function formatState(state: PersistentState): string {

@@ -64,15 +64,22 @@ export type SuccessionDecision =
     }
   | { readonly kind: 'refuse'; readonly why: SuccessionRefusal };
 
+/** What a candidate knows beside the answers. */
+export interface Circumstances {
+  /** No more answers will come. */
+  readonly isComplete: boolean;
+  /** The members at whose addresses a server without data and without a group has answered. */
+  readonly wiped: readonly MemberId[];
+  /** The servers with more data have had their time, and have not won. */
+  readonly haveRivalsFailed: boolean;
+}
+
 /** The answers of a group's servers to one poll. */
-interface Ballot {
+interface Ballot extends Circumstances {
   readonly record: GroupRecord;
   readonly answers: readonly GroupAnswer[];
   /** These also include servers that have left the group. */
   readonly allAnswers: readonly GroupAnswer[];
-  readonly isComplete: boolean;
-  readonly wiped: readonly MemberId[];
-  readonly haveRivalsFailed: boolean;
 }
 
 /**
@@ -80,17 +87,12 @@ interface Ballot {
  * old master has does not stop an election.
  *
  * @param allAnswers includes the candidate's own
- * @param isComplete no more answers will come
- * @param wiped the members at whose addresses a server without data and without a group has answered
- * @param haveRivalsFailed the servers with more data have had their time, and have not won
  */
 export function decideSuccession(
   candidate: MemberId,
   term: Term,
   allAnswers: readonly GroupAnswer[],
-  isComplete = true,
-  wiped: readonly MemberId[] = [],
-  haveRivalsFailed = false,
+  circumstances: Circumstances,
 ): SuccessionDecision {
   const own = allAnswers.find(({ id }) => id === candidate);
   if (own === undefined || own.record === null) return refuse({ kind: 'no-member' });
@@ -103,14 +105,7 @@ export function decideSuccession(
 
   const answers = related.filter(({ record }) => record !== null);
   const record = latestRecord(own.record, answers);
-  const ballot: Ballot = {
-    record,
-    answers,
-    allAnswers: related,
-    isComplete,
-    wiped: isComplete ? wiped : [],
-    haveRivalsFailed,
-  };
+  const ballot: Ballot = { record, answers, allAnswers: related, ...circumstances };
   const manner = mannerOf(own, ballot);
   if (manner !== null) return { kind: 'succeed', record, manner, waitMs: waitMs(record, answers) };
   const best = answers.reduce((a, b) => (compareHistories(b.history, a.history) > 0 ? b : a), own);
@@ -197,9 +192,10 @@ function silent(members: readonly GroupMember[], { allAnswers }: Ballot): GroupM
 function areGone(
   members: readonly GroupMember[],
   membership: Membership,
-  { record, wiped }: Ballot,
+  { record, isComplete, wiped }: Ballot,
 ): boolean {
   if (members.length === 0) return true;
+  if (!isComplete) return false;
   const most = Math.min(membership.acknowledgements, answersNeeded(membership) - 1);
   const leavesCopy = membership.members.some(
     ({ id }) =>
@@ -218,7 +214,7 @@ function votersOf(membership: Membership, answers: readonly GroupAnswer[]): Read
 }
 
 /** An heir has a voter's file under a new id, and votes for that voter. */
-function voterOf({ id, inheritedIds = [] }: GroupAnswer, membership: Membership): MemberId | undefined {
+function voterOf({ id, inheritedIds }: GroupAnswer, membership: Membership): MemberId | undefined {
   return [id, ...inheritedIds].find((each) => hasMember(membership, each));
 }
 

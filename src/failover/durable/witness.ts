@@ -50,7 +50,8 @@ export function witnessAnswer({ id, promised, record }: PersistentState): GroupA
   return {
     rules: 2,
     id,
-    formerId: null,
+    formerIds: [],
+    inheritedIds: [],
     promised,
     isMaster: false,
     isFollowing: false,

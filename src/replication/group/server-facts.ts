@@ -47,7 +47,8 @@ export function readFacts(
     isClusterNode: server.mode === 'cluster',
     mayAppend: sources.mayAppend(),
     isLogStalled: server.logStall.isStalled,
-    priority: own.log.isFailing ? 0 : sources.priority(),
+    // A server that hands over, or whose log fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
+    priority: own.log.isFailing || !sources.mayAppend() ? 0 : sources.priority(),
     electionTimeoutMs: server.mode === 'cluster' ? 0 : values['durable-election-timeout'],
     leaseMs: values['durable-lease'],
     peers: values['durable-peers'],

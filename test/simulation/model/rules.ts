@@ -158,7 +158,11 @@ export class Rules {
         for (const { id } of allMembers(servers[candidate].record!))
           if (!(voters & bitsOf([id]))) answers.push(emptyPromise(answers[0], placeOf(id)));
       // The model has no time, so the time of a rival may always be over.
-      const decision = decideSuccession(idOf(candidate), termOf(term), answers, true, wiped.map(idOf), true);
+      const decision = decideSuccession(idOf(candidate), termOf(term), answers, {
+        isComplete: true,
+        wiped: wiped.map(idOf),
+        haveRivalsFailed: true,
+      });
       if (decision.kind === 'refuse') return null;
       const member = new MemberState({ hex: () => idOf(candidate), integer: () => 0 });
       member.record = decision.record;

@@ -2,7 +2,7 @@
  * Sharing a group with servers of 0.2.0 and before. Such a server takes a new id at each restart, and so holds any answer under a
  * member's id to come from a whole copy.
  */
-import { formerIdsOf, type GroupAnswer } from '../answer.js';
+import type { GroupAnswer } from '../answer.js';
 import { allMembers } from '../group-record.js';
 import type { MemberId } from '../term.js';
 
@@ -12,12 +12,11 @@ export const OLDER_LEASE_MS = 250;
 /** A recovering server answers an older candidate as a restarted server of that release would. */
 export function forOlderCandidate(answer: GroupAnswer): GroupAnswer {
   if (answer.isRecovering !== true) return answer;
-  const { id, inheritedIds = [] } = answer;
+  const { id, formerIds, inheritedIds } = answer;
   return {
     ...answer,
     id: Array.from(id, (digit) => (15 - parseInt(digit, 16)).toString(16)).join('') as MemberId,
-    formerId: id,
-    formerIds: [id, ...formerIdsOf(answer)],
+    formerIds: [id, ...formerIds],
     inheritedIds: [id, ...inheritedIds],
     isRestored: false,
   };

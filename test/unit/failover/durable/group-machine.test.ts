@@ -1,6 +1,6 @@
 /** Scripts of events for the state machine of a durable group: what it saves before it speaks. */
 import { describe, expect, it } from 'vitest';
-import type { GroupAnswer } from '../../../../src/failover/durable/answer.js';
+import { formatAnswer, type GroupAnswer } from '../../../../src/failover/durable/answer.js';
 import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
 import { storedTerm } from '../../../../src/failover/durable/history.js';
 import type { ReplicaLink, Start } from '../../../../src/failover/durable/steps.js';
@@ -17,7 +17,8 @@ function answerOf(number: number, record: GroupRecord | null): GroupAnswer {
   const id = memberId(number);
   return {
     id,
-    formerId: null,
+    formerIds: [],
+    inheritedIds: [],
     promised,
     isMaster: false,
     isFollowing: false,
@@ -191,7 +192,7 @@ describe('the id of a server', () => {
     const first = startReplica();
     const second = restart(first, { isFileCopied: true });
     const third = restart(second, { folder: 'another' });
-    expect(third.machine.answer(third)).toMatchObject({
+    expect(JSON.parse(formatAnswer(third.machine.answer(third)))).toMatchObject({
       formerId: first.machine.member.id,
       formerIds: [second.machine.member.id, first.machine.member.id],
     });

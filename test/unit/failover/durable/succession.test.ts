@@ -4,7 +4,7 @@ import {
   parseRecord,
   type GroupRecord,
 } from '../../../../src/failover/durable/group-record.js';
-import type { GroupAnswer } from '../../../../src/failover/durable/answer.js';
+import { formatAnswer, type GroupAnswer } from '../../../../src/failover/durable/answer.js';
 import {
   LONG_ABSENCE_MS,
   nextRecord,
@@ -49,7 +49,8 @@ const THREE = record([A, B, C]);
 function answer(which: MemberId, offset: number, changes: Partial<GroupAnswer> = {}): GroupAnswer {
   return {
     id: which,
-    formerId: null,
+    formerIds: [],
+    inheritedIds: [],
     promised: SECOND,
     isMaster: false,
     isFollowing: false,
@@ -60,8 +61,9 @@ function answer(which: MemberId, offset: number, changes: Partial<GroupAnswer> =
   };
 }
 
+const COMPLETE = { isComplete: true, wiped: [], haveRivalsFailed: false };
 const decide = (...answers: GroupAnswer[]): ReturnType<typeof decideSuccession> =>
-  decideSuccession(B, SECOND, answers);
+  decideSuccession(B, SECOND, answers, COMPLETE);
 
 describe('A record of a durable group is committed', () => {
   const isSafe = (
@@ -125,10 +127,10 @@ describe('A candidate in a durable group', () => {
   });
 
   it('is refused if its data are from before its record, whatever the term of that record', () => {
-    const restarted = answer(id('d'), 0, { formerId: B, record: record([A, B], { term: SECOND }) });
+    const restarted = answer(id('d'), 0, { formerIds: [B], record: record([A, B], { term: SECOND }) });
     const other = answer(A, 100, { record: record([A, B]) });
-    expect(decideSuccession(id('d'), SECOND, [restarted, other])).toMatchObject({ kind: 'refuse' });
-    expect(decideSuccession(A, SECOND, [other, restarted])).toMatchObject({ kind: 'succeed' });
+    expect(decideSuccession(id('d'), SECOND, [restarted, other], COMPLETE)).toMatchObject({ kind: 'refuse' });
+    expect(decideSuccession(A, SECOND, [other, restarted], COMPLETE)).toMatchObject({ kind: 'succeed' });
   });
 
   it('ignores writes that only the former master has', () => {
@@ -143,37 +145,41 @@ describe('A candidate in a durable group', () => {
   });
 
   it('does not count a server that has lost its data', () => {
-    const empty = answer(id('d'), 0, { formerId: C });
+    const empty = answer(id('d'), 0, { formerIds: [C] });
     expect(decide(answer(B, 100), empty)).toMatchObject({ why: { kind: 'too-few-answers' } });
     // When all members have answered, nobody else can have more.
     expect(decide(answer(B, 100), empty, answer(A, 100))).toMatchObject({ kind: 'succeed' });
-    const emptyMaster = answer(id('e'), 0, { formerId: A });
+    const emptyMaster = answer(id('e'), 0, { formerIds: [A] });
     expect(decide(answer(B, 100), empty, emptyMaster)).toMatchObject({ kind: 'succeed', manner: 'alone' });
   });
 
   it('keeps the other members if it has all data under a new id', () => {
-    const restarted = answer(id('d'), 100, { formerId: A });
-    const decision = decideSuccession(id('d'), SECOND, [restarted, answer(B, 100), answer(C, 90)]);
+    const restarted = answer(id('d'), 100, { formerIds: [A] });
+    const decision = decideSuccession(id('d'), SECOND, [restarted, answer(B, 100), answer(C, 90)], COMPLETE);
     expect(decision).toMatchObject({ kind: 'succeed', manner: 'newcomer' });
     // They could choose another master without it, so it must not go on without them.
-    expect(decideSuccession(id('d'), SECOND, [restarted, answer(B, 100)])).toMatchObject({
+    expect(decideSuccession(id('d'), SECOND, [restarted, answer(B, 100)], COMPLETE)).toMatchObject({
       why: { kind: 'too-few-answers' },
     });
     const former = { acknowledgements: 1, members: THREE.members };
     const changing = record([A, B, C], { former, version: 4 });
     const answers = [restarted, answer(B, 100, { record: changing }), answer(C, 90)];
-    expect(decideSuccession(id('d'), SECOND, answers)).toMatchObject({ kind: 'refuse' });
+    expect(decideSuccession(id('d'), SECOND, answers, COMPLETE)).toMatchObject({ kind: 'refuse' });
   });
 
   it('takes the vote of a server that has the file of a member under a new id, but not its copy', () => {
-    const heir = answer(id('d'), 100, { formerId: C, inheritedIds: [C] });
+    const heir = answer(id('d'), 100, { formerIds: [C], inheritedIds: [C] });
     expect(decide(answer(B, 100), heir)).toMatchObject({ why: { kind: 'missing-copies' } });
-    expect(decideSuccession(heir.id, SECOND, [heir, answer(A, 100)])).toMatchObject({ manner: 'member' });
+    expect(decideSuccession(heir.id, SECOND, [heir, answer(A, 100)], COMPLETE)).toMatchObject({
+      manner: 'member',
+    });
   });
 
   it('counts a member that was restored from its log only when no reachable member has more', () => {
     const restored = answer(A, 90, { isRestored: true });
-    expect(decideSuccession(B, SECOND, [answer(B, 100), restored], false)).toMatchObject({ kind: 'refuse' });
+    expect(
+      decideSuccession(B, SECOND, [answer(B, 100), restored], { ...COMPLETE, isComplete: false }),
+    ).toMatchObject({ kind: 'refuse' });
     expect(decide(answer(B, 100), restored)).toMatchObject({ kind: 'succeed', manner: 'member' });
     expect(decide(answer(B, 100), restored, answer(C, 110))).toMatchObject({ why: { kind: 'behind' } });
   });
@@ -181,7 +187,8 @@ describe('A candidate in a durable group', () => {
   it('passes over a longer copy that has not won, but only with whole copies in every set', () => {
     const longer = answer(A, 110, { isRecovering: true, isRestored: true });
     const own = answer(B, 100, { isRestored: true });
-    const after = (third: GroupAnswer) => decideSuccession(B, SECOND, [own, longer, third], true, [], true);
+    const after = (third: GroupAnswer) =>
+      decideSuccession(B, SECOND, [own, longer, third], { ...COMPLETE, haveRivalsFailed: true });
     expect(decide(own, longer, answer(C, 90))).toMatchObject({ why: { kind: 'behind' } });
     expect(after(answer(C, 90))).toMatchObject({ kind: 'succeed' });
     expect(after(answer(C, 90, { isRecovering: true }))).toMatchObject({ why: { kind: 'behind' } });
@@ -249,7 +256,7 @@ describe('A recovering server', () => {
 
   it('looks to a candidate of an older release like a server that has restarted there', () => {
     const told = forOlderCandidate(answer(C, 100, recovering));
-    expect(told).toMatchObject({ formerId: C, inheritedIds: [C] });
+    expect(JSON.parse(formatAnswer(told))).toMatchObject({ formerId: C, inheritedIds: [C] });
     expect([A, B, C]).not.toContain(told.id);
     expect(forOlderCandidate(answer(C, 100)).id).toBe(C);
   });
