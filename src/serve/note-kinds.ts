@@ -43,6 +43,8 @@ export interface Note {
   /** The other member that is missing or awaited, and why it gives no report. */
   readonly absent?: { readonly name: MemberName; readonly reason: string; readonly refuses?: Refusal };
   readonly loss?: Loss;
+  /** The member does not start its server for this reason. */
+  readonly holdsServerBack?: boolean;
 }
 
 const REFUSALS = ['wrong-password', 'other-group'] as const;
@@ -63,6 +65,7 @@ export const noteShape: Shape<Note> = v.object({
       refuses: v.fallback(v.optional(v.picklist(REFUSALS)), undefined),
     }),
   ),
+  holdsServerBack: v.optional(v.boolean()),
   loss: v.optional(
     v.object({
       empty: names,

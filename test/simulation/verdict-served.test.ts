@@ -40,6 +40,16 @@ test('the status names password files that stay different, and a member that nob
   expect(await seen()).toMatch(/^healthy.*^d\S* takes part in the group, but no other member lists it/ms);
 });
 
+test('the status says why a member does not start its server', async () => {
+  const world = formed({ members: ['a'] });
+  world.kill('a');
+  world.start('a', { members: ['a', 'b', 'c'] });
+  world.advance(10_000);
+  const reasons = (await statusAt(world, 'a')).causes.map(({ reason }) => reason).join('\n');
+  expect(reasons).toContain('was the master, and waits for most members to confirm that.');
+  expect(reasons).not.toContain('restarts a part');
+});
+
 test('a user without any password is no risk', async () => {
   const world = formed();
   expect(call(world, 'a', 'ACL', 'SETUSER', 'unused', 'on')).toBe('OK');

@@ -187,6 +187,8 @@ export interface ListedMember {
   readonly state: 'ready' | 'not ready' | 'stopping' | 'idle' | 'silent' | 'disk fails' | 'load fails';
   /** Why a silent member that runs refuses the others. */
   readonly refuses?: 'wrong-password' | 'other-group';
+  /** Why it does not start its server. */
+  readonly serverWait?: string;
 }
 
 /** A sentence about something that a member waits for or objects to. */

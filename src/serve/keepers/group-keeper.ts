@@ -159,7 +159,8 @@ export class GroupKeeper implements Keeper {
       isFounding: folder.state.isFounding,
       savedMaster: saved,
     });
-    if (start.kind === 'wait') return start.note === null ? [] : [waiting(start.note)];
+    if (start.kind === 'wait')
+      return start.note === null ? [] : [{ ...waiting(start.note), holdsServerBack: true }];
     const role = {
       kind: 'member',
       master: start.master,

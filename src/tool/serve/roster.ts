@@ -47,6 +47,7 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
       isWitness: list.witnesses.includes(name),
       state: stateOf(reports.find((report) => report.name === name)),
       refuses: absent.find((each) => each.name === name)?.refuses,
+      serverWait: serverWaitOf(reports.find((report) => report.name === name)),
     })),
     notes: notesIn(reports, words, (note) =>
       note.absent === undefined
@@ -131,6 +132,11 @@ function stateOf(report: Report | undefined): ListedMember['state'] {
   if (report.hasDamagedFiles === true) return 'load fails';
   if (report.phase !== 'running') return report.phase === 'retired' ? 'idle' : 'stopping';
   return report.isReady ? 'ready' : 'not ready';
+}
+
+function serverWaitOf(report: Report | undefined): string | undefined {
+  const note = report && notesOf(report).find(({ holdsServerBack }) => holdsServerBack === true);
+  return note && shown(note.text);
 }
 
 /** Each member tells a difference from its own side, so only the first note of such a kind is kept. */

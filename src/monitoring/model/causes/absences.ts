@@ -107,11 +107,11 @@ function absentMembers({ readings }: Scene, served: ServedMembers): Absence[] {
   });
 }
 
-function absentParts({ name, parts, state }: ServedMember, served: ServedMembers): Absence[] {
+function absentParts({ name, parts, state, serverWait }: ServedMember, served: ServedMembers): Absence[] {
   const dead = parts.filter(({ isAlive }) => !isAlive);
   if (dead.length === 0) return [];
   const kinds = [...new Set(dead.map((part) => served.kindOf(part)))];
-  const reason =
+  const usualReason =
     state === 'stopping'
       ? 'The member is stopping.'
       : state === 'idle'
@@ -120,6 +120,7 @@ function absentParts({ name, parts, state }: ServedMember, served: ServedMembers
   return kinds.map((kind) => {
     const own = dead.filter((part) => served.kindOf(part) === kind);
     const addresses = own.map(({ address }) => address);
+    const reason = (kind === 'server' ? serverWait : undefined) ?? usualReason;
     return { name: `the ${kind} of ${name}`, addresses, sinceMs: own[0].lastHeardMs, reason, steps: [] };
   });
 }

@@ -42,7 +42,7 @@ export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: Se
     ...(absence === undefined ? ofKind('only-copy') : []),
     ...(waitsForCopies ? [] : ofKind('waiting')),
     ...ofKind('other'),
-  ];
+  ].filter((note) => !drafts.some(({ reason }) => reason === textOf(note)));
   return [...drafts, ...untold.map(draftOfNote), ...outsidersIn(scene)];
 }
 
