@@ -10,6 +10,8 @@ import { hasLedAlone, isOtherGroup } from './following.js';
 import {
   allMembers,
   compareRecords,
+  hasMember,
+  membershipsOf,
   type GroupMember,
   type GroupRecord,
   type MemberAddress,
@@ -323,15 +325,15 @@ export class Candidacy {
   }
 }
 
-/** Whether an empty server that is in no group answers at an address that only this member had. */
+/** Whether a new server answers at an address that only this member had. It is still empty, or has copied the group's data since. */
 function isWiped(record: GroupRecord, member: GroupMember, { answers }: Poll): boolean {
   if (!isSameAddress(bestAddress(record, member), member)) return false;
-  return answers.some(
-    ({ address, answer }) =>
-      isSameAddress(address, member) &&
-      answer.isEmpty === true &&
-      (answer.record === null || hasLedAlone(answer)),
-  );
+  const fellows = membershipsOf(record).flatMap((each) => (hasMember(each, member.id) ? each.members : []));
+  const isNew = (server: GroupAnswer): boolean =>
+    server.record?.group === record.group
+      ? !fellows.some(({ id }) => answersFor(server, id))
+      : server.isEmpty === true && (server.record === null || hasLedAlone(server));
+  return answers.some(({ address, answer }) => isSameAddress(address, member) && isNew(answer));
 }
 
 function defeat(why: SuccessionRefusal, poll?: Poll): Defeat {

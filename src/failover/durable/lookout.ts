@@ -72,7 +72,7 @@ export class Lookout {
 
   /**
    * Why a server that would win an election does not campaign; null if it does.
-   * @param wiped the members at whose addresses an empty server has answered
+   * @param wiped the members at whose addresses a new server has answered
    */
   objection(
     step: Step,

@@ -68,7 +68,7 @@ export type SuccessionDecision =
 export interface Circumstances {
   /** No more answers will come. */
   readonly isComplete: boolean;
-  /** The members at whose addresses a server without data and without a group has answered. */
+  /** The members at whose addresses a new server has answered. */
   readonly wiped: readonly MemberId[];
   /** The servers with more data have had their time, and have not won. */
   readonly haveRivalsFailed: boolean;

@@ -118,6 +118,24 @@ describe('after all servers have stopped', () => {
     for (const name of NAMES) expect(group.call(name, 'GET', 'key')).toBe('acknowledged');
   });
 
+  it('the group returns although the replacement of a lost disk has copied the data and has no vote yet', () => {
+    const group = safeGroup(['appendonly yes']);
+    group.losePower('c', false);
+    group.advance(3000);
+    expect(group.call('a', 'SET', 'key', 'without c')).toBe('OK');
+    group.member('b').replaceMachine();
+    group.restart('b');
+    group.advance(100);
+    group.point('b', 'a');
+    group.untilHolds(() => group.call('b', 'GET', 'key') === 'without c', 10_000);
+    group.advance(3000);
+    expect(group.member('b').dataService?.replication.group.isMember).toBe(false);
+    for (const name of ['a', 'b']) group.losePower(name, false);
+    for (const name of NAMES) group.restart(name);
+    group.untilWrites('a');
+    expect(group.call('a', 'GET', 'key')).toBe('without c');
+  });
+
   it('no server leads if two have lost their disks', () => {
     const group = safeGroup(ALWAYS);
     failWithReplicaAhead(group);
