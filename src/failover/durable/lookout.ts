@@ -91,7 +91,9 @@ export class Lookout {
       facts.electionTimeoutMs > 0
         ? isMasterGone || haveLostMaster(record, [own, ...peers])
         : isPassedOver(own, peers, isMasterGone || (answersFor(own, record.master) && peers.length > 0));
-    if (!isNeeded || facts.priority === 0 || this.awaitsCandidate(nowMs))
+    // The answers are outdated if this server has got a link to a master while it waited for the last of them.
+    const isFollowing = facts.isLinkUp && !own.hasLostMaster;
+    if (!isNeeded || isFollowing || facts.priority === 0 || this.awaitsCandidate(nowMs))
       return { kind: 'master-in-contact' };
     const better = peers.find((peer) => mayLead(peer) && comparePlaces(peer, own) > 0);
     if (better === undefined) return null;

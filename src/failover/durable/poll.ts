@@ -5,11 +5,11 @@ import type { AskResult, Step } from './steps.js';
 import type { Term } from './term.js';
 import { STALL_MS } from './save-progress.js';
 
-/** Members that have not answered after this time count as unreachable. */
+/** Members that have not answered after this time count as unreachable, unless the others are slow too. */
 const TIMEOUT_MS = 500;
 /** A member that has just answered gets this time to save its promise, because its disk may be slow. */
 const SAVING_TIMEOUT_MS = STALL_MS;
-/** On a busy machine all members are slow, and a new poll would be no faster. */
+/** On a busy machine or over a long distance all members are slow, and a new poll would be no faster. */
 const PATIENT_TIMEOUT_MS = 2000;
 
 export interface AddressedAnswer {
@@ -24,6 +24,8 @@ export class Poll {
   readonly refusing: MemberAddress[] = [];
   /** The number of addresses that have refused, or could not be reached. */
   failures = 0;
+  /** The time until the first answer; null before it, and if members had to save something. */
+  firstAnswerMs: number | null = null;
   /** The deadlines by address. */
   readonly #awaited: Map<string, number>;
   #isPatient = false;
@@ -32,9 +34,11 @@ export class Poll {
     readonly id: number,
     addresses: readonly MemberAddress[],
     private readonly startMs: number,
-    saving: readonly MemberAddress[],
+    private readonly saving: readonly MemberAddress[],
+    usualAnswerMs: number,
   ) {
-    this.#awaited = new Map(addresses.map((address) => [formatAddress(address), startMs + TIMEOUT_MS]));
+    const deadlineMs = startMs + timeoutMsAfter(usualAnswerMs);
+    this.#awaited = new Map(addresses.map((address) => [formatAddress(address), deadlineMs]));
     for (const address of saving) this.#awaited.set(formatAddress(address), startMs + SAVING_TIMEOUT_MS);
   }
 
@@ -66,9 +70,9 @@ export class Poll {
     if (typeof result === 'string') this.failures++;
     else this.answers.push({ address, answer: result, peerHost });
     if (result === 'refused') this.refusing.push(address);
-    if (!this.#isPatient || typeof result === 'string') return;
-    this.#isPatient = false;
-    this.#waitUpTo(Math.min(PATIENT_TIMEOUT_MS, Math.max(TIMEOUT_MS, 2 * (nowMs - this.startMs))));
+    if (typeof result === 'string' || this.answers.length > 1) return;
+    if (this.saving.length === 0) this.firstAnswerMs = nowMs - this.startMs;
+    if (this.#isPatient) this.#waitUpTo(timeoutMsAfter(nowMs - this.startMs));
   }
 
   /** Gives up the answers that are missing at this time. */
@@ -77,10 +81,16 @@ export class Poll {
   }
 }
 
+function timeoutMsAfter(answerMs: number): number {
+  return Math.min(PATIENT_TIMEOUT_MS, Math.max(TIMEOUT_MS, 2 * answerMs));
+}
+
 /** Runs one poll at a time. Late answers to an earlier poll are ignored, because they were given without the new promise. */
 export class Poller {
   #current: Poll | null = null;
   #lastId = 0;
+  /** As measured by the last poll that could. */
+  #usualAnswerMs = 0;
 
   get wakeAtMs(): number {
     return this.#current?.wakeAtMs ?? Infinity;
@@ -99,7 +109,7 @@ export class Poller {
     leading: GroupRecord | null = null,
   ): Poll {
     this.#current?.expire();
-    const poll = new Poll(++this.#lastId, addresses, nowMs, saving);
+    const poll = new Poll(++this.#lastId, addresses, nowMs, saving, this.#usualAnswerMs);
     this.#current = poll;
     const distinct = new Map(addresses.map((address) => [formatAddress(address), address]));
     for (const address of distinct.values())
@@ -108,7 +118,9 @@ export class Poller {
   }
 
   take({ nowMs }: Step, id: number, address: MemberAddress, result: AskResult, peerHost?: string): void {
-    if (this.#current?.id === id) this.#current.take(nowMs, address, result, peerHost);
+    if (this.#current?.id !== id) return;
+    this.#current.take(nowMs, address, result, peerHost);
+    this.#usualAnswerMs = this.#current.firstAnswerMs ?? this.#usualAnswerMs;
   }
 
   advance(step: Step): void {

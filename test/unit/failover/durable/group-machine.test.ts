@@ -47,6 +47,24 @@ function startReplica(): DrivenMachine & { readonly record: GroupRecord } {
   return Object.assign(replica, { record });
 }
 
+describe('a replica with its own timer', () => {
+  it.each([
+    [false, true],
+    [true, false],
+  ])('after the master has said that it is unable: link up again %s, campaign %s', (isLinkUp, campaigns) => {
+    const replica = startReplica();
+    replica.send({ kind: 'look' }, { electionTimeoutMs: 3000, isLinkUp: false, masterSilentMs: 3000 });
+    replica.nowMs += 1000;
+    replica.send({ kind: 'look' });
+    const master = answerOf(0, replica.record);
+    replica.answer('master', { ...master, rules: 2, isMaster: true, hasLostMaster: true, priority: 0 });
+    // The third member is silent, so the poll lasts.
+    replica.nowMs += 500;
+    replica.send({ kind: 'look' }, isLinkUp ? { isLinkUp, masterSilentMs: 0 } : {});
+    expect(replica.machine.isCampaigning).toBe(campaigns);
+  });
+});
+
 describe('a voter', () => {
   it('closes the link to its master at once, and answers when its promise is on disk', () => {
     const replica = startReplica();
