@@ -28,6 +28,8 @@ export interface ConnectionOptions extends Credentials {
   readonly database?: number;
   /** Time to connect, authenticate and select the database; 5000 when absent. */
   readonly connectTimeoutMs?: number;
+  /** @internal The further time for a server that has accepted the connection. A distant one needs several round trips. */
+  readonly acceptedTimeoutMs?: number;
   /** Timeout of each reply; when absent, there is none. */
   readonly callTimeoutMs?: number;
   readonly sourceAddress?: string;
@@ -79,10 +81,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
       onClose: (error) => this.close(error),
       onMessage: (reply) => this.emit('message', reply),
     });
-    this.connectDeadline = this.closeAfter(
-      connectTimeoutMs,
-      `No connection to ${formatAddress(this.address)} in ${connectTimeoutMs} ms`,
-    );
+    this.connectDeadline = this.deadline(connectTimeoutMs, () => this.onConnectTimeout(connectTimeoutMs));
     if (options.formerPassword === undefined) this.sendSetup(first);
     else this.logInWithEither(first, options.formerPassword);
   }
@@ -137,10 +136,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
 
   /** @internal Closes the connection with a `TIMEOUT` error, unless the timer is cancelled before. */
   closeAfter(limitMs: number, text: string): Timer {
-    const turns = this.link.isTls ? TLS_TURNS : 0;
-    return new Deadline(this.platform.timers, limitMs, turns, () =>
-      this.close(new ClientError('TIMEOUT', text)),
-    );
+    return this.deadline(limitMs, () => this.close(new ClientError('TIMEOUT', text)));
   }
 
   /** Like {@link ask}, as a promise. An error reply rejects it. */
@@ -177,6 +173,17 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
       command.callback(error ?? closedError(this.address), null);
     }
     this.emit('close', error);
+  }
+
+  private deadline(limitMs: number, onEnd: () => void): Timer {
+    return new Deadline(this.platform.timers, limitMs, this.link.isTls ? TLS_TURNS : 0, onEnd);
+  }
+
+  private onConnectTimeout(waitedMs: number): void {
+    const furtherMs = this.link.remoteAddress === '' ? 0 : (this.options.acceptedTimeoutMs ?? 0);
+    const text = `No connection to ${formatAddress(this.address)} in ${waitedMs + furtherMs} ms`;
+    if (furtherMs === 0) this.close(new ClientError('TIMEOUT', text));
+    else this.connectDeadline = this.closeAfter(furtherMs, text);
   }
 
   private send(args: readonly string[], callback: (reply: Reply) => void): void {

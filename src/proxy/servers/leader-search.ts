@@ -3,7 +3,7 @@
  * works, and all servers otherwise.
  */
 import { sameAddress, type HostAndPort } from '../../client/address.js';
-import { ClientConnection } from '../../client/connection.js';
+import { ClientConnection, type AnswerCallback } from '../../client/connection.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
 import type { Timer } from '../../platform/platform.js';
 import type { ProxyContext } from '../context.js';
@@ -17,6 +17,8 @@ const HURRY_MS = 500;
 /** A leader that has not answered for this long may have been replaced. */
 const SILENCE_MS = 300;
 const TIMEOUT_MS = 1000;
+/** The first answer follows the handshakes of TCP and TLS, which take long to a distant server. */
+const FIRST_TIMEOUT_MS = 3000;
 
 interface Asked {
   readonly address: HostAndPort;
@@ -109,15 +111,17 @@ export class LeaderSearch {
     const askedAtMs = this.nowMs;
     server.askedAtMs = askedAtMs;
     server.isAwaited = true;
-    (server.connection ??= this.connect(server)).ask(['INFO', 'replication'], (error, reply) => {
+    const timeoutMs = server.connection === null ? FIRST_TIMEOUT_MS : TIMEOUT_MS;
+    const onAnswer: AnswerCallback = (error, reply) => {
       server.isAwaited = false;
       if (error === null) this.take(server, infoFields(reply), askedAtMs);
-    });
+    };
+    (server.connection ??= this.connect(server)).ask(['INFO', 'replication'], onAnswer, timeoutMs);
   }
 
   private connect(server: Asked): ClientConnection {
     const { platform, credentials } = this.context;
-    const timeouts = { connectTimeoutMs: TIMEOUT_MS, callTimeoutMs: TIMEOUT_MS };
+    const timeouts = { connectTimeoutMs: TIMEOUT_MS, acceptedTimeoutMs: FIRST_TIMEOUT_MS };
     const connection = new ClientConnection(platform, {
       address: server.address,
       ...credentials,

@@ -167,6 +167,7 @@ export class WatchedServer {
       address: this.address,
       ...credentials,
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      acceptedTimeoutMs: REPLY_TIMEOUT_MS,
       callTimeoutMs: REPLY_TIMEOUT_MS,
     });
     connection.once('close', (error) => {
