@@ -69,6 +69,10 @@ test.each([
   ['104400651', 'beside a witness a reset left one copy, because the replica waited for the name server'],
   ['107400234', 'two whole copies waited for a longer one, which reached only one of them'],
   ['110401396', 'all three waited for a lost disk, because its replacement was not empty any more'],
+  [
+    '112400275',
+    'a copy without power still counted after two seconds, so two power failures stopped the group',
+  ],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );

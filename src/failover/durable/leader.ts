@@ -27,7 +27,7 @@ import {
   type Requirement,
 } from './quorum.js';
 import { QuorumCheck } from './quorum-check.js';
-import { asMember, ReplicaTracker } from './replica-tracker.js';
+import { asMember, ReplicaTracker, SILENCE_MS } from './replica-tracker.js';
 import type { GroupAction, ReplicaLink, ServerFacts, Step } from './steps.js';
 import type { MemberId } from './term.js';
 
@@ -177,7 +177,7 @@ export class Leader {
     if (this.isIsolated !== wasIsolated) step.actions.push(this.isIsolated ? ISOLATED : IN_CONTACT);
     this.#noteRetired(facts, responsive);
     const present = this.#present(facts.replicas, nowMs);
-    this.#noteAbsent(present, nowMs);
+    this.#noteAbsent(step, present, responsive);
     this.expected = this.expected.filter((id) => this.#absentSinceMs.has(id));
     this.#heirs = heirsAmong(present);
     this.#noteCommitted(facts);
@@ -336,10 +336,18 @@ export class Leader {
     this.#retired = new Set(allMembers(this.#record).flatMap(({ id }) => (retired.has(id) ? [id] : [])));
   }
 
-  #noteAbsent(present: readonly ReplicaLink[], nowMs: number): void {
+  #noteAbsent(
+    { nowMs, facts }: Step,
+    present: readonly ReplicaLink[],
+    responsive: readonly ReplicaLink[],
+  ): void {
     const presentIds = this.#withWitness(present);
     const absent = allMembers(this.#record).filter(({ id }) => id !== this.member.id && !presentIds.has(id));
-    const sinceMs = absent.map(({ id }) => this.#absentSinceMs.get(id) ?? nowMs);
+    // A replica whose link is still open has been absent since its silence began.
+    const isSilent = (id: MemberId): boolean => idsOf(facts.replicas).has(id) && !idsOf(responsive).has(id);
+    const sinceMs = absent.map(
+      ({ id }) => this.#absentSinceMs.get(id) ?? nowMs - (isSilent(id) ? SILENCE_MS : 0),
+    );
     this.#absentSinceMs.clear();
     absent.forEach(({ id }, index) => this.#absentSinceMs.set(id, sinceMs[index]));
     this.#seen = [...presentIds, ...this.#seen.filter((id) => this.#absentSinceMs.has(id))];
