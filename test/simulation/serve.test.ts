@@ -73,6 +73,7 @@ test.each([
     '112400275',
     'a copy without power still counted after two seconds, so two power failures stopped the group',
   ],
+  ['113400099', 'two empty members began their shard anew beside the one with its data'],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );

@@ -12,8 +12,14 @@ export function isOwner({ server }: Report): boolean {
  * The member whose node is the shard's master, or is to become it; null while that is unclear. The cluster's own elections
  * choose among nodes with slots, so this only makes a choice in a shard without any.
  * @param nodes this member's view of the cluster
+ * @param knowsAllOwners false at a new node while a master with slots is dead
  */
-export function headOf(outlook: Outlook, shard: Shard, nodes: readonly NodeView[]): Report | null {
+export function headOf(
+  outlook: Outlook,
+  shard: Shard,
+  nodes: readonly NodeView[],
+  knowsAllOwners: boolean,
+): Report | null {
   const mates = shard.members.flatMap((name) => outlook.reportOf(name) ?? []);
   const nodeOf = ({ server }: Report): NodeView | undefined =>
     nodes.find(({ id }) => id === server?.node?.id);
@@ -34,6 +40,8 @@ export function headOf(outlook: Outlook, shard: Shard, nodes: readonly NodeView[
       outlook.group.layout?.shards.some(({ members }) => members.includes(member.name));
     if (isElsewhere !== true) return member ?? null;
   }
+  // The slots without a known owner may be those of this shard. Empty members must not begin it anew beside the one with its data.
+  if (!knowsAllOwners && mates.some(({ hasData, server }) => hasData && server?.counts !== true)) return null;
   const followed = mates.find((mate) =>
     masters.some((master) => master !== undefined && master.id === nodeOf(mate)?.id),
   );

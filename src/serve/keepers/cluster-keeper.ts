@@ -80,7 +80,7 @@ export class ClusterKeeper implements Keeper {
     if (view !== null) {
       this.meet(outlook, view.nodes);
       this.forgetGhosts(outlook, view);
-      if (layout !== null && shard !== undefined) this.takePlace(outlook, layout, shard, view.nodes);
+      if (layout !== null && shard !== undefined) this.takePlace(outlook, layout, shard, view);
     }
 
     const isSpare = shard === undefined;
@@ -163,9 +163,8 @@ export class ClusterKeeper implements Keeper {
   }
 
   /** When all listed members are there, a silent node without slots is that of a lost disk or of a member that has left. */
-  private forgetGhosts(outlook: Outlook, { nodes, info }: OwnServer): void {
-    // A new node never learns the slots of a dead master. Its FORGET would spread, and that shard would get no votes.
-    const knowsAllOwners = Number(info.get('cluster_slots_assigned')) === SLOT_COUNT;
+  private forgetGhosts(outlook: Outlook, view: OwnServer): void {
+    const { nodes } = view;
     const isWhole = outlook.agreementOn(outlook.list)?.every(({ server }) => server !== null) === true;
     const ids = outlook.all.map(({ server }) => server?.node?.id);
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
@@ -177,11 +176,14 @@ export class ClusterKeeper implements Keeper {
         !isConnected &&
         !flags.has('handshake'),
     );
-    if (!this.lasting.isDue('ghosts', isWhole && knowsAllOwners && ghosts.length > 0, PATIENCE_MS)) return;
+    // A FORGET of a dead master with slots would spread, and that shard would get no votes.
+    if (!this.lasting.isDue('ghosts', isWhole && knowsAllOwners(view) && ghosts.length > 0, PATIENCE_MS))
+      return;
     for (const { id } of ghosts) this.server.order(['CLUSTER', 'FORGET', id]);
   }
 
-  private takePlace(outlook: Outlook, layout: Layout, shard: Shard, nodes: readonly NodeView[]): void {
+  private takePlace(outlook: Outlook, layout: Layout, shard: Shard, view: OwnServer): void {
+    const { nodes } = view;
     const { server, context } = this;
     const { folder } = context;
     const { own } = outlook;
@@ -193,7 +195,7 @@ export class ClusterKeeper implements Keeper {
       if (this.isDue('slots')) server.ensure('slots', ['CLUSTER', 'ADDSLOTSRANGE', ...range]);
       return;
     }
-    const head = headOf(outlook, shard, nodes);
+    const head = headOf(outlook, shard, nodes, knowsAllOwners(view));
     const headId = head?.server?.node?.id;
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
     if (head === own && ownMaster !== null && this.isDue('detach')) {
@@ -231,6 +233,11 @@ export class ClusterKeeper implements Keeper {
     this.orderedAtMs.set(subject, nowMs);
     return true;
   }
+}
+
+/** A new node never learns the slots of a dead master. */
+function knowsAllOwners({ info }: OwnServer): boolean {
+  return Number(info.get('cluster_slots_assigned')) === SLOT_COUNT;
 }
 
 /** A replica needs the votes of most masters with slots. */
