@@ -36,6 +36,8 @@ export interface ShutdownParticipant {
   isReady?(options: ShutdownOptions): boolean;
   /** Called when the wait begins, so that the part can finish sooner. */
   waitingStarted?(options: ShutdownOptions): void;
+  /** Called during that wait, whenever a part may have become ready. */
+  waitingGoesOn?(options: ShutdownOptions): void;
   /** Whether the part only prepares so far. Writes go on until no part does. */
   isPreparing?(): boolean;
   /** Called after the wait, to log its result before the final work. */
@@ -153,6 +155,7 @@ export class Shutdown {
   /** Called when a part may have become ready. */
   recheck(): void {
     if (this.running === null || this.running.phase === 'finishing') return;
+    for (const participant of this.participants) participant.waitingGoesOn?.(this.running.options);
     this.pauseWhenPrepared();
     if (this.isReady(this.running.options)) this.finish();
   }

@@ -74,6 +74,7 @@ test.each([
     'a copy without power still counted after two seconds, so two power failures stopped the group',
   ],
   ['113400099', 'two empty members began their shard anew beside the one with its data'],
+  ['114400021', 'a master that stopped while its replicas connected paused writes, and never handed over'],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );

@@ -31,21 +31,26 @@ export function shutdownHandOver(server: Server, facts: HandOverFacts): Shutdown
   const isDue = ({ failover = false }: ShutdownOptions): boolean =>
     (failover || (facts.isDurable() && config.values['shutdown-hand-over'])) &&
     (facts.isPossible() || facts.way().isUnderWay);
+  const beginIfDue = (options: ShutdownOptions): void => {
+    if (!isDue(options)) return;
+    log.notice('Handing over to a replica before the shutdown.');
+    hasBegun = true;
+    if (facts.way().isUnderWay) return;
+    facts.way().begin((problem) => {
+      if (problem !== null) log.warning(`This server shuts down as a master: ${problem}.`);
+      facts.onEnd();
+    });
+  };
   return {
     isReady(options) {
       // An earlier shutdown may have been aborted, or may have failed.
       if (server.shutdown.remainingMs === null) hasBegun = false;
       return hasBegun ? !facts.way().isUnderWay : !isDue(options);
     },
-    waitingStarted(options) {
-      if (!isDue(options)) return;
-      log.notice('Handing over to a replica before the shutdown.');
-      hasBegun = true;
-      if (facts.way().isUnderWay) return;
-      facts.way().begin((problem) => {
-        if (problem !== null) log.warning(`This server shuts down as a master: ${problem}.`);
-        facts.onEnd();
-      });
+    waitingStarted: beginIfDue,
+    // A replica that was still connecting can take over by now.
+    waitingGoesOn(options) {
+      if (!hasBegun) beginIfDue(options);
     },
     isPreparing: () => facts.way().isAsking === true,
     report({ failover = false }) {
