@@ -199,6 +199,14 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return [record, proposal].some((each) => each !== null && each.former !== null);
   }
 
+  /** A change of members that names this server is not complete, so its vote replaces no former member's yet. */
+  get isJoining(): boolean {
+    const { record, id } = this.machine.member;
+    return (
+      record !== null && record.former !== null && hasMember(record, id) && !hasMember(record.former, id)
+    );
+  }
+
   get memberId(): MemberId {
     return this.machine.member.id;
   }
