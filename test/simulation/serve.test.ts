@@ -76,6 +76,7 @@ test.each([
   ['113400099', 'two empty members began their shard anew beside the one with its data'],
   ['114400021', 'a master that stopped while its replicas connected paused writes, and never handed over'],
   ['115402279', 'a replica and the witness lost their disks, and nobody named accept-loss'],
+  ['116400131', 'a replica waited a minute in a handshake with the former address of its master'],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );

@@ -194,7 +194,7 @@ export type GroupAction =
   | { readonly do: 'fence' }
   /** Repeats the handshake with the master after this turn. */
   | { readonly do: 'reconnect' }
-  /** Ends the pause between two attempts to connect to the master. */
+  /** Ends the pause between two attempts to connect to the master, and an attempt that has gone silent. */
   | { readonly do: 'hurry' }
   /** Makes this server a replica of another one after this turn. */
   | { readonly do: 'follow'; readonly master: MemberAddress; readonly reason: string }

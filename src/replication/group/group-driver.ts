@@ -126,7 +126,7 @@ export class GroupDriver {
           if (this.facts().isLinkUp) effects.reconnect();
         });
       case 'hurry':
-        return effects.link()?.retrySoon();
+        return effects.link()?.onMasterAlive();
       case 'follow':
         return this.afterTurn(() => {
           log.notice(action.reason);

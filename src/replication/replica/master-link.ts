@@ -22,6 +22,9 @@ import type { SpoolDisk } from './stream-spool.js';
 /** The peer is not a Redis server if a line of the handshake is longer than this. */
 const LINE_LIMIT_BYTES = 64 * 1024;
 const LF = 10;
+/** A master sends at least a newline each second before a snapshot. A large value may interrupt the snapshot for longer. */
+const DEAD_HANDSHAKE_MS = 2000;
+const DEAD_TRANSFER_MS = 10_000;
 const KEEPALIVE = Buffer.from('\n', 'latin1');
 const LEGACY_SYNC = Buffer.from('SYNC\r\n', 'latin1');
 
@@ -190,6 +193,19 @@ export class MasterLink {
     this.leave(state);
   }
 
+  /** The master has called from its side, so it runs. An attempt that has gone silent began at its former process or address. */
+  onMasterAlive(): void {
+    const { state } = this;
+    const silentMs = this.server.steadyClock.nowMs() - this.lastIoMs;
+    const isDead =
+      state.kind === 'transfer'
+        ? !state.transfer.isLoading && silentMs > DEAD_TRANSFER_MS
+        : (state.kind === 'connecting' || state.kind === 'handshake') && silentMs > DEAD_HANDSHAKE_MS;
+    if (isDead) this.disconnect('The master runs, but this connection to it is silent.');
+    // The wait after a problem goes on.
+    if (this.lastProblem === null) this.retryNow();
+  }
+
   /** The master may be about to accept this replica, so the quick attempts begin again. */
   hurry(): void {
     const { state } = this;
@@ -198,11 +214,6 @@ export class MasterLink {
     this.failures = 1;
     const timer = this.server.platform.timers.after(retryDelayMs(this.failures), () => this.retry());
     this.state = { kind: 'waiting', timer };
-  }
-
-  /** The master accepts this replica now. The wait after a problem goes on. */
-  retrySoon(): void {
-    if (this.lastProblem === null) this.retryNow();
   }
 
   /** Ends the wait for the next attempt. */
