@@ -77,6 +77,7 @@ test.each([
   ['114400021', 'a master that stopped while its replicas connected paused writes, and never handed over'],
   ['115402279', 'a replica and the witness lost their disks, and nobody named accept-loss'],
   ['116400131', 'a replica waited a minute in a handshake with the former address of its master'],
+  ['117400022', 'a member emptied its node, because the report of the new master was not there yet'],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );

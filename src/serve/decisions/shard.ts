@@ -33,10 +33,11 @@ export function headOf(
   const masters = mates.map((mate) => nodes.find(({ id }) => id === nodeOf(mate)?.masterId));
   for (const master of masters) {
     if (master === undefined || master.slots.length === 0) continue;
-    // The shard's master is dead, or is a member that has lost its place in the layout and has not handed over yet.
+    // The shard's master is dead, or has won since its last report, or has lost its place in the layout and has not handed over yet.
     const member = memberOf(master.id);
     const isElsewhere =
       member !== undefined &&
+      !shard.members.includes(member.name) &&
       outlook.group.layout?.shards.some(({ members }) => members.includes(member.name));
     if (isElsewhere !== true) return member ?? null;
   }
