@@ -68,7 +68,7 @@ type Vote = {
   readonly revision: number;
   /** The addresses that have answered a complete pre-vote; null if the candidate has not waited for its end. */
   readonly reachable: readonly MemberAddress[] | null;
-  /** Those of the pre-vote, because the vote does not ask all servers. */
+  /** The candidate keeps these from the pre-vote, because the vote does not ask all servers. */
   readonly circumstances: Circumstances;
 };
 /** Enough members have voted, but the old master may answer reads until its lease ends. */

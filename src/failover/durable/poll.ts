@@ -89,7 +89,7 @@ function timeoutMsAfter(answerMs: number): number {
 export class Poller {
   #current: Poll | null = null;
   #lastId = 0;
-  /** As measured by the last poll that could. */
+  /** The latest {@link Poll.firstAnswerMs}. The next poll sets its timeout by it. */
   #usualAnswerMs = 0;
 
   get wakeAtMs(): number {

@@ -64,7 +64,7 @@ export type SuccessionDecision =
     }
   | { readonly kind: 'refuse'; readonly why: SuccessionRefusal };
 
-/** What a candidate knows beside the answers. */
+/** The facts that a candidate passes to {@link decideSuccession} together with the answers. */
 export interface Circumstances {
   /** No more answers will come. */
   readonly isComplete: boolean;

@@ -9,13 +9,13 @@ export function mainFormerId(formerIds: readonly MemberId[], record: GroupRecord
   return formerIds.find((id) => members.some((member) => member.id === id)) ?? formerIds.at(0) ?? null;
 }
 
-/** Null if the field is invalid that all releases write. */
+/** Null if `formerId` is invalid. All releases write that field. */
 export function readFormerIds({ formerId, formerIds }: Record<string, unknown>): readonly MemberId[] | null {
   if (formerId !== null && parseMemberId(formerId) === null) return null;
   return parseMemberIds(formerIds ?? [formerId]);
 }
 
-/** They take `offset` for a place in the term of the record. So a history of another term has a field of its own. */
+/** Older servers take `offset` for a place in the term of the record. So a history of another term has a field of its own. */
 export function writtenPlace(history: HistoryPosition, record: GroupRecord | null): object {
   if (record !== null && compareTerms(history.term, record.term) === 0) return { offset: history.offset };
   return { offset: 0, olderHistory: history.offset === 0 ? undefined : writtenHistory(history) };
