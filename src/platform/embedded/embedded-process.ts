@@ -21,7 +21,7 @@ import type {
 import type { TlsChecks } from '../tls.js';
 import type { FileSystem } from '../virtual/disk/file-system.js';
 import { parentOf } from '../virtual/disk/paths.js';
-import { ProcessDisk, type DiskOwner } from '../virtual/disk/process-disk.js';
+import { isAfterExitOf, ProcessDisk, type DiskOwner } from '../virtual/disk/process-disk.js';
 import type { EmbeddedLinks } from './embedded-links.js';
 import { FileDisk, type FileDiskOwner } from './file-disk.js';
 import { EmbeddedNetwork, type NetworkOwner } from './network.js';
@@ -156,7 +156,7 @@ export class EmbeddedProcess implements Platform, Owners {
   run(code: () => void): void {
     if (!this.alive) return;
     if (this.isSuspended) this.deferred.push(code);
-    else code();
+    else this.runNow(code);
   }
 
   post(code: () => void): void {
@@ -177,13 +177,21 @@ export class EmbeddedProcess implements Platform, Owners {
     return resolveFrom(this.processes.workingDirectory, path);
   }
 
+  private runNow(code: () => void): void {
+    try {
+      code();
+    } catch (error) {
+      if (!isAfterExitOf(this, error)) throw error;
+    }
+  }
+
   /** Runs the waiting events in order. The process may be stopped again by one of them. */
   private runDeferred(): void {
     this.machine.timers.endOfTurn(() => {
       while (this.alive && !this.paused && this.stallTimer === null) {
         const [code] = this.deferred;
         if (code === undefined) break;
-        code();
+        this.runNow(code);
         this.deferred.shift();
       }
       if (this.alive && !this.isSuspended) this.ownNetwork.ownerChanged();

@@ -19,7 +19,7 @@ import type {
 import { NodeHashing } from '../node/hashing.js';
 import { NodeTlsChecks } from '../node/tls/checks.js';
 import type { TlsChecks } from '../tls.js';
-import { ProcessDisk, type DiskOwner } from './disk/process-disk.js';
+import { isAfterExitOf, ProcessDisk, type DiskOwner } from './disk/process-disk.js';
 import { Phase } from './event-queue.js';
 import type { VirtualHost } from './host.js';
 import type { ConnectionEnd } from './network/connection-end.js';
@@ -232,7 +232,13 @@ export class VirtualProcess implements Platform, DiskOwner {
     if (!this.isAlive) return;
     if (this.paused) this.deferred.push(event);
     else if (this.world.nowMs < this.busyUntilMs) this.world.reschedule(event, this.busyUntilMs);
-    else event.run?.();
+    else {
+      try {
+        event.run?.();
+      } catch (error) {
+        if (!isAfterExitOf(this, error)) throw error;
+      }
+    }
   }
 
   takeDescriptor(): number {

@@ -43,6 +43,16 @@ function syncDirectory(process: VirtualProcess, path = '/a'): string | null {
   return run(process, (callback) => process.disk.syncDirectory(path, callback));
 }
 
+test('code that goes on after the exit of its process changes no file, and does not fail the run', () => {
+  const { world, process } = fixture();
+  process.timers.after(1, () => {
+    process.exit(1);
+    process.disk.openSync(PATH, 'create');
+  });
+  world.advance(10);
+  expect([process.isAlive, world.host('a').disk.text(PATH)]).toEqual([false, null]);
+});
+
 describe('after a power failure', () => {
   test('content survives if the file and its directory were synced', () => {
     const { process } = fixture();

@@ -45,6 +45,19 @@ export interface DiskOwner {
   resume?(): void;
 }
 
+class ProcessEndedError extends Error {
+  override readonly name = 'ProcessEndedError';
+
+  constructor(readonly owner: DiskOwner) {
+    super(`process ${owner.name} has ended`);
+  }
+}
+
+/** Whether the error only stops code that a real process would not have reached, because its exit does not return. */
+export function isAfterExitOf(owner: DiskOwner, error: unknown): boolean {
+  return error instanceof ProcessEndedError && error.owner === owner;
+}
+
 export class ProcessDisk implements Disk {
   constructor(
     private readonly owner: DiskOwner,
@@ -216,7 +229,7 @@ export class ProcessDisk implements Disk {
   /** For this folder: applies a blocking operation. */
   block<T>(operation: DiskOperation, effect: () => T): T {
     // The code of a process that asked to exit may still be running. It must not change the disk any more.
-    if (!this.owner.isAlive) throw new Error(`process ${this.owner.name} has ended`);
+    if (!this.owner.isAlive) throw new ProcessEndedError(this.owner);
     this.owner.stall(this.system.drawLatencyMs(operation));
     return effect();
   }
