@@ -1,7 +1,7 @@
 /** Which node the members of a shard follow, and when its preferred member takes it back. Pure. */
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { Layout, Report, Shard } from '../report.js';
-import { zonesIn } from './layout.js';
+import { shardOf, zonesIn } from './layout.js';
 import type { Outlook } from './outlook.js';
 
 export function isOwner({ server }: Report): boolean {
@@ -9,8 +9,10 @@ export function isOwner({ server }: Report): boolean {
 }
 
 /**
- * The member whose node is the shard's master, or is to become it; null while that is unclear. The cluster's own elections
- * choose among nodes with slots, so this only makes a choice in a shard without any.
+ * The member whose node this one should follow, or this member if its node should become a master. Null: the node stays as it is.
+ *
+ * Reports can be older than an election. So a node that has slots or follows the owner of its shard's slots is left to the cluster,
+ * and any other one joins an owner only if this member's view and that owner's report agree.
  * @param nodes this member's view of the cluster
  * @param knowsAllOwners false at a new node while a master with slots is dead
  */
@@ -23,29 +25,31 @@ export function headOf(
   const mates = shard.members.flatMap((name) => outlook.reportOf(name) ?? []);
   const nodeOf = ({ server }: Report): NodeView | undefined =>
     nodes.find(({ id }) => id === server?.node?.id);
-  const owners = mates.filter(isOwner);
-  if (owners.length > 0)
-    return owners.length === 1 && owners[0].server?.isLeading === true ? owners[0] : null;
-  if (mates.length < shard.members.length || mates.some((mate) => nodeOf(mate) === undefined)) return null;
+  const masterOf = (mate: Report): NodeView | undefined =>
+    nodes.find(({ id }) => id === nodeOf(mate)?.masterId);
+  const memberOf = ({ id }: NodeView): Report | undefined =>
+    outlook.all.find(({ server }) => server?.node?.id === id);
+  // The owner may also be dead, or have lost its place in the layout.
+  const isOfOtherShard = (member: Report | undefined): boolean =>
+    member !== undefined &&
+    !shard.members.includes(member.name) &&
+    shardOf(outlook.group.layout, member.name) !== undefined;
+  const ownerAt = (mate: Report): NodeView | undefined =>
+    [nodeOf(mate), masterOf(mate)].find(
+      (node) => node !== undefined && node.slots.length > 0 && !isOfOtherShard(memberOf(node)),
+    );
 
-  const memberOf = (id: string | null | undefined): Report | undefined =>
-    outlook.all.find(({ server }) => server !== null && server.node?.id === id);
-  const masters = mates.map((mate) => nodes.find(({ id }) => id === nodeOf(mate)?.masterId));
-  for (const master of masters) {
-    if (master === undefined || master.slots.length === 0) continue;
-    // The shard's master is dead, or has won since its last report, or has lost its place in the layout and has not handed over yet.
-    const member = memberOf(master.id);
-    const isElsewhere =
-      member !== undefined &&
-      !shard.members.includes(member.name) &&
-      outlook.group.layout?.shards.some(({ members }) => members.includes(member.name));
-    if (isElsewhere !== true) return member ?? null;
-  }
+  if (ownerAt(outlook.own) !== undefined) return null;
+  const owners = mates.flatMap((mate) => ownerAt(mate) ?? []).map(memberOf);
+  if (owners.length > 0 || mates.some(isOwner))
+    return (
+      owners.find((owner) => owner !== undefined && isOwner(owner) && owner.server?.isLeading === true) ??
+      null
+    );
+  if (mates.length < shard.members.length || mates.some((mate) => nodeOf(mate) === undefined)) return null;
   // The slots without a known owner may be those of this shard. Empty members must not begin it anew beside the one with its data.
   if (!knowsAllOwners && mates.some(({ hasData, server }) => hasData && server?.counts !== true)) return null;
-  const followed = mates.find((mate) =>
-    masters.some((master) => master !== undefined && master.id === nodeOf(mate)?.id),
-  );
+  const followed = mates.find((mate) => mates.some((other) => masterOf(other) === nodeOf(mate)));
   return followed ?? mates.find((mate) => nodeOf(mate)?.masterId === null) ?? mates[0];
 }
 

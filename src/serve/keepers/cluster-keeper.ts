@@ -201,7 +201,7 @@ export class ClusterKeeper implements Keeper {
     if (head === own && ownMaster !== null && this.isDue('detach')) {
       // No failover replaces a master without slots, and a replica of another shard has to leave it.
       server.order(['CLUSTER', 'RESET', 'SOFT']);
-    } else if (head !== own && headId !== undefined && headId !== ownMaster && !isOwner(own)) {
+    } else if (head !== own && headId !== undefined && headId !== ownMaster) {
       const isKnown = nodes.some(({ id, masterId }) => id === headId && masterId === null);
       if (isKnown && this.isDue('replicate')) server.order(['CLUSTER', 'REPLICATE', headId]);
     }
