@@ -22,6 +22,8 @@ import type { Users } from '../users.js';
 export const MASTER_NAME = 'mymaster';
 const LEAST_FAILOVER_TIMEOUT_MS = 10_000;
 const MOST_WATCHDOG_PERIOD_MS = 2000;
+/** An election usually ends within this time after the timeout. */
+const ELECTION_MS = 1000;
 /** A failover has ended this long after the timeout. */
 const FAILOVER_MARGIN_MS = 5000;
 
@@ -47,6 +49,8 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     'repl-diskless-sync-delay 0',
     'save ""',
     ...stallLines(settings),
+    // Replicas that are slow, but not slow enough for a failover, must be able to confirm.
+    `min-replicas-acknowledge-timeout ${Math.max(settings.downAfterMs, ELECTION_MS) + ELECTION_MS}`,
     // A shard without a master must not stop the others.
     ...(role.kind === 'node' ? ['cluster-require-full-coverage no'] : []),
     ...commonLines(settings),
