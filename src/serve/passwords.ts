@@ -18,7 +18,7 @@ import { passwordHash, passwordToken } from './users.js';
 export const ROTATION_MS = 120_000;
 /** The passwords of a silent member stay for this time, which covers its restart, unless the others have removed them. */
 const KEPT_MS = 10_000;
-/** The news that a password has returned can arrive before the report of the member that has it. */
+/** The news of a new or returned password can arrive before the report of the member that has it. */
 const RETURN_MS = 3000;
 /** The hash of no password. An empty list would let everybody in. */
 const NOBODY = '0'.repeat(64);
@@ -35,7 +35,7 @@ export class Passwords {
   private formerOwnHashes: readonly string[];
   /** The passwords that this member has had while they were in use, by their hash and version. */
   private readonly onceOwn = new Set<string>();
-  /** Since when no member has had a password that has returned, by its hash and version. */
+  /** Since when no member has had a password, by its hash and version. */
   private readonly missedSinceMs = new Map<string, number>();
 
   /** @param ledger null for a proxy that is no member */
@@ -119,7 +119,7 @@ export class Passwords {
         return false;
       }
       if (!this.missedSinceMs.has(key)) this.missedSinceMs.set(key, nowMs);
-      return wasOwn || version === 1 || nowMs - (this.missedSinceMs.get(key) ?? nowMs) >= RETURN_MS;
+      return wasOwn || nowMs - (this.missedSinceMs.get(key) ?? nowMs) >= RETURN_MS;
     };
     return [
       ...ownHashes
