@@ -25,8 +25,8 @@ export function isReached(fields: Fields): boolean {
 }
 
 /** The member replies to PING, but with an error. */
-export function isPingRefused(fields: Fields): boolean {
+export function isPingRefused(fields: Fields, forMs?: number): boolean {
   const ageOf = (name: string): number => numberIn(fields, name) ?? NaN;
   const refusedMs = ageOf('last-ok-ping-reply') - ageOf('last-ping-reply');
-  return refusedMs > Math.min(ageOf('down-after-milliseconds'), TWO_PINGS_MS);
+  return refusedMs > (forMs ?? Math.min(ageOf('down-after-milliseconds'), TWO_PINGS_MS));
 }

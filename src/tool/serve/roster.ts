@@ -35,6 +35,7 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
     ...reports.map(({ name }) => name),
   ]);
   const isOfOtherList = (name: MemberName): boolean => odd.length > 0 && !names.has(name);
+  const reportOf = (name: MemberName): Report | undefined => reports.find((report) => report.name === name);
   const absent = reports.flatMap(notesOf).flatMap((note) => note.absent ?? []);
   return {
     isFormed:
@@ -45,9 +46,9 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
       addresses: [...new Set([name, ...partAddresses(name, list)])],
       reportPort: addressOf(name, 'peers').port,
       isWitness: list.witnesses.includes(name),
-      state: stateOf(reports.find((report) => report.name === name)),
+      state: stateOf(reportOf(name)),
       refuses: absent.find((each) => each.name === name)?.refuses,
-      serverWait: serverWaitOf(reports.find((report) => report.name === name)),
+      serverWait: serverWaitOf(reportOf(name)),
     })),
     notes: notesIn(reports, words, (note) =>
       note.absent === undefined

@@ -132,15 +132,19 @@ function* refusedOrders({ readings, groups, shell }: Scene): Iterable<Observatio
   }
 }
 
+/** A durable master refuses PING until it has enough replicas. Over slow links a sentinel learns late that this has ended. */
+const LONGEST_ELECTION_MS = 30_000;
+
 /** The servers of a group that refuse the login of a sentinel. */
 export function refusingLogin(sentinel: Peer, { name, master, replicas }: Group): Peer[] {
   const view = viewOf(sentinel, name);
   if (view === undefined) return [];
-  const isRefused = master.answer !== null && isPingRefused(view.fields) && !refusesPing(master);
-  return [
-    ...(isRefused ? [master] : []),
-    ...replicas.filter((replica) => orderCheck(sentinel, name, replica)?.code === 'login-refused'),
-  ];
+  const refusing = replicas.filter(
+    (replica) => orderCheck(sentinel, name, replica)?.code === 'login-refused',
+  );
+  const mayHaveLackedReplicas = master.info.has('durable_state') && refusing.length === 0;
+  const isRefused = isPingRefused(view.fields, mayHaveLackedReplicas ? LONGEST_ELECTION_MS : undefined);
+  return master.answer !== null && isRefused && !refusesPing(master) ? [master, ...refusing] : refusing;
 }
 
 function* refusedLogins({ groups, shell }: Scene): Iterable<Observation> {
