@@ -110,7 +110,8 @@ export class ServerRole {
       return { replid, offset, streamDatabase: history.stream.selectedDatabase, term };
     }
     const streamDatabase = replicaRole.streamDatabase;
-    return streamDatabase === null ? null : { replid, offset, streamDatabase, term };
+    if (streamDatabase === null || this.context.group().hasDivergedAt(offset)) return null;
+    return { replid, offset, streamDatabase, term };
   }
 
   /** The offset up to which this server has applied the stream; 0 for a replica without a dataset of its master. */

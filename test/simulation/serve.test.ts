@@ -1,6 +1,6 @@
 /** Members of `vedette serve` go through the procedures of the manual, and through explicit faults. */
 import { describe, expect, test, vi } from 'vitest';
-import type { Procedure } from '../../src/simulator/faults/fault.js';
+import { FOR_GOOD, type Fault, type Procedure } from '../../src/simulator/faults/fault.js';
 import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
 import { withServedOperator } from '../../src/simulator/plan/families/index.js';
 import type { PlannedMembers, ServedPlan } from '../../src/simulator/plan/plan.js';
@@ -78,6 +78,7 @@ test.each([
   ['115402279', 'a replica and the witness lost their disks, and nobody named accept-loss'],
   ['116400131', 'a replica waited a minute in a handshake with the former address of its master'],
   ['117400022', 'a member emptied its node, because the report of the new master was not there yet'],
+  ['118400104', 'a server that had ended itself went on with its periodic work'],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );
@@ -116,6 +117,43 @@ test.each(['three', 'cluster'] as const)(
     expect(coverageOfSoundRun(servedScenario('1', faults, { shape })).get('repairs: accept-loss')).toBe(1);
   },
 );
+
+describe('the master of a shard dies, and only node-2 has its last writes', () => {
+  /** The matches in the logs of the two replicas after the death. */
+  function eventsOf(pattern: RegExp, ...more: Fault[]): string[] {
+    const faults = [
+      ...more,
+      at(1000, FOR_GOOD, { kind: 'partition', left: ['node-3'], right: ['node-1'] }),
+      at(1300, FOR_GOOD, { kind: 'kill', target: 'node-1' }),
+    ];
+    const lines: string[] = [];
+    const outcome = run(
+      { ...servedScenario('1', faults, { shape: 'cluster' }), chaosMs: 8000 },
+      { logLevel: 'notice', onLogLine: (_atMs, member, line) => lines.push(`${member} ${line}`) },
+    );
+    expect(outcome.violations, outcomeReport(outcome)).toEqual([]);
+    return lines
+      .slice(lines.findIndex((line) => line.includes('FAIL message received')))
+      .flatMap((line) =>
+        /^node-[23]/.test(line) && pattern.test(line) ? `${line.slice(0, 6)} ${pattern.exec(line)![0]}` : [],
+      );
+  }
+
+  test('node-3 copies them and takes over if node-2 does not reach the master node-5', () => {
+    const cut = at(100, FOR_GOOD, { kind: 'partition', left: ['node-2'], right: ['node-5'] });
+    expect(eventsOf(/Copying them|leads its durable group/, cut)).toEqual([
+      'node-3 Copying them',
+      'node-3 leads its durable group',
+    ]);
+  });
+
+  test('the last report of the dead master does not send node-3 back to it', () => {
+    expect(eventsOf(/The master of this shard is node-\d/).toSorted()).toEqual([
+      'node-2 The master of this shard is node-2',
+      'node-3 The master of this shard is node-2',
+    ]);
+  });
+});
 
 test('a run repeats the same events, with logs or without', () => {
   const plan = servedScenario('replay', [at(300, 500, { kind: 'reboot', target: 'node-1' })]);

@@ -55,6 +55,8 @@ export interface Defeat {
   readonly why: SuccessionRefusal;
   /** A leading master that has answered. */
   readonly master: AddressedAnswer | null;
+  /** The server that the refusal `behind` names. */
+  readonly ahead?: AddressedAnswer;
 }
 
 type Outcome = Victory | Defeat;
@@ -337,5 +339,7 @@ function isWiped(record: GroupRecord, member: GroupMember, { answers }: Poll): b
 }
 
 function defeat(why: SuccessionRefusal, poll?: Poll): Defeat {
-  return { kind: 'lost', why, master: poll?.answers.find(({ answer }) => answer.isMaster) ?? null };
+  const master = poll?.answers.find(({ answer }) => answer.isMaster) ?? null;
+  const ahead = poll?.answers.find(({ answer }) => why.kind === 'behind' && answer.id === why.best);
+  return { kind: 'lost', why, master, ahead };
 }

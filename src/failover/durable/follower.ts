@@ -129,7 +129,7 @@ export class Follower {
   }
 
   /** The offset at which this recovering replica becomes whole; Infinity if it is whole, or has no leading master. */
-  get catchUpOffset(): number {
+  get wholeAtOffset(): number {
     return this.member.isWhole || this.master?.isMaster !== true ? Infinity : this.master.history.offset;
   }
 

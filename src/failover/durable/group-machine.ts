@@ -7,6 +7,7 @@
  */
 import { MOST_VISITORS, type DissolvedGroup, type GroupAnswer } from './answer.js';
 import { Candidacy, type Defeat, type Victory } from './candidacy.js';
+import { CatchUp } from './catch-up.js';
 import { foundingRecord, successorRecord } from './first-record.js';
 import { Follower } from './follower.js';
 import { hasDissolved, hasLedAlone, isAbandoned } from './following.js';
@@ -49,6 +50,7 @@ const LINK_EVENTS: ReadonlySet<GroupEvent['kind']> = new Set([
   'record-received',
   'dataset-discarded',
   'synchronised',
+  'catch-up-begun',
 ]);
 
 type Role =
@@ -97,6 +99,7 @@ export class GroupMachine {
   #hasStarted = false;
   #isEnabled = false;
   readonly #poller = new Poller();
+  readonly #catchUp = new CatchUp();
   /** Can exist in any role. A leader goes on leading during the pre-vote. */
   #candidacy: Candidacy | null = null;
   /** The callers that wait for the end of the candidacy. */
@@ -227,6 +230,8 @@ export class GroupMachine {
         return member.noteDatasetDiscarded();
       case 'synchronised':
         return follower.noteSynchronised(step);
+      case 'catch-up-begun':
+        return member.noteSynchronised();
     }
   }
 
@@ -332,6 +337,10 @@ export class GroupMachine {
     const candidacy = this.#candidacy;
     const outcome = candidacy?.advance(step) ?? null;
     if (candidacy === null || outcome === null) return;
+    // In a group that others direct, a replica that only looks is not wanted as master yet.
+    const isWanted = candidacy.cause !== 'leaderless' || step.facts.electionTimeoutMs > 0;
+    if (outcome.kind === 'lost' && outcome.ahead !== undefined && outcome.master === null && isWanted)
+      this.#catchUp.noteDefeat(step, this.member.history(step.facts), outcome.ahead);
     if (outcome.kind === 'lost' && candidacy.cause === 'leaderless' && step.facts.master !== null)
       return this.#stayReplica(step, outcome);
     const isBehind =

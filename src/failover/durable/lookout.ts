@@ -23,7 +23,7 @@ const AGREEMENT_MS = 100;
 /** A candidate has this time to win before its voters campaign themselves. */
 const CANDIDATE_MS = 700;
 /** A better placed server has this time to win. It may not reach the voters that this one reaches. */
-const DEFERRAL_MS = 2500;
+export const DEFERRAL_MS = 2500;
 
 export class Lookout {
   lookAtMs = Infinity;

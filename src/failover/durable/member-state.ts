@@ -81,6 +81,10 @@ export class MemberState {
     return this.#frozenHistory !== null;
   }
 
+  hasDivergedAt(offset: number): boolean {
+    return this.record !== null && !this.#isDiscarded && (this.#frozenHistory?.offset ?? offset) !== offset;
+  }
+
   get hasSavedRecord(): boolean {
     return this.saves.hasSaved(this.#recordRevision);
   }

@@ -42,6 +42,12 @@ export interface ReplicaLink {
   readonly silentMs: number;
 }
 
+/** A replica that has the stream up to this offset. */
+export interface CatchUpSource {
+  readonly address: MemberAddress;
+  readonly offset: number;
+}
+
 /** The append-only log. */
 export interface LogFacts {
   /** What a restart would find of each write that is acknowledged now. */
@@ -167,7 +173,9 @@ export type GroupEvent =
   | { readonly kind: 'successor-introduced'; readonly successor: GroupAnswer }
   | { readonly kind: 'replica-introduced'; readonly replica: GroupAnswer }
   /** This replica has discarded its dataset for a snapshot, or has got the dataset of its master. */
-  | { readonly kind: 'dataset-discarded' | 'synchronised' };
+  | { readonly kind: 'dataset-discarded' | 'synchronised' }
+  /** Another replica continues the stream, after the action `catch-up`. */
+  | { readonly kind: 'catch-up-begun' };
 
 export type GroupAction =
   /** Sends REPLCONF PREPARE. With the term `NO_TERM` the server answers without a promise. A master adds its record. */
@@ -196,6 +204,8 @@ export type GroupAction =
   | { readonly do: 'reconnect' }
   /** Ends the pause between two attempts to connect to the master, and an attempt that has gone silent. */
   | { readonly do: 'hurry' }
+  /** Copies the end of the stream from another replica after this turn. */
+  | { readonly do: 'catch-up'; readonly source: CatchUpSource }
   /** Makes this server a replica of another one after this turn. */
   | { readonly do: 'follow'; readonly master: MemberAddress; readonly reason: string }
   /** Makes this replica a master after this turn. It has won an election that it was not ordered to. */

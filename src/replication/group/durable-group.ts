@@ -21,7 +21,7 @@ import type { MemberId, Term } from '../../failover/durable/term.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import type { ShutdownParticipant } from '../../server/shutdown.js';
-import type { AcknowledgingMember } from '../replica/master-link.js';
+import type { AcknowledgingMember } from '../replica/acknowledger.js';
 import type { AcknowledgingGroup } from './acknowledged-stream.js';
 import { CopyFiles } from './copy-files.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
@@ -250,6 +250,11 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.member.mayHaveDiverged;
   }
 
+  /** Whether a dataset at this offset has writes that this server has executed as a master without leading. */
+  hasDivergedAt(offset: number): boolean {
+    return this.machine.member.hasDivergedAt(offset);
+  }
+
   /** This server leads, and has replicas that count. */
   get canHandOver(): boolean {
     return this.machine.leader !== null && this.connectedMembers > 0 && !this.isIsolated;
@@ -401,7 +406,9 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     const record = follower.master?.record ?? null;
     // The snapshot of an older release has no term.
     if (member.isDiscarded && record !== null) this.context.history.term ??= storedTerm(record);
-    this.driver.send({ kind: 'synchronised' });
+    this.driver.send({
+      kind: this.context.link()?.isCatchingUp === true ? 'catch-up-begun' : 'synchronised',
+    });
   }
 
   /** This replica sends an acknowledgement, which renews the lease of its master. */
@@ -412,7 +419,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** Called at the end of each turn of a replica. */
   onApplied(offset: number): void {
-    if (offset >= this.machine.follower.catchUpOffset) this.lookWithinTurn();
+    if (offset >= this.machine.follower.wholeAtOffset) this.lookWithinTurn();
   }
 
   /** A replica has connected or disconnected. {@link onProgress} follows in this turn. */

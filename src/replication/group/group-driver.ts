@@ -127,6 +127,8 @@ export class GroupDriver {
         });
       case 'hurry':
         return effects.link()?.onMasterAlive();
+      case 'catch-up':
+        return this.afterTurn(() => effects.link()?.catchUp(action.source));
       case 'follow':
         return this.afterTurn(() => {
           log.notice(action.reason);

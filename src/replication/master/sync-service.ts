@@ -76,6 +76,18 @@ export class SyncService {
     this.beginFullResync(client, false);
   }
 
+  /** PSYNC CATCH-UP: continues the stream, also without a link to the master. Returns false if the backlog does not allow that. */
+  answerCatchUp(client: Client, request: PsyncRequest): boolean {
+    const { history } = this.context;
+    const decision = history.decide(request);
+    const isPossible =
+      client.connection !== null && client.pendingOutputBytes === 0 && !Number.isNaN(request.offset);
+    if (!isPossible || decision.kind !== 'continue') return false;
+    this.replconfOptionsOf(client).isFollower = true;
+    this.continueStream(client, history, decision.from);
+    return true;
+  }
+
   /** SYNC, or a PSYNC that cannot continue the stream: the client waits for a snapshot. */
   beginFullResync(client: Client, isLegacy: boolean): void {
     const { server, history, fullSync, onBacklogCreated } = this.context;

@@ -29,6 +29,8 @@ export interface HandshakeOptions {
   readonly nodeId?: () => string;
   /** FAILOVER: asks the new master to promote itself first. */
   readonly failover: boolean;
+  /** The other server is a replica that has lost the same master. Only a partial resynchronisation will do. */
+  readonly isCatchUp?: boolean;
   /** The replica can take the stream beside a snapshot (interleaving.ts). */
   readonly takesInterleaved?: boolean;
 }
@@ -126,7 +128,8 @@ export class Handshake {
    * begins with its introduction.
    */
   start(): HandshakeStep {
-    if (this.options.group !== null) return this.authenticateAndConfigure();
+    if (this.options.group !== null || this.options.isCatchUp === true)
+      return this.authenticateAndConfigure();
     return { kind: 'send', commands: [['PING']] };
   }
 
@@ -234,7 +237,7 @@ export class Handshake {
   }
 
   private psync(): string[] {
-    const { resumeFrom, failover } = this.options;
+    const { resumeFrom, failover, isCatchUp } = this.options;
     const command = ['PSYNC', '?', '-1'];
     if (resumeFrom === null) {
       this.notice('Partial resynchronization not possible (no cached master)');
@@ -244,12 +247,15 @@ export class Handshake {
       this.notice(`Trying a partial resynchronization (request ${command[1]}:${command[2]}).`);
     }
     if (failover) command.push('FAILOVER');
+    if (isCatchUp === true) command.push('CATCH-UP');
     return command;
   }
 
   private receivePsyncReply(line: string): HandshakeStep {
-    if (line.startsWith('+FULLRESYNC')) return this.receiveFullResync(line);
     if (line.startsWith('+CONTINUE')) return this.receiveContinue(line);
+    if (this.options.isCatchUp === true)
+      return this.giveUp(`The other replica cannot continue the stream: ${line}`);
+    if (line.startsWith('+FULLRESYNC')) return this.receiveFullResync(line);
     if (line.startsWith('-NOMASTERLINK') || line.startsWith('-LOADING')) {
       return this.giveUp(
         `Master is currently unable to PSYNC but should be in the future: ${line}`,

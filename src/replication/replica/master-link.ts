@@ -6,12 +6,14 @@
  * about the handshake, snapshot-transfer.ts receives the snapshot, and the owner keeps replication ids and offsets. No
  * bytes from a master can end the process, or damage the old dataset before the new one is complete.
  */
+import type { CatchUpSource } from '../../failover/durable/steps.js';
 import type { Connection, ConnectionHandler, Timer } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
-import { CommandWriter, encodeCommands } from '../../resp/command-writer.js';
+import { encodeCommands } from '../../resp/command-writer.js';
 import type { Server } from '../../server/server.js';
 import type { Offset, ReplicationId } from '../identity.js';
 import type { PayloadFrame } from '../../resp/payload-framing.js';
+import { Acknowledger, type AcknowledgingMember } from './acknowledger.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
 import { delayAfterRefusalMs, isRetryQuick, retryDelayMs } from './retry-schedule.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
@@ -27,17 +29,6 @@ const DEAD_HANDSHAKE_MS = 2000;
 const DEAD_TRANSFER_MS = 10_000;
 const KEEPALIVE = Buffer.from('\n', 'latin1');
 const LEGACY_SYNC = Buffer.from('SYNC\r\n', 'latin1');
-
-/** This replica as a member of a durable group. Without durable mode nothing is limited. */
-export interface AcknowledgingMember {
-  /** The offset up to which the group may count on this replica. */
-  readonly limitOffset: number;
-  readonly hasSavedRecord: boolean;
-  /** The master would count whatever is acknowledged, because it runs an older release. */
-  readonly hasOlderMaster: boolean;
-  /** This server is about to send an acknowledgement. */
-  onAcknowledge(): void;
-}
 
 /** Keeps the replication id and the offset of the dataset up to date with the events of the link. */
 export interface LinkOwner {
@@ -80,10 +71,10 @@ type LinkState =
       readonly kind: 'connected';
       readonly connection: Connection;
       readonly applier: StreamApplier;
-      /** False for a master that only knows SYNC. */
+      /** False for a master that only knows SYNC, and during a catch-up. */
       readonly acknowledges: boolean;
       /** The transfer whose spool is being applied. New bytes of the stream wait behind that. */
-      catchingUp: SnapshotTransfer | null;
+      draining: SnapshotTransfer | null;
     }
   | { readonly kind: 'closed' };
 
@@ -105,14 +96,11 @@ export class MasterLink {
   private hasSpoolFailed = false;
   private lastProblem: LinkProblem | null = null;
   private lastWarning = '';
-  /** A member of a durable group acknowledges in each turn. */
-  private readonly ackWriter = new CommandWriter();
+  private readonly acknowledger = new Acknowledger();
+  /** Whom the present attempt asks instead of the master, and whom the next one will. */
+  private detour: CatchUpSource | null = null;
+  private nextDetour: CatchUpSource | null = null;
   private lastIoMs: number;
-  /** The offsets of the last acknowledgement. */
-  private saidApplied: Offset | null = null;
-  saidDurable: Offset | null = null;
-  /** The last acknowledgement did not count in full, so another one has to follow. */
-  hasSaidLimit = false;
   private lastDataMs = -Infinity;
 
   constructor(
@@ -127,12 +115,17 @@ export class MasterLink {
   }
 
   get stateName(): (typeof STATE_NAMES)[LinkState['kind']] {
-    return STATE_NAMES[this.state.kind];
+    return STATE_NAMES[this.isCatchingUp ? 'waiting' : this.state.kind];
   }
 
-  /** The stream is up. */
+  /** The master's stream is up. */
   get isUp(): boolean {
-    return this.state.kind === 'connected';
+    return this.state.kind === 'connected' && this.detour === null;
+  }
+
+  /** The present connection leads to another replica; see {@link catchUp}. */
+  get isCatchingUp(): boolean {
+    return this.detour !== null;
   }
 
   /** Applies the stream; null while the link is down. */
@@ -157,9 +150,7 @@ export class MasterLink {
 
   /** When bytes of the stream or of a snapshot last arrived; -Infinity if none have. */
   get lastStreamMs(): number {
-    return this.state.kind === 'connected' || this.state.kind === 'transfer'
-      ? this.lastIoMs
-      : this.lastDataMs;
+    return this.isUp || this.state.kind === 'transfer' ? this.lastIoMs : this.lastDataMs;
   }
 
   /** Since when the stream has been down; 0 while it is up, and if it never was. */
@@ -183,6 +174,21 @@ export class MasterLink {
   /** Closes the connection and connects again. */
   reconnect(): void {
     this.disconnect(null);
+  }
+
+  /**
+   * Gets the rest of the stream from another replica of the same master, and then returns to the master. It acknowledges nothing there
+   * and takes no snapshot, so neither a promise nor this copy is at stake (failover/durable/catch-up.ts).
+   */
+  catchUp(source: CatchUpSource): void {
+    if (this.isCatchingUp || this.state.kind === 'transfer' || this.lastProblem !== null) return;
+    const { host, port } = source.address;
+    this.server.log.notice(
+      `The replica ${host}:${port} has later writes, and has not taken over. Copying them.`,
+    );
+    this.nextDetour = source;
+    this.disconnect(null);
+    this.retryNow();
   }
 
   /** Closes the connection at a command that cannot be applied. The link connects again only with {@link retryNow}. */
@@ -229,47 +235,26 @@ export class MasterLink {
   acknowledge(diskOffset: Offset | null, countsInMemory = false): void {
     const { state } = this;
     if (state.kind !== 'connected' || !state.acknowledges) return;
-    const { member } = this.owner;
-    member.onAcknowledge();
-    const appliedOffset = state.applier.offsetToAcknowledge;
-    this.saidApplied = appliedOffset;
-    this.saidDurable = diskOffset;
-    const { connection } = state;
-    const { limitOffset, hasSavedRecord } = member;
-    this.hasSaidLimit = limitOffset < appliedOffset || !hasSavedRecord;
-    const isCapped = this.hasSaidLimit && member.hasOlderMaster;
-    const mostOffset = isCapped ? (hasSavedRecord ? limitOffset : 0) : Infinity;
-    const saysLimit = this.hasSaidLimit && !isCapped;
-    const saysReceived = state.applier.awaitsRest && !member.hasOlderMaster;
-    const words =
-      3 +
-      (diskOffset === null ? 0 : 2) +
-      (saysLimit ? 2 : 0) +
-      (saysReceived ? 2 : 0) +
-      (countsInMemory ? 2 : 0);
-    const writer = this.ackWriter.clear().begin(words).text('REPLCONF').text('ACK');
-    writer.integer(Math.min(appliedOffset, mostOffset));
-    if (diskOffset !== null) writer.text('FACK').integer(Math.min(diskOffset, mostOffset));
-    if (saysLimit)
-      writer.text(hasSavedRecord ? 'LIMIT' : 'UNSAVED').integer(Math.min(limitOffset, appliedOffset));
-    if (saysReceived) writer.text('RECEIVED').integer(state.applier.receivedOffset);
-    // Redis and earlier releases ignore further words.
-    if (countsInMemory) writer.text('COUNT').text('MEMORY');
-    const written = connection.tryWrite?.(writer.buffer, writer.length) ?? 0;
-    if (written < writer.length)
-      connection.write(Buffer.from(writer.buffer.subarray(written, writer.length)));
+    this.acknowledger.send(state.connection, state.applier, this.owner.member, diskOffset, countsInMemory);
   }
 
   /** The replica has applied more than it has told the master. */
   get hasAppliedMore(): boolean {
     const { state } = this;
-    return state.kind === 'connected' && state.applier.offsetToAcknowledge !== this.saidApplied;
+    return state.kind === 'connected' && state.acknowledges && this.acknowledger.lags(state.applier);
+  }
+
+  /** The replica has applied or made durable more than it has told the master. */
+  hasProgressed(diskOffset: Offset | null): boolean {
+    const { state } = this;
+    return state.kind === 'connected' && this.acknowledger.isOutdated(state.applier, diskOffset);
   }
 
   /** Checks `repl-timeout`, and sends a keepalive while the snapshot is being loaded. */
   everySecond(nowMs: number): void {
     const timedOut = nowMs - this.lastIoMs > this.server.config.values['repl-timeout'] * 1000;
     const { state } = this;
+    if (this.isCatchingUp && nowMs - this.lastIoMs > DEAD_HANDSHAKE_MS) return this.disconnect(null);
     switch (state.kind) {
       case 'waiting':
       case 'closed':
@@ -301,10 +286,12 @@ export class MasterLink {
   private connect(): void {
     const { server } = this;
     this.lastIoMs = server.steadyClock.nowMs();
+    this.detour = this.nextDetour;
+    this.nextDetour = null;
     const handler = new LinkHandler(this);
     const sourceAddress = server.config.values['bind-source-addr'];
     const connection = server.tls.replicationNetwork.connect(
-      { host: this.host, port: this.port },
+      this.detour?.address ?? { host: this.host, port: this.port },
       sourceAddress === '' ? { writesDirectly: true } : { sourceAddress, writesDirectly: true },
       handler,
     );
@@ -338,8 +325,9 @@ export class MasterLink {
         return;
       case 'connected':
         if (state.connection !== connection) return;
-        if (state.catchingUp === null) state.applier.feed(chunk);
-        else state.catchingUp.spool.push(chunk);
+        if (state.draining === null) state.applier.feed(chunk);
+        else state.draining.spool.push(chunk);
+        if (this.detour !== null && state.applier.appliedOffset >= this.detour.offset) this.disconnect(null);
         return;
       case 'waiting':
       case 'connecting':
@@ -370,8 +358,8 @@ export class MasterLink {
         return;
       case 'connected':
         if (state.connection !== connection) return;
-        if (state.catchingUp !== null) {
-          state.catchingUp.isConnectionLost = true;
+        if (state.draining !== null) {
+          state.draining.isConnectionLost = true;
           return;
         }
         this.server.log.notice('Connection with master lost.');
@@ -415,7 +403,7 @@ export class MasterLink {
       case 'continue':
         if (!this.owner.onAnswered(true)) return;
         this.logNotice('Successful partial resynchronization with master.');
-        this.startStream(connection, this.owner.onContinue(step.replid, connection), true);
+        this.startStream(connection, this.owner.onContinue(step.replid, connection), !this.isCatchingUp);
         this.logNotice('MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.');
         return;
       case 'full':
@@ -470,7 +458,7 @@ export class MasterLink {
         applier.feed(bytes);
       },
       onEmpty: () => {
-        state.catchingUp = null;
+        state.draining = null;
         if (transfer.isConnectionLost) this.onClosed(connection, null);
         else connection.resume();
       },
@@ -482,15 +470,15 @@ export class MasterLink {
     connection: Connection,
     applier: StreamApplier,
     acknowledges: boolean,
-    catchingUp: SnapshotTransfer | null = null,
+    draining: SnapshotTransfer | null = null,
   ): LinkState & { kind: 'connected' } {
-    const state: LinkState = { kind: 'connected', connection, applier, acknowledges, catchingUp };
+    const state: LinkState = { kind: 'connected', connection, applier, acknowledges, draining };
     this.state = state;
     this.failures = 0;
     this.refusedSnapshots = 0;
     this.lastProblem = null;
     this.lastWarning = '';
-    this.downSinceMs = 0;
+    if (this.isUp) this.downSinceMs = 0;
     this.acknowledge(null);
     return state;
   }
@@ -528,11 +516,10 @@ export class MasterLink {
   /** Closes the connection of the present state. */
   private leave(state: LinkState): void {
     this.lastDataMs = this.lastStreamMs;
+    if (this.isUp) this.downSinceMs = this.server.steadyClock.nowMs();
     this.state = { kind: 'waiting', timer: null };
-    if (state.kind === 'connected') {
-      this.downSinceMs = this.server.steadyClock.nowMs();
-      this.owner.onStreamLost(state.applier);
-    }
+    this.detour = null;
+    if (state.kind === 'connected') this.owner.onStreamLost(state.applier);
     this.release(state);
   }
 
@@ -558,7 +545,7 @@ export class MasterLink {
         state.transfer.connection.destroy();
         return;
       case 'connected':
-        state.catchingUp?.spool.close();
+        state.draining?.spool.close();
         state.applier.close();
         state.connection.destroy();
         return;

@@ -23,7 +23,8 @@ import {
 } from './handshake.js';
 import type { History } from '../history.js';
 import { START, type Offset, type ReplicationId } from '../identity.js';
-import { MasterLink, type AcknowledgingMember, type LinkOwner } from './master-link.js';
+import type { AcknowledgingMember } from './acknowledger.js';
+import { MasterLink, type LinkOwner } from './master-link.js';
 import type { AnnouncedPosition, TransferProgress } from './snapshot-transfer.js';
 import type { Replicas } from '../master/replicas.js';
 import type { PayloadFrame } from '../../resp/payload-framing.js';
@@ -125,10 +126,7 @@ export class ReplicaRole implements LinkOwner {
 
   /** The same, if the replica has applied or made durable more than it has said. */
   acknowledgeProgress(): void {
-    const { link } = this;
-    if (!link.isUp) return;
-    const diskOffset = this.context.localDiskOffset();
-    if (link.hasAppliedMore || link.hasSaidLimit || diskOffset !== link.saidDurable) this.acknowledge();
+    if (this.link.isUp && this.link.hasProgressed(this.context.localDiskOffset())) this.acknowledge();
   }
 
   /** Connects again and asks for a full resynchronisation. The dataset and its position stay until that has succeeded. */
@@ -165,7 +163,7 @@ export class ReplicaRole implements LinkOwner {
     const { server, history, isHandingOver } = this.context;
     const { values } = server.config;
     const announcedPort = values['replica-announce-port'];
-    return {
+    const common = {
       password: nullIfEmpty(values.masterauth),
       user: nullIfEmpty(values.masteruser),
       listeningPort: announcedPort === 0 ? replicationPort(values) : announcedPort,
@@ -174,6 +172,12 @@ export class ReplicaRole implements LinkOwner {
         this.resumePoint === null || this.needsSnapshot
           ? null
           : { replid: history.identity.replid, offset: history.offset },
+    };
+    // The replication id proves that the other replica has the same history.
+    if (this.link.isCatchingUp)
+      return { ...common, group: null, check: null, failover: false, isCatchUp: true };
+    return {
+      ...common,
       group: this.context.group(localHost),
       check: isHandingOver() ? null : this.context.check(),
       judgeNode: this.context.judgeNode,

@@ -8,6 +8,8 @@ export function checkOwnMaster(scene: Scene): void {
     const master = cluster?.view.myself.master ?? null;
     if (applier === null || master === null || judged.has(applier)) return;
     judged.add(applier);
+    // Another replica continues only the same history, which `stream-prefix` checks.
+    if (replication.role?.link.isCatchingUp === true) return;
     // The link of a replica whose new master has no address stays with the former one.
     if (replication.role?.link.host !== master.host && master.host !== '') return;
     const address = applier.client.connection?.remoteAddress;

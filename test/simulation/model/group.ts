@@ -13,6 +13,7 @@ import {
   draftLeading,
   draftServer,
   draftState,
+  historyOf,
   idOf,
   nameOf,
   namesIn,
@@ -70,6 +71,26 @@ export class Group {
       if (leading.proposal === null && !record.away.includes(idOf(place))) next.leftOut &= ~bit(place);
     }
     return this.lead(next, master, server);
+  }
+
+  /** A replica gets the rest of another replica's stream, whatever it has promised. It acknowledges nothing. */
+  copyTail(state: State, place: Place, other: Place): State | null {
+    const [before, { stream, record, leading }] = [state.servers[place], state.servers[other]];
+    if (before.kind !== 'copy' || before.record === null || before.leading !== null || leading !== null)
+      return null;
+    const mustContinue = this.rules.has('a replica copies from another only what continues its own stream');
+    if (stream === before.stream || (mustContinue && !stream.startsWith(before.stream))) return null;
+    const server = draftServer(before);
+    server.stream = stream;
+    server.isRestored = false;
+    // The stream has the records of its terms.
+    const { number } = historyOf(stream).term;
+    if (number > before.record.term.number) {
+      if (record?.term.number !== number) return null;
+      server.record = record;
+      server.promised = Math.max(before.promised, number);
+    }
+    return withServer(state, place, server);
   }
 
   /** A master saves its next record. It appends the record in the same step, unless the members change. */

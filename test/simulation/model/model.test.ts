@@ -26,6 +26,13 @@ const ALL_FAULTS: Bounds['faults'] = [
 const SEARCHES: Readonly<Record<string, Bounds>> = {
   'three copies, two restarts': { ...THREE, faults: ALL_FAULTS, restarts: 2, changes: 2 },
   'three copies, an election': { ...THREE, faults: ALL_FAULTS, elections: 1, restarts: 1, changes: 1 },
+  'three copies that copy from each other': {
+    ...THREE,
+    faults: ['catch-up', 'power loss', 'failed candidate'],
+    elections: 1,
+    restarts: 1,
+    changes: 1,
+  },
   'three copies with `always`': { ...THREE, policy: 'always', faults: ALL_FAULTS, restarts: 2, changes: 1 },
   'a witness, two restarts': { ...WITNESS, faults: ALL_FAULTS, restarts: 2, changes: 3 },
   'a witness, an election': { ...WITNESS, faults: ALL_FAULTS, elections: 1, restarts: 1, changes: 2 },
@@ -97,6 +104,7 @@ const REMOVALS: Readonly<Record<SafetyRule, Bounds>> = {
     restarts: 2,
   },
   'histories are compared by term first': { ...THREE, elections: 1, writes: 3 },
+  'a replica copies from another only what continues its own stream': { ...THREE, faults: ['catch-up'] },
   'members change by a joint record': { ...SPARE, changes: 1 },
 };
 

@@ -24,7 +24,7 @@ import {
   type State,
 } from './state.js';
 
-export type Fault = Restart | 'lost disk' | 'failed candidate' | 'long absence';
+export type Fault = Restart | 'lost disk' | 'failed candidate' | 'long absence' | 'catch-up';
 
 export interface Bounds {
   /** A is the first master. A spare server is empty, and joins when it has followed a master. */
@@ -181,6 +181,10 @@ function stepsOf(bounds: Bounds, group: Group, progress: Progress): Step[] {
           group.follow(state, other, place, delivery),
         );
       }
+      if (faults.includes('catch-up'))
+        add(`${nameOf(other)} copies the last writes from ${name}`, own | bit(other), (state) =>
+          group.copyTail(state, other, place),
+        );
       if (faults.includes('long absence'))
         add(`${name} leads for some seconds without ${nameOf(other)}`, ~bit(other), (state) =>
           state.servers[place].leading === null ? null : afterAbsence(progress, state, place, other),

@@ -1,0 +1,69 @@
+/** Writes a replica's REPLCONF ACK, and remembers what it has said. commands/sync-commands.ts explains the words. */
+import type { Connection } from '../../platform/platform.js';
+import { CommandWriter } from '../../resp/command-writer.js';
+import type { Offset } from '../identity.js';
+import type { StreamApplier } from './stream-applier.js';
+
+/** This replica as a member of a durable group. Without durable mode nothing is limited. */
+export interface AcknowledgingMember {
+  /** The offset up to which the group may count on this replica. */
+  readonly limitOffset: number;
+  readonly hasSavedRecord: boolean;
+  /** The master would count whatever is acknowledged, because it runs an older release. */
+  readonly hasOlderMaster: boolean;
+  /** This server is about to send an acknowledgement. */
+  onAcknowledge(): void;
+}
+
+export class Acknowledger {
+  /** A member of a durable group acknowledges in each turn. */
+  private readonly writer = new CommandWriter();
+  private saidApplied: Offset | null = null;
+  private saidDurable: Offset | null = null;
+  /** The last acknowledgement did not count in full, so another one has to follow. */
+  private hasSaidLimit = false;
+
+  lags(applier: StreamApplier): boolean {
+    return applier.offsetToAcknowledge !== this.saidApplied;
+  }
+
+  isOutdated(applier: StreamApplier, diskOffset: Offset | null): boolean {
+    return this.lags(applier) || this.hasSaidLimit || diskOffset !== this.saidDurable;
+  }
+
+  send(
+    connection: Connection,
+    applier: StreamApplier,
+    member: AcknowledgingMember,
+    diskOffset: Offset | null,
+    countsInMemory: boolean,
+  ): void {
+    member.onAcknowledge();
+    const appliedOffset = applier.offsetToAcknowledge;
+    this.saidApplied = appliedOffset;
+    this.saidDurable = diskOffset;
+    const { limitOffset, hasSavedRecord } = member;
+    this.hasSaidLimit = limitOffset < appliedOffset || !hasSavedRecord;
+    const isCapped = this.hasSaidLimit && member.hasOlderMaster;
+    const mostOffset = isCapped ? (hasSavedRecord ? limitOffset : 0) : Infinity;
+    const saysLimit = this.hasSaidLimit && !isCapped;
+    const saysReceived = applier.awaitsRest && !member.hasOlderMaster;
+    const words =
+      3 +
+      (diskOffset === null ? 0 : 2) +
+      (saysLimit ? 2 : 0) +
+      (saysReceived ? 2 : 0) +
+      (countsInMemory ? 2 : 0);
+    const writer = this.writer.clear().begin(words).text('REPLCONF').text('ACK');
+    writer.integer(Math.min(appliedOffset, mostOffset));
+    if (diskOffset !== null) writer.text('FACK').integer(Math.min(diskOffset, mostOffset));
+    if (saysLimit)
+      writer.text(hasSavedRecord ? 'LIMIT' : 'UNSAVED').integer(Math.min(limitOffset, appliedOffset));
+    if (saysReceived) writer.text('RECEIVED').integer(applier.receivedOffset);
+    // Redis and earlier releases ignore further words.
+    if (countsInMemory) writer.text('COUNT').text('MEMORY');
+    const written = connection.tryWrite?.(writer.buffer, writer.length) ?? 0;
+    if (written < writer.length)
+      connection.write(Buffer.from(writer.buffer.subarray(written, writer.length)));
+  }
+}

@@ -1,0 +1,91 @@
+/** A candidate copies the last writes from a replica that has them and cannot take over itself. */
+import { describe, expect, it } from 'vitest';
+import { Group } from '../../../support/simulated-group.js';
+
+const LOGGING = ['appendonly yes'];
+const ELECTING = [...LOGGING, 'durable-election-timeout 1000'];
+
+/** Only b has the value of `last`, and it must not take over. */
+function groupWithoutMaster(
+  lines: readonly string[],
+  value: string,
+  failure: 'kill' | 'pause' = 'kill',
+): Group {
+  const group = new Group(['a', 'b', 'c'], lines);
+  group.untilSafe('a');
+  expect(group.call('a', 'SET', 'first', 'everywhere')).toBe('OK');
+  group.call('b', 'CONFIG', 'SET', 'replica-priority', 0);
+  group.advance(100);
+  group.virtualWorld.network.partition(['a'], ['c']);
+  expect(group.call('a', 'SET', 'last', value)).toBe('OK');
+  group[failure]('a');
+  return group;
+}
+
+describe('if only a replica with priority 0 has the last write', () => {
+  it.each(['kill', 'pause'] as const)('the other one copies it and takes over after a %s', (failure) => {
+    const group = groupWithoutMaster(ELECTING, 'acknowledged', failure);
+    group.untilWrites('c');
+    expect(group.call('c', 'GET', 'last')).toBe('acknowledged');
+    expect(group.info('b')).toMatchObject({ role: 'slave', master_link_status: 'up' });
+  });
+
+  it('a repeated order succeeds in a group that people direct', () => {
+    const group = groupWithoutMaster(LOGGING, 'acknowledged');
+    const replies = [1, 2, 3].map(() => {
+      group.advance(3000);
+      return String(group.call('c', 'REPLICAOF', 'NO', 'ONE'));
+    });
+    const refusal = expect.stringContaining('has more of the data');
+    expect(replies).toEqual([refusal, refusal, 'OK']);
+    group.point('b', 'c');
+    group.untilWrites('c');
+    expect(group.call('c', 'GET', 'last')).toBe('acknowledged');
+  });
+
+  it('the other one keeps its own copy if the backlog is too short', () => {
+    const group = groupWithoutMaster([...ELECTING, 'repl-backlog-size 16384'], 'x'.repeat(1_000_000));
+    group.advance(10_000);
+    expect(group.info('c')).toMatchObject({ role: 'slave', durable_recovering: '0' });
+    expect(group.call('c', 'MGET', 'first', 'last')).toEqual(['everywhere', null]);
+    expect(group.call('b', 'INFO', 'stats')).toContain('sync_full:0');
+  });
+});
+
+describe('writes of a master that has never led', () => {
+  function groupWithDivergedReplica(): { group: Group; before: Record<string, string> } {
+    const group = new Group(['a', 'b', 'c'], LOGGING);
+    group.untilSafe('a');
+    group.call('a', 'SET', 'key', 'acknowledged');
+    group.advance(1100);
+    for (const name of ['b', 'c']) group.pause(name);
+    group.kill('a');
+    group.restart('a');
+    group.untilHolds(() => group.member('a').dataService?.replication.group.isStanding === true);
+    const { replication } = group.service('a');
+    const before = {
+      replid: replication.history.identity.replid,
+      offset: String(replication.history.offset),
+    };
+    group.client('a', []).send(['SET', 'key', 'unconfirmed'], () => undefined);
+    group.advance(3000);
+    expect(group.point('a', 'b')).toBe('OK');
+    expect(replication.history.offset).toBeGreaterThan(Number(before.offset));
+    return { group, before };
+  }
+
+  it('are not passed on', () => {
+    const { group, before } = groupWithDivergedReplica();
+    const reply = group.call('a', 'PSYNC', before.replid, Number(before.offset) + 1, 'CATCH-UP');
+    expect(String(reply)).toContain('NOMASTERLINK');
+  });
+
+  it('do not lengthen its history after a restart as a replica', () => {
+    const { group, before } = groupWithDivergedReplica();
+    group.processOf('a').signal('SIGTERM');
+    group.untilHolds(() => !group.member('a').isRunning);
+    group.restart('a');
+    group.advance(1000);
+    expect(group.service('a').replication.group.history.offset).toBeLessThanOrEqual(Number(before.offset));
+  });
+});
