@@ -208,6 +208,13 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,proxy',
       'no sentinel knew the replica with the most data, because its master did not lead',
     ],
+    [
+      'sentinel',
+      '121300157',
+      'random,proxy',
+      'restarted sentinels did not look for the master that their former one followed',
+    ],
+    ['sentinel', '121300183', 'random,proxy', 'only the lost master knew the new address of a voter'],
   ])('%s %s, with %s: %s', (kind, seed, families) =>
     expectNothingBroken(
       withOperator(drawDurablePlan(kind, seed, 'promised'), families.split(',')),

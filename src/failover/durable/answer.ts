@@ -69,7 +69,7 @@ export interface GroupAnswer {
   /** In the introduction of a replica: the address to which it has connected. */
   readonly masterAddress?: MemberAddress;
   readonly dissolved?: readonly DissolvedGroup[];
-  /** The addresses of the group's replicas that have come to this server while it had no master to offer. */
+  /** The addresses of the candidates that have asked this server, and of the replicas to which it had no master to offer. */
   readonly visitors?: readonly MemberAddress[];
 }
 

@@ -208,6 +208,9 @@ export class GroupMachine {
         if (this.leader === null && !facts.isLinkUp && facts.peers.length === 0)
           member.noteAnnouncement(event.record, event.peerHost);
         return this.#noteLeader(step, event.record);
+      case 'candidate-seen':
+        if (this.leader === null && facts.peers.length === 0) member.noteVisitor(event.address);
+        return;
       case 'answered':
         return this.#poller.take(step, event.poll, event.address, event.result, event.peerHost);
       case 'appended':
@@ -501,7 +504,9 @@ export class GroupMachine {
 
   #noteReplica(step: Step, replica: GroupAnswer): void {
     const { member, leader } = this;
-    if (leader === null && !step.facts.isLinkUp) member.noteVisitor(replica);
+    const isFellow = replica.record !== null && replica.record.group === member.record?.group;
+    if (leader === null && !step.facts.isLinkUp && isFellow && replica.local !== undefined)
+      member.noteVisitor(replica.local);
     if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.answer(step), replica)) return;
     this.#visitors = [replica, ...this.#visitors.filter(({ id }) => id !== replica.id)].slice(
       0,

@@ -197,13 +197,10 @@ export class MemberState {
     );
   }
 
-  /** A replica has introduced itself. It may have come back at another address than the recorded one. */
-  noteVisitor({ record, local }: GroupAnswer): void {
-    if (local === undefined || record === null || record.group !== this.record?.group) return;
-    this.visitors = [local, ...this.visitors.filter((each) => !isSameAddress(each, local))].slice(
-      0,
-      MOST_VISITORS,
-    );
+  /** A replica or a candidate has come from there. That may be another address than the recorded one. */
+  noteVisitor(address: MemberAddress): void {
+    const others = this.visitors.filter((each) => !isSameAddress(each, address));
+    this.visitors = [address, ...others].slice(0, MOST_VISITORS);
   }
 
   noteAnnouncement(record: GroupRecord, peerHost: string): void {

@@ -152,6 +152,8 @@ export type GroupEvent =
   | { readonly kind: 'vote-requested'; readonly request: number; readonly term: Term }
   /** A master has asked for this server's answer, and has sent its record along. Its connection comes from `peerHost`. */
   | { readonly kind: 'leader-announced'; readonly record: GroupRecord; readonly peerHost: string }
+  /** Another server has asked from there. It may have moved just before the master was lost. */
+  | { readonly kind: 'candidate-seen'; readonly address: MemberAddress }
   /** The result of the action `ask`. */
   | {
       readonly kind: 'answered';

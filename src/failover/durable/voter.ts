@@ -3,7 +3,7 @@
  * tells the candidate how much of the stream it has.
  */
 import type { GroupAnswer } from './answer.js';
-import { parseRecord, type GroupRecord } from './group-record.js';
+import { parseAddress, parseRecord, type GroupRecord } from './group-record.js';
 import type { MemberState } from './member-state.js';
 import type { Step } from './steps.js';
 import { compareTerms, NO_TERM, parseTerm, type Term } from './term.js';
@@ -13,18 +13,20 @@ export interface VoteRequest {
   readonly term: Term;
   /** The record of a master that asks. */
   readonly leading: GroupRecord | null;
+  /** The port of any other server that asks. */
+  readonly port: number | null;
   /** The server that asks runs an older release. */
   readonly isOlder: boolean;
 }
 
-/** The words after REPLCONF PREPARE: `term [RULES 2 [LEADING record]]`. Null for an invalid term. */
-export function parseVoteRequest([text, , rules, , record]: readonly (
+/** The words after REPLCONF PREPARE: `term [RULES 2 [LEADING record | PORT port]]`. Null for an invalid term. */
+export function parseVoteRequest([text, , rules, option, value = '']: readonly (
   string | undefined
 )[]): VoteRequest | null {
   const term = parseTerm(text);
-  return (
-    term && { term, leading: record === undefined ? null : parseRecord(record), isOlder: rules === undefined }
-  );
+  const leading = option === 'LEADING' ? parseRecord(value) : null;
+  const port = option === 'PORT' ? (parseAddress(`host:${value}`)?.port ?? null) : null;
+  return term && { term, leading, port, isOlder: rules === undefined };
 }
 
 export class Voter {

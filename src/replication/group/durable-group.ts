@@ -336,11 +336,13 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** REPLCONF PREPARE. `done` gets null if the promise cannot be saved. */
   requestVote(
-    { term, leading }: VoteRequest,
+    { term, leading, port }: VoteRequest,
     peerHost: string,
     done: (answer: GroupAnswer | null) => void,
   ): void {
     if (leading !== null) this.driver.send({ kind: 'leader-announced', record: leading, peerHost });
+    if (port !== null && peerHost !== '')
+      this.driver.send({ kind: 'candidate-seen', address: { host: peerHost, port } });
     this.driver.requestVote(term, done);
   }
 

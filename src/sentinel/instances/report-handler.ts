@@ -338,7 +338,15 @@ function isStillInGroup(
   report: InfoReport,
   roleBefore: ServerInstance['reportedRole'],
 ): boolean {
-  if (master.isDurable) return master.durable?.group === master.ledGroup;
+  const group = master.durable?.group;
+  if (master.isDurable && master.ledGroup !== null) return group === master.ledGroup;
+  // This sentinel has started after the change. When it suspects the master, the replicas that run have told their group.
+  if (master.isDurable)
+    return (
+      master.suspected &&
+      isFormed(master.durable) &&
+      [...master.replicas.values()].every(({ durable }) => !isFormed(durable) || durable?.group === group)
+    );
   // A full synchronisation leaves no former id. A master takes a new id when its first replica comes, so that id may be unknown.
   const formerId = replicationIdsOf(report).at(1);
   return formerId !== undefined && (roleBefore === 'master' || master.lineage.has(formerId));
