@@ -332,12 +332,15 @@ export class Failovers {
       this.#stepLeadership(master, { kind: 'promotion-refused', text, isUnsafe: isOnlyBehind });
     };
     if (replica.durable !== null) {
+      // A master replies OK without an election, so only its next INFO shows whether it leads.
+      const isReplyProof = acceptsLoss || replica.reportedRole !== 'master';
       leadDurableGroup(replica, acceptsLoss, (error) => {
         if (error !== null) {
           refused(error);
           return;
         }
-        if (master.leadership === leadership) this.#stepLeadership(master, { kind: 'promotion-accepted' });
+        if (isReplyProof && master.leadership === leadership)
+          this.#stepLeadership(master, { kind: 'promotion-accepted' });
         this.sentinel.reports.askSoon(replica);
       });
       return;
