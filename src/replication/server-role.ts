@@ -102,15 +102,17 @@ export class ServerRole {
     const { history } = this.context;
     const { replid } = history.identity;
     const { offset } = history;
-    const term = this.context.group().record === null ? undefined : history.term;
+    const group = this.context.group();
+    // A new member begins its log with its first snapshot, before it takes the record.
+    const term = group.record !== null || (group.isEnabled && group.isDiscarded) ? history.term : undefined;
     if (replicaRole === null) {
       if (history.stream.backlog === null) return null;
       if (history.unchangedPosition !== null) return history.unchangedPosition;
-      if (this.context.group().mayHaveDiverged) return null;
+      if (group.mayHaveDiverged) return null;
       return { replid, offset, streamDatabase: history.stream.selectedDatabase, term };
     }
     const streamDatabase = replicaRole.streamDatabase;
-    if (streamDatabase === null || this.context.group().hasDivergedAt(offset)) return null;
+    if (streamDatabase === null || group.hasDivergedAt(offset)) return null;
     return { replid, offset, streamDatabase, term };
   }
 

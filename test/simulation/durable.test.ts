@@ -215,6 +215,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,proxy',
       'restarted sentinels did not look for the master that their former one followed',
     ],
+    [
+      'sentinel',
+      '122300265',
+      'random,proxy',
+      'the first snapshot of a new member had no term, so its writes did not count',
+    ],
     ['sentinel', '121300183', 'random,proxy', 'only the lost master knew the new address of a voter'],
   ])('%s %s, with %s: %s', (kind, seed, families) =>
     expectNothingBroken(
