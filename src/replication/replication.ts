@@ -41,6 +41,7 @@ import { replicationMemory } from './memory.js';
 import { replicationSection } from './info-section.js';
 import { MasterGuard } from './replica/master-guard.js';
 import type { ReplicaRole } from './replica/replica-role.js';
+import type { ReplconfOptions } from './master/replica-session.js';
 import { Replicas } from './master/replicas.js';
 import { ServerRole, type ClusterNode, type DatasetDefect, type DatasetEvent } from './server-role.js';
 import { SyncService } from './master/sync-service.js';
@@ -157,7 +158,7 @@ export class Replication {
       translated: this.translated,
       replicas: this.replicas,
       fullSync: this.fullSync,
-      refusal: () => this.syncRefusal(),
+      refusal: (options) => this.syncRefusal(options),
       onBacklogCreated: () => this.ownRole.effects.updateSink(),
       onOnline: () => {
         this.group.noteSessions();
@@ -259,8 +260,15 @@ export class Replication {
     this.group.close();
   }
 
-  private syncRefusal(): string | null {
+  /** The error text if a client with these options cannot synchronise now; otherwise null. */
+  syncRefusal({ catchUpPlace }: ReplconfOptions): string | null {
     if (this.failover.isActive) return "NOMASTERLINK Can't SYNC while failing over";
+    if (catchUpPlace !== null) {
+      // A master's stream may go on with writes that no group has. A replica with such writes has no position.
+      const position = this.role === null ? null : this.streamPosition;
+      const isThere = position !== null && catchUpPlace === `${position.term} ${position.offset}`;
+      return isThere ? null : 'NOMASTERLINK This server is no replica at that place of the history';
+    }
     return this.role !== null && !this.role.link.isUp
       ? "NOMASTERLINK Can't SYNC while not connected with my master"
       : null;

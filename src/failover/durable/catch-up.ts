@@ -1,29 +1,56 @@
 /**
  * When a candidate copies the last writes from the replica that has them. That replica may be unable to take over itself: it has
  * `replica-priority 0`, or it does not reach most masters of its cluster. Both would wait for ever otherwise.
+ *
+ * A longer history has every write of a shorter one that a master can have acknowledged. So a whole copy stays whole.
  */
-import { compareHistories, type HistoryPosition } from './history.js';
+import { formatAddress, type GroupRecord } from './group-record.js';
+import { compareHistories, storedTerm, type HistoryPosition } from './history.js';
 import { DEFERRAL_MS } from './lookout.js';
+import type { MemberState } from './member-state.js';
 import type { AddressedAnswer } from './poll.js';
 import type { Step } from './steps.js';
 
 export class CatchUp {
   /** The longer history that last cost this server an election, and since when it has not grown. */
   #seen: { readonly history: HistoryPosition; readonly sinceMs: number } | null = null;
+  /** The other replica's record, and this copy's state, at the last order. */
+  #ordered: { readonly record: GroupRecord; readonly wasWhole: boolean } | null = null;
 
-  /** This replica has lost an election because of the server that is `ahead`. */
-  noteDefeat({ nowMs, actions }: Step, own: HistoryPosition, { address, answer }: AddressedAnswer): void {
-    const { history, isFollowing, hasLostMaster, isIncumbent } = answer;
+  constructor(private readonly member: MemberState) {}
+
+  /** This server has lost an election because of the one that is `ahead`. */
+  noteDefeat({ nowMs, facts, actions }: Step, { address, answer }: AddressedAnswer): void {
+    const { history, record, isFollowing, hasLostMaster, isIncumbent, priority } = answer;
+    const isApart = isIncumbent !== true && (!isFollowing || hasLostMaster === true);
     if (
-      isIncumbent === true ||
-      (isFollowing && hasLostMaster !== true) ||
-      compareHistories(history, own) <= 0
+      !isApart ||
+      record === null ||
+      facts.isSynchronising ||
+      compareHistories(history, this.member.history(facts)) <= 0
     )
       return;
-    if (this.#seen !== null && compareHistories(this.#seen.history, history) === 0) {
-      if (nowMs - this.#seen.sinceMs < DEFERRAL_MS) return;
-      actions.push({ do: 'catch-up', source: { address, offset: history.offset } });
+    const isSame = this.#seen !== null && compareHistories(this.#seen.history, history) === 0;
+    if (isSame && nowMs - (this.#seen?.sinceMs ?? nowMs) < DEFERRAL_MS) return;
+    if (isSame && facts.master === null) {
+      // Only a replica can copy. A master keeps its role if the other server may still replace it.
+      const reason = `The replica ${formatAddress(address)} has later writes, and must not take over. Following it.`;
+      if (priority === 0 && !facts.isClusterNode) actions.push({ do: 'follow', master: address, reason });
+      return;
     }
     this.#seen = { history, sinceMs: nowMs };
+    if (!isSame) return;
+    this.#ordered = { record, wasWhole: this.member.isWhole };
+    const term = storedTerm({ term: history.term, group: record.group });
+    actions.push({ do: 'catch-up', source: { address, term, offset: history.offset } });
+  }
+
+  /** The dataset is a part of the other replica's history. */
+  noteSynchronised({ facts }: Step): void {
+    const { member } = this;
+    // A snapshot has passed over the records.
+    if (member.isDiscarded && this.#ordered !== null) member.adopt(this.#ordered.record, facts.offset);
+    member.noteSynchronised();
+    if (this.#ordered?.wasWhole === true) member.noteWhole();
   }
 }

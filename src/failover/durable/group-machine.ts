@@ -50,7 +50,7 @@ const LINK_EVENTS: ReadonlySet<GroupEvent['kind']> = new Set([
   'record-received',
   'dataset-discarded',
   'synchronised',
-  'catch-up-begun',
+  'caught-up',
 ]);
 
 type Role =
@@ -99,7 +99,7 @@ export class GroupMachine {
   #hasStarted = false;
   #isEnabled = false;
   readonly #poller = new Poller();
-  readonly #catchUp = new CatchUp();
+  readonly #catchUp: CatchUp;
   /** Can exist in any role. A leader goes on leading during the pre-vote. */
   #candidacy: Candidacy | null = null;
   /** The callers that wait for the end of the candidacy. */
@@ -121,6 +121,7 @@ export class GroupMachine {
     this.member = new MemberState(random);
     this.follower = new Follower(this.member);
     this.voter = new Voter(this.member);
+    this.#catchUp = new CatchUp(this.member);
   }
 
   /** Null unless this server leads its group. */
@@ -233,8 +234,8 @@ export class GroupMachine {
         return member.noteDatasetDiscarded();
       case 'synchronised':
         return follower.noteSynchronised(step);
-      case 'catch-up-begun':
-        return member.noteSynchronised();
+      case 'caught-up':
+        return this.#catchUp.noteSynchronised(step);
     }
   }
 
@@ -343,7 +344,7 @@ export class GroupMachine {
     // In a group that others direct, a replica that only looks is not wanted as master yet.
     const isWanted = candidacy.cause !== 'leaderless' || step.facts.electionTimeoutMs > 0;
     if (outcome.kind === 'lost' && outcome.ahead !== undefined && outcome.master === null && isWanted)
-      this.#catchUp.noteDefeat(step, this.member.history(step.facts), outcome.ahead);
+      this.#catchUp.noteDefeat(step, outcome.ahead);
     if (outcome.kind === 'lost' && candidacy.cause === 'leaderless' && step.facts.master !== null)
       return this.#stayReplica(step, outcome);
     const isBehind =

@@ -129,14 +129,13 @@ export class QuorumCheck {
       this.#lacksQuorum(record, (each) => isConnected(each) || this.#isWithinReach(each));
   }
 
-  /** Whether another member leads the group in a later term, or the witness ignores this master. */
+  /** Whether another member has been elected in a later term, or the witness ignores this master. */
   hasFoundLaterTerm({ group, term }: GroupRecord): boolean {
-    return [...this.#answers, ...(this.#poll?.answers ?? [])].some(
-      ({ answer }) =>
-        (answer.isMaster || answer.isWitness === true) &&
-        (answer.record ?? { group }).group === group &&
-        compareTerms(answer.promised, term) > 0,
-    );
+    return [...this.#answers, ...(this.#poll?.answers ?? [])].some(({ answer }) => {
+      const { record, promised, isMaster, isWitness } = answer;
+      const latest = isMaster || isWitness === true ? promised : (record?.term ?? NO_TERM);
+      return (record ?? { group }).group === group && compareTerms(latest, term) > 0;
+    });
   }
 
   /** The witness's answer is taken at once, because writes may wait for it. Its connection stays open. */

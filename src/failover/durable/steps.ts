@@ -42,9 +42,10 @@ export interface ReplicaLink {
   readonly silentMs: number;
 }
 
-/** A replica that has the stream up to this offset. */
+/** A replica, and the place of its dataset with the stored term. */
 export interface CatchUpSource {
   readonly address: MemberAddress;
+  readonly term: string;
   readonly offset: number;
 }
 
@@ -176,8 +177,8 @@ export type GroupEvent =
   | { readonly kind: 'replica-introduced'; readonly replica: GroupAnswer }
   /** This replica has discarded its dataset for a snapshot, or has got the dataset of its master. */
   | { readonly kind: 'dataset-discarded' | 'synchronised' }
-  /** Another replica continues the stream, after the action `catch-up`. */
-  | { readonly kind: 'catch-up-begun' };
+  /** As `synchronised`, but with another replica, after the action `catch-up`. */
+  | { readonly kind: 'caught-up' };
 
 export type GroupAction =
   /** Sends REPLCONF PREPARE. With the term `NO_TERM` the server answers without a promise. A master adds its record. */
@@ -206,7 +207,7 @@ export type GroupAction =
   | { readonly do: 'reconnect' }
   /** Ends the pause between two attempts to connect to the master, and an attempt that has gone silent. */
   | { readonly do: 'hurry' }
-  /** Copies the end of the stream from another replica after this turn. */
+  /** Copies the later writes of another replica after this turn. */
   | { readonly do: 'catch-up'; readonly source: CatchUpSource }
   /** Makes this server a replica of another one after this turn. */
   | { readonly do: 'follow'; readonly master: MemberAddress; readonly reason: string }

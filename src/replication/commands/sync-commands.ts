@@ -4,7 +4,6 @@ import { SYNTAX_ERROR } from '../../commands/error-texts.js';
 import { LOADING } from '../../persistence/loading.js';
 import type { SnapshotContents } from '../../persistence/replica-snapshots.js';
 import { isWord, splitWords, toLowerAscii } from '../../resp/ascii.js';
-import { parseSafeInteger } from '../../resp/numbers.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandFlag, CommandSpec } from '../../server/dispatch/command.js';
@@ -27,7 +26,6 @@ export const SLOT_RECORD_PREFIX = 'slot-move ';
 export const SESSION_RECORD_PREFIX = 'session ';
 /** The longest host name, as in Redis. */
 const HOST_LIMIT = 256;
-const NO_CATCH_UP = 'NOMASTERLINK This server is no replica with that part of the stream in its backlog';
 const NODE_ID = /^[0-9a-f]{40}$/;
 const BETWEEN_SERVERS: readonly CommandFlag[] = ['admin', 'noscript', 'no_async_loading', 'no_multi'];
 
@@ -103,6 +101,14 @@ function takeOptions(replication: Replication, client: Client, request: Request)
       // Before the end of the load this server does not know what it has.
       if (client.server.persistenceStatus.loading !== null) reply.error(LOADING);
       else reply.simple(`ORIGIN ${replication.origins.textFor(client, options, args[i + 1])}`);
+      return;
+    }
+    if (option === 'catch-up') {
+      options.catchUpPlace = args[i + 1];
+      options.isFollower = true;
+      const refusal = replication.syncRefusal(options);
+      if (refusal === null) reply.ok();
+      else reply.error(refusal);
       return;
     }
     if (option === 'node-id') {
@@ -258,13 +264,6 @@ function doPsync(replication: Replication, client: Client, args: string[]): void
   const { reply, server } = client;
   if (replication.replicas.of(client) !== undefined) return;
   const [, replid, offsetText, extra] = args;
-  if (extra !== undefined && isWord(extra, 'catch-up') && replication.group.isEnabled) {
-    // A master's stream may go on with writes that no group has. A replica with such writes has no position.
-    if (replication.role === null || replication.streamPosition === null) reply.error(NO_CATCH_UP);
-    else if (!replication.sync.answerCatchUp(client, { replid, offset: parseSafeInteger(offsetText) }))
-      reply.error(NO_CATCH_UP);
-    return;
-  }
   if (extra !== undefined && isWord(extra, 'failover')) {
     server.log.notice(`Failover request received for replid ${replid}.`);
     if (replication.role === null) {

@@ -409,7 +409,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     // The snapshot of an older release has no term.
     if (member.isDiscarded && record !== null) this.context.history.term ??= storedTerm(record);
     this.driver.send({
-      kind: this.context.link()?.isCatchingUp === true ? 'catch-up-begun' : 'synchronised',
+      kind: this.context.link()?.isCatchingUp === true ? 'caught-up' : 'synchronised',
     });
   }
 

@@ -43,6 +43,8 @@ export class ReplconfOptions implements Announcements {
   snapshotOnly = false;
   /** `follower`: the client is a backup, and no replica. */
   isFollower = false;
+  /** REPLCONF CATCH-UP: the stored term and the offset that another replica expects of this one's dataset. */
+  catchUpPlace: string | null = null;
   /** The parts of the dataset that the snapshot is to contain. */
   filter: SnapshotContents = { data: true, functions: true };
 

@@ -18,7 +18,7 @@ export interface SyncServiceContext {
   readonly replicas: Replicas;
   readonly fullSync: FullSync;
   /** The error text if no replica can be synchronised now; otherwise null. */
-  readonly refusal: () => string | null;
+  readonly refusal: (options: ReplconfOptions) => string | null;
   /** A backlog was created, so writes must be appended to the stream from now on. */
   readonly onBacklogCreated: () => void;
   /** A replica is online, and the backlog may contain bytes for it. */
@@ -42,8 +42,9 @@ export class SyncService {
   /** Whether the client may synchronise now. If not, it gets an error, unless it is a replica already. */
   mayServe(client: Client): boolean {
     if (client.connection === null || this.context.replicas.of(client) !== undefined) return false;
-    const { filter, supportsEof } = this.replconfOptionsOf(client);
-    let problem = this.context.refusal();
+    const options = this.replconfOptionsOf(client);
+    const { filter, supportsEof } = options;
+    let problem = this.context.refusal(options);
     if (problem === null && client.pendingOutputBytes > 0) {
       problem = 'ERR SYNC and PSYNC are invalid with pending output';
     }
@@ -76,18 +77,6 @@ export class SyncService {
     this.beginFullResync(client, false);
   }
 
-  /** PSYNC CATCH-UP: continues the stream, also without a link to the master. Returns false if the backlog does not allow that. */
-  answerCatchUp(client: Client, request: PsyncRequest): boolean {
-    const { history } = this.context;
-    const decision = history.decide(request);
-    const isPossible =
-      client.connection !== null && client.pendingOutputBytes === 0 && !Number.isNaN(request.offset);
-    if (!isPossible || decision.kind !== 'continue') return false;
-    this.replconfOptionsOf(client).isFollower = true;
-    this.continueStream(client, history, decision.from);
-    return true;
-  }
-
   /** SYNC, or a PSYNC that cannot continue the stream: the client waits for a snapshot. */
   beginFullResync(client: Client, isLegacy: boolean): void {
     const { server, history, fullSync, onBacklogCreated } = this.context;
@@ -95,6 +84,8 @@ export class SyncService {
     if (session === null) return;
     server.statistics.syncFull++;
     if (server.config.values['repl-disable-tcp-nodelay']) session.connection.setNoDelay(false);
+    // A restarted replica stays in its master's history.
+    if (session.options.catchUpPlace !== null) history.keepBacklog();
     if (history.stream.backlog === null) {
       history.beginBacklog();
       onBacklogCreated();

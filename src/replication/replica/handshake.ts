@@ -29,8 +29,8 @@ export interface HandshakeOptions {
   readonly nodeId?: () => string;
   /** FAILOVER: asks the new master to promote itself first. */
   readonly failover: boolean;
-  /** The other server is a replica that has lost the same master. Only a partial resynchronisation will do. */
-  readonly isCatchUp?: boolean;
+  /** The other server is a replica that has lost the same master. It must confirm that its dataset has reached this place. */
+  readonly catchUp?: { readonly term: string; readonly offset: number };
   /** The replica can take the stream beside a snapshot (interleaving.ts). */
   readonly takesInterleaved?: boolean;
 }
@@ -102,6 +102,7 @@ type Expected =
   | 'stock-node'
   | 'group'
   | 'origin'
+  | 'catch-up'
   | 'psync';
 
 /** The beginning of a master's reply to REPLCONF GROUP-MEMBER. */
@@ -128,7 +129,7 @@ export class Handshake {
    * begins with its introduction.
    */
   start(): HandshakeStep {
-    if (this.options.group !== null || this.options.isCatchUp === true)
+    if (this.options.group !== null || this.options.catchUp !== undefined)
       return this.authenticateAndConfigure();
     return { kind: 'send', commands: [['PING']] };
   }
@@ -158,6 +159,10 @@ export class Handshake {
         return this.judge(line, GROUP_REPLY, this.options.group);
       case 'origin':
         return this.judge(line, ORIGIN_REPLY, this.options.check);
+      case 'catch-up':
+        return line === '+OK'
+          ? this.proceed()
+          : this.giveUp(`The other replica does not pass its writes on: ${line}`);
       case 'psync':
         return this.receivePsyncReply(line);
       case undefined:
@@ -180,7 +185,7 @@ export class Handshake {
 
   /** AUTH and REPLCONF are sent together, without waiting for each reply. */
   private authenticateAndConfigure(): HandshakeStep {
-    const { password, user, listeningPort, announcedAddress, group, check } = this.options;
+    const { password, user, listeningPort, announcedAddress, group, check, catchUp } = this.options;
     const commands: string[][] = [];
     this.expected = [];
     const add = (expected: Expected, command: string[]): void => {
@@ -198,6 +203,7 @@ export class Handshake {
       add('node', ['REPLCONF', 'node-id', this.options.nodeId?.() ?? '?']);
     if (group !== null) add('group', ['REPLCONF', 'group-member', group.text]);
     if (check !== null) add('origin', ['REPLCONF', 'dataset-origin', check.position]);
+    if (catchUp !== undefined) add('catch-up', ['REPLCONF', 'catch-up', `${catchUp.term} ${catchUp.offset}`]);
     return { kind: 'send', commands };
   }
 
@@ -237,7 +243,7 @@ export class Handshake {
   }
 
   private psync(): string[] {
-    const { resumeFrom, failover, isCatchUp } = this.options;
+    const { resumeFrom, failover } = this.options;
     const command = ['PSYNC', '?', '-1'];
     if (resumeFrom === null) {
       this.notice('Partial resynchronization not possible (no cached master)');
@@ -247,15 +253,12 @@ export class Handshake {
       this.notice(`Trying a partial resynchronization (request ${command[1]}:${command[2]}).`);
     }
     if (failover) command.push('FAILOVER');
-    if (isCatchUp === true) command.push('CATCH-UP');
     return command;
   }
 
   private receivePsyncReply(line: string): HandshakeStep {
-    if (line.startsWith('+CONTINUE')) return this.receiveContinue(line);
-    if (this.options.isCatchUp === true)
-      return this.giveUp(`The other replica cannot continue the stream: ${line}`);
     if (line.startsWith('+FULLRESYNC')) return this.receiveFullResync(line);
+    if (line.startsWith('+CONTINUE')) return this.receiveContinue(line);
     if (line.startsWith('-NOMASTERLINK') || line.startsWith('-LOADING')) {
       return this.giveUp(
         `Master is currently unable to PSYNC but should be in the future: ${line}`,

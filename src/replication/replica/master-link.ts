@@ -115,7 +115,8 @@ export class MasterLink {
   }
 
   get stateName(): (typeof STATE_NAMES)[LinkState['kind']] {
-    return STATE_NAMES[this.isCatchingUp ? 'waiting' : this.state.kind];
+    const { kind } = this.state;
+    return STATE_NAMES[this.isCatchingUp && kind !== 'transfer' ? 'waiting' : kind];
   }
 
   /** The master's stream is up. */
@@ -123,7 +124,11 @@ export class MasterLink {
     return this.state.kind === 'connected' && this.detour === null;
   }
 
-  /** The present connection leads to another replica; see {@link catchUp}. */
+  /** The replica to which the present connection leads; see {@link catchUp}. */
+  get catchUpSource(): CatchUpSource | null {
+    return this.detour;
+  }
+
   get isCatchingUp(): boolean {
     return this.detour !== null;
   }
@@ -177,8 +182,8 @@ export class MasterLink {
   }
 
   /**
-   * Gets the rest of the stream from another replica of the same master, and then returns to the master. It acknowledges nothing there
-   * and takes no snapshot, so neither a promise nor this copy is at stake (failover/durable/catch-up.ts).
+   * Synchronises with another replica, and then returns to the master (failover/durable/catch-up.ts). It acknowledges nothing there,
+   * so it breaks no promise.
    */
   catchUp(source: CatchUpSource): void {
     if (this.isCatchingUp || this.state.kind === 'transfer' || this.lastProblem !== null) return;
@@ -201,13 +206,7 @@ export class MasterLink {
 
   /** The master has called from its side, so it runs. An attempt that has gone silent began at its former process or address. */
   onMasterAlive(): void {
-    const { state } = this;
-    const silentMs = this.server.steadyClock.nowMs() - this.lastIoMs;
-    const isDead =
-      state.kind === 'transfer'
-        ? !state.transfer.isLoading && silentMs > DEAD_TRANSFER_MS
-        : (state.kind === 'connecting' || state.kind === 'handshake') && silentMs > DEAD_HANDSHAKE_MS;
-    if (isDead) this.disconnect('The master runs, but this connection to it is silent.');
+    if (this.isDead) this.disconnect('The master runs, but this connection to it is silent.');
     // The wait after a problem goes on.
     if (this.lastProblem === null) this.retryNow();
   }
@@ -254,7 +253,7 @@ export class MasterLink {
   everySecond(nowMs: number): void {
     const timedOut = nowMs - this.lastIoMs > this.server.config.values['repl-timeout'] * 1000;
     const { state } = this;
-    if (this.isCatchingUp && nowMs - this.lastIoMs > DEAD_HANDSHAKE_MS) return this.disconnect(null);
+    if (this.isCatchingUp && this.isDead) return this.disconnect(null);
     switch (state.kind) {
       case 'waiting':
       case 'closed':
@@ -283,6 +282,14 @@ export class MasterLink {
     if (this.state.kind === 'connected' && this.state.applier === applier) this.disconnect(null);
   }
 
+  /** Only the stream of an idle master may be silent for so long. */
+  private get isDead(): boolean {
+    const { state } = this;
+    const silentMs = this.server.steadyClock.nowMs() - this.lastIoMs;
+    if (state.kind === 'transfer') return !state.transfer.isLoading && silentMs > DEAD_TRANSFER_MS;
+    return !this.isUp && state.kind !== 'waiting' && silentMs > DEAD_HANDSHAKE_MS;
+  }
+
   private connect(): void {
     const { server } = this;
     this.lastIoMs = server.steadyClock.nowMs();
@@ -305,7 +312,10 @@ export class MasterLink {
     if (this.state.kind !== 'connecting' || this.state.connection !== connection) return;
     this.logNotice('Non blocking connect for SYNC fired the event.');
     const handshake = new Handshake(
-      { ...this.owner.handshakeOptions(connection.localAddress), takesInterleaved: !this.hasSpoolFailed },
+      {
+        ...this.owner.handshakeOptions(connection.localAddress),
+        takesInterleaved: !this.hasSpoolFailed && !this.isCatchingUp,
+      },
       ({ level, text }) => (level === 'warning' ? this.logWarning(text) : this.logNotice(text)),
     );
     this.state = { kind: 'handshake', connection, handshake, line: '' };
@@ -403,7 +413,7 @@ export class MasterLink {
       case 'continue':
         if (!this.owner.onAnswered(true)) return;
         this.logNotice('Successful partial resynchronization with master.');
-        this.startStream(connection, this.owner.onContinue(step.replid, connection), !this.isCatchingUp);
+        this.startStream(connection, this.owner.onContinue(step.replid, connection), true);
         this.logNotice('MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.');
         return;
       case 'full':
@@ -460,6 +470,7 @@ export class MasterLink {
       onEmpty: () => {
         state.draining = null;
         if (transfer.isConnectionLost) this.onClosed(connection, null);
+        else if (this.isCatchingUp) this.disconnect(null);
         else connection.resume();
       },
     });
@@ -472,7 +483,13 @@ export class MasterLink {
     acknowledges: boolean,
     draining: SnapshotTransfer | null = null,
   ): LinkState & { kind: 'connected' } {
-    const state: LinkState = { kind: 'connected', connection, applier, acknowledges, draining };
+    const state: LinkState = {
+      kind: 'connected',
+      connection,
+      applier,
+      acknowledges: acknowledges && !this.isCatchingUp,
+      draining,
+    };
     this.state = state;
     this.failures = 0;
     this.refusedSnapshots = 0;

@@ -173,9 +173,8 @@ export class ReplicaRole implements LinkOwner {
           ? null
           : { replid: history.identity.replid, offset: history.offset },
     };
-    // The replication id proves that the other replica has the same history.
-    if (this.link.isCatchingUp)
-      return { ...common, group: null, check: null, failover: false, isCatchUp: true };
+    const catchUp = this.link.catchUpSource;
+    if (catchUp !== null) return { ...common, group: null, check: null, failover: false, catchUp };
     return {
       ...common,
       group: this.context.group(localHost),

@@ -8,7 +8,7 @@ export function checkOwnMaster(scene: Scene): void {
     const master = cluster?.view.myself.master ?? null;
     if (applier === null || master === null || judged.has(applier)) return;
     judged.add(applier);
-    // Another replica continues only the same history, which `stream-prefix` checks.
+    // Another replica has confirmed the group and the place of its dataset. `durable-writes` checks the outcome.
     if (replication.role?.link.isCatchingUp === true) return;
     // The link of a replica whose new master has no address stays with the former one.
     if (replication.role?.link.host !== master.host && master.host !== '') return;

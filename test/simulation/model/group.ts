@@ -6,6 +6,7 @@
  * acknowledgement, because that may arrive after its sender has restarted or has voted for another server.
  */
 import { allMembers, hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
+import { compareHistories } from '../../../src/failover/durable/history.js';
 import type { Condition, Policy, Rules } from './rules.js';
 import {
   bit,
@@ -73,15 +74,25 @@ export class Group {
     return this.lead(next, master, server);
   }
 
-  /** A replica gets the rest of another replica's stream, whatever it has promised. It acknowledges nothing. */
+  /** A replica gets another replica's history, whatever it has promised. It acknowledges nothing. */
   copyTail(state: State, place: Place, other: Place): State | null {
     const [before, { stream, record, leading }] = [state.servers[place], state.servers[other]];
-    if (before.kind !== 'copy' || before.record === null || before.leading !== null || leading !== null)
+    if (
+      before.kind !== 'copy' ||
+      before.record === null ||
+      before.leading !== null ||
+      leading !== null ||
+      record === null
+    )
       return null;
-    const mustContinue = this.rules.has('a replica copies from another only what continues its own stream');
-    if (stream === before.stream || (mustContinue && !stream.startsWith(before.stream))) return null;
+    const isLonger = compareHistories(historyOf(stream), historyOf(before.stream)) > 0;
+    if (!isLonger && this.rules.has('a replica copies only from a longer history')) return null;
     const server = draftServer(before);
     server.stream = stream;
+    if (!stream.startsWith(before.stream)) {
+      server.writtenOffset = server.syncedOffset = stream.length;
+      server.stoppedAt = null;
+    }
     server.isRestored = false;
     // The stream has the records of its terms.
     const { number } = historyOf(stream).term;

@@ -104,7 +104,7 @@ const REMOVALS: Readonly<Record<SafetyRule, Bounds>> = {
     restarts: 2,
   },
   'histories are compared by term first': { ...THREE, elections: 1, writes: 3 },
-  'a replica copies from another only what continues its own stream': { ...THREE, faults: ['catch-up'] },
+  'a replica copies only from a longer history': { ...THREE, faults: ['catch-up'] },
   'members change by a joint record': { ...SPARE, changes: 1 },
 };
 

@@ -58,7 +58,7 @@ export type SafetyRule =
   | 'a replica acknowledges only when its promise is saved'
   | 'a copy claims to be whole only when its log is written'
   | 'histories are compared by term first'
-  | 'a replica copies from another only what continues its own stream'
+  | 'a replica copies only from a longer history'
   | 'members change by a joint record';
 
 /** So many of these replicas must have a write. */

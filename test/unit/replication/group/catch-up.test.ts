@@ -43,17 +43,45 @@ describe('if only a replica with priority 0 has the last write', () => {
     expect(group.call('c', 'GET', 'last')).toBe('acknowledged');
   });
 
-  it('the other one keeps its own copy if the backlog is too short', () => {
-    const group = groupWithoutMaster([...ELECTING, 'repl-backlog-size 16384'], 'x'.repeat(1_000_000));
-    group.advance(10_000);
-    expect(group.info('c')).toMatchObject({ role: 'slave', durable_recovering: '0' });
-    expect(group.call('c', 'MGET', 'first', 'last')).toEqual(['everywhere', null]);
-    expect(group.call('b', 'INFO', 'stats')).toContain('sync_full:0');
+  it('the other one takes a snapshot if the backlog is too short', () => {
+    const value = 'x'.repeat(1_000_000);
+    const group = groupWithoutMaster([...ELECTING, 'repl-backlog-size 16384'], value);
+    group.untilWrites('c');
+    expect(group.call('c', 'MGET', 'first', 'last')).toEqual(['everywhere', value]);
   });
+
+  it('the same after a restart of that replica', () => {
+    const group = groupWithoutMaster(ELECTING, 'acknowledged');
+    group.call('b', 'CONFIG', 'REWRITE');
+    group.kill('b');
+    group.restart('b');
+    group.untilWrites('c');
+    expect(group.call('c', 'GET', 'last')).toBe('acknowledged');
+    expect(group.call('b', 'INFO', 'stats')).toContain('sync_full:1');
+  });
+
+  it.each(['killed', 'cut off'])(
+    'a former master that was %s copies it when its successor is dead',
+    (how) => {
+      const group = new Group(['a', 'b', 'c'], ELECTING);
+      const { network } = group.virtualWorld;
+      group.untilSafe('a');
+      group.call('b', 'CONFIG', 'SET', 'replica-priority', 0);
+      if (how === 'killed') group.kill('a');
+      else network.partition(['a'], ['b', 'c']);
+      group.untilWrites('c');
+      expect(group.call('c', 'SET', 'last', 'acknowledged')).toBe('OK');
+      group.kill('c');
+      if (how === 'killed') group.restart('a');
+      else network.heal();
+      group.advance(8000);
+      expect(group.call('a', 'GET', 'last')).toBe('acknowledged');
+    },
+  );
 });
 
 describe('writes of a master that has never led', () => {
-  function groupWithDivergedReplica(): { group: Group; before: Record<string, string> } {
+  function groupWithDivergedReplica(): { group: Group; offsetBefore: number } {
     const group = new Group(['a', 'b', 'c'], LOGGING);
     group.untilSafe('a');
     group.call('a', 'SET', 'key', 'acknowledged');
@@ -63,29 +91,27 @@ describe('writes of a master that has never led', () => {
     group.restart('a');
     group.untilHolds(() => group.member('a').dataService?.replication.group.isStanding === true);
     const { replication } = group.service('a');
-    const before = {
-      replid: replication.history.identity.replid,
-      offset: String(replication.history.offset),
-    };
+    const offsetBefore = replication.history.offset;
     group.client('a', []).send(['SET', 'key', 'unconfirmed'], () => undefined);
     group.advance(3000);
     expect(group.point('a', 'b')).toBe('OK');
-    expect(replication.history.offset).toBeGreaterThan(Number(before.offset));
-    return { group, before };
+    expect(replication.history.offset).toBeGreaterThan(offsetBefore);
+    return { group, offsetBefore };
   }
 
   it('are not passed on', () => {
-    const { group, before } = groupWithDivergedReplica();
-    const reply = group.call('a', 'PSYNC', before.replid, Number(before.offset) + 1, 'CATCH-UP');
+    const { group } = groupWithDivergedReplica();
+    const { term, offset } = group.service('a').replication.history;
+    const reply = group.call('a', 'REPLCONF', 'CATCH-UP', `${term} ${offset}`);
     expect(String(reply)).toContain('NOMASTERLINK');
   });
 
   it('do not lengthen its history after a restart as a replica', () => {
-    const { group, before } = groupWithDivergedReplica();
+    const { group, offsetBefore } = groupWithDivergedReplica();
     group.processOf('a').signal('SIGTERM');
     group.untilHolds(() => !group.member('a').isRunning);
     group.restart('a');
     group.advance(1000);
-    expect(group.service('a').replication.group.history.offset).toBeLessThanOrEqual(Number(before.offset));
+    expect(group.service('a').replication.group.history.offset).toBeLessThanOrEqual(offsetBefore);
   });
 });
