@@ -79,6 +79,7 @@ test.each([
   ['116400131', 'a replica waited a minute in a handshake with the former address of its master'],
   ['117400022', 'a member emptied its node, because the report of the new master was not there yet'],
   ['118400104', 'a server that had ended itself went on with its periodic work'],
+  ['124400346', 'the proxy closed a subscriber whose master still lacked the users of its group'],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );
