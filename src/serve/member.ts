@@ -39,6 +39,7 @@ import { Passwords } from './passwords.js';
 import { Exchange } from './peers/exchange.js';
 import { PeerPort } from './peers/peer-port.js';
 import { Peers } from './peers/peers.js';
+import type { Order, OrderDone } from './peers/protocol.js';
 import { UNLIMITED_PROCESS } from './process-limits.js';
 import { Readiness } from './readiness.js';
 import { Repair } from './repair/repair.js';
@@ -144,7 +145,7 @@ export class Member {
       {
         report: () => this.report,
         hasParts: () => this.keeper !== null,
-        carryOut: (order, subject, done) => carryOut(this.orderContext(), order, subject, done),
+        carryOut: (order, subject, done) => this.takeOrder(order, subject, done),
       },
     );
     const context = { machine, settings, folder, log: this.log, onChange: owner.onChange };
@@ -574,6 +575,13 @@ export class Member {
       onChange: () => this.lookSoon(),
       onFailure: (error) => this.stop(error),
     };
+  }
+
+  private takeOrder(order: Order, subject: string, done: OrderDone): void {
+    const carry = (): void => carryOut(this.orderContext(), order, subject, done);
+    // A member with more of the data may have come back since the last reports.
+    if (order === 'accept-loss') this.peers.afterRound(carry);
+    else carry();
   }
 
   private orderContext(): OrderContext {

@@ -80,6 +80,7 @@ test.each([
   ['117400022', 'a member emptied its node, because the report of the new master was not there yet'],
   ['118400104', 'a server that had ended itself went on with its periodic work'],
   ['124400346', 'the proxy closed a subscriber whose master still lacked the users of its group'],
+  ['125400396', 'accept-loss rested on reports from before the return of a member with more data'],
 ])('seed %s: %s', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );

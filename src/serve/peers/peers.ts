@@ -12,6 +12,8 @@ import { askMember, type PeerAnswer, type PeerRequest } from './protocol.js';
 
 const INTERVAL_MS = 1000;
 const RETRY_MS = 250;
+const ROUND_MS = 500;
+const ROUND_LOOK_MS = 20;
 export const PEER_TIMEOUT_MS = 2000;
 
 /** The latest news of another member. */
@@ -89,6 +91,17 @@ export class Peers {
     this.round++;
     this.askAll();
     return this.round;
+  }
+
+  /** Asks all members again, and calls back when each has answered or failed, or has had a moment for that. */
+  afterRound(callback: () => void): void {
+    const round = this.beginRound();
+    const look = (looksLeft: number): void => {
+      if (looksLeft === 0 || [...this.links.values()].every(({ contact }) => contact.round >= round))
+        callback();
+      else this.platform.timers.after(ROUND_LOOK_MS, () => look(looksLeft - 1));
+    };
+    look(ROUND_MS / ROUND_LOOK_MS);
   }
 
   ask(name: MemberName): void {
