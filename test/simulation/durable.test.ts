@@ -62,6 +62,7 @@ const SEEDS_OF_FAULTS: readonly [RunKind, string, string][] = [
 ];
 
 const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
+  ['sentinel', '125000093', 'a copy stayed recovering, because its master was elected during the handshake'],
   ['sentinel', '122000096', 'sentinels took the OK of a master that did not lead for its election'],
   ['replication', '7110061', 'a master was lost before it knew its own host, and nobody saw its replacement'],
   ['replication', '41000099', 'a candidate waited for a member of a later record, and never asked it'],

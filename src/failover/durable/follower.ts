@@ -111,7 +111,12 @@ export class Follower {
     }
     this.member.adopt(record, step.facts.offset);
     // Durable mode was switched on at the master after the handshake.
-    if (this.master === null) this.#reconnect(step);
+    if (this.master === null) return this.#reconnect(step);
+    // The other server has been elected since its introduction. Only a leading master's tells when this copy is whole.
+    const isElected =
+      record.master === this.master.id && compareTerms(record.term, this.master.promised) >= 0;
+    if (isElected && !this.master.isMaster && this.master.isFollowing && !this.member.isWhole)
+      this.#reconnect(step);
   }
 
   noteSynchronised(step: Step): void {
