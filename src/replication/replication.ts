@@ -239,13 +239,15 @@ export class Replication {
   start(facts: SnapshotFacts | null): void {
     this.origins.begin();
     const { loadedEnding, lastLoadedPosition } = this.aof;
-    const known = this.ownRole.begin(facts) ?? lastLoadedPosition;
+    const exact = this.ownRole.begin(facts);
+    const known = exact ?? lastLoadedPosition;
     this.group.start(
       known && {
         replicationId: known.replid,
         offset: known.offset,
         term: known.term,
         ending: loadedEnding ?? 'mark',
+        isExact: exact !== null,
       },
     );
   }

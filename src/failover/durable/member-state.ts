@@ -175,13 +175,15 @@ export class MemberState {
     if (dataset?.term !== undefined)
       history = { term: parseStoredTerm(dataset.term, record?.group), offset: dataset.offset };
     else if (dataset !== null) history = placeWithoutTerm(older, record, dataset);
-    this.#frozenHistory = history;
     this.#isRestored = true;
     const isOlderMaster = log.keeps === 'synced' && hasLoggedAll(older, dataset);
     if (isOlderMaster || (saved.folder === folder && !isFileCopied)) this.id = saved.id;
     else this.#retire(saved.id);
     const isWhole = isOlderMaster || (this.id === saved.id && isClaimTrue(claim, log, dataset, history));
     this.#isRecovering = record !== null && !isWhole;
+    // Writes whose mark was lost put this copy ahead of those that end at the same mark, and of no other one.
+    const isAhead = !isWhole && dataset?.ending === 'cut' && !dataset.isExact && history !== NO_HISTORY;
+    this.#frozenHistory = isAhead ? { ...history, offset: history.offset + 1 } : history;
     if (saved.folder !== folder || isFileCopied) this.#promiseRevision = this.saves.noteChange();
   }
 
