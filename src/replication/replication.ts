@@ -268,7 +268,7 @@ export class Replication {
     if (catchUpPlace !== null) {
       // A master's stream may go on with writes that no group has. A replica with such writes has no position.
       const position = this.role === null ? null : this.streamPosition;
-      const isThere = position !== null && catchUpPlace === `${position.term} ${position.offset}`;
+      const isThere = position?.term !== undefined && catchUpPlace === `${position.term} ${position.offset}`;
       return isThere ? null : 'NOMASTERLINK This server is no replica at that place of the history';
     }
     return this.role !== null && !this.role.link.isUp

@@ -55,7 +55,13 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
       const replica = new DrivenMachine({ master: masterAddress, offset: master.history.offset });
       replica.start({
         saved: parseState(files.replica),
-        dataset: { replicationId: 'history', offset: master.history.offset, term: undefined, ending: 'mark' },
+        dataset: {
+          replicationId: 'history',
+          offset: master.history.offset,
+          term: undefined,
+          ending: 'mark',
+          isExact: true,
+        },
       });
       replica.send({ kind: 'persisted', error: null });
       replica.send({ kind: 'handshake-begun' });

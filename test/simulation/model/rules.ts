@@ -189,7 +189,13 @@ export class Rules {
   isWholeAfter(server: Server, hasRebooted: boolean): boolean {
     const { stream } = server;
     const log = { id: 'log', cacheId: hasRebooted ? 'next boot' : 'boot' } as LogFacts;
-    const dataset = { replicationId: '', offset: stream.length, term: 'stored', ending: 'mark' } as const;
+    const dataset = {
+      replicationId: '',
+      offset: stream.length,
+      term: 'stored',
+      ending: 'mark',
+      isExact: true,
+    } as const;
     return isClaimTrue(this.claimOf(server), log, dataset, historyOf(stream));
   }
 
