@@ -86,8 +86,12 @@ type Description = ReturnType<MemberState['describe']>;
 
 export const durableMutations: readonly Mutation[] = [
   {
-    name: 'members do not ask a master that has announced itself from an unknown address',
-    apply: () => patch(MemberState, 'noteAnnouncement', () => () => undefined),
+    name: 'members do not ask a server that has called them from an unknown address',
+    apply: () =>
+      all(
+        patch(MemberState, 'noteAnnouncement', () => () => undefined),
+        patch(MemberState, 'noteVisitor', () => () => undefined),
+      ),
     plan: () => withOperator(drawDurablePlan('sentinel', '9600036', 'promised'), ['random', 'proxy']),
     seeds: 1,
     rules: ['availability'],
@@ -95,7 +99,10 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'an empty server that has met the group begins another one when it is promoted',
     apply: () => patchGetter(GroupMachine, 'hasMetGroup', () => false),
-    plan: () => withOperator(drawDurablePlan('replication', '22500947', 'promised')),
+    plan: () => ({
+      ...withOperator(drawDurablePlan('replication', '22500947', 'promised')),
+      seed: 'mutation-2',
+    }),
     seeds: 1,
     rules: ['liveness'],
   },
@@ -104,7 +111,7 @@ export const durableMutations: readonly Mutation[] = [
     apply: () => patchGetter(Follower, 'isSentToWorkingGroup', () => false),
     plan: () => ({
       ...withOperator(drawDurablePlan('sentinel', '22002929', 'promised')),
-      seed: 'mutation-8',
+      seed: 'mutation-22',
     }),
     seeds: 1,
     rules: RULES,

@@ -1,6 +1,7 @@
 /** Deliberate faults in the members of `vedette serve`. */
 import { NO_CHANGES } from '../../src/administration/changes.js';
 import { ReplicaInquiry } from '../../src/administration/replica-inquiry.js';
+import { CatchUp } from '../../src/failover/durable/catch-up.js';
 import { Leader } from '../../src/failover/durable/leader.js';
 import { LogClaims } from '../../src/failover/durable/log-claim.js';
 import { Lookout } from '../../src/failover/durable/lookout.js';
@@ -61,7 +62,11 @@ function withFalseAgreement(): () => void {
 export const serveMutations: readonly Mutation[] = [
   {
     name: 'whole copies wait for ever for a longer one that cannot win',
-    apply: () => patch(Lookout, 'noteRefusal', () => () => undefined),
+    apply: () =>
+      all(
+        patch(Lookout, 'noteRefusal', () => () => undefined),
+        patch(CatchUp, 'noteDefeat', () => () => undefined),
+      ),
     plan: () => withServedOperator(drawServedPlan('107400234')),
     seeds: 1,
     rules: ['majority-serves'],
