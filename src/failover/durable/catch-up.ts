@@ -30,16 +30,18 @@ export class CatchUp {
       compareHistories(history, this.member.history(facts)) <= 0
     )
       return;
-    const isSame = this.#seen !== null && compareHistories(this.#seen.history, history) === 0;
-    if (isSame && nowMs - (this.#seen?.sinceMs ?? nowMs) < DEFERRAL_MS) return;
-    if (isSame && facts.master === null) {
+    if (this.#seen === null || compareHistories(this.#seen.history, history) !== 0) {
+      this.#seen = { history, sinceMs: nowMs };
+      return;
+    }
+    if (nowMs - this.#seen.sinceMs < DEFERRAL_MS) return;
+    if (facts.master === null) {
       // Only a replica can copy. A master keeps its role if the other server may still replace it.
       const reason = `The replica ${formatAddress(address)} has later writes, and must not take over. Following it.`;
       if (priority === 0 && !facts.isClusterNode) actions.push({ do: 'follow', master: address, reason });
       return;
     }
     this.#seen = { history, sinceMs: nowMs };
-    if (!isSame) return;
     this.#ordered = { record, wasWhole: this.member.isWhole };
     const term = storedTerm({ term: history.term, group: record.group });
     actions.push({ do: 'catch-up', source: { address, term, offset: history.offset } });

@@ -1,6 +1,6 @@
 /** The connections on which this server sends REPLCONF PREPARE to other members of its durable group. */
 import type { CommandLink } from '../../client/command-link.js';
-import { replicationPort } from '../../config/client-port.js';
+import { announcedReplicationPort } from '../../config/client-port.js';
 import { parseAnswer } from '../../failover/durable/answer.js';
 import {
   formatAddress,
@@ -34,8 +34,7 @@ export class MemberLinks {
   ask(address: MemberAddress, term: Term, leading: GroupRecord | null, done: AnswerCallback): void {
     const { link, waiting } = this.links.get(formatAddress(address)) ?? this.connect(address);
     waiting.push(done);
-    const { values } = this.server.config;
-    const port = values['replica-announce-port'] || replicationPort(values);
+    const port = announcedReplicationPort(this.server.config.values);
     const sender = leading === null ? ['PORT', String(port)] : ['LEADING', formatRecord(leading)];
     link.send(['REPLCONF', 'PREPARE', formatTerm(term), 'RULES', '2', ...sender], (reply) => {
       waiting.shift()?.(

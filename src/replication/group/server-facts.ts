@@ -1,5 +1,5 @@
 /** Reads from this server the facts that the state machine of its durable group decides by. */
-import { replicationPort } from '../../config/client-port.js';
+import { announcedReplicationPort, replicationPort } from '../../config/client-port.js';
 import type { ReplicaLink, ServerFacts } from '../../failover/durable/steps.js';
 import type { Server } from '../../server/server.js';
 import type { History } from '../history.js';
@@ -40,7 +40,7 @@ export function readFacts(
     isEmpty: server.keyspace.size === 0,
     address: {
       host: values['replica-announce-ip'] || localAddress.host,
-      port: values['replica-announce-port'] || localAddress.port,
+      port: announcedReplicationPort(values),
     },
     localAddress,
     replicas: sessions.flatMap((session) => replicaLink(session, nowMs) ?? []),

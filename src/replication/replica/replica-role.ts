@@ -5,7 +5,7 @@
  * The object exists while a master is configured. The replication id, the offset and the backlog belong to
  * {@link History}, so they survive a promotion.
  */
-import { replicationPort } from '../../config/client-port.js';
+import { announcedReplicationPort } from '../../config/client-port.js';
 import type { Connection } from '../../platform/platform.js';
 import type { ReplayError } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';
@@ -162,11 +162,10 @@ export class ReplicaRole implements LinkOwner {
   handshakeOptions(localHost: string): HandshakeOptions {
     const { server, history, isHandingOver } = this.context;
     const { values } = server.config;
-    const announcedPort = values['replica-announce-port'];
     const common = {
       password: nullIfEmpty(values.masterauth),
       user: nullIfEmpty(values.masteruser),
-      listeningPort: announcedPort === 0 ? replicationPort(values) : announcedPort,
+      listeningPort: announcedReplicationPort(values),
       announcedAddress: nullIfEmpty(values['replica-announce-ip']),
       resumeFrom:
         this.resumePoint === null || this.needsSnapshot
