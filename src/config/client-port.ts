@@ -13,10 +13,3 @@ export function shownPort(values: Ports): number {
 export function replicationPort(values: Ports): number {
   return values['tls-replication'] && values['tls-port'] !== 0 ? values['tls-port'] : values.port;
 }
-
-/** The port that a replica names to other servers. */
-export function announcedReplicationPort(
-  values: Ports & Pick<ConfigValues, 'replica-announce-port'>,
-): number {
-  return values['replica-announce-port'] || replicationPort(values);
-}

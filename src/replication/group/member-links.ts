@@ -1,6 +1,6 @@
 /** The connections on which this server sends REPLCONF PREPARE to other members of its durable group. */
 import type { CommandLink } from '../../client/command-link.js';
-import { announcedReplicationPort } from '../../config/client-port.js';
+import { announcedReplicationPort } from '../announced-port.js';
 import { parseAnswer } from '../../failover/durable/answer.js';
 import {
   formatAddress,

@@ -1,5 +1,6 @@
 /** Reads from this server the facts that the state machine of its durable group decides by. */
-import { announcedReplicationPort, replicationPort } from '../../config/client-port.js';
+import { replicationPort } from '../../config/client-port.js';
+import { announcedReplicationPort } from '../announced-port.js';
 import type { ReplicaLink, ServerFacts } from '../../failover/durable/steps.js';
 import type { Server } from '../../server/server.js';
 import type { History } from '../history.js';

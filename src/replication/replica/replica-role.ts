@@ -5,7 +5,7 @@
  * The object exists while a master is configured. The replication id, the offset and the backlog belong to
  * {@link History}, so they survive a promotion.
  */
-import { announcedReplicationPort } from '../../config/client-port.js';
+import { announcedReplicationPort } from '../announced-port.js';
 import type { Connection } from '../../platform/platform.js';
 import type { ReplayError } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';

@@ -1,0 +1,7 @@
+/** The port that this server names to its master and to the members of its durable group. */
+import { replicationPort } from '../config/client-port.js';
+import type { ConfigValues } from '../config/directives/index.js';
+
+export function announcedReplicationPort(values: ConfigValues): number {
+  return values['replica-announce-port'] || replicationPort(values);
+}
