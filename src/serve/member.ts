@@ -18,12 +18,12 @@ import { KnownAddresses } from './addresses/known-addresses.js';
 import { listeningOnAll } from './addresses/listening.js';
 import { Admitter } from './copies/admitter.js';
 import { disagreements } from './decisions/disagreements.js';
-import { decideFormation, type Formation } from './decisions/formation.js';
-import { promiseOf, sizeOf } from './decisions/group-size.js';
-import { firstLayout } from './decisions/layout.js';
+import { promiseOf } from './decisions/group-size.js';
 import { Outlook } from './decisions/outlook.js';
 import { ServeError } from './errors.js';
+import { FailoverRest } from './failover-rest.js';
 import { Folder } from './folder.js';
+import { checkFolder, Forming } from './forming.js';
 import { GroupLog } from './group-log.js';
 import { ClusterKeeper } from './keepers/cluster-keeper.js';
 import { GroupKeeper } from './keepers/group-keeper.js';
@@ -48,10 +48,6 @@ import type { Machine, MemberSettings } from './settings.js';
 import { Users } from './users.js';
 
 const LOOK_MS = 200;
-/** A member with a conflict answers for this time before it ends, so that the others see the conflict too. */
-const CONFLICT_MS = 1500;
-/** A member rests for this time when its proxy has lost the master. Its questions and reports would slow the failover down. */
-const FAILOVER_REST_MS = 1000;
 
 export class Member {
   /** Set while the member waits for its turn to stop, for the report. */
@@ -76,22 +72,18 @@ export class Member {
   private readonly repair: Repair;
   private readonly addresses: KnownAddresses;
   private readonly readiness: Readiness;
+  private readonly forming: Forming;
+  private readonly rest: FailoverRest;
   private listener: Listener | null = null;
   private timer: Timer | null = null;
-  private ending: Timer | null = null;
   private phase: Report['phase'] = 'running';
-  private roster: string | null = null;
   private keeper: Keeper | null = null;
-  private moveIn: MoveIn | null = null;
   /** The members of the list for which this member has left. */
   private successors: readonly MemberName[] | null = null;
   /** The keyring whose passwords the parts have. */
   private appliedKeyring: Keyring | null = null;
   private isLookScheduled = false;
   private hasEnded = false;
-  /** The proxy's count of pauses at the last look, and the end of the last rest. */
-  private seenPauses = 0;
-  private restEndMs = -Infinity;
 
   /**
    * @param onEnd called once, when all parts have ended
@@ -155,7 +147,15 @@ export class Member {
     };
     this.admitter = new Admitter(context, { ...owner, onSecretChange });
     this.repair = new Repair(context);
-    if (this.folder.stateProblem === null) this.checkFolder();
+    this.rest = new FailoverRest(platform.clock, settings.list);
+    this.forming = new Forming(
+      { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
+      {
+        createMoveIn: (source) => new MoveIn(this.keeperContext(), source, administrator),
+        onConflict: (error) => this.stop(error),
+      },
+    );
+    if (folder.stateProblem === null) checkFolder(folder, settings);
   }
 
   get isReady(): boolean {
@@ -187,7 +187,7 @@ export class Member {
       machine: settings.machineName,
       shardLabel: settings.shardLabel,
       group: state.group,
-      roster: folder.pending === null ? this.roster : null,
+      roster: folder.pending === null ? this.forming.roster : null,
       hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
       passwordHashes: this.passwords.ownHashes,
       phase:
@@ -281,7 +281,7 @@ export class Member {
     this.phase = 'stopping';
     this.readiness.isReady = false;
     this.timer?.cancel();
-    this.ending?.cancel();
+    this.forming.close();
     this.exchange.announce();
     const finish = (): void => {
       this.listener?.close();
@@ -292,30 +292,9 @@ export class Member {
       this.peers.watch([]);
       this.onEnd(error);
     };
-    const parts = this.keeper ?? this.moveIn;
+    const parts = this.keeper ?? this.forming.moveIn;
     if (parts === null) finish();
     else parts.stop(finish);
-  }
-
-  private checkFolder(): void {
-    const { folder } = this;
-    const { list, directory, source } = this.settings;
-    const { group } = folder.state;
-    const refuse = (problem: string): never => {
-      throw new ServeError('BAD_FOLDER', `the folder ${directory} ${problem}`);
-    };
-    if (group !== null && (group.layout !== null) !== list.isCluster)
-      refuse(
-        list.isCluster ? 'belongs to a group that is no cluster' : 'belongs to a cluster; give --cluster',
-      );
-    if (group === null && (folder.hasNodesFile || (list.isCluster && (folder.hasLog || folder.hasSnapshot))))
-      refuse('has data. A cluster is formed from empty folders, and no group from the folder of a node.');
-    const hasFollowed =
-      folder.hasLog && folder.savedConfig('server').some(([first]) => first === 'replicaof');
-    if (group === null && hasFollowed && !folder.state.hasMovedIn && source === null)
-      refuse(
-        `has a copy of a server that may have later writes. Give --replicate-from until the take-over. If that server is lost, remove ${folder.configPath('server')}.`,
-      );
   }
 
   private lookSoon(): void {
@@ -332,7 +311,7 @@ export class Member {
     this.administer();
     if (this.phase === 'stopping') return this.exchange.announce();
     this.watchServer();
-    if (this.isResting()) {
+    if (this.rest.isResting(this.proxy?.counters.pauses ?? 0)) {
       this.exchange.announceLedger();
       // A rollout must not take the next member while this one lacks a part.
       return this.readiness.set(this.isReady && this.keeper?.hasAllParts === true);
@@ -355,7 +334,7 @@ export class Member {
   /** Clients wait for this work, so it goes on during a rest and a stop. */
   private administer(): void {
     const { group } = this.folder.state;
-    this.administrator.attach(this.keeper?.server ?? this.moveIn?.server ?? null);
+    this.administrator.attach(this.keeper?.server ?? this.forming.moveIn?.server ?? null);
     this.administrator.look(group && new Outlook(this.report, group, this.peers.contacts));
   }
 
@@ -370,71 +349,13 @@ export class Member {
     tellStalls(this.proxy, [{ ...report, stall: this.serverWatch.stall }, ...fellows]);
   }
 
-  private isResting(): boolean {
-    const nowMs = this.machine.platform.clock.monotonicMs();
-    const pauses = this.proxy?.counters.pauses ?? 0;
-    // Rests do not follow each other directly, and a smaller group waits for a restart, which is this member's work.
-    const mayRest = nowMs > this.restEndMs + FAILOVER_REST_MS && this.settings.list.names.length > 2;
-    if (pauses !== this.seenPauses && mayRest) this.restEndMs = nowMs + FAILOVER_REST_MS;
-    this.seenPauses = pauses;
-    return nowMs < this.restEndMs;
-  }
-
   private form(): void {
     const { self, list } = this.settings;
     this.peers.watch(list.names.filter((name) => name !== self));
-    if (this.folder.pending !== null || this.ending !== null) return;
-    const { hash } = this.machine.platform;
-    const formation = decideFormation(this.report, this.peers.contacts, (text) => hash.sha256Hex(text));
-    // A member with a damaged state has had a group, so it helps to found none.
-    if (this.repair.isDamaged) {
-      const outlook =
-        formation.kind === 'join' ? new Outlook(this.report, formation.group, this.peers.contacts) : null;
-      if (outlook === null || !this.repair.setAside(outlook)) return this.tell([]);
-    }
-    this.roster = 'roster' in formation ? formation.roster : null;
-    this.notes.replace(this.follow(formation));
-  }
-
-  /** Takes the step of a formation, and returns its notes. */
-  private follow(formation: Formation): readonly Note[] {
-    const { folder, log } = this;
-    const { self, list, source } = this.settings;
-    const announce = (text: string) => (): void => {
-      log.notice(text);
-      this.lookSoon();
-    };
-    switch (formation.kind) {
-      case 'wait':
-        return [...formation.notes, ...(this.moveIn === null ? [] : [this.moveIn.look()])];
-      case 'move-in':
-        if (formation.follower !== self || source === null)
-          return [{ kind: 'information', text: `Waiting for ${formation.follower}, which copies the data.` }];
-        this.moveIn ??= new MoveIn(this.keeperContext(), source, this.administrator);
-        return [this.moveIn.look()];
-      case 'found': {
-        const isAloneAndEmpty = list.names.length === 1 && !formation.reports[0].hasData;
-        const objections = isAloneAndEmpty ? this.exchange.visitors.objections() : null;
-        if (objections !== null) return objections;
-        const layout = list.isCluster ? firstLayout(formation.reports) : null;
-        const group = { id: this.machine.platform.random.hex(40), founder: self, size: sizeOf(list), layout };
-        folder.setGroupFileAside();
-        folder.save({ group, name: self, isFounding: true }, announce(`Formed the group ${group.id}.`));
-        return [];
-      }
-      case 'join': {
-        const { group, secret, keyring } = formation;
-        folder.save({ group, secret, keyring, name: self }, announce(`Joined the group ${group.id}.`));
-        return [];
-      }
-      case 'conflict':
-        this.ending ??= this.machine.platform.timers.after(CONFLICT_MS, () =>
-          this.stop(new ServeError('FOREIGN_DATA', formation.reason)),
-        );
-        return [];
-      case 'agree':
-        return [];
-    }
+    if (this.forming.isBusy) return;
+    const notes = this.forming.look(this.report);
+    if (notes === null) this.tell([]);
+    else this.notes.replace(notes);
   }
 
   private keep(group: Group): void {
@@ -514,7 +435,7 @@ export class Member {
       return folder.save({ group: { ...outlook.group, size } }, () => this.lookSoon());
     if (folder.state.hasLeft === true) return folder.save({ hasLeft: false }, () => this.lookSoon());
     this.passwords.learn(outlook);
-    this.moveIn = null;
+    this.forming.moveIn = null;
     if (settings.source !== null && !folder.state.hasMovedIn)
       this.log.warning('--replicate-from is ignored, because the group is formed.');
     this.keeper = settings.list.isCluster
@@ -585,9 +506,8 @@ export class Member {
   }
 
   private orderContext(): OrderContext {
-    const { report, keeper, moveIn, log, folder, ledger, peers, administrator, secretKeeper, admitter } =
-      this;
-    const state = { report, keeper, moveIn, isRunning: this.phase === 'running' };
+    const { report, keeper, log, folder, ledger, peers, administrator, secretKeeper, admitter } = this;
+    const state = { report, keeper, moveIn: this.forming.moveIn, isRunning: this.phase === 'running' };
     return { ...state, log, folder, ledger, peers, administrator, secretKeeper, admitter };
   }
 }
