@@ -7,15 +7,17 @@
  * bytes from a master can end the process, or damage the old dataset before the new one is complete.
  */
 import type { CatchUpSource } from '../../failover/durable/steps.js';
-import type { Connection, ConnectionHandler, Timer } from '../../platform/platform.js';
+import type { Connection } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { encodeCommands } from '../../resp/command-writer.js';
 import type { Server } from '../../server/server.js';
 import type { Offset, ReplicationId } from '../identity.js';
 import type { PayloadFrame } from '../../resp/payload-framing.js';
 import { Acknowledger, type AcknowledgingMember } from './acknowledger.js';
+import { Attempts } from './attempts.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
-import { delayAfterRefusalMs, isRetryQuick, retryDelayMs } from './retry-schedule.js';
+import { LinkHandler } from './link-handler.js';
+import { release, STATE_NAMES, type LinkState } from './link-state.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { SnapshotTransfer, type AnnouncedPosition, type TransferProgress } from './snapshot-transfer.js';
 import type { StreamApplier } from './stream-applier.js';
@@ -57,45 +59,12 @@ export interface LinkProblem {
   readonly reason: string;
 }
 
-type LinkState =
-  | { readonly kind: 'waiting'; readonly timer: Timer | null }
-  | { readonly kind: 'connecting'; readonly connection: Connection }
-  | {
-      readonly kind: 'handshake';
-      readonly connection: Connection;
-      readonly handshake: Handshake;
-      line: string;
-    }
-  | { readonly kind: 'transfer'; readonly transfer: SnapshotTransfer }
-  | {
-      readonly kind: 'connected';
-      readonly connection: Connection;
-      readonly applier: StreamApplier;
-      /** False for a master that only knows SYNC, and during a catch-up. */
-      readonly acknowledges: boolean;
-      /** The transfer whose spool is being applied. New bytes of the stream wait behind that. */
-      draining: SnapshotTransfer | null;
-    }
-  | { readonly kind: 'closed' };
-
-/** The names of the states in the reply to ROLE. */
-const STATE_NAMES = {
-  waiting: 'connect',
-  connecting: 'connecting',
-  handshake: 'handshake',
-  transfer: 'sync',
-  connected: 'connected',
-  closed: 'none',
-} as const;
-
 export class MasterLink {
   private state: LinkState = { kind: 'waiting', timer: null };
-  private failures = 0;
-  private refusedSnapshots = 0;
+  private readonly attempts: Attempts;
   /** The next snapshot is requested without the stream beside it, which needs no spool on disk. */
   private hasSpoolFailed = false;
   private lastProblem: LinkProblem | null = null;
-  private lastWarning = '';
   private readonly acknowledger = new Acknowledger();
   /** Whom the present attempt asks instead of the master, and whom the next one will. */
   private detour: CatchUpSource | null = null;
@@ -111,6 +80,7 @@ export class MasterLink {
     /** Since when the stream has been down; 0 while it is up, and if it never was. */
     private downSinceMs: number,
   ) {
+    this.attempts = new Attempts(server.log);
     this.lastIoMs = server.steadyNowMs;
   }
 
@@ -165,7 +135,7 @@ export class MasterLink {
 
   /** Makes the first attempt to connect. */
   start(): void {
-    this.logNotice(`Connecting to MASTER ${this.host}:${this.port}`);
+    this.attempts.logNotice(`Connecting to MASTER ${this.host}:${this.port}`);
     this.connect();
   }
 
@@ -173,7 +143,7 @@ export class MasterLink {
   close(): void {
     const { state } = this;
     this.state = { kind: 'closed' };
-    this.release(state);
+    release(state);
   }
 
   /** Closes the connection and connects again. */
@@ -214,10 +184,9 @@ export class MasterLink {
   /** The master may be about to accept this replica, so the quick attempts begin again. */
   hurry(): void {
     const { state } = this;
-    if (state.kind !== 'waiting' || this.lastProblem !== null || isRetryQuick(this.failures)) return;
+    if (state.kind !== 'waiting' || this.lastProblem !== null || this.attempts.areQuick) return;
     state.timer?.cancel();
-    this.failures = 1;
-    const timer = this.server.platform.timers.after(retryDelayMs(this.failures), () => this.retry());
+    const timer = this.server.platform.timers.after(this.attempts.quicken(), () => this.retry());
     this.state = { kind: 'waiting', timer };
   }
 
@@ -226,7 +195,7 @@ export class MasterLink {
     const { state } = this;
     if (state.kind !== 'waiting') return;
     state.timer?.cancel();
-    this.refusedSnapshots = 0;
+    this.attempts.forgetRefusals();
     this.state = { kind: 'waiting', timer: this.server.platform.timers.after(0, () => this.retry()) };
   }
 
@@ -304,19 +273,20 @@ export class MasterLink {
     );
     handler.connection = connection;
     this.state = { kind: 'connecting', connection };
-    this.logNotice('MASTER <-> REPLICA sync started');
+    this.attempts.logNotice('MASTER <-> REPLICA sync started');
   }
 
   /** @internal */
   onConnected(connection: Connection): void {
     if (this.state.kind !== 'connecting' || this.state.connection !== connection) return;
-    this.logNotice('Non blocking connect for SYNC fired the event.');
+    this.attempts.logNotice('Non blocking connect for SYNC fired the event.');
     const handshake = new Handshake(
       {
         ...this.owner.handshakeOptions(connection.localAddress),
         takesInterleaved: !this.hasSpoolFailed && !this.isCatchingUp,
       },
-      ({ level, text }) => (level === 'warning' ? this.logWarning(text) : this.logNotice(text)),
+      ({ level, text }) =>
+        level === 'warning' ? this.attempts.logWarning(text) : this.attempts.logNotice(text),
     );
     this.state = { kind: 'handshake', connection, handshake, line: '' };
     this.takeStep(handshake.start(), handshake, connection);
@@ -412,9 +382,9 @@ export class MasterLink {
         return;
       case 'continue':
         if (!this.owner.onAnswered(true)) return;
-        this.logNotice('Successful partial resynchronization with master.');
+        this.attempts.logNotice('Successful partial resynchronization with master.');
         this.startStream(connection, this.owner.onContinue(step.replid, connection), true);
-        this.logNotice('MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.');
+        this.attempts.logNotice('MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.');
         return;
       case 'full':
         if (!this.owner.onAnswered(true)) return;
@@ -422,7 +392,7 @@ export class MasterLink {
         return;
       case 'legacy':
         if (!this.owner.onAnswered(false)) return;
-        this.logNotice('Retrying with SYNC...');
+        this.attempts.logNotice('Retrying with SYNC...');
         connection.write(LEGACY_SYNC);
         this.beginTransfer(connection, null, false);
     }
@@ -444,7 +414,7 @@ export class MasterLink {
     const reason = `Can't keep the stream of the MASTER on disk during the synchronization: ${systemErrorText(error)}`;
     this.hasSpoolFailed = true;
     if (this.state.kind !== 'transfer' || !transfer.isLoading) return this.disconnect(reason);
-    this.logWarning(reason);
+    this.attempts.logWarning(reason);
     transfer.isConnectionLost = true;
     transfer.connection.destroy();
   }
@@ -460,7 +430,7 @@ export class MasterLink {
     const applier = this.owner.onLoaded(position, result, connection);
     if (!transfer.isInterleaved) this.hasSpoolFailed = false;
     const state = this.startStream(connection, applier, position !== null, transfer);
-    this.logNotice('MASTER <-> REPLICA sync: Finished with success');
+    this.attempts.logNotice('MASTER <-> REPLICA sync: Finished with success');
     transfer.spool.drain({
       isBusy: () => applier.isWaiting,
       onBytes: (bytes) => {
@@ -491,10 +461,8 @@ export class MasterLink {
       draining,
     };
     this.state = state;
-    this.failures = 0;
-    this.refusedSnapshots = 0;
+    this.attempts.noteSuccess();
     this.lastProblem = null;
-    this.lastWarning = '';
     if (this.isUp) this.downSinceMs = 0;
     this.acknowledge(null);
     return state;
@@ -504,7 +472,7 @@ export class MasterLink {
   private disconnect(reason: string | null): void {
     const { state } = this;
     if (state.kind === 'closed' || state.kind === 'waiting') return;
-    if (reason !== null) this.logWarning(reason);
+    if (reason !== null) this.attempts.logWarning(reason);
     if (state.kind === 'connected') {
       state.applier.finish();
       // The commands that were applied last may have closed the link themselves.
@@ -512,22 +480,15 @@ export class MasterLink {
     }
     this.leave(state);
     if (this.state.kind !== 'waiting') return;
-    const delayMs = this.delayAfter(state);
+    // After a problem any transfer that fails counts as refused, because a master may end one that this replica could not load.
+    const isRefusal = state.kind === 'transfer' && this.lastProblem !== null;
+    const delayMs = state.kind === 'connected' ? 0 : this.attempts.noteFailure(isRefusal);
     if (delayMs === 0) {
       this.server.log.notice(`Reconnecting to MASTER ${this.host}:${this.port}`);
       this.connect();
     } else {
       this.state = { kind: 'waiting', timer: this.server.platform.timers.after(delayMs, () => this.retry()) };
     }
-  }
-
-  /** After a problem any transfer that fails counts as refused, because a master may end one that this replica could not load. */
-  private delayAfter({ kind }: LinkState): number {
-    if (kind === 'connected') return 0;
-    const delayMs = retryDelayMs(++this.failures);
-    return kind === 'transfer' && this.lastProblem !== null
-      ? delayAfterRefusalMs(++this.refusedSnapshots)
-      : delayMs;
   }
 
   /** Closes the connection of the present state. */
@@ -537,74 +498,14 @@ export class MasterLink {
     this.state = { kind: 'waiting', timer: null };
     this.detour = null;
     if (state.kind === 'connected') this.owner.onStreamLost(state.applier);
-    this.release(state);
+    release(state);
   }
 
   private retry(): void {
     if (this.state.kind !== 'waiting') return;
     this.server.beginTurn();
-    this.logNotice(`Connecting to MASTER ${this.host}:${this.port}`);
+    this.attempts.logNotice(`Connecting to MASTER ${this.host}:${this.port}`);
     this.connect();
-  }
-
-  /** Closes the resources of a former state. */
-  private release(state: LinkState): void {
-    switch (state.kind) {
-      case 'waiting':
-        state.timer?.cancel();
-        return;
-      case 'connecting':
-      case 'handshake':
-        state.connection.destroy();
-        return;
-      case 'transfer':
-        state.transfer.abandon();
-        state.transfer.connection.destroy();
-        return;
-      case 'connected':
-        state.draining?.spool.close();
-        state.applier.close();
-        state.connection.destroy();
-        return;
-      case 'closed':
-        return;
-    }
-  }
-
-  /** After a failed attempt only new warnings are logged, so that an unreachable master does not fill the log. */
-  private logNotice(text: string): void {
-    if (this.failures === 0) this.server.log.notice(text);
-  }
-
-  private logWarning(text: string): void {
-    if (this.lastWarning === text) return;
-    this.lastWarning = text;
-    this.server.log.warning(text);
-  }
-}
-
-/** Adds the connection to each event, because a late event of an old connection must not affect the new one. */
-class LinkHandler implements ConnectionHandler {
-  connection: Connection | null = null;
-
-  constructor(private readonly link: MasterLink) {}
-
-  onConnect(): void {
-    if (this.connection !== null) this.link.onConnected(this.connection);
-  }
-
-  onData(chunk: Buffer): void {
-    if (this.connection !== null) this.link.onData(this.connection, chunk);
-  }
-
-  onDrain(): void {}
-
-  onEnd(): void {
-    this.connection?.destroy();
-  }
-
-  onClose(error: Error | null): void {
-    if (this.connection !== null) this.link.onClosed(this.connection, error);
   }
 }
 
