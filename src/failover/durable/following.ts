@@ -66,8 +66,26 @@ export function hasDissolved(master: GroupAnswer, { record, promised }: GroupAns
   );
 }
 
+/**
+ * Whether a master that has never acknowledged a write stands aside, because a replica has the data of another group.
+ * @param visitors the replicas that have come to this master lately
+ * @param isForced the operator has chosen this master's data, for example over those of a replica that has missed the end of its group
+ */
+export function yieldsToOtherGroup(
+  own: GroupAnswer,
+  replica: GroupAnswer,
+  visitors: readonly GroupAnswer[],
+  isForced: boolean,
+): boolean {
+  const other = replica.record;
+  if (other === null || (own.record !== null && hasFormed(own.record))) return false;
+  // A group that is too small may have shrunk, or may have been given up at once. Only an empty master yields to it.
+  if (own.isEmpty === true) return hasFormed(other) || !hasLedAlone(replica);
+  return hasFormed(other) && !isForced && !isAbandoned(other, [own, ...visitors]);
+}
+
 /** Whether so many of a group's members are among these servers and have left it, that the others can elect no master. */
-export function isAbandoned(record: GroupRecord, servers: readonly GroupAnswer[]): boolean {
+function isAbandoned(record: GroupRecord, servers: readonly GroupAnswer[]): boolean {
   const outside = servers.filter((server) => server.record?.group !== record.group);
   const remains = ({ id }: GroupMember): boolean => !outside.some((server) => answersFor(server, id));
   return membershipsOf(record).some((each) => each.members.filter(remains).length < answersNeeded(each));

@@ -10,7 +10,7 @@ import { Candidacy, type Defeat, type Victory } from './candidacy.js';
 import { CatchUp } from './catch-up.js';
 import { foundingRecord, successorRecord } from './first-record.js';
 import { Follower } from './follower.js';
-import { hasDissolved, hasLedAlone, isAbandoned } from './following.js';
+import { hasDissolved, yieldsToOtherGroup } from './following.js';
 import { formatAddress, type GroupRecord } from './group-record.js';
 import { Leader } from './leader.js';
 import { intervalMs, Lookout } from './lookout.js';
@@ -515,14 +515,8 @@ export class GroupMachine {
     );
     const own = member.record;
     const other = replica.record?.group === own?.group ? null : replica.record;
-    // A group that is too small may have shrunk, or may have been given up at once. Only an empty master yields to it.
-    const hasOtherData =
-      other !== null && (hasFormed(other) || (step.facts.isEmpty && !hasLedAlone(replica)));
-    // The operator has chosen this server's data, for example over those of a replica that has missed the end of its group.
     const isForced = 'isForced' in this.#role && this.#role.isForced;
-    const isGivenUp = other !== null && isAbandoned(other, [this.answer(step), ...this.#visitors]);
-    const isChosen = (isForced || isGivenUp) && !step.facts.isEmpty;
-    if (hasOtherData && !isChosen && (own === null || !hasFormed(own))) {
+    if (other !== null && yieldsToOtherGroup(this.answer(step), replica, this.#visitors, isForced)) {
       this.#standAside(step);
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
       // A replica of this group ignores this master until it has a later term. Its next visits must not delay the campaign.
