@@ -21,13 +21,17 @@ function* noQuorum(scene: Scene): Iterable<Observation> {
       scene.readings.mode === 'sentinel' ? absentSentinels : absentMasters
     )(group, scene);
     const isTooSmall = needed > known - Number(scene.readings.mode === 'cluster');
+    // A sentinel that has just started does not know the others until they speak.
+    const lack =
+      needed > known
+        ? `, and knows of only ${counted(known, 'voter')}`
+        : ` of ${known}, and would get ${working}`;
     yield {
       code: 'no-quorum',
       severity: 'at-risk',
       title: 'No quorum',
       members: addressesOf(absent),
-      reason:
-        `A failover needs ${counted(needed, 'vote')} of ${known}, and would get ${working}. ${causes}`.trimEnd(),
+      reason: `A failover needs ${counted(needed, 'vote')}${lack}. ${causes}`.trimEnd(),
       commands:
         commands.length > 0 && !isTooSmall ? commands : [...commands, scene.shell.addVoter(group.voters)],
       causedBy: isTooSmall
