@@ -2,6 +2,7 @@
 import { MasterFitness } from '../../src/cluster/master-fitness.js';
 import { isSameAddress } from '../../src/failover/durable/addresses.js';
 import { Follower } from '../../src/failover/durable/follower.js';
+import { CatchUp } from '../../src/failover/durable/catch-up.js';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
 import { allMembers, hasMember } from '../../src/failover/durable/group-record.js';
 import { MemberState } from '../../src/failover/durable/member-state.js';
@@ -21,6 +22,7 @@ import { withOperator } from '../../src/simulator/plan/families/index.js';
 import {
   cutOffScenario,
   durableScenario,
+  lastWritesAtPriorityZeroScenario,
   LONE_CANDIDATE,
   LONGER_OLD_HISTORY,
   masterAloneWithLogScenario,
@@ -85,6 +87,13 @@ type TakeReport = ServerInstance['takeReport'];
 type Description = ReturnType<MemberState['describe']>;
 
 export const durableMutations: readonly Mutation[] = [
+  {
+    name: 'no candidate copies the last writes from a replica that must not take over',
+    apply: () => patch(CatchUp, 'noteDefeat', () => () => undefined),
+    plan: lastWritesAtPriorityZeroScenario,
+    seeds: 1,
+    rules: ['availability'],
+  },
   {
     name: 'members do not ask a server that has called them from an unknown address',
     apply: () =>

@@ -1,4 +1,7 @@
-/** A cluster replica takes data only from its master, whichever node has that master's address now. */
+/**
+ * A cluster replica takes data only from its master, whichever node has that master's address now. A candidate that catches up
+ * takes them from a member of its own durable group.
+ */
 import type { Scene } from '../run/scene.js';
 
 export function checkOwnMaster(scene: Scene): void {
@@ -8,18 +11,20 @@ export function checkOwnMaster(scene: Scene): void {
     const master = cluster?.view.myself.master ?? null;
     if (applier === null || master === null || judged.has(applier)) return;
     judged.add(applier);
-    // Another replica has confirmed the group and the place of its dataset. `durable-writes` checks the outcome.
-    if (replication.role?.link.isCatchingUp === true) return;
+    const isCatchingUp = replication.role?.link.isCatchingUp === true;
     // The link of a replica whose new master has no address stays with the former one.
-    if (replication.role?.link.host !== master.host && master.host !== '') return;
+    if (!isCatchingUp && replication.role?.link.host !== master.host && master.host !== '') return;
     const address = applier.client.connection?.remoteAddress;
     const source = scene.dataServers.find(({ member }) => member.address === address);
     // The server at that address may have been replaced since it answered.
     if (source?.service.replication.history.identity.replid !== replication.history.identity.replid) return;
-    if (source.service.cluster?.view.myself.id === master.id) return;
+    const isRightSource = isCatchingUp
+      ? source.service.replication.group.record?.group === replication.group.record?.group
+      : source.service.cluster?.view.myself.id === master.id;
+    if (isRightSource) return;
     scene.violate(
       'own-master',
-      `${name} has taken the data of ${source.member.name}, which is not its master`,
+      `${name} has taken the data of ${source.member.name}, which is not ${isCatchingUp ? 'in its group' : 'its master'}`,
     );
   });
 }

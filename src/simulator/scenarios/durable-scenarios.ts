@@ -124,6 +124,17 @@ export const LONGER_OLD_HISTORY: readonly Fault[] = [
   at(4990, 6000, { kind: 'pause', target: 'server-2' }),
 ];
 
+/** Only the master and a replica that must not take over have the last writes. Then the master loses its disk. */
+export function lastWritesAtPriorityZeroScenario(seed: string): Plan {
+  const faults = [
+    at(200, 0, { kind: 'command', target: 'server-2', args: ['CONFIG', 'SET', 'replica-priority', '0'] }),
+    at(1000, 600, { kind: 'partition', left: ['server-1'], right: ['server-3'] }),
+    at(1000, 0, { kind: 'cut', left: ['server-1'], right: ['server-3'] }),
+    at(1500, 4000, { kind: 'replacement', target: 'server-1' }),
+  ];
+  return asDurable(sentinelScenario(seed, faults, { downAfterMs: 500 }), 1);
+}
+
 /** The master loses power while one replica is behind and the other one hangs. Only its log can tell what it had. */
 export function masterAloneWithLogScenario(seed: string, persistence: 'aof-always' | 'aof-everysec'): Plan {
   const faults = [

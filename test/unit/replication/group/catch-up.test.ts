@@ -50,6 +50,28 @@ describe('if only a replica with priority 0 has the last write', () => {
     expect(group.call('c', 'MGET', 'first', 'last')).toEqual(['everywhere', value]);
   });
 
+  it.each(['disabled', 'swapdb'])(
+    'a snapshot that breaks off costs no data (repl-diskless-load %s)',
+    (load) => {
+      const lines = [...ELECTING, 'repl-backlog-size 16384', `repl-diskless-load ${load}`];
+      const value = 'x'.repeat(1_000_000);
+      const group = groupWithoutMaster(lines, value);
+      const { replication, server } = group.service('c');
+      const historyBefore = replication.group.history;
+      group.call('b', 'CONFIG', 'SET', 'rdb-key-save-delay', 500_000);
+      group.untilHolds(() => replication.role?.link.stateName === 'sync');
+      group.advance(100);
+      group.pause('b');
+      group.advance(15_000);
+      expect(replication.role?.link.isCatchingUp).toBe(false);
+      expect(server.keyspace.databases[0].exists('first')).toBe(true);
+      expect(replication.group.history).toEqual(historyBefore);
+      group.resume('b');
+      group.untilWrites('c');
+      expect(group.call('c', 'MGET', 'first', 'last')).toEqual(['everywhere', value]);
+    },
+  );
+
   it('the same after a restart of that replica', () => {
     const group = groupWithoutMaster(ELECTING, 'acknowledged');
     group.call('b', 'CONFIG', 'REWRITE');
