@@ -195,3 +195,17 @@ test('the time of a failover follows the timeout of the slowest master that it n
   bench.call('master-1', 'CONFIG', 'SET', 'cluster-node-timeout', 3_600_000);
   expect((await bench.status()).groups[0].verdict.takesMs).toBeGreaterThan(3_600_000);
 });
+
+test('a durable master whose replicas have just returned is not said to refuse the password of the sentinels', async () => {
+  const bench = started({ isDurable: true });
+  const { network } = bench.world.virtualWorld;
+  const [master, ...replicas] = bench.servers;
+  network.partition(replicas, [master, ...bench.voters]);
+  bench.world.advance(10_000);
+  // The sentinels keep the refusals of that time as their last news.
+  network.heal();
+  network.partition(bench.voters, bench.servers);
+  bench.world.advance(3000);
+  expect(bench.call(master, 'PING')).toBe('PONG');
+  expect(await codesOf(bench)).not.toContain('advice passwords-differ');
+});
