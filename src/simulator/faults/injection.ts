@@ -2,7 +2,7 @@
  * Applies the faults of a plan to a simulated world, each at its time, and ends them: each at its own time, and all
  * that are left at the end.
  */
-import { spareReplicas } from '../run/groups.js';
+import { isRecordedElsewhere, spareReplicas } from '../run/groups.js';
 import type { Ending, Scene } from '../run/scene.js';
 import type { SlotMove, SlotMoveStage } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
@@ -330,7 +330,10 @@ export class Injection {
   private isReplaceable(member: SimulatedMember): boolean {
     const { scene } = this;
     const changesAddresses = scene.plan.faults.some(
-      ({ kind }) => kind === 'shared-address' || kind === 'relocation',
+      ({ kind }) =>
+        kind === 'shared-address' ||
+        kind === 'relocation' ||
+        (kind === 'renumbering' && isRecordedElsewhere(scene, member)),
     );
     return !changesAddresses || scene.losses === null || spareReplicas(scene, member) > 0;
   }

@@ -34,6 +34,16 @@ export function isLoweringSetting(scene: Scene, { name }: SimulatedMember): bool
   });
 }
 
+/** Whether a record still has this running server at an address that it has lost, and under no name. */
+export function isRecordedElsewhere(scene: Scene, { name, address, dataService }: SimulatedMember): boolean {
+  const ownId = dataService?.replication.group.memberId;
+  return serversIn(scene, groupOf(name)).some((server) =>
+    server.dataService?.replication.group.record?.members.some(
+      ({ id, host }) => id === ownId && ![name, address, ''].includes(host),
+    ),
+  );
+}
+
 /** A field of a running data server's INFO replication; null: it has no such field. */
 export function replicationField({ dataService }: SimulatedMember, field: string): string | null {
   return infoFields(dataService?.server.info.render(['replication'])).get(field) ?? null;
