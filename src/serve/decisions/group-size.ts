@@ -41,16 +41,20 @@ export function nextSize(outlook: Outlook): GroupSize {
   };
 }
 
+/** Whether the members are about to keep more copies of a write. Until they do, the group has not the promise of its list. */
+export function isRaisingAcknowledgements(outlook: Outlook): boolean {
+  const wanted = sizeOf(outlook.list).acknowledgements;
+  const servers = agreedServers(outlook) ?? [];
+  return (
+    canRaiseTo(wanted, servers) && servers.some(({ server }) => (server?.acknowledgements ?? 0) < wanted)
+  );
+}
+
 function mayAcknowledgeBy(wanted: number, outlook: Outlook): boolean {
-  const { own, group, list } = outlook;
+  const { own, group } = outlook;
   if (wanted > 0 && wanted <= group.size.acknowledgements) return true;
-  const agreed = outlook.agreementOn(list);
-  if (
-    agreed === null ||
-    (votingWitness(list) !== null && agreed.some((each) => each.knowsWitnesses !== true))
-  )
-    return false;
-  const servers = agreed.filter(({ name }) => !list.witnesses.includes(name));
+  const servers = agreedServers(outlook);
+  if (servers === null) return false;
   const isMaster = own.server?.isLeading === true;
   // The master ends durable mode first and begins it last, so that it refuses no write.
   // Without that mode the sentinels say who starts as the master, so they must know of this one before it writes alone.
@@ -59,12 +63,28 @@ function mayAcknowledgeBy(wanted: number, outlook: Outlook): boolean {
       (isMaster && own.sentinel?.master === own.name) ||
       servers.some(({ server }) => server?.isLeading === true && server.acknowledgements === 0)
     );
+  return (
+    canRaiseTo(wanted, servers) &&
+    (!isMaster || servers.every((report) => report === own || report.server?.acknowledgements === wanted))
+  );
+}
+
+/** The reports of the members with data; null unless all members run with this list, and know what it means. */
+function agreedServers(outlook: Outlook): Report[] | null {
+  const { list } = outlook;
+  const agreed = outlook.agreementOn(list);
+  if (agreed === null) return null;
+  if (votingWitness(list) !== null && agreed.some((each) => each.knowsWitnesses !== true)) return null;
+  return agreed.filter(({ name }) => !list.witnesses.includes(name));
+}
+
+function canRaiseTo(wanted: number, servers: readonly Report[]): boolean {
   const followsPlainMaster = ({ server }: Report): boolean =>
     servers.some((other) => other.name === server?.master && other.server?.acknowledgements === 0);
-  return servers.every((report) => {
-    const hasRaised = report.server?.acknowledgements === wanted;
-    // A replica that is durable already cannot count before its master is.
-    const works = report.server?.counts === true || (hasRaised && followsPlainMaster(report));
-    return works && (!isMaster || report === own || hasRaised);
-  });
+  // A replica that is durable already cannot count before its master is.
+  return servers.every(
+    (report) =>
+      report.server?.counts === true ||
+      (report.server?.acknowledgements === wanted && followsPlainMaster(report)),
+  );
 }

@@ -5,7 +5,7 @@
  */
 import { subjectOf } from '../../administration/changes.js';
 import type { Proxy } from '../../proxy/proxy.js';
-import { nextSize } from '../decisions/group-size.js';
+import { isRaisingAcknowledgements, nextSize } from '../decisions/group-size.js';
 import { lostCopiesNote } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { decideServerStart, leaderOf, newestConfiguration } from '../decisions/server-start.js';
@@ -109,7 +109,8 @@ export class GroupKeeper implements Keeper {
         (other.sentinel.sentinels.includes(own.name) &&
           own.sentinel?.sentinels.includes(other.name) === true)) &&
         (this.server === null || other.sentinel.servers.includes(own.name)));
-    const isAcknowledged = leader?.server?.counts === true && outlook.all.every(isKnownTo);
+    const isAcknowledged =
+      leader?.server?.counts === true && outlook.all.every(isKnownTo) && !isRaisingAcknowledgements(outlook);
     for (const part of [this.server, this.sentinel])
       if (part !== null) part.isUrgent = !(works && isAcknowledged);
 

@@ -1,6 +1,6 @@
 /** A group of `vedette serve` whose members do not all have the longer list yet. */
 import { expect, test } from 'vitest';
-import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
+import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 const FIVE = { members: [...THREE.members, 'd', 'e'] };
 
@@ -13,4 +13,19 @@ test.each(['ad', 'de', 'bc'])('three of five serve without %s while the group gr
   for (const host of dead) world.kill(host);
   world.advance(5000);
   expect(call(world, dead.includes('b') ? 'a' : 'b', 'INCR', 'n')).toBe(2);
+});
+
+test.each([
+  ['three members', THREE],
+  ['two members and a witness', { members: ['a', 'b'], witnesses: ['c'] }],
+])('the last member of a group that grows to %s is ready only when writes have two copies', (_, options) => {
+  const world = formed({ members: ['a'] });
+  for (const host of 'bc') world.start(host, options);
+  untilReady(world, ['b', 'c']);
+  world.terminate('a');
+  world.until(() => !world.isRunning('a'), LIMIT_MS);
+  world.start('a', options);
+  untilReady(world, ['a']);
+  const servers = options.members.map((host) => world.machine(host).member?.report.server);
+  for (const server of servers) expect(server).toMatchObject({ acknowledgements: 1, counts: true });
 });
