@@ -94,6 +94,7 @@ const SEEDS_WITH_OPERATOR: readonly [RunKind, string, string][] = [
   ['sentinel', '98000043', 'a sentinel took a replica for another one, which had got its former IP address'],
   ['replication', '98100247', 'the simulator replaced a machine before a lower setting had made it spare'],
   ['cluster', '129200150', 'the simulator replaced a needed machine before its new address was recorded'],
+  ['sentinel', '129000497', 'a replica did not follow a new master that had moved since its record'],
 ];
 
 const WITH_PROXY = 'random,proxy,hand-overs';

@@ -32,13 +32,14 @@ export function followLeader(step: Step, own: GroupAnswer, record: GroupRecord, 
 export function followMissedMaster(
   step: Step,
   own: GroupAnswer,
-  { address, answer }: AddressedAnswer,
+  leading: AddressedAnswer,
   refusal: FollowingRefusal | null,
 ): void {
   const { master } = step.facts;
+  const { address, answer } = leading;
   if (master === null || isSameAddress(address, master)) return;
   // The link is also down during a full synchronisation with the right master.
-  const isLost = own.masterId !== answer.promised.owner && hasMissedNewMaster(own, master, address);
+  const isLost = own.masterId !== answer.promised.owner && hasMissedNewMaster(own, master, leading);
   if (refusal === 'not-leading' || isLost) follow(step, address);
 }
 
@@ -51,7 +52,7 @@ export function follow({ actions }: Step, { host, port }: MemberAddress): void {
  * Whether another member leads than the one that this member takes for its master. A former master that is gone cannot
  * tell it so. The configured address may be an alias, and then stands for the master of the record.
  */
-function hasMissedNewMaster(own: GroupAnswer, configured: MemberAddress, leading: MemberAddress): boolean {
+function hasMissedNewMaster(own: GroupAnswer, configured: MemberAddress, leading: AddressedAnswer): boolean {
   const { record } = own;
   if (record === null) return false;
   const members = allMembers(record);
@@ -60,6 +61,7 @@ function hasMissedNewMaster(own: GroupAnswer, configured: MemberAddress, leading
     members.find((member) =>
       addressesOf(record, [member], configured.host).some((each) => isSameAddress(each, address)),
     )?.id;
-  const leader = idAt(leading);
+  // The leader may have moved since the record.
+  const leader = idAt(leading.address) ?? members.find(({ id }) => answersFor(leading.answer, id))?.id;
   return leader !== undefined && leader !== (idAt(configured) ?? record.master);
 }
