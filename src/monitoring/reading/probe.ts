@@ -30,6 +30,8 @@ const DENIALS: ReadonlySet<string> = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM', '
 const FULL = /^ERR max number of clients/;
 /** Over a shorter time one command would look like a high rate. */
 const SHORTEST_RATE_MS = 150;
+const LOOK_UP_MS = 500;
+const SILENT_NAME_SERVER = 'the name server does not answer this machine';
 
 export class Probe {
   /** Null until the first attempt has ended. */
@@ -120,8 +122,26 @@ export class Probe {
       const wasClosed = !isRepeated && error instanceof ClientError && error.code === 'CLOSED';
       if ((wasConnected || wasClosed) && problem.kind === 'refused' && !this.isClosed)
         return this.attempt(false, true);
-      this.reading = { address, kind, answer: null, problem, lastAnswer: this.reading?.lastAnswer ?? null };
+      const isUnresolved = problem.isReached === false && !wasConnected && !(await this.endsLookUp());
+      const cause = isUnresolved ? { ...problem, isUnresolved, text: SILENT_NAME_SERVER } : problem;
+      const lastAnswer = this.reading?.lastAnswer ?? null;
+      this.reading = { address, kind, answer: null, problem: cause, lastAnswer };
     }
+  }
+
+  /** A numeric address, and a name that has resolved before, need no name server. */
+  private endsLookUp(): Promise<boolean> {
+    const { network, timers } = this.platform;
+    return new Promise((resolve) => {
+      const timer = timers.after(LOOK_UP_MS, () => {
+        resolution.cancel();
+        resolve(false);
+      });
+      const resolution = network.resolve(partsOf(this.options.address).host, () => {
+        timer.cancel();
+        resolve(true);
+      });
+    });
   }
 }
 

@@ -18,6 +18,8 @@ export interface Problem {
   readonly kind: 'refused' | 'silent' | 'denied' | 'busy' | 'full' | 'unexpected';
   /** It is silent although it has accepted a new connection. */
   readonly isReached?: boolean;
+  /** It is silent because the look-up of its name does not end, so nothing is known of the member. */
+  readonly isUnresolved?: boolean;
   readonly text: string;
   /** When the first question without an answer was asked, on the monotonic clock. */
   readonly sinceMs: number;

@@ -16,6 +16,7 @@ interface Absence {
 }
 
 export const REPLACE = advice('If a machine is lost, replace it (docs/operating.md has the steps).');
+const REPAIR_NAME_SERVER = advice('Repair the name server, or ask from another machine.');
 /** Each of these tells more about a member that seems to be down. */
 const BETTER_CODES = ['member-trouble', 'left-over-sentinels', 'unreachable-address'];
 /** The others have last heard of members that fail together within this time. */
@@ -43,7 +44,7 @@ export function absencesIn(scene: Scene, observations: readonly Observation[]): 
   ).filter(({ addresses }) => !addresses.some((address) => explained.has(address)));
   return byEvent(absences).map((alike) => {
     const names = enumerated(absences.filter((each) => alike.includes(each)).map(({ name }) => name));
-    const steps = alike.flatMap((absence) => absence.steps);
+    const steps = [...new Set(alike.flatMap((absence) => absence.steps))];
     return {
       code: 'member-down',
       codes: ['member-down'],
@@ -85,7 +86,11 @@ function absentInstances({ topology, shell }: Scene): Absence[] {
       addresses: [member.address],
       sinceMs: member.lastHeardMs,
       reason: reasonFor(member),
-      steps: [shell.start(member, sentinels.has(member) ? 'sentinel' : 'server')],
+      steps: [
+        member.problem?.isUnresolved === true
+          ? REPAIR_NAME_SERVER
+          : shell.start(member, sentinels.has(member) ? 'sentinel' : 'server'),
+      ],
     }));
 }
 
@@ -103,7 +108,8 @@ function absentMembers({ readings }: Scene, served: ServedMembers): Absence[] {
         .sort((a, b) => a - b)
         .at(0) ?? null;
     if (member.refuses !== undefined) return [{ name, addresses, sinceMs, ...REFUSALS[member.refuses] }];
-    return [{ name, addresses, sinceMs, reason: reasonFor({ problem: problem ?? null }), steps: [REPLACE] }];
+    const steps = [problem?.isUnresolved === true ? REPAIR_NAME_SERVER : REPLACE];
+    return [{ name, addresses, sinceMs, reason: reasonFor({ problem: problem ?? null }), steps }];
   });
 }
 
@@ -128,6 +134,7 @@ function absentParts({ name, parts, state, serverWait }: ServedMember, served: S
 function reasonFor({ problem }: Pick<Peer, 'problem'>): string {
   const cause = `The cause: ${problem?.text ?? 'no answer'}.`;
   if (problem?.kind !== 'silent') return cause;
+  if (problem.isUnresolved === true) return `${cause} The process may work all the same.`;
   return problem.isReached === true
     ? `${cause} Connections are accepted, so the process hangs or a slow command keeps it busy. Wait, or end it.`
     : `${cause} The process hangs, or the machine is down or cut off.`;

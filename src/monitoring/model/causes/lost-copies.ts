@@ -15,6 +15,8 @@ export const OF_OUTAGE: readonly FindingCode[] = [
 ];
 
 const LOST_MASTERS = 'Too many masters are lost';
+/** The refusal `missing-copies` of failover/durable/succession.ts, as INFO has it. */
+const AWAITED = /^an acknowledged write may be only at (.+), which does not answer$/;
 
 export function withLostCopies(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
   let drafts = [...causes];
@@ -41,6 +43,25 @@ export function withLostCopies(causes: readonly Draft[], scene: Scene, served: S
     drafts = withLoss(drafts, { ...loss, mates, master }, served);
   }
   return drafts;
+}
+
+/** The servers know for whom they wait some seconds before their members are sure that no election will succeed. */
+export function withAwaitedCopies(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
+  const refusals = scene.groups
+    .filter(({ verdict }) => verdict.outage !== null)
+    .flatMap(serversOf)
+    .flatMap(
+      ({ answer }) => AWAITED.exec(answer?.info.get('durable_refusal') ?? '')?.[1].split(' or ') ?? [],
+    );
+  const awaited = new Set(refusals.map((address) => served.nameOf(address)));
+  return causes.map((cause) => {
+    const names = [...new Set(cause.members.map((each) => served.nameOf(each)))].filter((name) =>
+      awaited.has(name),
+    );
+    if (cause.isAbsence !== true || names.length === 0) return cause;
+    const waits = advice(`The group waits, because the last writes may be only at ${enumerated(names)}.`);
+    return { ...cause, commands: [...cause.commands.filter((step) => step !== REPLACE), waits] };
+  });
 }
 
 interface ShardLoss extends LostCopies {
@@ -76,7 +97,10 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
   if (loss.silent.length === 0 && roots.length === 0) roots.push(ofOtherShard ?? tooFewCopies(loss));
   else if (emptied.length > 0) roots.push(withoutData(emptied));
   if (roots.length === 0) return [...causes];
-  const effects = own.filter(({ code }) => OF_OUTAGE.includes(code));
+  // The server of an empty member waits for a master, and nothing listens at its port meanwhile.
+  const isOfEmptied = (cause: Draft): boolean =>
+    cause.code === 'unreachable-address' && namesIn(cause).every((name) => emptied.includes(name));
+  const effects = own.filter((cause) => OF_OUTAGE.includes(cause.code) || isOfEmptied(cause));
   return [
     ...roots.map((root) => absorbing({ ...root, severity: 'down' }, effects)),
     ...causes.filter((each) => !effects.includes(each) && !roots.includes(each)),
@@ -101,8 +125,10 @@ function lastResortOf(loss: ShardLoss, served: ServedMembers): Step[] {
         ? `Too few masters are left to elect ${loss.best}.`
         : `The group waits, because ${loss.best} may lack the last writes.`;
   const start = `${waits} If ${enumerated(absent.map(({ name }) => name))} ${verb} lost for ever,`;
+  // When no other copy is left to wait for, the servers go on by themselves.
+  const price = loss.best === null ? '' : ' That gives those writes up.';
   return isRash || loss.command === null || loss.best === null
-    ? [advice(`${start} start ${fresh}, and ask again (docs/production.md has the steps).`)]
+    ? [advice(`${start} start ${fresh}, and ask again (docs/production.md has the steps).${price}`)]
     : [advice(`${start} go on with the data of ${loss.best}:`), ...stepsOf(loss)];
 }
 

@@ -9,7 +9,7 @@ import type { FindingCode } from '../status.js';
 import { brokenLinksIn } from './broken-links.js';
 import { withChangedSettings } from './changed-settings.js';
 import { absorbing, draftOfNote, stepsOf, type Draft } from './draft.js';
-import { OF_OUTAGE, withLostCopies } from './lost-copies.js';
+import { OF_OUTAGE, withAwaitedCopies, withLostCopies } from './lost-copies.js';
 
 /** The findings of a group that has too few members to fail over. */
 const OF_SMALL_GROUP: readonly FindingCode[] = [
@@ -31,19 +31,37 @@ export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: Se
   const ofKind = (kind: MemberNote['kind']): MemberNote[] => notes.filter((note) => note.kind === kind);
   const isDown = causes.some(({ severity }) => severity === 'down');
   const waitsForCopies = isDown && losses.length > 0;
-  let drafts = waitsForCopies ? withLostCopies(causes, scene, served) : causes;
+  let drafts = waitsForCopies
+    ? withLostCopies(causes, scene, served)
+    : withAwaitedCopies(causes, scene, served);
   if (readings.mode === 'sentinel' && members.length < LEAST_MEMBERS)
     drafts = withSmallGroup(drafts, members.length);
-  const [onlyCopy] = ofKind('only-copy');
+  const onlyCopies = onlyCopiesIn(scene, served);
+  const [onlyCopy] = onlyCopies;
   const absence = drafts.find(({ isAbsence }) => isAbsence);
   if (onlyCopy !== undefined && absence !== undefined)
     drafts[drafts.indexOf(absence)] = { ...absence, reason: `${absence.reason} ${textOf(onlyCopy)}` };
   const untold = [
-    ...(absence === undefined ? ofKind('only-copy') : []),
+    ...(absence === undefined ? onlyCopies : []),
     ...(waitsForCopies ? [] : ofKind('waiting')),
     ...ofKind('other'),
   ].filter((note) => !drafts.some(({ reason }) => reason === textOf(note)));
   return [...drafts, ...untold.map(draftOfNote), ...outsidersIn(scene)];
+}
+
+/** The master's own word, because its member says it a second later. */
+function onlyCopiesIn({ groups }: Scene, served: ServedMembers): MemberNote[] {
+  return groups.flatMap(serversOf).flatMap(({ address, answer }) => {
+    const field = (name: string): string | undefined => answer?.info.get(`durable_${name}`);
+    if (field('state') !== 'leading' || field('copies') !== '1' || field('witnesses') !== '1') return [];
+    const title = `Only the copy of ${served.nameOf(address)} counts`;
+    return {
+      kind: 'only-copy',
+      title,
+      reason: 'If it fails, the group waits until it is back.',
+      command: null,
+    };
+  });
 }
 
 function outsidersIn({ topology: { outsiders = [] } }: Scene): Draft[] {
