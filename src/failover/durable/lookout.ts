@@ -2,7 +2,7 @@
  * When a server of a durable group without a working master asks the others, and when it may campaign without an order.
  *
  * With `durable-election-timeout` this timer alone is responsible for finding a master. Without it a replica takes over only
- * after restarts, where sentinels and operators would choose a server that cannot win.
+ * where sentinels and operators have chosen a server that cannot win, or would do so after restarts.
  */
 import { answersFor, type GroupAnswer } from './answer.js';
 import { membershipsOf, type GroupRecord } from './group-record.js';
@@ -11,7 +11,7 @@ import { withOlderFacts } from './older-releases/answers.js';
 import { membersNeeded } from './quorum.js';
 import type { ServerFacts, Step } from './steps.js';
 import type { SuccessionRefusal } from './succession.js';
-import type { MemberId } from './term.js';
+import { compareTerms, NO_TERM, type MemberId } from './term.js';
 
 /** A master with `durable-election-timeout` sends something at least this often. */
 export const HEARTBEAT_MS = 300;
@@ -130,7 +130,11 @@ export function haveLostMaster(record: GroupRecord, answers: readonly GroupAnswe
  * @param isMasterGone also if this replica is the recorded master itself
  */
 function isPassedOver(own: GroupAnswer, peers: readonly GroupAnswer[], isMasterGone: boolean): boolean {
-  if (peers.some(({ isMaster }) => isMaster)) return false;
+  const isOutdated = ({ promised }: GroupAnswer): boolean =>
+    compareTerms(promised, own.record?.term ?? NO_TERM) < 0;
+  // A master of an earlier term can never serve again. Its directors may know of no other server.
+  if (peers.some(({ isMaster }) => isMaster))
+    return peers.every((peer) => isOutdated(peer) || !(peer.isMaster || peer.isFollowing));
   // Sentinels never choose the server that they take for the master, even if it has become a replica.
   if (peers.some((peer) => peer.wasBehind === true && compareHistories(peer.history, own.history) < 0))
     return true;
