@@ -225,6 +225,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'the first snapshot of a new member had no term, so its writes did not count',
     ],
     ['sentinel', '131520035', 'random,relocations', 'the sentinels knew only a master of an earlier term'],
+    ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     ['sentinel', '121300183', 'random,proxy', 'only the lost master knew the new address of a voter'],
   ])('%s %s, with %s: %s', (kind, seed, families) =>
     expectNothingBroken(

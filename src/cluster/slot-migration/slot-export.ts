@@ -152,6 +152,8 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
 
   /** A greater epoch than the granted one makes sure that no claim of the target wins later. */
   onNotTaken(reason: string): void {
+    // That epoch could also outbid the replica that is replacing this master. The search goes on meanwhile.
+    if (!this.parts.replication.group.isLeading) return;
     this.handle('not-taken', reason);
     this.parts.ownership.bumpEpoch();
     this.parts.scheduler.wake();
