@@ -226,6 +226,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ],
     ['sentinel', '131520035', 'random,relocations', 'the sentinels knew only a master of an earlier term'],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
+    [
+      'replication',
+      '131600272',
+      'random,relocations',
+      'the simulator awaited an election after one voter was lost and one had left',
+    ],
     ['sentinel', '121300183', 'random,proxy', 'only the lost master knew the new address of a voter'],
   ])('%s %s, with %s: %s', (kind, seed, families) =>
     expectNothingBroken(

@@ -2,7 +2,7 @@
  * The last resort of an operator: more servers have lost their data than their group survives, so it never finds a master by
  * itself. The operator waits, then chooses the server with the most data and accepts that the rest is lost.
  */
-import { hasFormed } from '../../failover/durable/quorum.js';
+import { answersNeeded, hasFormed } from '../../failover/durable/quorum.js';
 import { compareHistories } from '../../failover/durable/history.js';
 import { compareTerms, NO_TERM } from '../../failover/durable/term.js';
 import type { DataService } from '../../launch/data-server.js';
@@ -35,10 +35,10 @@ export class LossAcceptance {
       const service = member.dataService;
       return service?.replication.group.isEnabled === true ? [{ member, service }] : [];
     });
-    // A server that fails while the mode is being switched can leave the group without any member.
-    const hasNoMember = !scene.mode.hasAlwaysPromised && !running.some(isMemberOfFormedGroup);
+    // A server without the mode gives up its vote. If another one fails meanwhile, too few voters can be left.
+    const lacksVoters = !scene.mode.hasAlwaysPromised && !running.some((each) => hasVoters(each, running));
     const isExceeded = this.durability.exceedsPromise || scene.losses?.isPromiseExceeded === true;
-    if (!(isExceeded || hasNoMember) || ++this.repairs <= PATIENCE) return null;
+    if (!(isExceeded || lacksVoters) || ++this.repairs <= PATIENCE) return null;
     if (areAllMembersBack(scene, members)) return null;
     if (running.length === 0 || running.some(({ service }) => isLeading(service))) return null;
     const { name } = running.reduce((a, b) => (compareData(b, a) > 0 ? b : a)).member;
@@ -56,9 +56,12 @@ export class LossAcceptance {
   }
 }
 
-function isMemberOfFormedGroup({ service }: RunningServer): boolean {
+/** Whether the server is a member of a formed group, and enough of that group's voters run to elect a master. */
+function hasVoters({ service }: RunningServer, running: readonly RunningServer[]): boolean {
   const { isMember, record } = service.replication.group;
-  return isMember && record !== null && hasFormed(record);
+  if (!isMember || record === null || !hasFormed(record)) return false;
+  const fellows = running.filter((each) => each.service.replication.group.record?.group === record.group);
+  return fellows.length >= answersNeeded(record);
 }
 
 /** Servers that do not know how much of the stream they have restored are compared by the last record that they knew. */
