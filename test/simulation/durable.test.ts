@@ -232,6 +232,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,relocations',
       'the simulator awaited an election after one voter was lost and one had left',
     ],
+    [
+      'sentinel',
+      '132300217',
+      'random,proxy',
+      'a checker expected the log of a machine that was replaced during its load',
+    ],
     ['sentinel', '121300183', 'random,proxy', 'only the lost master knew the new address of a voter'],
   ])('%s %s, with %s: %s', (kind, seed, families) =>
     expectNothingBroken(

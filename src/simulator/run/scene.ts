@@ -127,6 +127,9 @@ export class Scene extends EventEmitter<SceneEvents> {
     servedWorld: ServedWorld | null = null,
   ) {
     super();
+    this.on('ending', ({ name }, how) => {
+      if (how === 'replacement') this.emit('files-lost', name, 'all');
+    });
     world.onComposed.push((member, service) => {
       this.emit('composed', member);
       if ('sentinel' in service) {
