@@ -1,7 +1,7 @@
 /**
  * Follows `min-replicas-to-acknowledge` in the first group of a run, and so which writes the group has promised to keep.
  *
- * The mode is on from the moment when all servers have the setting and are members of one group, until one of them loses the setting.
+ * The mode is on from the moment when all servers have the setting and are members, until one of them loses the setting.
  * While it is off, a failover may lose writes as in Redis. Without a failover nothing may be lost then either.
  */
 import { FIRST_GROUP, isInFirstGroup } from '../plan/server-names.js';
@@ -68,10 +68,7 @@ export class DurableMode {
     if (scene.nowMs - this.lookedAtMs < LOOK_MS) return;
     this.lookedAtMs = scene.nowMs;
     const servers = serversIn(scene, FIRST_GROUP);
-    if (!servers.every((each) => acknowledgementsAt(each) > 0 && isRecovered(scene, each))) return;
-    // A plain failover leaves two masters for a while, and each begins a group if the mode comes on then.
-    const groups = new Set(servers.map(({ dataService }) => dataService?.replication.group.record?.group));
-    if (groups.size === 1) this.switchOn();
+    if (servers.every((each) => acknowledgementsAt(each) > 0 && isRecovered(scene, each))) this.switchOn();
   }
 
   private switchOff(): void {
