@@ -3,6 +3,7 @@
  * configuration with the greatest epoch.
  */
 import { NO_EPOCH } from '../failover/epoch.js';
+import { isNumericAddress } from '../platform/numeric-address.js';
 import { HELLO_CHANNEL } from '../server/hello-channel.js';
 import { formatHello, parseHello, type Hello } from './hello.js';
 import {
@@ -248,6 +249,11 @@ export class Hellos {
       this.#publishAdopted(master, peer);
       this.sentinel.masterSwitcher.switchTo(master, address, follow);
       return;
+    }
+    // With an outdated IP address, this sentinel's own name may be that of another server than the epoch has.
+    if (!isNumericAddress(master.address.host) && !isNumericAddress(address.host)) {
+      master.address = address;
+      master.link.rename(address.host);
     }
     if (leadership !== null && leadership.epoch < hello.configEpoch) {
       this.sentinel.failovers.drop(master);

@@ -58,8 +58,7 @@ export class LostInstances {
     this.checkAliases(master);
     // A link that was made with a stale answer may work, and lead to another server.
     for (const { address, link } of [master, ...master.replicas.values()])
-      if (this.sentinel.resolver.known(address.host, address.port).ip !== address.ip)
-        link.lookUpName(address);
+      if (this.sentinel.resolver.known(address.host, address.port).ip !== address.ip) link.lookUpName();
     for (const replica of master.replicas.values()) {
       if (master.listsByName(replica.address) || this.sentinel.resolver.isFailing(replica.address.host))
         continue;
@@ -94,7 +93,7 @@ export class LostInstances {
         continue;
       }
       for (const server of [master, ...master.replicas.values()])
-        if (server.address.host === sharedWith) server.link.lookUpName(server.address);
+        if (server.address.host === sharedWith) server.link.lookUpName();
       sentinel.resolver.resolve(address, (found) => {
         if (found === null || sentinel.resolver.isFailing(address.host) || !sentinel.isWatched(master))
           return;

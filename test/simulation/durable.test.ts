@@ -238,6 +238,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,proxy',
       'a checker expected the log of a machine that was replaced during its load',
     ],
+    [
+      'sentinel',
+      '132300349',
+      'random,proxy',
+      'a sentinel took an epoch for its own master, whose name had the same stale address',
+    ],
     ['sentinel', '121300183', 'random,proxy', 'only the lost master knew the new address of a voter'],
   ])('%s %s, with %s: %s', (kind, seed, families) =>
     expectNothingBroken(

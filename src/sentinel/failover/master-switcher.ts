@@ -90,6 +90,7 @@ export class MasterSwitcher {
       master.durable = null;
     } else {
       master.useLink(promoted.link);
+      master.link.rename(address.host);
       sentinel.forget(promoted);
       master.runId = promoted.runId;
       master.infoText = promoted.infoText;

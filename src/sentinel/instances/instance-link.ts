@@ -380,11 +380,14 @@ export class InstanceLink {
     return this.#address.ip !== '';
   }
 
-  /**
-   * Begins a look-up of the name. The link connects again if the name has moved.
-   * @param address that of its owner, who may have taken the link from a server of another name
-   */
-  lookUpName(address = this.#address): void {
+  /** Follows this name from now on. Two names can lead to one server only because a name server is behind. */
+  rename(host: string): void {
+    if (!isNumericAddress(host)) this.#address = { ...this.#address, host };
+  }
+
+  /** Begins a look-up of the name. The link connects again if the name has moved. */
+  lookUpName(): void {
+    const address = this.#address;
     if (this.#lookUp !== 'none' || isNumericAddress(address.host)) return;
     this.#lookUp = 'under way';
     this.#parts.resolve(address, (resolved) => this.takeAddress(resolved));
@@ -393,6 +396,7 @@ export class InstanceLink {
   private takeAddress(resolved: InstanceAddress | null): void {
     this.#lookUp = 'none';
     if (this.#closed) return;
+    if (resolved !== null && resolved.host !== this.#address.host) return this.lookUpName();
     if (resolved !== null && resolved.ip !== this.#address.ip) {
       this.#lookUp = 'fresh';
       this.#address = resolved;
