@@ -195,7 +195,7 @@ export interface ListedMember {
 
 /** A sentence about something that a member waits for or objects to. */
 export interface MemberNote {
-  readonly kind: 'only-copy' | 'waiting' | 'other';
+  readonly kind: 'waiting' | 'other';
   readonly title: string;
   readonly reason: string;
   readonly command: string | null;

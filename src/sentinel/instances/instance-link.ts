@@ -380,7 +380,7 @@ export class InstanceLink {
     return this.#address.ip !== '';
   }
 
-  /** Follows this name from now on. Two names can lead to one server only because a name server is behind. */
+  /** Follows this name from now on. The former one may have led here only because a name server is behind. */
   rename(host: string): void {
     if (!isNumericAddress(host)) this.#address = { ...this.#address, host };
   }

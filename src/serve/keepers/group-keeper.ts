@@ -4,6 +4,7 @@
  * The servers find their master by themselves, and the sentinels and the proxy follow them. This class starts them, and keeps their settings.
  */
 import { subjectOf } from '../../administration/changes.js';
+import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../../monitoring/model/only-copy.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import { isRaisingAcknowledgements, nextSize } from '../decisions/group-size.js';
 import { lostCopiesNote } from '../decisions/lost-copies.js';
@@ -190,21 +191,9 @@ export class GroupKeeper implements Keeper {
         ? 0
         : Math.max(1, acknowledgements);
     const loss = isStuck ? lostCopiesNote(outlook, dataMembers(list), spareCount) : null;
-    const info = server?.view?.info;
-    const isOnlyCopy =
-      leader === own && info?.get('durable_copies') === '1' && info.get('durable_witnesses') === '1';
-    const notes = [
-      ...(loss === null ? [] : [loss]),
-      ...(isOnlyCopy
-        ? [
-            {
-              kind: 'only-copy',
-              text: `Only the copy of ${own.name} counts.`,
-              detail: 'If it fails, the group waits until it is back.',
-            } as const,
-          ]
-        : []),
-    ];
+    const notes: Note[] = loss === null ? [] : [loss];
+    if (leader === own && isOnlyCopy(server?.view?.info))
+      notes.push({ kind: 'only-copy', text: `${onlyCopyTitle(own.name)}.`, detail: ONLY_COPY_RISK });
     if (server === null) return notes;
 
     server.ensure('log', ['CONFIG', 'SET', 'appendonly', 'yes']);

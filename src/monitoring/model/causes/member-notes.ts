@@ -4,6 +4,7 @@ import type { MemberNote } from '../../reading/reading.js';
 import { advice } from '../findings/shell.js';
 import { LIST_SETTING } from '../findings/member-rules.js';
 import { serversOf, type Scene } from '../findings/rule.js';
+import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../only-copy.js';
 import type { ServedMembers } from '../served-members.js';
 import type { FindingCode } from '../status.js';
 import { brokenLinksIn } from './broken-links.js';
@@ -52,15 +53,9 @@ export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: Se
 /** The master's own word, because its member says it a second later. */
 function onlyCopiesIn({ groups }: Scene, served: ServedMembers): MemberNote[] {
   return groups.flatMap(serversOf).flatMap(({ address, answer }) => {
-    const field = (name: string): string | undefined => answer?.info.get(`durable_${name}`);
-    if (field('state') !== 'leading' || field('copies') !== '1' || field('witnesses') !== '1') return [];
-    const title = `Only the copy of ${served.nameOf(address)} counts`;
-    return {
-      kind: 'only-copy',
-      title,
-      reason: 'If it fails, the group waits until it is back.',
-      command: null,
-    };
+    if (answer?.info.get('durable_state') !== 'leading' || !isOnlyCopy(answer.info)) return [];
+    const title = onlyCopyTitle(served.nameOf(address));
+    return { kind: 'other', title, reason: ONLY_COPY_RISK, command: null };
   });
 }
 

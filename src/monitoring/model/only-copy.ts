@@ -1,0 +1,13 @@
+/** A master beside a witness that writes without a replica. Its member logs this, and `vedette status` shows it. */
+import type { Fields } from '../reading/member-text.js';
+
+export const ONLY_COPY_RISK = 'If it fails, the group waits until it is back.';
+
+/** @param info that of a leading master */
+export function isOnlyCopy(info: Fields | undefined): boolean {
+  return info?.get('durable_copies') === '1' && info.get('durable_witnesses') === '1';
+}
+
+export function onlyCopyTitle(name: string): string {
+  return `Only the copy of ${name} counts`;
+}
