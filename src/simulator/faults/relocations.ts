@@ -1,11 +1,13 @@
 /** Replaces the machine of a data server by one at a new address. Nothing ever answers at the former address again. */
 import { groupOf } from '../plan/server-names.js';
-import { isLoweringSetting, serversIn, spareReplicas } from '../run/groups.js';
+import { isIndispensable, serversIn, spareReplicas } from '../run/groups.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Undo } from './fault.js';
 
 export class Relocations {
+  private readonly goneIds = new Set<string>();
+
   /** @param master returns the name of the server that the operator takes for the master */
   constructor(
     private readonly scene: Scene,
@@ -17,7 +19,7 @@ export class Relocations {
   begin(member: SimulatedMember, keepsDisk: boolean): Undo | null {
     if (!this.mayMove(member, keepsDisk)) return null;
     this.scene.emit('ending', member, keepsDisk ? 'power-loss' : 'replacement');
-    if (!keepsDisk) this.scene.losses?.noteAddressGone(member);
+    if (!keepsDisk) this.noteGone(member);
     if (keepsDisk) member.losePower(false);
     else member.replaceMachine();
     this.scene.world.virtualWorld.changeAddress(member.name);
@@ -29,10 +31,15 @@ export class Relocations {
     };
   }
 
+  private noteGone(member: SimulatedMember): void {
+    this.scene.losses?.noteAddressGone(member);
+    if (member.dataService !== null) this.goneIds.add(member.dataService.replication.group.memberId);
+  }
+
   private mayMove(member: SimulatedMember, keepsDisk: boolean): boolean {
     const { scene } = this;
     // A durable group that needs all of its servers cannot agree on a new member without the lost one.
-    const lacksSpare = spareReplicas(scene, member) < 1 || isLoweringSetting(scene, member);
+    const lacksSpare = spareReplicas(scene, member) < 1 || isIndispensable(scene, member, this.goneIds);
     if (!keepsDisk && scene.losses !== null && lacksSpare) return false;
     // Cluster nodes tell each other their addresses. Any other master is found only through a successor.
     if (scene.plan.kind === 'cluster') return true;

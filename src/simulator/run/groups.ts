@@ -1,6 +1,7 @@
 /** The groups of a run: a master with its replicas. A cluster has one group for each shard. */
 import { infoFields } from '../../client/info.js';
-import { membershipsOf } from '../../failover/durable/group-record.js';
+import { membershipsOf, type Membership } from '../../failover/durable/group-record.js';
+import { isFormed } from '../../failover/durable/quorum.js';
 import { maxOf } from '../../platform/arrays.js';
 import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -23,14 +24,23 @@ export function spareReplicas(scene: Scene, { name }: SimulatedMember): number {
   return servers.length - 1 - maxOf(servers.map(acknowledgementsAt));
 }
 
-/** Whether the group has not completed the change to a lower setting. Until then it has only the spare servers of the former one. */
-export function isLoweringSetting(scene: Scene, { name }: SimulatedMember): boolean {
-  return serversIn(scene, groupOf(name)).some((server) => {
-    const record = server.dataService?.replication.group.record ?? null;
-    const recorded = record === null ? [] : membershipsOf(record).map((each) => each.acknowledgements);
-    return recorded.some(
-      (count) => count > acknowledgementsAt(server) && count >= (record?.members.length ?? 0) - 1,
-    );
+/**
+ * Whether the group could never change its members again without this server. Its record may have a higher setting than its
+ * servers, and may lack some of them.
+ * @param goneIds the members that will never answer again
+ */
+export function isIndispensable(
+  scene: Scene,
+  member: SimulatedMember,
+  goneIds: ReadonlySet<string>,
+): boolean {
+  const ownId = member.dataService?.replication.group.memberId;
+  const needsIt = ({ members, acknowledgements }: Membership): boolean =>
+    members.some(({ id }) => id === ownId) &&
+    members.filter(({ id }) => id !== ownId && !goneIds.has(id)).length <= acknowledgements;
+  return serversIn(scene, groupOf(member.name)).some(({ dataService }) => {
+    const record = dataService?.replication.group.record ?? null;
+    return record !== null && membershipsOf(record).filter(isFormed).some(needsIt);
   });
 }
 
