@@ -54,8 +54,8 @@ export class Candidate {
   constructor(private readonly parts: CandidateParts) {}
 
   /** Another replica asks for votes. */
-  handleRival({ currentEpoch }: MessageHeader): void {
-    this.parts.placement.rivalEpoch = currentEpoch;
+  handleRival(rival: KnownNode, { currentEpoch }: MessageHeader): void {
+    this.parts.placement.noteRival(rival, currentEpoch);
   }
 
   /** A vote for this replica. Only masters with slots may vote. */
@@ -122,6 +122,7 @@ export class Candidate {
       isManual,
       currentEpoch: view.currentEpoch,
       rivalEpoch: placement.rivalEpoch,
+      betterRivalEpoch: placement.betterRivalEpoch,
       wonEpoch: greatestConfigEpoch(view),
       ...standing,
     };

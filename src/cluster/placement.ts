@@ -2,7 +2,7 @@
  * How well this replica is placed to take over from its master, compared with the other candidates. Only an election
  * without a fixed delay needs that exactly (`cluster-election-delay fast`).
  */
-import { NO_EPOCH } from '../failover/epoch.js';
+import { NO_EPOCH, type Epoch } from '../failover/epoch.js';
 import { rankByOffset } from '../failover/replica-ranking.js';
 import type { Lineage } from './lineage.js';
 import type { Messenger } from './messenger.js';
@@ -24,6 +24,8 @@ export class Placement {
   private askedAtMs = 0;
   /** The last epoch in which another candidate, of any shard, asked for votes. */
   rivalEpoch = NO_EPOCH;
+  /** The same for a replica of this shard that goes first. */
+  betterRivalEpoch = NO_EPOCH;
 
   constructor(
     private readonly context: NodeContext,
@@ -40,6 +42,13 @@ export class Placement {
     this.failing = master;
     this.askedAtMs = this.context.nowMs;
     for (const rival of this.rivals(master)) this.messenger.ping(rival);
+  }
+
+  /** Another replica asks for votes. */
+  noteRival(rival: KnownNode, epoch: Epoch): void {
+    this.rivalEpoch = epoch;
+    const isAhead = rival.replicationOffset > this.lineage.offset || this.winsTie(rival);
+    if (isAhead && rival.master === this.context.view.myself.master) this.betterRivalEpoch = epoch;
   }
 
   /** The master answers again, or there is another one. */
@@ -63,17 +72,18 @@ export class Placement {
     return replicationOffset === this.lineage.offset;
   }
 
+  private winsTie(rival: KnownNode): boolean {
+    const { myself } = this.context.view;
+    const isFirst = isPreferred(rival, myself) || (!isPreferred(myself, rival) && rival.id < myself.id);
+    return isFirst && this.hasSameData(rival);
+  }
+
   /** The standing among the replicas that work. */
   standing(master: KnownNode): Standing {
     const { askedAtMs } = this;
-    const { myself } = this.context.view;
     const rivals = this.rivals(master);
     const answering = rivals.filter(({ dataReceivedMs }) => dataReceivedMs >= askedAtMs);
-    const equals = answering.filter(
-      (rival) =>
-        this.hasSameData(rival) &&
-        (isPreferred(rival, myself) || (!isPreferred(myself, rival) && rival.id < myself.id)),
-    );
+    const equals = answering.filter((rival) => this.winsTie(rival));
     return {
       rank: this.rankAmong(rivals),
       isRankCertain: answering.length === rivals.length,

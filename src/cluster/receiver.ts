@@ -234,7 +234,7 @@ export class Receiver {
         // A majority holds this master to have failed, and may elect its replica while this master still serves.
         if (sender.master === view.myself && !header.isForced) state.countAsCutOff();
         voter.handleRequest(sender, header);
-        candidate.handleRival(header);
+        candidate.handleRival(sender, header);
         return;
       case 'auth-ack':
         candidate.handleVote(sender, header);

@@ -22,6 +22,8 @@ export interface CandidateFacts {
   readonly currentEpoch: Epoch;
   /** The last epoch in which another candidate asked for votes. */
   readonly rivalEpoch: Epoch;
+  /** The same for a replica of the same master that goes before this one. */
+  readonly betterRivalEpoch: Epoch;
   /** The greatest configuration epoch of any master: the last epoch that a candidate is known to have won. */
   readonly wonEpoch: Epoch;
 }

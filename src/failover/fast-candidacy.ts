@@ -10,6 +10,10 @@
  * A request without enough votes is repeated soon. Masters that had not voted yet can still do so in the same epoch. If
  * another candidate has begun a newer epoch, they cannot, so the replica opens a new one. A Redis master votes for
  * replicas of one master only once in twice the node timeout. So the pauses double up to a longer one than that.
+ *
+ * A master that has voted for a replica gives no vote to the other replicas of that shard for the same time, and each
+ * repeated request begins that time anew. Two replicas could so keep half of the voters each for ever. The worse placed
+ * one pauses until its voters are free. If they do not hear each other, pauses of random length separate them.
  */
 import { Ballot, type Candidacy, type CandidateFacts, type CandidateStep } from './candidacy.js';
 import type { Epoch } from './epoch.js';
@@ -70,7 +74,7 @@ export class FastCandidacy implements Candidacy {
     }
     if (voters.size >= facts.votesNeeded) return { kind: 'won', epoch, votes: voters.size };
     // After the victory of another candidate in this epoch no more votes can come.
-    const votesMs = facts.wonEpoch === epoch ? 0 : attempt.askedMs + patienceMs(attempt, facts);
+    const votesMs = facts.wonEpoch === epoch ? 0 : attempt.askedMs + patienceMs(attempt, epoch, facts);
     const againMs = Math.max(permittedMs, votesMs);
     if (nowMs < againMs) return { kind: 'wait', untilMs: againMs, why: 'votes' };
     // The votes that are missing in this epoch may have gone to a rival.
@@ -129,9 +133,14 @@ export class FastCandidacy implements Candidacy {
 }
 
 /** How long the last request waits for votes. */
-function patienceMs({ requests, randomMs }: Attempt, facts: CandidateFacts): number {
+function patienceMs({ requests, randomMs }: Attempt, epoch: Epoch, facts: CandidateFacts): number {
+  const boundMs = 2 * facts.nodeTimeoutMs + 1;
   const doubledMs = turnMs(facts) * 2 ** (requests - 1);
-  return Math.min(doubledMs, 2 * facts.nodeTimeoutMs + 1) + placeDelayMs(facts) + randomMs;
+  const longestMs = Math.min(doubledMs, boundMs);
+  const hasRival = facts.currentEpoch !== epoch || facts.rivalEpoch === epoch;
+  const spreadMs =
+    hasRival && doubledMs >= boundMs ? Math.floor((boundMs * randomMs) / SHORTEST_TURN_MS) : randomMs;
+  return (facts.betterRivalEpoch >= epoch ? 2 * boundMs : longestMs) + placeDelayMs(facts) + spreadMs;
 }
 
 /** How long the replicas with more data, and those that have not told how much they have, go first. */

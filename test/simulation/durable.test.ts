@@ -225,6 +225,13 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'the first snapshot of a new member had no term, so its writes did not count',
     ],
     ['sentinel', '131520035', 'random,relocations', 'the sentinels knew only a master of an earlier term'],
+    ['cluster', '135700368', 'random,relocations', 'two replicas kept one voter each for ever'],
+    [
+      'cluster',
+      '135700086',
+      'random,relocations',
+      'the simulator took a server for spare that the record lacked',
+    ],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

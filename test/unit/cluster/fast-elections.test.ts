@@ -74,4 +74,23 @@ describe('a fast election', () => {
     cluster.until(() => cluster.claimants(0).includes('r1-1'), 20_000);
     expect(cluster.eventsOf('elected')[0].atMs - cluster.eventsOf('confirmed')[0].atMs).toBeLessThan(1000);
   });
+
+  it.each([
+    ['hear each other late', 200, 6 * TIMEOUT_MS],
+    ['do not hear each other', null, 30 * TIMEOUT_MS],
+  ])('ends although two replicas that %s have one voter each', (_name, delayMs, limitMs) => {
+    for (let seed = 1; seed <= 4; seed++) {
+      const cluster = ClusterWorld.of(3, 2, FAST, { ...CONDITIONS, seed });
+      const { network } = cluster.virtualWorld;
+      cluster.kill('m1');
+      cluster.advance(TIMEOUT_MS - 100);
+      network.setLatency(['r1-1'], ['m3'], { minMs: 30, maxMs: 30 });
+      network.setLatency(['r1-2'], ['m2'], { minMs: 30, maxMs: 30 });
+      if (delayMs === null) network.partition(['r1-1'], ['r1-2']);
+      else network.setLatency(['r1-1'], ['r1-2'], { minMs: delayMs, maxMs: delayMs });
+      cluster.until(() => cluster.eventsOf('vote-cast').length === 2);
+      expect(new Set(cluster.eventsOf('vote-cast').map(({ event }) => event.candidate)).size).toBe(2);
+      cluster.until(() => cluster.claimants(0).length === 1, limitMs);
+    }
+  });
 });

@@ -298,6 +298,7 @@ describe('a candidacy', () => {
     queue: 0,
     currentEpoch: toEpoch(7),
     rivalEpoch: toEpoch(7),
+    betterRivalEpoch: toEpoch(7),
     wonEpoch: toEpoch(7),
   };
   const voter = (name: string): ReturnType<typeof toNodeId> => toNodeId(name);

@@ -14,6 +14,7 @@ const FACTS: CandidateFacts = {
   queue: 0,
   currentEpoch: toEpoch(8),
   rivalEpoch: toEpoch(7),
+  betterRivalEpoch: toEpoch(7),
   wonEpoch: toEpoch(7),
 };
 
@@ -82,6 +83,19 @@ describe('a fast candidacy', () => {
     expect(candidacy.step(101, later)).toMatchObject({ kind: 'wait', why: 'votes' });
     candidacy.voted(toNodeId('a'), toEpoch(10));
     expect(candidacy.step(102, later)).toEqual({ kind: 'won', epoch: 10n, votes: 2 });
+  });
+
+  it('pauses until its voters are free when a better placed replica of its shard has asked, too', () => {
+    const rivalled = { ...FACTS, currentEpoch: toEpoch(9), betterRivalEpoch: toEpoch(9) };
+    expect(asking().step(100, rivalled)).toEqual({ kind: 'wait', untilMs: 4002, why: 'votes' });
+  });
+
+  it('spreads its longest pause only while another candidate asks', () => {
+    const candidacy = new FastCandidacy((bound) => bound / 2);
+    candidacy.step(0, FACTS);
+    for (let count = 0; count < 6; count++) candidacy.asked(toEpoch(8), 0);
+    expect(candidacy.step(1, FACTS)).toMatchObject({ untilMs: 2026 });
+    expect(candidacy.step(1, { ...FACTS, currentEpoch: toEpoch(9) })).toMatchObject({ untilMs: 3001 });
   });
 
   it('comes to pause for longer than Redis masters refuse to vote for the same shard again', () => {
