@@ -232,6 +232,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,relocations',
       'the simulator took a server for spare that the record lacked',
     ],
+    [
+      'sentinel',
+      '136500177',
+      'random,relocations',
+      'the operator forced no promotion after a switch-off without a master',
+    ],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

@@ -46,13 +46,17 @@ export class LossAcceptance {
     return name;
   }
 
-  /** All servers are plain replicas, and the sentinels promote none, because they have last seen the master in durable mode. */
-  isStuckWithoutMode({ dataServers, mode }: Scene): boolean {
+  /**
+   * No server has the mode, and the sentinels promote none, because they have last seen their master in durable mode.
+   * @param master the server that they name, which is a replica or is gone
+   */
+  isStuckWithoutMode({ dataServers, mode }: Scene, master: string): boolean {
     if (this.durability === undefined || mode.hasAlwaysPromised) return false;
-    const arePlainReplicas = dataServers.every(
-      ({ service: { replication } }) => !replication.group.isEnabled && replication.role !== null,
+    const isGone = !dataServers.some(({ member }) => member.name === master);
+    const isStuck = dataServers.every(
+      ({ service: { replication } }) => !replication.group.isEnabled && (isGone || replication.role !== null),
     );
-    return arePlainReplicas && ++this.repairs > PATIENCE;
+    return isStuck && ++this.repairs > PATIENCE;
   }
 }
 

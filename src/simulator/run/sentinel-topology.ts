@@ -164,7 +164,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
   /** Sentinels repair the topology themselves, unless too many data are lost. */
   repair(scene: Scene): void {
     const master = this.master();
-    if (master !== null && this.lossAcceptance.isStuckWithoutMode(scene)) {
+    if (master !== null && this.lossAcceptance.isStuckWithoutMode(scene, master)) {
       scene.emit('repaired', 'promotion after a change of the mode', master);
       if (this.world.members.some(({ name }) => name === master))
         this.world.send(master, ['REPLICAOF', 'NO', 'ONE'], () => undefined);
