@@ -18,7 +18,7 @@ test.each(['ad', 'de', 'bc'])('three of five serve without %s while the group gr
 test.each([
   ['three members', THREE],
   ['two members and a witness', { members: ['a', 'b'], witnesses: ['c'] }],
-])('the last member of a group that grows to %s is ready only when writes have two copies', (_, options) => {
+])('the last member of a group that grows to %s is ready only when it may fail', (_, options) => {
   const world = formed({ members: ['a'] });
   for (const host of 'bc') world.start(host, options);
   untilReady(world, ['b', 'c']);
@@ -28,4 +28,8 @@ test.each([
   untilReady(world, ['a']);
   const servers = options.members.map((host) => world.machine(host).member?.report.server);
   for (const server of servers) expect(server).toMatchObject({ acknowledgements: 1, counts: true });
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  world.kill('a');
+  world.advance(5000);
+  expect(call(world, 'b', 'INCR', 'n')).toBe(2);
 });
