@@ -238,6 +238,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,relocations',
       'the operator forced no promotion after a switch-off without a master',
     ],
+    [
+      'sentinel',
+      '136500204',
+      'random,relocations',
+      'the sentinels knew only a deposed master of an earlier term',
+    ],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

@@ -11,7 +11,7 @@ import { withOlderFacts } from './older-releases/answers.js';
 import { membersNeeded } from './quorum.js';
 import type { ServerFacts, Step } from './steps.js';
 import type { SuccessionRefusal } from './succession.js';
-import { compareTerms, NO_TERM, type MemberId } from './term.js';
+import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
 
 /** A master with `durable-election-timeout` sends something at least this often. */
 export const HEARTBEAT_MS = 300;
@@ -130,11 +130,15 @@ export function haveLostMaster(record: GroupRecord, answers: readonly GroupAnswe
  * @param isMasterGone also if this replica is the recorded master itself
  */
 function isPassedOver(own: GroupAnswer, peers: readonly GroupAnswer[], isMasterGone: boolean): boolean {
-  const isOutdated = ({ promised }: GroupAnswer): boolean =>
-    compareTerms(promised, own.record?.term ?? NO_TERM) < 0;
-  // A master of an earlier term can never serve again. Its directors may know of no other server.
-  if (peers.some(({ isMaster }) => isMaster))
-    return peers.every((peer) => isOutdated(peer) || !(peer.isMaster || peer.isFollowing));
+  const isEarlier = (term: Term): boolean => compareTerms(term, own.record?.term ?? NO_TERM) < 0;
+  const isServed = peers.some((peer) => !isEarlier(peer.promised) && (peer.isMaster || peer.isFollowing));
+  // A master of an earlier term can never serve again, whether it has noticed that or not. Its directors may know of no other server.
+  if (peers.some(({ isMaster }) => isMaster)) return !isServed;
+  if (
+    !isServed &&
+    peers.some(({ isIncumbent, record }) => isIncumbent === true && record !== null && isEarlier(record.term))
+  )
+    return true;
   // Sentinels never choose the server that they take for the master, even if it has become a replica.
   if (peers.some((peer) => peer.wasBehind === true && compareHistories(peer.history, own.history) < 0))
     return true;
