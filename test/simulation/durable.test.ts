@@ -244,6 +244,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,relocations',
       'the sentinels knew only a deposed master of an earlier term',
     ],
+    [
+      'sentinel',
+      '137500026',
+      'random,relocations',
+      'a new master waited again for a surplus member that was away',
+    ],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

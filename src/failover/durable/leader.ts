@@ -345,9 +345,11 @@ export class Leader {
     const absent = allMembers(this.#record).filter(({ id }) => id !== this.member.id && !presentIds.has(id));
     // A replica whose link is still open has been absent since its silence began.
     const isSilent = (id: MemberId): boolean => idsOf(facts.replicas).has(id) && !idsOf(responsive).has(id);
-    const sinceMs = absent.map(
-      ({ id }) => this.#absentSinceMs.get(id) ?? nowMs - (isSilent(id) ? SILENCE_MS : 0),
-    );
+    // An earlier master has waited for a member that the record has as away.
+    const wasAway = (id: MemberId): boolean => this.#record.away.includes(id) && !this.expected.includes(id);
+    const alreadyMs = (id: MemberId): number =>
+      isSilent(id) ? SILENCE_MS : wasAway(id) ? SHORT_ABSENCE_MS : 0;
+    const sinceMs = absent.map(({ id }) => this.#absentSinceMs.get(id) ?? nowMs - alreadyMs(id));
     this.#absentSinceMs.clear();
     absent.forEach(({ id }, index) => this.#absentSinceMs.set(id, sinceMs[index]));
     this.#seen = [...presentIds, ...this.#seen.filter((id) => this.#absentSinceMs.has(id))];
