@@ -250,6 +250,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,relocations',
       'a new master waited again for a surplus member that was away',
     ],
+    [
+      'sentinel',
+      '138500094',
+      'random,relocations',
+      'beyond the promise a checker demanded the snapshot of a server that was in no group',
+    ],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

@@ -82,10 +82,15 @@ function missingAt(scene: Scene, { server, cluster }: DataService): Write[] {
   );
 }
 
-/** Another shard may have the key in an old snapshot, from before its slot has moved. No election can bring that back. */
+/**
+ * Another shard may have the key in an old snapshot, from before its slot has moved. So may a new server that has ended before it
+ * saved a record of the group. No election can bring that back.
+ */
 function isInGroupOf({ name }: SimulatedMember, scene: Scene, { key }: Write): boolean {
   return scene.dataServers.some(
     ({ member, service }) =>
-      groupOf(member.name) === groupOf(name) && service.server.keyspace.databases[0].exists(key),
+      groupOf(member.name) === groupOf(name) &&
+      service.replication.group.record !== null &&
+      service.server.keyspace.databases[0].exists(key),
   );
 }
