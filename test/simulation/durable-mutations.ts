@@ -138,7 +138,7 @@ export const durableMutations: readonly Mutation[] = [
     // Durable mode is switched on in the middle of a failover, with five servers and one acknowledgement.
     plan: () => withOperator(drawDurablePlan('sentinel', '7110001', 'promised')),
     seeds: 1,
-    rules: RULES,
+    rules: ['chosen-group'],
   },
   {
     name: 'a member of a durable group answers a candidate and goes on acknowledging',

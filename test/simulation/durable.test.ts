@@ -256,6 +256,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,relocations',
       'beyond the promise a checker demanded the snapshot of a server that was in no group',
     ],
+    [
+      'sentinel',
+      '136300228',
+      'random,proxy',
+      'a checker demanded the writes of both masters of a plain failover',
+    ],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',
@@ -301,6 +307,14 @@ it('after a power failure of all members a candidate asks a further replica that
   const plan = withOperator(drawDurablePlan('sentinel', '143', 'promised'));
   expect(run({ ...plan, seed: 'mutation-42' }).violations).toEqual([]);
 });
+
+it.each(['17', '101'])(
+  'two groups of a switch-on become one, though the sentinels know only one (%s)',
+  (seed) => {
+    const plan = withOperator(drawDurablePlan('sentinel', '22002929', 'promised'));
+    expect(run({ ...plan, seed: `mutation-${seed}` }).violations).toEqual([]);
+  },
+);
 
 it.each(['1', '2'])('the proxy of a cluster breaks no rule while slots move (seed %s)', (seed) =>
   expectNothingBroken(

@@ -4,6 +4,7 @@ import { checkAcknowledgedWrites } from './acknowledged-writes.js';
 import { checkAgreementQuorum } from './agreement-quorum.js';
 import { checkBestPlaced } from './best-placed.js';
 import { checkBestReplica } from './best-replica.js';
+import { checkChosenGroup } from './chosen-group.js';
 import { checkCleanShutdown } from './clean-shutdown.js';
 import { checkConfigEpochs } from './config-epochs.js';
 import { checkDurableVotes } from './durable-votes.js';
@@ -81,6 +82,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkLogPosition(scene);
   checkAcknowledgedWrites(scene, onLost);
   checkDurableWrites(scene);
+  checkChosenGroup(scene);
   checkLinearizable(scene);
   checkEachCommandOnce(scene);
   checkAvailability(scene);

@@ -2,11 +2,13 @@
 import { groupOf, isInFirstGroup } from '../plan/server-names.js';
 import { acknowledgementsAt, replicationField, serversIn } from '../run/groups.js';
 import type { Scene } from '../run/scene.js';
+import type { SimulatedMember } from '../world/simulated-member.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';
 
 /**
  * Sentinels correct only the replicas that a master has told them of. The others follow an address that no server has any
- * more, or are newcomers to a durable group behind a replica, or have come back as masters after the sentinels forgot them.
+ * more, or are newcomers to a durable group behind a replica, or have come back as masters after the sentinels forgot them,
+ * or lead the second group of a switch-on.
  */
 export function redirectStrayReplicas(scene: Scene, masterName: string | null): void {
   const { world, plan, dataServers } = scene;
@@ -17,13 +19,22 @@ export function redirectStrayReplicas(scene: Scene, masterName: string | null): 
     if (member === master || (host !== undefined && world.nameOf(host) === master.name)) continue;
     const isStray =
       host === undefined
-        ? plan.hasGuards === true && isInFirstGroup(member.name) && isForgotten(world, member.name)
+        ? (plan.hasGuards === true || (!scene.mode.hasAlwaysPromised && leadsSecondGroup(member, master))) &&
+          isInFirstGroup(member.name) &&
+          isForgotten(world, member.name)
         : !world.members.some(({ name }) => name === world.nameOf(host)) ||
           replicationField(member, 'durable_is_member') === '0';
     if (!isStray) continue;
     scene.emit('repaired', 'REPLICAOF at a stray replica', member.name);
     world.send(member.name, ['REPLICAOF', world.hostOf(master.name), master.port], () => undefined);
   }
+}
+
+function leadsSecondGroup(member: SimulatedMember, master: SimulatedMember): boolean {
+  const areLeading = [member, master].every((each) => replicationField(each, 'durable_state') === 'leading');
+  return (
+    areLeading && replicationField(member, 'durable_group') !== replicationField(master, 'durable_group')
+  );
 }
 
 function isForgotten(world: Scene['world'], name: string): boolean {

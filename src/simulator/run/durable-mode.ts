@@ -2,6 +2,9 @@
  * Follows `min-replicas-to-acknowledge` in the first group of a run, and so which writes the group has promised to keep.
  *
  * The mode is on from the moment when all servers have the setting and are members, until one of them loses the setting.
+ * A plain failover leaves two masters for a while, and each begins a group if the setting comes then. The mode is on when one of
+ * them has been sent to the other.
+ *
  * While it is off, a failover may lose writes as in Redis. Without a failover nothing may be lost then either.
  */
 import { FIRST_GROUP, isInFirstGroup } from '../plan/server-names.js';
@@ -20,6 +23,8 @@ export class DurableMode {
   isPromiseSuspended = false;
   /** Writes that may have been lost while the promise was suspended. */
   readonly unpromised = new Set<Write>();
+  /** All servers have been members since the setting came, perhaps of two groups. */
+  haveAllJoined = false;
   /** The process that has led last with the mode on. Before that, the first one that was seen as master. */
   private master: string | null = null;
   private lookedAtMs = 0;
@@ -68,12 +73,15 @@ export class DurableMode {
     if (scene.nowMs - this.lookedAtMs < LOOK_MS) return;
     this.lookedAtMs = scene.nowMs;
     const servers = serversIn(scene, FIRST_GROUP);
-    if (servers.every((each) => acknowledgementsAt(each) > 0 && isRecovered(scene, each))) this.switchOn();
+    this.haveAllJoined =
+      servers.every((each) => acknowledgementsAt(each) > 0) &&
+      (this.haveAllJoined || servers.every((each) => isRecovered(scene, each)));
+    if (this.haveAllJoined && isGroupChosen(scene, servers)) this.switchOn();
   }
 
   private switchOff(): void {
     const { scene } = this;
-    this.isOn = false;
+    this.isOn = this.haveAllJoined = false;
     scene.emit('mode-switched', false);
     // A server that has lost its data may be the next master, because a plain promotion asks no member.
     if (scene.isBuilt && scene.losses?.isAnyLost === true) this.isPromiseSuspended = true;
@@ -93,4 +101,16 @@ export class DurableMode {
       if (!isKept) this.unpromised.add(write);
     }
   }
+}
+
+/** Whether all servers are in one group, or a server of a second group was sent to the only master that is left. */
+function isGroupChosen({ world }: Scene, servers: readonly SimulatedMember[]): boolean {
+  const groupAt = ({ dataService }: SimulatedMember): string | undefined =>
+    dataService?.replication.group.record?.group;
+  if (new Set(servers.map(groupAt)).size === 1) return true;
+  const masters = servers.filter(({ dataService }) => dataService?.replication.role === null);
+  const isSent = (server: SimulatedMember): boolean =>
+    groupAt(server) !== groupAt(masters[0]) &&
+    world.nameOf(server.dataService?.replication.role?.link.host ?? '') === masters[0].name;
+  return masters.length === 1 && servers.some(isSent);
 }
