@@ -262,6 +262,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,proxy',
       'a checker demanded the writes of both masters of a plain failover',
     ],
+    ['sentinel', '140300145', 'random,proxy', 'sentinels missed a switch-off while they subscribed again'],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

@@ -165,6 +165,11 @@ export class InstanceLink {
     return this.isUp && (!this.#parts.subscribes || this.#subscribed);
   }
 
+  /** When the present subscription was opened; -Infinity while it is not confirmed. */
+  get subscribedSinceMs(): number {
+    return this.#subscribed ? this.#subscription.sinceMs : -Infinity;
+  }
+
   get pendingCount(): number {
     return this.#command.link?.pendingCount ?? 0;
   }

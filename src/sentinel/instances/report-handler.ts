@@ -66,6 +66,8 @@ export class ReportHandler {
     if (!server.link.isUp || server.infoAsked > 0 || server.link.isOverloaded) return null;
     if (server.infoRefusedMs !== null) return server.infoRefusedMs + URGENT_INFO_MS;
     if (server.infoAtMs === null) return -Infinity;
+    // A durable server tells of its changes only to the subscribers of that moment.
+    if (server.durable !== null && server.infoAskedMs < server.link.subscribedSinceMs) return -Infinity;
     const dueMs = Math.min(server.infoAtMs + this.#periodMs(server), server.infoWantedMs);
     if (!(server instanceof Replica)) return dueMs;
     return Math.min(dueMs, this.#correctionDueMs(server) ?? Infinity, this.#testimonyDueMs(server));

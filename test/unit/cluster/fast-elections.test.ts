@@ -89,7 +89,10 @@ describe('a fast election', () => {
       if (delayMs === null) network.partition(['r1-1'], ['r1-2']);
       else network.setLatency(['r1-1'], ['r1-2'], { minMs: delayMs, maxMs: delayMs });
       cluster.until(() => cluster.eventsOf('vote-cast').length === 2);
-      expect(new Set(cluster.eventsOf('vote-cast').map(({ event }) => event.candidate)).size).toBe(2);
+      const [first, second] = cluster
+        .eventsOf('vote-cast')
+        .map(({ event }) => 'candidate' in event && event.candidate);
+      expect(first).not.toBe(second);
       cluster.until(() => cluster.claimants(0).length === 1, limitMs);
     }
   });
