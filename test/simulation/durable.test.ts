@@ -263,6 +263,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'a checker demanded the writes of both masters of a plain failover',
     ],
     ['sentinel', '140300145', 'random,proxy', 'sentinels missed a switch-off while they subscribed again'],
+    [
+      'cluster',
+      '141200159',
+      'random',
+      'a checker expected a snapshot for save points that came during the last step of a shutdown',
+    ],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

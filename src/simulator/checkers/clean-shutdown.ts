@@ -13,6 +13,9 @@ import { digestOfLasting } from './dataset-digest.js';
 interface Order extends ShutdownOptions {
   /** Whether the server has been a replica without a link since the final work began. It may have been a master at first. */
   wasSynchronising: boolean;
+  /** The settings when the final work began. One that comes during that work is too late. */
+  readonly hadSavePoints: boolean;
+  readonly hadLog: boolean;
 }
 
 interface Expectation {
@@ -26,10 +29,13 @@ export function checkCleanShutdown(scene: Scene): void {
   const orders = new Map<string, Order>();
   const expected = new Map<string, Expectation>();
   scene.on('composed', ({ name, dataService }) => {
+    if (dataService === null) return;
     const report = (options: ShutdownOptions): void => {
-      orders.set(name, { ...options, wasSynchronising: dataService?.replication.role?.link.isUp === false });
+      const { save, appendonly } = dataService.server.config.values;
+      const wasSynchronising = dataService.replication.role?.link.isUp === false;
+      orders.set(name, { ...options, wasSynchronising, hadSavePoints: save.length > 0, hadLog: appendonly });
     };
-    dataService?.server.shutdown.addParticipant({ report });
+    dataService.server.shutdown.addParticipant({ report });
   });
   scene.on('turn', ({ name }, { replication }) => {
     const order = orders.get(name);
@@ -59,13 +65,13 @@ export function checkCleanShutdown(scene: Scene): void {
 
 function keepsDataset(
   { server, persistence }: DataService,
-  { force, save, wasSynchronising }: Order,
+  { force, save, wasSynchronising, hadSavePoints, hadLog }: Order,
 ): boolean {
   const { config, persistenceStatus } = server;
-  if (force || persistenceStatus.loading !== null) return false;
+  if (force || persistenceStatus.loading !== null || config.values.appendonly !== hadLog) return false;
   // A snapshot that arrives during the last fsync comes too late. The former log stays, as if the server had exited at once.
   if (wasSynchronising && config.values.appendonly && !persistence.aof.isComplete) return false;
   // As in Redis, a log that cannot be written does not stop a shutdown.
   if (config.values.appendonly) return persistenceStatus.aofLastWriteOk;
-  return save === 'save' || (save === 'default' && config.values.save.length > 0);
+  return save === 'save' || (save === 'default' && hadSavePoints);
 }
