@@ -118,12 +118,9 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'a member of a second group takes over although it was sent to the first one',
     apply: () => patchGetter(Follower, 'isSentToWorkingGroup', () => false),
-    plan: () => ({
-      ...withOperator(drawDurablePlan('sentinel', '22002929', 'promised')),
-      seed: 'mutation-22',
-    }),
+    plan: () => withOperator(drawDurablePlan('sentinel', '22002929', 'promised')),
     seeds: 1,
-    rules: RULES,
+    rules: ['liveness'],
   },
   {
     name: 'a member loses its vote when durable mode is switched off and on there',

@@ -67,7 +67,7 @@ export const serveMutations: readonly Mutation[] = [
         patch(Lookout, 'noteRefusal', () => () => undefined),
         patch(CatchUp, 'noteDefeat', () => () => undefined),
       ),
-    plan: () => withServedOperator(drawServedPlan('107400234')),
+    plan: () => ({ ...withServedOperator(drawServedPlan('107400234')), seed: 'mutation-1' }),
     seeds: 1,
     rules: ['majority-serves'],
   },
