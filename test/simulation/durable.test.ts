@@ -269,6 +269,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random',
       'a checker expected a snapshot for save points that came during the last step of a shutdown',
     ],
+    [
+      'cluster',
+      '142200679',
+      'random',
+      'the simulator awaited an election after the former members of a change had left durable mode',
+    ],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

@@ -2,6 +2,8 @@
  * The last resort of an operator: more servers have lost their data than their group survives, so it never finds a master by
  * itself. The operator waits, then chooses the server with the most data and accepts that the rest is lost.
  */
+import { answersFor } from '../../failover/durable/answer.js';
+import type { GroupMember } from '../../failover/durable/group-record.js';
 import { answersNeeded, hasFormed } from '../../failover/durable/quorum.js';
 import { compareHistories } from '../../failover/durable/history.js';
 import { compareTerms, NO_TERM } from '../../failover/durable/term.js';
@@ -65,7 +67,12 @@ function hasVoters({ service }: RunningServer, running: readonly RunningServer[]
   const { isMember, record } = service.replication.group;
   if (!isMember || record === null || !hasFormed(record)) return false;
   const fellows = running.filter((each) => each.service.replication.group.record?.group === record.group);
-  return fellows.length >= answersNeeded(record);
+  if (fellows.length < answersNeeded(record)) return false;
+  // During a change the former members must vote too.
+  const { former } = record;
+  const runs = ({ id }: GroupMember): boolean =>
+    fellows.some((each) => answersFor(each.service.replication.group.answer, id));
+  return former === null || former.members.filter(runs).length >= answersNeeded(former);
 }
 
 /** Servers that do not know how much of the stream they have restored are compared by the last record that they knew. */
