@@ -275,6 +275,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random',
       'the simulator awaited an election after the former members of a change had left durable mode',
     ],
+    [
+      'sentinel',
+      '143300118',
+      'random,proxy',
+      'the successor of a hand-over lost its disk, and the third server restarted',
+    ],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

@@ -142,7 +142,10 @@ function isPassedOver(own: GroupAnswer, peers: readonly GroupAnswer[], isMasterG
   // Sentinels never choose the server that they take for the master, even if it has become a replica.
   if (peers.some((peer) => peer.wasBehind === true && compareHistories(peer.history, own.history) < 0))
     return true;
-  return isMasterGone && (own.isRestored === true || peers.every(({ isRestored }) => isRestored === true));
+  // Nor do they choose a server that has just restarted, or one that has come in the place of a lost master.
+  const isBack = ({ isRestored }: GroupAnswer): boolean => isRestored === true;
+  const hasNoRival = peers.some(isBack) && peers.every((peer) => isBack(peer) || peer.record === null);
+  return isMasterGone && (isBack(own) || hasNoRival);
 }
 
 function mayLead({ record, isWitness, priority, cannotSave }: GroupAnswer): boolean {
