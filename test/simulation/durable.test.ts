@@ -281,6 +281,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,proxy',
       'the successor of a hand-over lost its disk, and the third server restarted',
     ],
+    ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

@@ -72,6 +72,8 @@ export class Leader {
   #committed: GroupRecord | null = null;
   /** A raised setting that too few replicas are there to record. It holds all the same, because the operator wants no write with fewer copies. */
   #unrecordedAcknowledgements = 0;
+  /** The end of the stream when that setting came; null without one. */
+  #raisedAtOffset: number | null = null;
   #gatheringSinceMs = Infinity;
   #unableSinceMs = Infinity;
   readonly #absentSinceMs = new Map<MemberId, number>();
@@ -192,6 +194,7 @@ export class Leader {
     this.awaitsAcknowledgement =
       !this.#isCommitted ||
       this.member.proposal !== null ||
+      this.#raisedAtOffset !== null ||
       this.#replicas.hasUncounted ||
       hasNewcomer ||
       hasReturned ||
@@ -246,9 +249,25 @@ export class Leader {
     if (!member.saves.hasSaved(this.#revision)) return;
     if (member.proposal !== null) return this.#appendProposal(step, member.proposal);
     const next = this.#nextRecord(step, present);
-    if (next === null || !this.#mayPropose(next, present)) return this.#holdBack(next);
+    const confirmed = this.#confirmedFor(step, next, present);
+    if (next === null || !this.#mayPropose(next, confirmed)) return this.#holdBack(next);
     this.#revision = member.propose(next, step.facts.offset);
     this.#setRequirements();
+  }
+
+  /** A replica that has just died is still present. So a higher setting relies only on those that have responded after it. */
+  #confirmedFor(
+    step: Step,
+    next: GroupRecord | null,
+    present: readonly ReplicaLink[],
+  ): readonly ReplicaLink[] {
+    if (next === null || next.acknowledgements <= this.#record.acknowledgements) {
+      this.#raisedAtOffset = null;
+      return present;
+    }
+    if (this.#raisedAtOffset === null) this.#append(step);
+    const offset = (this.#raisedAtOffset ??= step.facts.offset);
+    return present.filter(({ ackOffset }) => ackOffset > offset);
   }
 
   #appendProposal(step: Step, proposal: GroupRecord): void {
