@@ -13,9 +13,9 @@ import type { Machine, MemberSettings, PartKind } from '../settings.js';
 import { DamagedFiles, type Damage } from './damaged-files.js';
 import { DiskCheck } from './disk-check.js';
 
-/** A read may fail only once, and an operator may repair a file. So the server tries again after these times. */
+/** A read may fail only once, and an operator may repair a file. So the server tries again, after times that double. */
 const FIRST_RETRY_MS = 1000;
-const RETRY_MS = 30_000;
+const LONGEST_RETRY_MS = 30_000;
 /** Writes wait this long at most for a successor that lacks some. */
 const HAND_OVER_MS = 1000;
 const HAND_OVER_INTERVAL_MS = 3000;
@@ -32,6 +32,7 @@ export class Repair {
   private readonly files: DamagedFiles;
   private readonly check: DiskCheck;
   private damage: Damage | null = null;
+  private retryMs = FIRST_RETRY_MS;
   private retryAtMs = 0;
   private nextHandOverMs = -Infinity;
   private isLogFailing = false;
@@ -99,7 +100,8 @@ export class Repair {
     if (this.damage !== null && this.nowMs < this.retryAtMs) return false;
     const found = this.files.find();
     if (found === null) return true;
-    this.retryAtMs = this.nowMs + (this.damage === null ? FIRST_RETRY_MS : RETRY_MS);
+    this.retryMs = this.damage === null ? FIRST_RETRY_MS : Math.min(2 * this.retryMs, LONGEST_RETRY_MS);
+    this.retryAtMs = this.nowMs + this.retryMs;
     this.damage = found;
     return false;
   }

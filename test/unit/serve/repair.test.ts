@@ -149,6 +149,21 @@ describe('a member with damaged files', () => {
   });
 });
 
+test('a member whose log fails to open for a while tries it again, also without a master', () => {
+  const world = withKey();
+  for (const host of 'abc') world.kill(host);
+  const mend = world.virtualWorld
+    .host('b')
+    .disk.faults.add({ operation: 'sync', code: 'EIO', path: '.incr.aof' });
+  for (const host of 'bc') world.start(host);
+  world.advance(4000);
+  expect(world.machine('b').member?.report.hasData).toBe(false);
+  mend();
+  world.advance(6000);
+  expect(call(world, 'c', 'INCR', 'n')).toBe(11);
+  expect(filesAside(world, 'b')).toEqual([]);
+});
+
 test('a member whose whole disk gives I/O errors at its start ends, and keeps its files', () => {
   const world = withKey();
   world.kill('c');
