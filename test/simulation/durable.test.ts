@@ -282,6 +282,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'the successor of a hand-over lost its disk, and the third server restarted',
     ],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
+    [
+      'sentinel',
+      '145000454',
+      'random',
+      'sentinels forgot a replica whose stale address was that of the promoted one',
+    ],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

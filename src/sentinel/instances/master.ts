@@ -270,9 +270,15 @@ export class MonitoredMaster extends ServerInstance {
     return this.connected.some(({ host, port }) => host === address.host && port === address.port);
   }
 
+  /** The replica with this host comes first, because another one may only have a stale IP address. */
   findReplica(address: InstanceAddress): Replica | null {
-    for (const replica of this.replicas.values()) if (sameAddress(replica.address, address)) return replica;
-    return null;
+    let found: Replica | null = null;
+    for (const replica of this.replicas.values()) {
+      if (!sameAddress(replica.address, address)) continue;
+      if (replica.address.host === address.host) return replica;
+      found ??= replica;
+    }
+    return found;
   }
 
   /** Whether this server reports `address` as its master. */
