@@ -129,7 +129,7 @@ export class Candidate {
   }
 
   private isNeeded(master: KnownNode): boolean {
-    return master.health === 'failed' || this.isForced(master);
+    return this.parts.fitness.hasFailed(master) || this.isForced(master);
   }
 
   /** The masters are asked to vote although they do not hold this replica's master to have failed. */
@@ -145,7 +145,7 @@ export class Candidate {
     const { context, lineage } = this.parts;
     if (context.values['cluster-election-delay'] !== 'fast' || this.parts.manualFailover.isReady)
       return false;
-    return master.health === 'failed' && lineage.offset > 0;
+    return this.parts.fitness.hasFailed(master) && lineage.offset > 0;
   }
 
   /** Takes a step. Returns the next deadline; null: another step is due now. */

@@ -34,6 +34,8 @@ interface FailureRecord {
   readonly agreement: Agreement;
   /** The failure was agreed upon before this node's timeout, by `cluster-down-when-refused`. */
   isEarly: boolean;
+  /** The masters that have taken their mark of the failure back, while this node still does not reach the failed one. */
+  readonly deniers: Set<KnownNode>;
 }
 
 export interface FailureDetectorParts {
@@ -59,6 +61,7 @@ export class FailureDetector {
       reports: new FailureReports(() => 2 * this.timeoutMs),
       agreement: new Agreement('sticks'),
       isEarly: false,
+      deniers: new Set(),
     };
     if (node.health === 'failed') record.agreement.adopt(this.parts.context.nowMs);
     this.records.set(node, record);
@@ -69,7 +72,10 @@ export class FailureDetector {
     this.parts.suspicions.forget(node);
     this.parts.deadMasters.endInquiry(node);
     this.records.delete(node);
-    for (const { reports } of this.records.values()) reports.withdraw(node.id);
+    for (const { reports, deniers } of this.records.values()) {
+      reports.withdraw(node.id);
+      deniers.delete(node);
+    }
   }
 
   private get timeoutMs(): number {
@@ -112,7 +118,8 @@ export class FailureDetector {
   /** A master reports that a node is down. */
   failureReported(reporter: KnownNode, node: KnownNode): void {
     const { nowMs, log } = this.parts.context;
-    const { reports } = this.recordOf(node);
+    const { reports, deniers } = this.recordOf(node);
+    deniers.delete(reporter);
     if (!reports.has(reporter.id, nowMs)) {
       log.verbose(`Node ${describeNode(reporter)} reported node ${describeNode(node)} as not reachable.`);
     }
@@ -123,10 +130,18 @@ export class FailureDetector {
   /** A master reports that a node is reachable. */
   failureWithdrawn(reporter: KnownNode, node: KnownNode): void {
     const { nowMs, log } = this.parts.context;
-    const { reports } = this.recordOf(node);
+    const { reports, deniers } = this.recordOf(node);
+    // Earlier gossip may be from before the failure.
+    if (node.health === 'failed' && nowMs - node.failedAtMs > this.timeoutMs) deniers.add(reporter);
     if (!reports.has(reporter.id, nowMs)) return;
     reports.withdraw(reporter.id);
     log.verbose(`Node ${describeNode(reporter)} reported node ${describeNode(node)} is back online.`);
+  }
+
+  /** The node is marked as failed here, but a master reaches it again, and so votes for none of its replicas. */
+  isFailureDenied(node: KnownNode): boolean {
+    if (node.health !== 'failed') return false;
+    return [...this.recordOf(node).deniers].some(({ health, slots }) => health === 'alive' && slots.size > 0);
   }
 
   reportsAbout(node: KnownNode): number {
@@ -233,6 +248,7 @@ export class FailureDetector {
     const { nowMs, store } = this.parts.context;
     node.health = 'failed';
     node.failedAtMs = nowMs;
+    this.recordOf(node).deniers.clear();
     const { deadMasters, suspicions } = this.parts;
     this.recordOf(node).isEarly =
       deadMasters.isEnabled && !suspicions.of(node).isOverdue(nowMs, this.timeoutMs);

@@ -6,6 +6,7 @@ import type { CampaignCause } from '../failover/durable/steps.js';
 import type { Persistence } from '../persistence/persistence.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { MasterGuard } from '../replication/replica/master-guard.js';
+import type { FailureDetector } from './failure-detector.js';
 import type { NodeContext } from './node-context.js';
 import type { KnownNode } from './view/node.js';
 
@@ -23,6 +24,7 @@ export class MasterFitness {
     private readonly group: DurableGroup,
     private readonly guard: MasterGuard,
     private readonly persistence: Pick<Persistence, 'worksOnDisk'>,
+    private readonly detector: Pick<FailureDetector, 'isFailureDenied'>,
   ) {}
 
   /** The master of this durable shard does not answer this replica, or says that it cannot acknowledge writes. */
@@ -33,17 +35,24 @@ export class MasterFitness {
 
   /** Notes the health of this node's master. Called before the other methods. */
   observe(master: KnownNode | null): void {
-    if (master?.health !== 'suspected') this.suspicion = null;
+    if (master === null || master.health === 'alive' || this.hasFailed(master)) this.suspicion = null;
     else if (this.suspicion?.master !== master) this.suspicion = { master, sinceMs: this.context.nowMs };
   }
 
+  /** The voters hold the master to have failed. If they reach it again, the replica of a durable shard only suspects it. */
+  hasFailed(master: KnownNode): boolean {
+    return (
+      master.health === 'failed' && (this.group.record === null || !this.detector.isFailureDenied(master))
+    );
+  }
+
   isUnable(master: KnownNode): boolean {
-    return master.health !== 'failed' && (this.isUnfit(master) || this.isCutOff(master));
+    return !this.hasFailed(master) && (this.isUnfit(master) || this.isCutOff(master));
   }
 
   /** One replica alone that is cut off from a working master must not replace it. So the group checks that cause. */
   campaignCause(master: KnownNode): CampaignCause {
-    return master.health === 'failed' || this.isUnfit(master) ? 'master-failed' : 'master-lost';
+    return this.hasFailed(master) || this.isUnfit(master) ? 'master-failed' : 'master-lost';
   }
 
   private isUnfit(master: KnownNode): boolean {

@@ -142,7 +142,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const membership = new Membership({ context, bus, messenger, detector, forgottenNodes, role, random });
   const search = new NodeSearch(context, bus, suspicions);
   const voter = new Voter(context, messenger, events);
-  const fitness = new MasterFitness(context, group, replication.guard, persistence);
+  const fitness = new MasterFitness(context, group, replication.guard, persistence, detector);
   group.hasLostMaster = () => fitness.hasLostMaster;
   group.shardAddresses = () => shardAddresses(context.view);
   const candidate = new Candidate({

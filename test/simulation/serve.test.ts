@@ -68,6 +68,7 @@ test.each([
   ['104400517', 'a master that stopped waited for a dead replica, although the others had come back'],
   ['104400651', 'beside a witness a reset left one copy, because the replica waited for the name server'],
   ['107400234', 'two whole copies waited for a longer one, which reached only one of them'],
+  ['145400227', 'replicas held their master to have failed, and the voters reached it again'],
   ['145400170', 'a member whose log had failed to open once never tried it again without a master'],
   ['110401396', 'all three waited for a lost disk, because its replacement was not empty any more'],
   [

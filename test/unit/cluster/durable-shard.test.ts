@@ -60,6 +60,20 @@ describe('a master that the other masters reach', () => {
     expect(String(cluster.call('m1', 'GET', KEY))).toContain('MOVED');
   });
 
+  it('is replaced when its replicas still hold it to have failed, and do not reach it', () => {
+    const { network } = cluster.virtualWorld;
+    const healthAt = (name: string) =>
+      cluster.cluster(name).view.find(cluster.cluster('m1').view.myself.id)?.health;
+    network.partition(['m1'], ['r1-1', 'r1-2']);
+    const joinReplicas = network.partition(['r1-1'], ['r1-2']);
+    const joinMasters = network.partition(['m1'], ['m2', 'm3']);
+    cluster.until(() => healthAt('r1-1') === 'failed' && healthAt('r1-2') === 'failed');
+    joinMasters();
+    cluster.until(() => healthAt('m2') === 'alive' && healthAt('m3') === 'alive', 10_000);
+    joinReplicas();
+    expect(cluster.call(untilReplaced(10_000), 'SET', KEY, 'value')).toBe('OK');
+  });
+
   it('is replaced when only the replication fails', () => {
     cluster.call('m1', 'CONFIG', 'SET', 'requirepass', 'unknown-to-the-replicas');
     cluster.service('m1').replication.replicas.disconnectAll();
