@@ -288,6 +288,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random',
       'sentinels forgot a replica whose stale address was that of the promoted one',
     ],
+    [
+      'cluster',
+      '145200499',
+      'random',
+      'the simulator awaited writes of a group that needed a machine which was lost without the mode',
+    ],
     ['cluster', '131700005', 'random,relocations', 'a deposed master took a new epoch to keep granted slots'],
     [
       'replication',

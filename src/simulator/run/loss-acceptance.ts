@@ -3,8 +3,8 @@
  * itself. The operator waits, then chooses the server with the most data and accepts that the rest is lost.
  */
 import { answersFor } from '../../failover/durable/answer.js';
-import type { GroupMember } from '../../failover/durable/group-record.js';
-import { answersNeeded, hasFormed } from '../../failover/durable/quorum.js';
+import { membershipsOf, type GroupMember } from '../../failover/durable/group-record.js';
+import { answersNeeded, hasFormed, isFormed, membersNeeded } from '../../failover/durable/quorum.js';
 import { compareHistories } from '../../failover/durable/history.js';
 import { compareTerms, NO_TERM } from '../../failover/durable/term.js';
 import type { DataService } from '../../launch/data-server.js';
@@ -38,7 +38,8 @@ export class LossAcceptance {
       return service?.replication.group.isEnabled === true ? [{ member, service }] : [];
     });
     // A server without the mode gives up its vote. If another one fails meanwhile, too few voters can be left.
-    const lacksVoters = !scene.mode.hasAlwaysPromised && !running.some((each) => hasVoters(each, running));
+    const lacksVoters =
+      !scene.mode.hasAlwaysPromised && !running.some((each) => hasVoters(scene, each, running));
     const isExceeded = this.durability.exceedsPromise || scene.losses?.isPromiseExceeded === true;
     if (!(isExceeded || lacksVoters) || ++this.repairs <= PATIENCE) return null;
     if (areAllMembersBack(scene, members)) return null;
@@ -62,17 +63,25 @@ export class LossAcceptance {
   }
 }
 
-/** Whether the server is a member of a formed group, and enough of that group's voters run to elect a master. */
-function hasVoters({ service }: RunningServer, running: readonly RunningServer[]): boolean {
+/**
+ * Whether the server is a member of a formed group that can go on: enough of its voters run to elect a master, and enough to
+ * acknowledge, together with the servers that have taken the addresses of lost ones. During a change that holds for both sets of members.
+ */
+function hasVoters({ world }: Scene, { service }: RunningServer, running: readonly RunningServer[]): boolean {
   const { isMember, record } = service.replication.group;
   if (!isMember || record === null || !hasFormed(record)) return false;
-  const fellows = running.filter((each) => each.service.replication.group.record?.group === record.group);
-  if (fellows.length < answersNeeded(record)) return false;
-  // During a change the former members must vote too.
-  const { former } = record;
-  const runs = ({ id }: GroupMember): boolean =>
-    fellows.some((each) => answersFor(each.service.replication.group.answer, id));
-  return former === null || former.members.filter(runs).length >= answersNeeded(former);
+  const answers = running.map((each) => each.service.replication.group.answer);
+  const votes = ({ id }: GroupMember): boolean =>
+    answers.some((answer) => answer.record?.group === record.group && answersFor(answer, id));
+  const hasSuccessor = ({ host, local }: GroupMember): boolean =>
+    running.some(({ member }) => member.name === world.nameOf(local?.host ?? host));
+  return membershipsOf(record).every(
+    (membership) =>
+      membership.members.filter(votes).length >= answersNeeded(membership) &&
+      (!isFormed(membership) ||
+        membership.members.filter((each) => votes(each) || hasSuccessor(each)).length >=
+          membersNeeded(membership)),
+  );
 }
 
 /** Servers that do not know how much of the stream they have restored are compared by the last record that they knew. */
