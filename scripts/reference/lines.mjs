@@ -112,6 +112,7 @@ export const LINES = {
       'the latest term that the server has promised, and the term of its data',
     durable_history_offset: 'the offset of its data in that term',
     durable_is_member: '1: this server is a member, and has all that it has acknowledged',
+    durable_is_voter: "1: the group counts this server's vote, also while it is recovering",
     durable_is_joining: '1: a change of members that adds this server is not complete',
     durable_recovering: '1: it may lack writes that it has acknowledged',
     durable_counts: '1: it has caught up, and its acknowledgements count',

@@ -69,6 +69,7 @@ test.each([
   ['104400651', 'beside a witness a reset left one copy, because the replica waited for the name server'],
   ['107400234', 'two whole copies waited for a longer one, which reached only one of them'],
   ['145400227', 'replicas held their master to have failed, and the voters reached it again'],
+  ['147400031', 'no member named accept-loss, because a new server without a vote had restarted'],
   ['145400170', 'a member whose log had failed to open once never tried it again without a master'],
   ['110401396', 'all three waited for a lost disk, because its replacement was not empty any more'],
   [

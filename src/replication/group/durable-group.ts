@@ -199,6 +199,12 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return [record, proposal].some((each) => each !== null && each.former !== null);
   }
 
+  /** The record names this server, or an id whose file it has. Its copy may be recovering. */
+  get isVoter(): boolean {
+    const { record, id, inheritedIds } = this.machine.member.persistent;
+    return record !== null && [id, ...inheritedIds].some((each) => hasMember(record, each));
+  }
+
   /** A change of members that names this server is not complete, so its vote replaces no former member's yet. */
   get isJoining(): boolean {
     const { record, id } = this.machine.member;

@@ -20,6 +20,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('durable_history_term', record === null ? '' : formatTerm(history.term));
   info.field('durable_history_offset', history.offset);
   info.field('durable_is_member', group.isMember);
+  info.field('durable_is_voter', group.isVoter);
   info.field('durable_is_joining', group.isJoining);
   info.field('durable_recovering', group.isRecovering);
   info.field('durable_counts', group.counts);

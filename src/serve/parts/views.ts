@@ -92,8 +92,7 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     isLeading,
     counts: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
     isNewcomer:
-      count('durable_is_joining') === 1 ||
-      (count('durable_members') > 1 && count('durable_is_member') + count('durable_recovering') === 0),
+      count('durable_is_joining') === 1 || (count('durable_members') > 1 && count('durable_is_voter') === 0),
     acknowledgements,
     term: term?.number ?? 0,
     termOwner: term?.owner,
