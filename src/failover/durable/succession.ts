@@ -74,6 +74,8 @@ export interface Circumstances {
   readonly haveRivalsFailed: boolean;
 }
 
+type VoterIds = Pick<GroupAnswer, 'id' | 'inheritedIds'>;
+
 /** The answers of a group's servers to one poll. */
 interface Ballot extends Circumstances {
   readonly record: GroupRecord;
@@ -143,7 +145,8 @@ function mayLead(server: GroupAnswer, record: GroupRecord): boolean {
   return record.former === null || isVoter(server, record);
 }
 
-function isVoter(server: GroupAnswer, record: GroupRecord): boolean {
+/** The record names the server, or an id whose file it has. Its copy may be recovering. */
+export function isVoter(server: VoterIds, record: GroupRecord): boolean {
   return membershipsOf(record).some((membership) => voterOf(server, membership) !== undefined);
 }
 
@@ -214,7 +217,7 @@ function votersOf(membership: Membership, answers: readonly GroupAnswer[]): Read
 }
 
 /** An heir has a voter's file under a new id, and votes for that voter. */
-function voterOf({ id, inheritedIds }: GroupAnswer, membership: Membership): MemberId | undefined {
+function voterOf({ id, inheritedIds }: VoterIds, membership: Membership): MemberId | undefined {
   return [id, ...inheritedIds].find((each) => hasMember(membership, each));
 }
 

@@ -17,6 +17,7 @@ import type { PersistentState } from '../../failover/durable/persistent-state.js
 import type { Requirement } from '../../failover/durable/quorum.js';
 import { SILENCE_MS } from '../../failover/durable/replica-tracker.js';
 import type { CampaignCause, LoadedDataset, LogFacts, ServerFacts } from '../../failover/durable/steps.js';
+import { isVoter } from '../../failover/durable/succession.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
 import { systemErrorText } from '../../platform/system-errors.js';
@@ -199,10 +200,9 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return [record, proposal].some((each) => each !== null && each.former !== null);
   }
 
-  /** The record names this server, or an id whose file it has. Its copy may be recovering. */
   get isVoter(): boolean {
-    const { record, id, inheritedIds } = this.machine.member.persistent;
-    return record !== null && [id, ...inheritedIds].some((each) => hasMember(record, each));
+    const state = this.machine.member.persistent;
+    return state.record !== null && isVoter(state, state.record);
   }
 
   /** A change of members that names this server is not complete, so its vote replaces no former member's yet. */
