@@ -21,8 +21,8 @@ export type ServerStart =
 
 export interface StartFacts {
   readonly isFounding: boolean;
-  /** The folder has the group's data. The member's report denies that while it takes the files for damaged. */
-  readonly hasData: boolean;
+  /** The folder has the files of the group's data. They may be damaged; then the member reports that it has no data. */
+  readonly hasFiles: boolean;
   /** The role in the server's file: null for a master, and undefined if no server has run with this folder's log. */
   readonly savedMaster: MemberName | null | undefined;
   /** The server has ended by itself, while this member ran. */
@@ -40,18 +40,18 @@ export function decideServerStart(outlook: Outlook, facts: StartFacts): ServerSt
   if (isSuccessorLikely) return { kind: 'wait', note: null };
   const isDurable = group.size.acknowledgements > 0;
   // A server with data finds its master by itself.
-  if (isDurable && facts.hasData && facts.savedMaster !== undefined)
+  if (isDurable && facts.hasFiles && facts.savedMaster !== undefined)
     return { kind: 'start', master: facts.savedMaster };
   if (!outlook.hasAskedAll) return { kind: 'wait', note: null };
   return isDurable ? emptyStart(outlook, facts) : plainStart(outlook, facts);
 }
 
-function emptyStart(outlook: Outlook, { hasData, waitedMs }: StartFacts): ServerStart {
+function emptyStart(outlook: Outlook, { hasFiles, waitedMs }: StartFacts): ServerStart {
   const { own, group, list } = outlook;
   const holders = outlook.others.filter(({ hasData }) => hasData);
-  const unknownCount = dataMembers(list).length - holders.length - Number(hasData);
-  if (!hasData && waitedMs < MASTER_MS) return { kind: 'wait', note: null };
-  if (hasData || (holders.length > 0 && unknownCount <= group.size.acknowledgements))
+  const unknownCount = dataMembers(list).length - holders.length - Number(hasFiles);
+  if (!hasFiles && waitedMs < MASTER_MS) return { kind: 'wait', note: null };
+  if (hasFiles || (holders.length > 0 && unknownCount <= group.size.acknowledgements))
     return {
       kind: 'start',
       master: holders.at(0)?.name ?? dataMembers(list).find((name) => name !== own.name) ?? null,
@@ -60,12 +60,12 @@ function emptyStart(outlook: Outlook, { hasData, waitedMs }: StartFacts): Server
 }
 
 /** A server without durable mode takes writes at once, so only the sentinels' newest configuration may make it a master. */
-function plainStart(outlook: Outlook, { hasData }: StartFacts): ServerStart {
+function plainStart(outlook: Outlook, { hasFiles }: StartFacts): ServerStart {
   const { own } = outlook;
   const named = namedMaster(outlook);
   if (named === null || own.sentinel === null) return { kind: 'wait', note: null };
-  if (named !== own.name && hasData) return { kind: 'start', master: named };
-  if (!hasData) return { kind: 'wait', note: `${own.name} has no data, and waits for a master.` };
+  if (named !== own.name && hasFiles) return { kind: 'start', master: named };
+  if (!hasFiles) return { kind: 'wait', note: `${own.name} has no data, and waits for a master.` };
   const isConfirmed = outlook.hasMajority && outlook.others.every(({ sentinel }) => sentinel !== null);
   if (isConfirmed) return { kind: 'start', master: null };
   return { kind: 'wait', note: `${own.name} was the master, and waits for most members to confirm that.` };

@@ -159,7 +159,7 @@ export class GroupKeeper implements Keeper {
     const start = decideServerStart(outlook, {
       ...rest,
       isFounding: folder.state.isFounding,
-      hasData: this.hasData,
+      hasFiles: this.hasData,
       savedMaster: saved,
     });
     if (start.kind === 'wait')
