@@ -126,26 +126,27 @@ export function haveLostMaster(record: GroupRecord, answers: readonly GroupAnswe
 }
 
 /**
- * Whether a group that sentinels or people direct would stay without a master.
+ * Whether a group that sentinels or people direct would stay without a master: they have chosen a server that cannot win, or have
+ * none to choose. They may not know this server, or take it for the old master. Stock sentinels cannot learn that, so the servers must.
  * @param isMasterGone also if this replica is the recorded master itself
  */
 function isPassedOver(own: GroupAnswer, peers: readonly GroupAnswer[], isMasterGone: boolean): boolean {
   const isEarlier = (term: Term): boolean => compareTerms(term, own.record?.term ?? NO_TERM) < 0;
   const isServed = peers.some((peer) => !isEarlier(peer.promised) && (peer.isMaster || peer.isFollowing));
-  // A master of an earlier term can never serve again, whether it has noticed that or not. Its directors may know of no other server.
-  if (peers.some(({ isMaster }) => isMaster)) return !isServed;
-  if (
-    !isServed &&
-    peers.some(({ isIncumbent, record }) => isIncumbent === true && record !== null && isEarlier(record.term))
-  )
-    return true;
-  // Sentinels never choose the server that they take for the master, even if it has become a replica.
-  if (peers.some((peer) => peer.wasBehind === true && compareHistories(peer.history, own.history) < 0))
-    return true;
-  // Nor do they choose a server that has just restarted, or one that has come in the place of a lost master.
+  if (isServed && peers.some(({ isMaster }) => isMaster)) return false;
+  // A master of an earlier term can never serve again, whether it has noticed that or not.
+  const isReplaced = ({ isMaster, isIncumbent, record }: GroupAnswer): boolean =>
+    isMaster || (isIncumbent === true && record !== null && isEarlier(record.term));
+  const isChosenInVain = (peer: GroupAnswer): boolean =>
+    (!isServed && isReplaced(peer)) ||
+    (peer.wasBehind === true && compareHistories(peer.history, own.history) < 0);
+  return peers.some(isChosenInVain) || (isMasterGone && lacksChoice(own, peers));
+}
+
+/** Sentinels choose no server that has just restarted, and none that has come in the place of a lost master. */
+function lacksChoice(own: GroupAnswer, peers: readonly GroupAnswer[]): boolean {
   const isBack = ({ isRestored }: GroupAnswer): boolean => isRestored === true;
-  const hasNoRival = peers.some(isBack) && peers.every((peer) => isBack(peer) || peer.record === null);
-  return isMasterGone && (isBack(own) || hasNoRival);
+  return isBack(own) || (peers.some(isBack) && peers.every((peer) => isBack(peer) || peer.record === null));
 }
 
 function mayLead({ record, isWitness, priority, cannotSave }: GroupAnswer): boolean {
