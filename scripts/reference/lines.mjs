@@ -129,6 +129,8 @@ export const LINES = {
     durable_isolated: '1: the master reaches too few replicas',
     durable_disk_problem: '1: an fsync of the AOF hangs, or the group file cannot be written',
     durable_refusal: 'why the last promotion was refused',
+    durable_awaited_copies:
+      'the silent members that may have the only copy of a write, if that was the reason',
     empty_master: '`refused` while this replica keeps its data from an empty master, otherwise `none`',
     'master_link_problem master_link_problem_reason':
       '`snapshot-refused` or `command-failed`, and the place and error',

@@ -27,7 +27,7 @@ import type {
   ServerFacts,
   Step,
 } from './steps.js';
-import { describeSuccessionRefusal, lacksAnswers } from './succession.js';
+import { describeSuccessionRefusal, lacksAnswers, type SuccessionRefusal } from './succession.js';
 import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './term.js';
 import { Voter } from './voter.js';
 
@@ -93,8 +93,8 @@ export class GroupMachine {
   readonly follower: Follower;
   readonly voter: Voter;
   readonly lookout = new Lookout();
-  /** Why the last attempt to become master was refused; empty after a success. */
-  refusal = '';
+  /** Why the last attempt to become master was refused; null after a success. */
+  refusal: SuccessionRefusal | null = null;
   #role: Role = FOLLOWER;
   #hasStarted = false;
   #isEnabled = false;
@@ -122,6 +122,10 @@ export class GroupMachine {
     this.follower = new Follower(this.member);
     this.voter = new Voter(this.member);
     this.#catchUp = new CatchUp(this.member);
+  }
+
+  get refusalText(): string {
+    return this.refusal === null ? '' : describeSuccessionRefusal(this.refusal);
   }
 
   /** Null unless this server leads its group. */
@@ -233,6 +237,8 @@ export class GroupMachine {
       case 'dataset-discarded':
         return member.noteDatasetDiscarded();
       case 'synchronised':
+        // The server's own timer asks no more, so nothing else would end this reason.
+        if (facts.electionTimeoutMs > 0) this.refusal = null;
         return follower.noteSynchronised(step);
       case 'caught-up':
         return this.#catchUp.noteSynchronised(step);
@@ -315,7 +321,7 @@ export class GroupMachine {
         followMissedMaster(step, this.answer(step), master, this.follower.refusal);
       return;
     }
-    this.refusal = lacksAnswers(why) ? describeSuccessionRefusal(why) : '';
+    this.refusal = lacksAnswers(why) ? why : null;
     // The link to a machine without power would stay up for a minute, and hide from others that the group waits.
     if (master === null && lacksAnswers(why) && step.facts.isLinkUp) step.actions.push({ do: 'reconnect' });
     // An older master sends no heartbeats, so a silent link to it may be sound.
@@ -350,9 +356,9 @@ export class GroupMachine {
     const isBehind =
       outcome.kind === 'lost' && outcome.why.kind === 'behind' && candidacy.cause === 'ordered';
     this.#behindAtMs = isBehind ? step.nowMs : null;
-    const refusalBefore = this.refusal;
-    this.refusal = outcome.kind === 'won' ? '' : describeSuccessionRefusal(outcome.why);
-    this.#endCandidacy(step, outcome.kind === 'won' ? null : this.refusal);
+    const textBefore = this.refusalText;
+    this.refusal = outcome.kind === 'won' ? null : outcome.why;
+    this.#endCandidacy(step, this.refusal);
     if (outcome.kind === 'won') {
       // The other candidate is outbid. If this server still left it time, both would wait for each other for ever.
       this.lookout.promisedAtMs = -Infinity;
@@ -362,7 +368,7 @@ export class GroupMachine {
       if (step.facts.master === null) this.#lead(step);
       else if (candidacy.cause === 'leaderless') step.actions.push({ do: 'promote' });
     } else if (step.facts.master === null) {
-      this.#yield(step, outcome, this.refusal !== refusalBefore);
+      this.#yield(step, outcome, this.refusalText !== textBefore);
     }
   }
 
@@ -375,12 +381,13 @@ export class GroupMachine {
     }
     // A server that knows of a group may lack its writes. Any other server begins a group of its own.
     const isRefused = this.#isEnabled && (this.follower.master !== null || this.hasMetGroup);
-    if (isRefused) this.refusal = describeSuccessionRefusal({ kind: 'no-member' });
-    step.actions.push({ do: 'campaign-ended', request, refusal: isRefused ? this.refusal : null });
+    if (isRefused) this.refusal = { kind: 'no-member' };
+    step.actions.push({ do: 'campaign-ended', request, refusal: isRefused ? this.refusalText : null });
   }
 
-  #endCandidacy(step: Step, refusal: string | null = describeSuccessionRefusal({ kind: 'cancelled' })): void {
+  #endCandidacy(step: Step, why: SuccessionRefusal | null = { kind: 'cancelled' }): void {
     if (this.#candidacy === null) return;
+    const refusal = why === null ? null : describeSuccessionRefusal(why);
     this.#candidacy = null;
     this.#poller.end(step);
     for (const request of this.#requests.splice(0))
@@ -463,7 +470,7 @@ export class GroupMachine {
       const reason = `This server was replaced as master by ${formatAddress(master.address)}, and follows it.`;
       step.actions.push({ do: 'follow', master: master.address, reason });
     } else if (isNewRefusal) {
-      const text = `This server does not lead its durable group: ${this.refusal}.`;
+      const text = `This server does not lead its durable group: ${this.refusalText}.`;
       step.actions.push({ do: 'log', level: 'warning', text });
     }
   }
@@ -476,7 +483,7 @@ export class GroupMachine {
       throw new Error('durable group: a server would lead in a term that it has promised to ignore');
     this.#setRole(step, DEPOSED);
     this.#role = { kind: 'leader', leader: new Leader(member, this.#poller, step, record, voters), isForced };
-    this.refusal = '';
+    this.refusal = null;
     const text = `This server leads its durable group in term ${record.term.number}.`;
     step.actions.push({ do: 'log', level: 'notice', text }, { do: 'announce' });
   }
@@ -531,11 +538,11 @@ export class GroupMachine {
   /** This master has never acknowledged a write. It has probably replaced the master of the replica, without the data. */
   #standAside(step: Step): void {
     if (this.leader !== null) {
-      this.refusal = 'a replica has the data of a durable group, and this server has not';
+      this.refusal = { kind: 'other-group' };
       const otherwise = step.facts.isEmpty
         ? ''
         : ', or use ACCEPT-LOSS here if this server has the later data';
-      const text = `This server does not lead: ${this.refusal}. Make a replica the master${otherwise}.`;
+      const text = `This server does not lead: ${this.refusalText}. Make a replica the master${otherwise}.`;
       step.actions.push({ do: 'log', level: 'warning', text });
     }
     this.#endCandidacy(step);

@@ -28,6 +28,8 @@ export type SuccessionRefusal =
   | { readonly kind: 'outbid'; readonly by: Term; readonly isMaster: boolean }
   /** The candidate has never been a member of a group. */
   | { readonly kind: 'no-member' }
+  /** The server has begun a group without the data, and a replica has those of another group. */
+  | { readonly kind: 'other-group' }
   /** Another server has more of the data, or is better placed. */
   | { readonly kind: 'behind'; readonly best: MemberId }
   /** The voters that did not answer could go on under another master. */
@@ -251,6 +253,8 @@ export function describeSuccessionRefusal(why: SuccessionRefusal): string {
         : 'another server is asking to become master at the same time';
     case 'no-member':
       return 'this server is not a member of a durable group yet';
+    case 'other-group':
+      return 'a replica has the data of a durable group, and this server has not';
     case 'behind':
       return `another member (${why.best.slice(0, 8)}) has more of the data`;
     case 'too-few-answers':

@@ -187,7 +187,13 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** Why the last attempt to become master was refused; empty after a success. */
   get refusal(): string {
-    return this.machine.refusal;
+    return this.machine.refusalText;
+  }
+
+  /** The silent members that may have the only copy of a write, if that was the reason. */
+  get awaitedCopies(): readonly MemberAddress[] {
+    const { refusal } = this.machine;
+    return refusal?.kind === 'missing-copies' ? refusal.missing : [];
   }
 
   get record(): GroupRecord | null {

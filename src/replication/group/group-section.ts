@@ -48,6 +48,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('durable_disk_problem', group.hasDiskProblem);
   if (isMaster) info.field('durable_survives_failure', group.survivesFailure);
   info.field('durable_refusal', group.refusal);
+  info.field('durable_awaited_copies', group.awaitedCopies.map(formatAddress).join(','));
 }
 
 function replicasIn(record: GroupRecord): string[] {

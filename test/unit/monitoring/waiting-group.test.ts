@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import type { Report } from '../../../src/serve/report.js';
 import { assess } from '../../../src/monitoring/model/assess.js';
-import type { ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { readingsAt, statusAt } from '../../simulation/verdict/served-experiment.js';
-import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
+import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 const WITH_WITNESS = { members: ['a', 'b'], witnesses: ['c'] };
 
@@ -28,6 +28,19 @@ test('the servers say for whom they wait before their members do', async () => {
   const causes = await earlyCauses(afterTwoPowerFailures(), 'c');
   expect(causes).toContain('The group waits, because the last writes may be only at a.');
   expect(causes).not.toContain('replace it');
+});
+
+test('no server still names a reason when the missing member is back', () => {
+  const world = afterTwoPowerFailures();
+  const reasonsAt = (host: string): string[] => {
+    const ask = connect(world, host, 16_379);
+    ask('AUTH', PASSWORD);
+    return String(ask('INFO', 'replication')).match(/durable_(refusal|awaited_copies):.+/g) ?? [];
+  };
+  expect(reasonsAt('c')).toContain('durable_awaited_copies:a:16379');
+  world.start('a', THREE);
+  untilReady(world, THREE.members);
+  expect(THREE.members.flatMap(reasonsAt)).toEqual([]);
 });
 
 test('the advice to start the missing member empty names its price', async () => {

@@ -15,8 +15,6 @@ export const OF_OUTAGE: readonly FindingCode[] = [
 ];
 
 const LOST_MASTERS = 'Too many masters are lost';
-/** The refusal `missing-copies` of failover/durable/succession.ts, as INFO has it. */
-const AWAITED = /^an acknowledged write may be only at (.+), which does not answer$/;
 
 export function withLostCopies(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
   let drafts = [...causes];
@@ -47,13 +45,12 @@ export function withLostCopies(causes: readonly Draft[], scene: Scene, served: S
 
 /** The servers know for whom they wait some seconds before their members are sure that no election will succeed. */
 export function withAwaitedCopies(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
-  const refusals = scene.groups
+  const addresses = scene.groups
     .filter(({ verdict }) => verdict.outage !== null)
     .flatMap(serversOf)
-    .flatMap(
-      ({ answer }) => AWAITED.exec(answer?.info.get('durable_refusal') ?? '')?.[1].split(' or ') ?? [],
-    );
-  const awaited = new Set(refusals.map((address) => served.nameOf(address)));
+    .flatMap(({ answer }) => answer?.info.get('durable_awaited_copies')?.split(',') ?? [])
+    .filter((address) => address !== '');
+  const awaited = new Set(addresses.map((address) => served.nameOf(address)));
   return causes.map((cause) => {
     const names = [...new Set(cause.members.map((each) => served.nameOf(each)))].filter((name) =>
       awaited.has(name),
