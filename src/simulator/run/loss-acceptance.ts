@@ -10,6 +10,7 @@ import { compareTerms, NO_TERM } from '../../failover/durable/term.js';
 import type { DataService } from '../../launch/data-server.js';
 import type { Durability } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
+import { MASTER_NAME } from '../world/simulated-sentinels.js';
 import { isLeading } from './leadership.js';
 import type { Scene } from './scene.js';
 import { areAllMembersBack } from './self-recovery.js';
@@ -53,13 +54,16 @@ export class LossAcceptance {
    * No server has the mode, and the sentinels promote none, because they have last seen their master in durable mode.
    * @param master the server that they name, which is a replica or is gone
    */
-  isStuckWithoutMode({ dataServers, mode }: Scene, master: string): boolean {
+  isStuckWithoutMode({ world, dataServers, mode }: Scene, master: string): boolean {
     if (this.durability === undefined || mode.hasAlwaysPromised) return false;
     const isGone = !dataServers.some(({ member }) => member.name === master);
     const isStuck = dataServers.every(
       ({ service: { replication } }) => !replication.group.isEnabled && (isGone || replication.role !== null),
     );
-    return isStuck && ++this.repairs > PATIENCE;
+    const isHeldDurable = world.members.some(
+      ({ sentinelService }) => sentinelService?.sentinel.masters.get(MASTER_NAME)?.isDurable === true,
+    );
+    return isStuck && isHeldDurable && ++this.repairs > PATIENCE;
   }
 }
 
