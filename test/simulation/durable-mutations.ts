@@ -106,6 +106,20 @@ export const durableMutations: readonly Mutation[] = [
     rules: ['availability'],
   },
   {
+    name: 'no replica takes over from a deposed master that its sentinels hold on to',
+    apply: () => patchAnswer((answer) => ({ ...answer, isIncumbent: false })),
+    plan: () => withOperator(drawDurablePlan('sentinel', '136500204', 'promised'), ['random', 'relocations']),
+    seeds: 1,
+    rules: ['availability', 'liveness'],
+  },
+  {
+    name: 'no replica takes over when the others are empty or have just restarted',
+    apply: () => patchAnswer((answer) => ({ ...answer, isRestored: false })),
+    plan: () => withOperator(drawDurablePlan('sentinel', '143300118', 'promised'), ['random', 'proxy']),
+    seeds: 1,
+    rules: ['availability', 'liveness'],
+  },
+  {
     name: 'an empty server that has met the group begins another one when it is promoted',
     apply: () => patchGetter(GroupMachine, 'hasMetGroup', () => false),
     plan: () => ({

@@ -1,6 +1,7 @@
 /** Deliberate faults in the members of `vedette serve`. */
 import { NO_CHANGES } from '../../src/administration/changes.js';
 import { ReplicaInquiry } from '../../src/administration/replica-inquiry.js';
+import { FailureDetector } from '../../src/cluster/failure-detector.js';
 import { CatchUp } from '../../src/failover/durable/catch-up.js';
 import { Leader } from '../../src/failover/durable/leader.js';
 import { LogClaims } from '../../src/failover/durable/log-claim.js';
@@ -68,6 +69,13 @@ export const serveMutations: readonly Mutation[] = [
         patch(CatchUp, 'noteDefeat', () => () => undefined),
       ),
     plan: () => ({ ...withServedOperator(drawServedPlan('107400234')), seed: 'mutation-1' }),
+    seeds: 1,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'replicas hold their master to have failed, although the voters reach it again',
+    apply: () => patch(FailureDetector, 'isFailureDenied', () => () => false),
+    plan: () => withServedOperator(drawServedPlan('145400227')),
     seeds: 1,
     rules: ['majority-serves'],
   },
