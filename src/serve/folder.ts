@@ -126,6 +126,15 @@ export class Folder {
     write(true);
   }
 
+  /** Takes the state of a file that was damaged, if it is sound now. @throws the system's error */
+  readAgain(): boolean {
+    const state = parseJson(this.textOf(this.statePath) ?? '', stateShape);
+    if (state?.format !== FORMAT) return false;
+    this.state = state;
+    this.stateProblem = null;
+    return true;
+  }
+
   configPath(kind: PartKind): string {
     return join(this.settings.directory, 'member', `${kind}.conf`);
   }

@@ -38,7 +38,7 @@ import { ServerWatch } from './parts/server-watch.js';
 import { Passwords } from './passwords.js';
 import { Exchange } from './peers/exchange.js';
 import { PeerPort } from './peers/peer-port.js';
-import { Peers } from './peers/peers.js';
+import { Peers, type PeersOwner } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
 import { UNLIMITED_PROCESS } from './process-limits.js';
 import { Readiness } from './readiness.js';
@@ -68,7 +68,7 @@ export class Member {
   private readonly exchange: Exchange;
   private readonly port: PeerPort;
   private readonly serverWatch: ServerWatch;
-  private readonly admitter: Admitter;
+  private admitter: Admitter;
   private readonly repair: Repair;
   private readonly addresses: KnownAddresses;
   private readonly readiness: Readiness;
@@ -82,6 +82,8 @@ export class Member {
   private successors: readonly MemberName[] | null = null;
   /** The keyring whose passwords the parts have. */
   private appliedKeyring: Keyring | null = null;
+  /** Set if the last look has failed at a file. */
+  private folderTrouble: Trouble | null = null;
   private isLookScheduled = false;
   private hasEnded = false;
 
@@ -114,10 +116,7 @@ export class Member {
       portConnections,
       () => this.keeper?.witness ?? null,
     );
-    const owner = {
-      request: (receiver?: MemberName) => this.exchange.request(receiver),
-      onChange: () => this.lookSoon(),
-    };
+    const owner = this.peersOwner();
     this.peers = new Peers(
       { timers: platform.timers, network },
       { ...owner, take: (answer) => this.exchange.take(answer) },
@@ -141,11 +140,7 @@ export class Member {
       },
     );
     const context = { machine, settings, folder, log: this.log, onChange: owner.onChange };
-    const onSecretChange = (): void => {
-      this.peers.watch([]);
-      this.lookSoon();
-    };
-    this.admitter = new Admitter(context, { ...owner, onSecretChange });
+    this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
     this.rest = new FailoverRest(platform.clock, settings.list);
     this.forming = new Forming(
@@ -297,6 +292,19 @@ export class Member {
     else parts.stop(finish);
   }
 
+  private peersOwner(): PeersOwner {
+    return { request: (receiver) => this.exchange.request(receiver), onChange: () => this.lookSoon() };
+  }
+
+  private createAdmitter(): Admitter {
+    const { machine, settings, folder, log } = this;
+    const onSecretChange = (): void => {
+      this.peers.watch([]);
+      this.lookSoon();
+    };
+    return new Admitter({ machine, settings, folder, log }, { ...this.peersOwner(), onSecretChange });
+  }
+
   private lookSoon(): void {
     if (this.isLookScheduled) return;
     this.isLookScheduled = true;
@@ -317,15 +325,18 @@ export class Member {
       return this.readiness.set(this.isReady && this.keeper?.hasAllParts === true);
     }
     const { group } = this.folder.state;
+    this.folderTrouble = null;
     try {
-      if (group === null) this.form();
+      if (this.repair.recoversState()) this.resume();
+      else if (group === null) this.form();
       else this.keep(group);
     } catch (error) {
+      if (error instanceof ServeError) return this.stop(error);
       // The parts that run do not need the file, and the next look reads it again.
       if (!isSystemError(error)) throw error;
-      this.tell([
-        { kind: 'problem', text: `${this.settings.self} cannot use its folder: ${error.message}.` },
-      ]);
+      const text = `${this.settings.self} cannot use its folder: ${error.message}. It goes on by itself when that is repaired.`;
+      this.folderTrouble = { title: 'A member cannot use its folder', text, command: null };
+      this.tell([]);
     }
     this.addresses.follow(this.peers.contacts, this.exchange.visitors.names);
     this.exchange.announce();
@@ -347,6 +358,16 @@ export class Member {
       fellows.filter(({ name }) => shard?.members.includes(name) ?? !report.list.isCluster),
     );
     tellStalls(this.proxy, [{ ...report, stall: this.serverWatch.stall }, ...fellows]);
+  }
+
+  /** Does the checks of a start, which the damaged state has prevented. @throws ServeError */
+  private resume(): void {
+    this.log.notice(`${this.folder.statePath} is sound again.`);
+    this.admitter.close();
+    this.admitter = this.createAdmitter();
+    checkFolder(this.folder, this.settings);
+    this.peers.watch([]);
+    this.lookSoon();
   }
 
   private form(): void {
@@ -445,7 +466,7 @@ export class Member {
   }
 
   private get trouble(): Trouble | undefined {
-    return this.admitter.objection ?? this.repair.trouble ?? undefined;
+    return this.admitter.objection ?? this.repair.trouble ?? this.folderTrouble ?? undefined;
   }
 
   private tell(notes: readonly Note[]): void {

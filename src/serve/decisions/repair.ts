@@ -8,8 +8,9 @@ import { leaderOf, longestHistory } from './server-start.js';
 /**
  * Whether other members have all that the damaged files may have.
  * @param promisedTerm the last term that this member's server has promised; null if that is lost too
+ * @param keepsVote the file with the server's vote stays
  */
-export function isCopySpare(outlook: Outlook, promisedTerm: number | null): boolean {
+export function isCopySpare(outlook: Outlook, promisedTerm: number | null, keepsVote: boolean): boolean {
   const { list, group } = outlook;
   const names = otherCopies(outlook);
   const holders = names
@@ -20,8 +21,13 @@ export function isCopySpare(outlook: Outlook, promisedTerm: number | null): bool
     : leaderOf(outlook);
   if (master?.hasData === true && master.server !== null) {
     // A master that is cut off may have a successor, whose writes only this member has.
-    const isLatest = promisedTerm !== null && master.server.term >= promisedTerm;
-    if (master.server.counts || isLatest) return true;
+    const { term, counts, acknowledgements } = master.server;
+    const isLatest = counts || (promisedTerm !== null && term >= promisedTerm);
+    // The master may not have noticed yet that this member's server has ended, and may still need its vote.
+    const voters =
+      holders.length + list.witnesses.filter((name) => outlook.reportOf(name) !== undefined).length;
+    const isVoteSpare = voters > acknowledgements || (promisedTerm !== null && term > promisedTerm);
+    if (isLatest && (keepsVote || isVoteSpare)) return true;
   }
   // Each acknowledged write has two copies, so the others together have it.
   const isDurable = group.size.acknowledgements > 0 && list.witnesses.length === 0;

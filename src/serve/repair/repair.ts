@@ -19,6 +19,7 @@ const LONGEST_RETRY_MS = 30_000;
 /** Writes wait this long at most for a successor that lacks some. */
 const HAND_OVER_MS = 1000;
 const HAND_OVER_INTERVAL_MS = 3000;
+const DENIED = /Permission denied/;
 
 export interface RepairContext {
   readonly machine: Machine;
@@ -84,13 +85,31 @@ export class Repair {
       const text = `The files of ${self} use a database that its server lacks. Raise \`databases\` in its --config, and restart it. If that setting is right, the files are damaged: move its folder away while the others work, and restart it.`;
       return { title: 'A member has too few databases', text, command: null };
     }
-    const cause = `${self} has damaged files: ${this.damage.problem.replace(/\.$/, '')}.`;
+    const problem = this.damage.problem.replace(/\.$/, '');
+    if (DENIED.test(problem)) {
+      const text = `${self} cannot read its files: ${problem}. Let the user of the member read and write all files in ${directory}. The member then goes on by itself.`;
+      return {
+        title: 'A member cannot read its files',
+        text,
+        command: null,
+        isRepairable: this.hasOtherCopies,
+      };
+    }
+    const cause = `${self} has damaged files: ${problem}.`;
     const waiting =
       'It keeps them until the group works, because they may be the last copy of some writes. Start each member that is stopped.';
     const text = this.hasOtherCopies
       ? `${cause} ${waiting} If no other copy is left, ${this.lastResort(this.damage)}`
       : `${cause} They are the only copy, so ${this.lastResort(this.damage)}`;
     return { title: 'A member has damaged files', text, command: null, isRepairable: this.hasOtherCopies };
+  }
+
+  /** Reads a damaged state of the member again, and tells whether it has become sound. */
+  recoversState(): boolean {
+    const { folder } = this.context;
+    if (this.damage?.paths.includes(folder.statePath) !== true || !folder.readAgain()) return false;
+    this.damage = null;
+    return true;
   }
 
   /** Asked before each start of a part. */
@@ -120,12 +139,13 @@ export class Repair {
   /** Sets the damaged files aside if the group can spare them, and tells whether it has. */
   setAside(outlook: Outlook): boolean {
     const { damage, files } = this;
-    const { log, settings } = this.context;
+    const { log, settings, folder } = this.context;
     if (damage === null || damage.lacksDatabases === true) return false;
     const isWitness = settings.list.witnesses.includes(settings.self);
     this.hasOtherCopies = otherCopies(outlook).length > 0;
     const isSpareNode = settings.list.isCluster && !this.hasOtherCopies;
-    if (!isWitness && !isSpareNode && !isCopySpare(outlook, files.promisedTerm)) return false;
+    const keepsVote = !damage.paths.includes(folder.groupFilePath);
+    if (!isWitness && !isSpareNode && !isCopySpare(outlook, files.promisedTerm, keepsVote)) return false;
     try {
       const target = files.setAside(damage);
       log.warning(
@@ -159,12 +179,12 @@ export class Repair {
 
   private lastResort({ paths, repair = this.usualRepair }: Damage): string {
     const { settings, folder } = this.context;
+    const giveUp = this.hasOtherCopies
+      ? 'Or give these data up, and start with an empty folder. `vedette status` then tells how to go on.'
+      : 'Or empty the folder, and restore a backup.';
     if (paths.includes(folder.statePath) && !settings.list.isCluster)
-      return `remove ${folder.statePath} and empty the other members' folders. The group then forms from these data.`;
-    if (paths.length > 0) return `restore that file, or remove it.`;
-    return this.hasOtherCopies
-      ? `${repair}. Or give these data up, and start with an empty folder. \`vedette status\` then tells how to go on.`
-      : `${repair}. Or empty the folder, and restore a backup.`;
+      return `restore that file. Or remove ${folder.statePath}, empty the other members' folders, and restart all. The group then forms from these data. ${giveUp}`;
+    return paths.length > 0 ? 'restore that file, or remove it.' : `${repair}. ${giveUp}`;
   }
 
   private get usualRepair(): string {

@@ -73,6 +73,40 @@ describe('a member with damaged files', () => {
     },
   );
 
+  test.each([
+    ['a', 'the master', 1000],
+    ['b', 'a replica of a master that still leads', 0],
+  ])('%s, %s, keeps its vote while the third is away, and reads its state again', (host, _role, downMs) => {
+    const world = withKey();
+    const { disk } = world.virtualWorld.host(host);
+    const path = `${DIRECTORY}/member/member.json`;
+    const text = disk.text(path)!;
+    world.kill('c');
+    world.advance(2500);
+    world.kill(host);
+    world.advance(downMs);
+    damageFiles(world, host, /member\.json$/);
+    world.start(host);
+    world.advance(6000);
+    expect(filesAside(world, host)).toEqual([]);
+    expect(world.notesOf(host).join()).toContain('restore that file');
+    disk.put(path, text);
+    untilReady(world, ['a', 'b']);
+    expect(call(world, host, 'INCR', 'n')).toBe(11);
+  });
+
+  test('copies the data after accept-loss, if its state stays damaged and the third is lost', () => {
+    const world = withKey();
+    world.kill('c');
+    world.advance(2500);
+    restartDamaged(world, 'b', /member\.json$/);
+    world.advance(8000);
+    expect(world.order('a', 'accept-loss')).toBeNull();
+    untilReady(world, ['a', 'b']);
+    expect(filesAside(world, 'b')).toContain('member.json');
+    expect(call(world, 'b', 'INCR', 'n')).toBe(11);
+  });
+
   test('that is alone names the repair, and starts when the file is sound again', () => {
     const world = withKey({ members: ['a'] });
     const { disk } = world.virtualWorld.host('a');
