@@ -128,6 +128,7 @@ export const LINES = {
     durable_replicas_without_mode: 'replicas that are not in durable mode',
     durable_isolated: '1: the master reaches too few replicas',
     durable_disk_problem: '1: an fsync of the AOF hangs, or the group file cannot be written',
+    durable_priority: '`replica-priority` as it is set, also at a master',
     durable_refusal: 'why the last promotion was refused',
     durable_awaited_copies:
       'the silent members that may have the only copy of a write, if that was the reason',

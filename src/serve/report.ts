@@ -46,6 +46,8 @@ export interface ServerView {
   readonly counts: boolean;
   /** It has copied the data of a group that was formed without it, and is no voter yet. */
   readonly isNewcomer?: boolean;
+  /** It has `replica-priority 0`, so it never campaigns by itself. */
+  readonly mustNotLead?: boolean;
   readonly acknowledgements: number;
   /** The term and the offset order the histories of a durable group. */
   readonly term: number;
@@ -236,6 +238,7 @@ export const reportShape: Shape<Report> = v.object({
       isLeading: v.boolean(),
       counts: v.boolean(),
       isNewcomer: v.optional(v.boolean()),
+      mustNotLead: v.optional(v.boolean()),
       acknowledgements: count,
       term: count,
       termOwner: v.optional(hex),

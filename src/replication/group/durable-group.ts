@@ -96,6 +96,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.context.server.config.values['min-replicas-to-acknowledge'];
   }
 
+  get configuredPriority(): number {
+    return this.context.server.config.values['replica-priority'];
+  }
+
   get isEnabled(): boolean {
     return this.acknowledgements > 0;
   }

@@ -47,6 +47,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   if (isMaster && !group.isLeading) info.field('durable_replicas_waiting', group.waitingReplicas.join(','));
   info.field('durable_disk_problem', group.hasDiskProblem);
   if (isMaster) info.field('durable_survives_failure', group.survivesFailure);
+  info.field('durable_priority', group.configuredPriority);
   info.field('durable_refusal', group.refusal);
   info.field('durable_awaited_copies', group.awaitedCopies.map(formatAddress).join(','));
 }

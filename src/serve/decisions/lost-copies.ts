@@ -59,6 +59,8 @@ export function lostCopiesNote(
   const isCopying =
     holders.some(({ server }) => server?.isLeading === true) &&
     reports.some(({ hasData, server }) => !hasData && (server?.offset ?? 0) === 0);
+  if (holders.length > 0 && holders.every(({ server }) => server?.mustNotLead === true && !server.isLeading))
+    return withoutCandidate(holders);
   if (empty.length + newcomers.length + silent.length <= spareCount || isStarting || isCopying) return null;
   const best = bestCopy(holders)?.name ?? null;
   const loss = { empty, newcomers, silent, best, lacksMasters };
@@ -75,6 +77,15 @@ export function lostCopiesNote(
     : `The group waits, because ${best} may lack the last writes.`;
   const detail = `${reason} ${condition} go on with its data:`;
   return { ...note, detail, command };
+}
+
+function withoutCandidate(holders: readonly Report[]): Note {
+  const names = holders.map(({ name }) => name).sort();
+  return {
+    kind: 'problem',
+    text: `No member may take over, because \`replica-priority\` is 0 at ${names.join(', ')}.`,
+    detail: 'Raise it at one of them.',
+  };
 }
 
 function factsOf({ empty, newcomers, silent }: Loss): string {

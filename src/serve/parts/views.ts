@@ -93,6 +93,7 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     counts: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
     isNewcomer:
       count('durable_is_joining') === 1 || (count('durable_members') > 1 && count('durable_is_voter') === 0),
+    mustNotLead: myself === undefined && info.get('durable_priority') === '0',
     acknowledgements,
     term: term?.number ?? 0,
     termOwner: term?.owner,
