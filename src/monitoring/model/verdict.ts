@@ -13,7 +13,7 @@ import { lagOf } from './replica-facts.js';
 import { doubtsAboutSuccessor, expiredCertificates, risksOf, type Risk } from './risks.js';
 import { sentinelElection } from './sentinel-election.js';
 import type { Verdict } from './status.js';
-import { LOOPBACK, machineOf, type Candidate, type Group, type Peer } from './topology.js';
+import { LOOPBACK, machineOf, settingOf, type Candidate, type Group, type Peer } from './topology.js';
 import { doubtAboutWrites, outageOf } from './writes.js';
 
 /** A verdict, with the parts from which findings are made. */
@@ -70,7 +70,7 @@ export function judge(group: Group, mode: Mode, timeMs: number, parts: readonly 
   };
   const tellsLoss = !risks.some(({ code }) => code === 'broken-replication');
   return {
-    verdict: { ...facts, text: textOf(facts, group, tellsLoss) },
+    verdict: { ...facts, text: textOf(facts, group, tellsLoss, resultOf(election, outage !== null)) },
     votes,
     replicaObstacle,
     risks,
@@ -81,6 +81,18 @@ export function judge(group: Group, mode: Mode, timeMs: number, parts: readonly 
 function voteObstacleIn({ votes: { working, needed } }: Election, mode: Mode): string | null {
   const voters = counted(working, mode === 'sentinel' ? 'sentinel' : 'master');
   return working < needed ? `${voters} would vote, and a failover needs ${needed}` : null;
+}
+
+/** The result of an obstacle. Servers that elect by themselves need the sentinels only to announce the winner. */
+function resultOf({ winners }: Election, isDown = false): string {
+  const isSelfElected = winners.some(
+    (winner) =>
+      winner.answer?.cluster === null &&
+      winner.facts.durable !== null &&
+      Number(settingOf(winner, 'durable-election-timeout')) > 0,
+  );
+  if (!isSelfElected) return isDown ? 'No replica can take over' : 'no replica would take over';
+  return `${isDown ? 'The' : 'the'} servers would elect a master, but clients that ask the sentinels would not find it`;
 }
 
 function replicaObstacleIn({ winners, refused }: Election): string | null {
@@ -101,7 +113,7 @@ function hostLossOf(group: Group, mode: Mode, parts: readonly string[]): HostLos
   const election = ELECTIONS[mode](group, new Set(members));
   const obstacle = voteObstacleIn(election, mode) ?? replicaObstacleIn(election);
   const cause =
-    obstacle === null ? [...risksOf(election, group)].at(0)?.text : `no replica would take over: ${obstacle}`;
+    obstacle === null ? [...risksOf(election, group)].at(0)?.text : `${resultOf(election)}: ${obstacle}`;
   const winners = obstacle === null ? election.winners : [];
   const doubts = [...election.doubts, ...(obstacle === null ? doubtsAboutSuccessor(election, group) : [])];
   if (cause === undefined) return { winners, doubts, risk: null };
@@ -122,7 +134,7 @@ function hostLossOf(group: Group, mode: Mode, parts: readonly string[]): HostLos
   return { winners, doubts, risk };
 }
 
-function textOf(facts: Omit<Verdict, 'text'>, group: Group, tellsLoss: boolean): string {
+function textOf(facts: Omit<Verdict, 'text'>, group: Group, tellsLoss: boolean, result: string): string {
   const { outage, obstacle, successor, rivals, risks, unchecked, successorsWithoutHost } = facts;
   const { master, takesMs, takesAfterExitMs } = group;
   const sentences = [
@@ -130,7 +142,7 @@ function textOf(facts: Omit<Verdict, 'text'>, group: Group, tellsLoss: boolean):
   ];
   const who = rivals.length === 0 ? successor : `${successor} (or ${listed(rivals)})`;
   if (successor === null) {
-    sentences.push(`${outage === null ? 'no replica would' : 'No replica can'} take over: ${obstacle}.`);
+    sentences.push(`${result}: ${obstacle}.`);
   } else if (outage !== null && (!master.isAlive || master.isSuspected)) {
     sentences.push(`${who} is to take over.`);
   } else {

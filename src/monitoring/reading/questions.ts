@@ -30,6 +30,7 @@ const SETTINGS = [
     'min-replicas-to-write',
     'min-replicas-max-lag',
     'min-replicas-to-acknowledge',
+    'durable-election-timeout',
     'replica-refuse-empty-master',
   ],
   ...[

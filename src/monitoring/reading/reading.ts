@@ -171,6 +171,8 @@ export interface Roster {
   /** The members whose list is not the usual one, and a sentence with the list of each. */
   readonly otherLists?: {
     readonly members: readonly string[];
+    /** Those of them that the usual list does not have. */
+    readonly unlisted: readonly string[];
     readonly text: string;
     readonly usual: string;
   };

@@ -67,6 +67,9 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
         ? undefined
         : {
             members: odd.map(({ name }) => shortName(name)),
+            unlisted: odd
+              .filter(({ name }) => !usual.names.includes(name))
+              .map(({ name }) => shortName(name)),
             text: odd.map((report) => `${shortName(report.name)} has ${flagsOf(report.list)}.`).join(' '),
             usual: flagsOf(usual),
           },

@@ -112,7 +112,11 @@ function verdictOf({ colors }: Screen, { mode, served }: Status, { name, forecas
 function printCause(screen: Screen, cause: Cause, title: string, showsAll: boolean): void {
   const { severity, reason, advice, commands } = cause;
   const most = showsAll ? Infinity : MOST_STEPS;
-  const text = [`${label(screen, severity)} ${screen.colors.bold(title)}.`, reason, ...advice.slice(0, most)];
+  // Each shard may have an advice that leads to a command, and all commands follow the last one.
+  const sentences = advice
+    .slice(0, most)
+    .map((each, index, all) => (index < all.length - 1 ? each.replace(/:$/, '.') : each));
+  const text = [`${label(screen, severity)} ${screen.colors.bold(title)}.`, reason, ...sentences];
   screen.line(wrap(text.filter((part) => part !== '').join(' '), 2, 0));
   for (const command of commands.slice(0, most)) screen.line(screen.colors.dim(continued(command)));
   const more = Math.max(0, advice.length - most) + Math.max(0, commands.length - most);

@@ -48,6 +48,63 @@ test('the advice to start the missing member empty names its price', async () =>
   expect(JSON.stringify(causes)).toMatch(/start it with an empty folder.*That gives those writes up/);
 });
 
+test('a group whose replicas have the priority 0 names that, and no lost writes', async () => {
+  const world = formed();
+  const setPriority = (host: string, priority: string): void => {
+    const ask = connect(world, host, 16_379);
+    ask('AUTH', PASSWORD);
+    expect(ask('CONFIG', 'SET', 'replica-priority', priority)).toBe('OK');
+  };
+  for (const host of 'bc') setPriority(host, '0');
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  world.kill('a');
+  world.advance(8000);
+  const causes = JSON.stringify((await statusAt(world, 'b')).causes);
+  expect(causes).toContain('b (priority 0), c (priority 0)');
+  expect(causes).toContain('`replica-priority` is 0 at b, c');
+  expect(causes).not.toMatch(/may lack|empty folder/);
+  setPriority('c', '100');
+  expect(call(world, 'b', 'INCR', 'n')).toBe(2);
+});
+
+test.each([
+  ['durable-group.json', 'A member cannot use its folder', 'goes on by itself'],
+  ['.incr.aof', 'A member cannot read its files', 'Let the user of the member read'],
+])('a %s that may not be opened is named as a cause of the outage', async (path, title, step) => {
+  const world = formed();
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  world.kill('c');
+  world.advance(2500);
+  world.kill('a');
+  const allow = world.virtualWorld.host('a').disk.faults.add({ operation: 'open', code: 'EACCES', path });
+  world.start('a');
+  world.advance(8000);
+  const { causes } = await statusAt(world, 'b');
+  expect(causes).toContainEqual(
+    expect.objectContaining({ title, severity: 'down', reason: expect.stringContaining(step) }),
+  );
+  allow();
+  expect(call(world, 'b', 'INCR', 'n')).toBe(2);
+});
+
+test('members that only their own list names are to be stopped', async () => {
+  const world = formed();
+  for (const host of 'de') world.start(host, { members: [...'abcde'] });
+  world.advance(8000);
+  const causes = JSON.stringify((await statusAt(world, 'd')).causes);
+  expect(causes).toContain('If that is a mistake, stop d and e.');
+});
+
+test('without the votes of sentinels the servers would still elect a master', async () => {
+  const world = formed();
+  for (const host of 'bc') world.virtualWorld.process(`${host}/sentinel`)!.pause();
+  world.advance(4000);
+  const [{ verdict }] = (await statusAt(world, 'a')).groups;
+  expect(verdict.text).toContain(
+    'the servers would elect a master, but clients that ask the sentinels would not',
+  );
+});
+
 test('the master says that only its copy counts before its member does', async () => {
   const world = formed(WITH_WITNESS);
   world.kill('a');

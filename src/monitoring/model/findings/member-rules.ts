@@ -147,6 +147,11 @@ function* otherLists({ served }: Scene): Iterable<Observation> {
   const lists = served?.roster.otherLists;
   if (lists === undefined) return;
   const names = enumerated(lists.members);
+  const listed = lists.members.filter((name) => !lists.unlisted.includes(name));
+  const corrections = [
+    ...(listed.length === 0 ? [] : [`restart ${enumerated(listed)} with ${lists.usual}`]),
+    ...(lists.unlisted.length === 0 ? [] : [`stop ${enumerated(lists.unlisted)}`]),
+  ];
   yield {
     code: 'settings-differ',
     severity: 'at-risk',
@@ -154,7 +159,7 @@ function* otherLists({ served }: Scene): Iterable<Observation> {
     members: lists.members,
     reason: `${lists.text} The others have ${lists.usual}.`,
     commands: [
-      advice(`If that is a mistake, restart ${names} with ${lists.usual}.`),
+      advice(`If that is a mistake, ${corrections.join(', and ')}.`),
       advice('If you are changing the list, restart the others with the new one, one by one.'),
     ],
     setting: LIST_SETTING,
