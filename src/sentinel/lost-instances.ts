@@ -5,7 +5,7 @@
  */
 import { countLeftOver } from '../failover/lost-sentinels.js';
 import { isNumericAddress } from '../platform/numeric-address.js';
-import { sameAddress, type InstanceAddress } from './instances/address.js';
+import { joinHostPort, sameAddress, type InstanceAddress } from './instances/address.js';
 import type { WatchedInstance } from './instances/instance.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';
@@ -20,16 +20,14 @@ export type LostInstancesContext = Pick<
   'addReplica' | 'events' | 'forget' | 'isWatched' | 'nowMs' | 'removePeer' | 'resolver' | 'store'
 >;
 
-/** A forgotten replica whose name had the IP address of another server of the group. */
+/** A name that the sentinel does not monitor, because it had the IP address of another server of the group. */
 interface Alias {
   readonly address: InstanceAddress;
-  /** The host of the other server. */
-  readonly sharedWith: string;
-  readonly forgottenMs: number;
+  readonly sinceMs: number;
 }
 
 export class LostInstances {
-  /** By the name of the replica. */
+  /** By host and port. */
   private readonly aliases = new WeakMap<MonitoredMaster, Map<string, Alias>>();
 
   constructor(private readonly sentinel: LostInstancesContext) {}
@@ -68,32 +66,34 @@ export class LostInstances {
           sameAddress(address, replica.address) && !this.sentinel.resolver.isFailing(address.host),
       );
       if (same === undefined) continue;
-      this.noteAlias(replica, same.address.host);
+      this.noteAlias(master, replica.address, same.address);
       this.forget(replica);
     }
   }
 
-  private noteAlias({ master, name, address }: Replica, sharedWith: string): void {
-    if (isNumericAddress(address.host) || address.host === sharedWith) return;
+  /** The sentinel takes this address for that of a known server. */
+  noteAlias(master: MonitoredMaster, address: InstanceAddress, known: InstanceAddress): void {
+    if (isNumericAddress(address.host) || address.host === known.host) return;
     const aliases = this.aliases.get(master) ?? new Map<string, Alias>();
-    this.aliases.set(master, aliases.set(name, { address, sharedWith, forgottenMs: this.sentinel.nowMs() }));
+    const name = joinHostPort(address.host, address.port);
+    if (!aliases.has(name)) aliases.set(name, { address, sinceMs: this.sentinel.nowMs() });
+    this.aliases.set(master, aliases);
   }
 
   /**
-   * Looks both names of each recent alias up again, and takes the replica back if they differ now. When machines exchange their
-   * addresses, a stale name makes two servers look like one.
+   * When machines exchange their addresses, a stale name makes two servers look like one, and any name of the group may be that one.
+   * So all of them are looked up again while there is a recent alias. It becomes a replica if it has an address of its own then.
    */
   private checkAliases(master: MonitoredMaster): void {
     const { sentinel } = this;
     const aliases = this.aliases.get(master);
     if (aliases === undefined) return;
-    for (const [name, { address, sharedWith, forgottenMs }] of aliases) {
-      if (master.replicas.has(name) || sentinel.nowMs() > forgottenMs + STALE_NAME_MS) {
+    for (const [name, { address, sinceMs }] of aliases) {
+      if (master.replicas.has(name) || sentinel.nowMs() > sinceMs + STALE_NAME_MS) {
         aliases.delete(name);
         continue;
       }
-      for (const server of [master, ...master.replicas.values()])
-        if (server.address.host === sharedWith) server.link.lookUpName();
+      for (const { link } of [master, ...master.replicas.values()]) link.lookUpName();
       sentinel.resolver.resolve(address, (found) => {
         if (found === null || sentinel.resolver.isFailing(address.host) || !sentinel.isWatched(master))
           return;

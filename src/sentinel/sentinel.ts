@@ -367,8 +367,10 @@ export class Sentinel implements InstanceWatcher {
   addReplica(master: MonitoredMaster, address: InstanceAddress, tell: boolean): void {
     const known = master.findReplica(address);
     // The name's last IP address may be another server's by now. The next report then finds the replica.
-    if (known !== null && known.address.host !== address.host)
+    if (known !== null && known.address.host !== address.host) {
       this.resolver.resolve(address, () => undefined);
+      this.lostInstances.noteAlias(master, address, known.address);
+    }
     if (known !== null) return;
     const replica = new Replica(master, this.links.toServer(address, master.settings), this.nowMs());
     master.replicas.set(replica.name, replica);
