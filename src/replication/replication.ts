@@ -238,16 +238,15 @@ export class Replication {
    */
   start(facts: SnapshotFacts | null): void {
     this.origins.begin();
-    const { loadedEnding, lastLoadedPosition } = this.aof;
-    const exact = this.ownRole.begin(facts);
-    const known = exact ?? lastLoadedPosition;
+    const { loadedEnding, lastLoadedPosition, hasLoadedMore } = this.aof;
+    const known = this.ownRole.begin(facts) ?? lastLoadedPosition;
     this.group.start(
       known && {
         replicationId: known.replid,
         offset: known.offset,
         term: known.term,
         ending: loadedEnding ?? 'mark',
-        isExact: exact !== null,
+        isExact: !hasLoadedMore,
       },
     );
   }

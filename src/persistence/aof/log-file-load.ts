@@ -218,12 +218,13 @@ export class LogFileLoad {
   }
 
   private execute({ request, start, checksum }: LoggedCommand): void {
-    const { replay } = this.parts;
+    const { replay, position } = this.parts;
     if (!replay.isInTransaction) {
       this.unitStart = start;
       this.unitChecksum = checksum;
     }
     replay.execute(request);
+    if (!replay.isInTransaction) position.noteExecuted();
     this.delay.add();
   }
 

@@ -37,6 +37,8 @@ export type LogLoadResult =
       readonly position: StreamPosition | null;
       /** As {@link LoadedPosition.latest}. */
       readonly lastPosition: StreamPosition | null;
+      /** As {@link LoadedPosition.isAhead}. */
+      readonly isAhead: boolean;
       readonly edit: LogEdit | null;
       readonly ending: LogEnding;
       readonly end: LogEnd;
@@ -90,6 +92,7 @@ export class LogLoad {
         kind: 'loaded',
         position,
         lastPosition,
+        isAhead: this.position.isAhead,
         edit,
         ending: hasUnplacedWrites ? 'unplaced' : isCut ? 'cut' : 'mark',
         end: { isMarked, checksum: this.checksum },

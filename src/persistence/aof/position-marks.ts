@@ -74,6 +74,8 @@ export class LoadedPosition {
   isMarked = false;
   /** Null for a log that is as servers have written it. */
   edit: LogEdit | null = null;
+  /** A command or a transaction after {@link latest} has been executed. One that was cut off has not. */
+  isAhead = false;
   /** The last position before a mark without one. */
   private lastNamed: StreamPosition | null = null;
   private isFileChecked = false;
@@ -107,13 +109,19 @@ export class LoadedPosition {
   begin(position: StreamPosition | null): void {
     this.last = position;
     this.isPresent = position !== null;
-    if (this.isPresent) this.isMarked = true;
+    this.isMarked ||= this.isPresent;
+    this.isAhead &&= !this.isPresent;
     this.lastNamed = position ?? this.lastNamed;
   }
 
   /** A command follows. The position after it is unknown until the next mark. */
   leave(): void {
     this.isPresent = false;
+  }
+
+  /** A command or a whole transaction has been executed. */
+  noteExecuted(): void {
+    this.isAhead = !this.isPresent;
   }
 
   /** The commands since the last mark were not executed. */

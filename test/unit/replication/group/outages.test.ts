@@ -90,6 +90,25 @@ describe('after all servers have stopped', () => {
     expect(defeats).toEqual([expect.stringContaining(group.address('c'))]);
   });
 
+  it('a write without its mark counts, and a transaction that is cut off does not', () => {
+    const group = safeGroup(['appendonly yes']);
+    group.kill('c');
+    expect(group.call('a', 'EVAL', "redis.call('SET', 'x', 1) return redis.call('SET', 'y', 2)", 0)).toBe(
+      'OK',
+    );
+    group.advance(50);
+    const cutBefore = { a: 'EXEC', b: '#REPL:' };
+    for (const [name, end] of Object.entries(cutBefore)) {
+      const { disk } = group.virtualWorld.host(name);
+      const path = `/${name}/appendonlydir/appendonly.aof.${name === 'a' ? 1 : 2}.incr.aof`;
+      const text = disk.text(path)!;
+      group.losePower(name, false);
+      disk.put(path, text.slice(0, text.indexOf(end, text.lastIndexOf('MULTI'))));
+    }
+    group.losePower('c', false);
+    expect(group.call(recover(group), 'GET', 'y')).toBe('2');
+  });
+
   it('two servers that sync each write go on without the third, which had only an unacknowledged write more', () => {
     const group = safeGroup(ALWAYS);
     failWithReplicaAhead(group);
