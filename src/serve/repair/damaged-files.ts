@@ -14,6 +14,8 @@ import type { MemberSettings } from '../settings.js';
 const FAILING_DISK = /No space left on device|Disk quota exceeded|Read-only file system|Too many open files/;
 const FEW_DATABASES = /DB index is out of range|to handle more than \d+ databases/;
 const LOG_FILE = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
+const MANIFEST_REPAIR =
+  'write that file again, with the line `file NAME seq NUMBER type b` for the newest base, and a line with `type i` for each increment after it';
 
 const MOST_LINE_LENGTH = 160;
 
@@ -45,11 +47,15 @@ export class DamagedFiles {
   find(): Damage | null {
     const { groupFilePath, nodesPath } = this.folder;
     const loadProblem = this.takeLoadProblem();
-    const nodesProblem = this.problemOf(nodesPath, (text) => this.isNodesFile(text));
-    const problem = nodesProblem ?? this.problemOf(groupFilePath, (text) => parseState(text) !== null);
+    const voteProblem = this.problemOf(groupFilePath, (text) => parseState(text) !== null);
+    const nodesProblem =
+      voteProblem === null && this.lacksNodesFile
+        ? `${nodesPath} is missing`
+        : this.problemOf(nodesPath, (text) => this.isNodesFile(text));
+    const problem = nodesProblem ?? voteProblem;
     if (problem !== null)
       return { paths: [groupFilePath, ...(nodesProblem === null ? [] : [nodesPath])], problem };
-    const logDamage = this.findLogWithoutManifest();
+    const logDamage = this.findLogWithoutManifest() ?? this.findCutManifest();
     if (logDamage !== null) return logDamage;
     const isDamaged = loadProblem !== null && !FAILING_DISK.test(loadProblem) && this.dataPaths().length > 0;
     return isDamaged
@@ -112,9 +118,28 @@ export class DamagedFiles {
       return kind === 'base' ? sequence !== '1' : kind === 'incr' && disk.statusSync(path)?.sizeBytes !== 0;
     });
     if (!hasWrites) return null;
-    const repair =
-      'write that file again, with the line `file NAME seq NUMBER type b` for the newest base, and a line with `type i` for each increment after it';
-    return { paths: [], problem: `${manifestPath} is missing`, repair };
+    return { paths: [], problem: `${manifestPath} is missing`, repair: MANIFEST_REPAIR };
+  }
+
+  /** A manifest that ends after its base is valid, and a server would start without the later writes. */
+  private findCutManifest(): Damage | null {
+    const { manifestPath } = this;
+    const read = this.read(manifestPath);
+    if (read === null || !('text' in read) || / type i\b/.test(read.text)) return null;
+    const unnamed = this.logPaths().find(
+      (path) =>
+        LOG_FILE.exec(path)?.[2] === 'incr' &&
+        !read.text.includes(basename(path)) &&
+        this.platform.disk.statusSync(path)?.sizeBytes !== 0,
+    );
+    if (unnamed === undefined) return null;
+    return { paths: [], problem: `${manifestPath} lacks ${basename(unnamed)}`, repair: MANIFEST_REPAIR };
+  }
+
+  /** The server would be a new node with the vote of the old one. It could win the elections of its shard, and never get the slots. */
+  private get lacksNodesFile(): boolean {
+    const { folder, settings } = this;
+    return settings.list.isCluster && !folder.hasNodesFile && folder.hasGroupRecord;
   }
 
   private takeLoadProblem(): string | null {

@@ -184,6 +184,7 @@ export class Repair {
       : 'Or empty the folder, and restore a backup.';
     if (paths.includes(folder.statePath) && !settings.list.isCluster)
       return `restore that file. Or remove ${folder.statePath}, empty the other members' folders, and restart all. The group then forms from these data. ${giveUp}`;
+    if (paths.includes(folder.nodesPath)) return `restore that file. ${giveUp}`;
     return paths.length > 0 ? 'restore that file, or remove it.' : `${repair}. ${giveUp}`;
   }
 

@@ -169,6 +169,42 @@ describe('a member with damaged files', () => {
     expect(call(world, 'b', 'INCR', 'n')).toBe(11);
   });
 
+  test('keeps a log whose manifest ends after the base, and goes on when that is whole again', () => {
+    const world = withKey();
+    const { disk } = world.virtualWorld.host('a');
+    const text = disk.text(MANIFEST)!;
+    world.kill('b');
+    world.advance(2500);
+    expect(call(world, 'a', 'INCR', 'n')).toBe(11);
+    for (const host of 'ac') world.kill(host);
+    disk.put(MANIFEST, text.slice(0, text.indexOf('\n') + 1));
+    for (const host of 'ab') world.start(host);
+    world.advance(8000);
+    expect(world.notesOf('a').join()).toContain('manifest lacks appendonly.aof.1.incr.aof');
+    expect(world.notesOf('b').join()).not.toContain('accept-loss');
+    disk.put(MANIFEST, text);
+    untilReady(world, ['a', 'b']);
+    expect(call(world, 'b', 'GET', 'n')).toBe('11');
+  });
+
+  test('in a cluster does not lead its shard without its nodes.conf', () => {
+    const members = Array.from({ length: 9 }, (_, index) => `n${index}`);
+    const world = formed({ members, isCluster: true });
+    expect(call(world, 'n0', 'INCR', 'n')).toBe(1);
+    world.advance(2500);
+    const holders = members.filter((host) => world.serverOf(host)!.server.keyspace.databases[0].exists('n'));
+    const [master] = holders.filter((host) => world.masters.includes(host));
+    const [early, late] = holders.filter((host) => host !== master);
+    for (const host of holders) world.kill(host);
+    restartWithout(world, master, `${DIRECTORY}/nodes.conf`);
+    world.start(early);
+    world.advance(7000);
+    world.start(late);
+    untilReady(world, members);
+    expect([early, late].map((host) => call(world, host, 'INCR', 'n'))).toContain(2);
+    expect(filesAside(world, master)).toContain('durable-group.json');
+  });
+
   test('in a cluster takes its place again', () => {
     const members = Array.from({ length: 9 }, (_, index) => `n${index}`);
     const world = formed({ members, isCluster: true });
