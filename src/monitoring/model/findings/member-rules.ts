@@ -160,7 +160,9 @@ function* otherLists({ served }: Scene): Iterable<Observation> {
     reason: `${lists.text} The others have ${lists.usual}.`,
     commands: [
       advice(`If that is a mistake, ${corrections.join(', and ')}.`),
-      advice('If you are changing the list, restart the others with the new one, one by one.'),
+      advice(
+        'If you are changing the list, restart each member that has the old one with the new one, one by one.',
+      ),
     ],
     setting: LIST_SETTING,
   };
