@@ -3,6 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import { CorruptNodesFile, parseNodesFile } from '../../cluster/nodes-file/codec.js';
 import { parseState } from '../../failover/durable/persistent-state.js';
 import { LOAD_FAILURE_FILE, MEMBER_DIRECTORY } from '../../launch/member-files.js';
+import { ManifestError, parseManifest, type Manifest } from '../../persistence/aof/manifest.js';
 import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
 import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
@@ -125,11 +126,12 @@ export class DamagedFiles {
   private findCutManifest(): Damage | null {
     const { manifestPath } = this;
     const read = this.read(manifestPath);
-    if (read === null || !('text' in read) || / type i\b/.test(read.text)) return null;
+    const manifest = read !== null && 'text' in read ? validManifest(read.text) : null;
+    if (manifest === null || manifest.increments.length > 0) return null;
     const unnamed = this.logPaths().find(
       (path) =>
         LOG_FILE.exec(path)?.[2] === 'incr' &&
-        !read.text.includes(basename(path)) &&
+        !manifest.history.some(({ name }) => name === basename(path)) &&
         this.platform.disk.statusSync(path)?.sizeBytes !== 0,
     );
     if (unnamed === undefined) return null;
@@ -185,6 +187,16 @@ export class DamagedFiles {
       if (isSystemError(error)) return { problem: systemErrorText(error) };
       throw error;
     }
+  }
+}
+
+/** Null for an invalid one, whose problem the server tells at its start. */
+function validManifest(text: string): Manifest | null {
+  try {
+    return parseManifest(text);
+  } catch (error) {
+    if (error instanceof ManifestError) return null;
+    throw error;
   }
 }
 
