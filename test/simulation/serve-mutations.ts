@@ -16,7 +16,7 @@ import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
 import { Peers, type Contacts } from '../../src/serve/peers/peers.js';
 import { StallWatch } from '../../src/server/dispatch/stall-watch.js';
-import type { Fault } from '../../src/simulator/faults/fault.js';
+import { FOR_GOOD, type Fault } from '../../src/simulator/faults/fault.js';
 import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
 import { withServedOperator } from '../../src/simulator/plan/families/index.js';
 import type { ServedPlan } from '../../src/simulator/plan/plan.js';
@@ -34,6 +34,17 @@ function twoLostDisks(seed: string): ServedPlan {
 
 function withChanges(seed: string, ...faults: Fault[]): ServedPlan {
   return { ...servedScenario(seed, faults), changeEveryMs: 30 };
+}
+
+/** The replicas of the first shard learn that their master has failed. They meet again only when the voters have it back. */
+function masterBackForVotersOnly(seed: string): ServedPlan {
+  const others = [4, 5, 6, 7, 8, 9].map((number) => `node-${number}`);
+  const faults = [
+    at(200, FOR_GOOD, { kind: 'partition', left: ['node-1'], right: ['node-2', 'node-3'] }),
+    at(200, 3500, { kind: 'partition', left: ['node-2'], right: ['node-3'] }),
+    at(200, 1500, { kind: 'partition', left: ['node-1'], right: others }),
+  ];
+  return servedScenario(seed, faults, { shape: 'cluster' });
 }
 
 /** An empty member takes the members that have a group for ones that agree to a new group. */
@@ -75,7 +86,7 @@ export const serveMutations: readonly Mutation[] = [
   {
     name: 'replicas hold their master to have failed, although the voters reach it again',
     apply: () => patch(FailureDetector, 'isFailureDenied', () => () => false),
-    plan: () => withServedOperator(drawServedPlan('145400227')),
+    plan: masterBackForVotersOnly,
     seeds: 1,
     rules: ['majority-serves'],
   },
