@@ -1,9 +1,10 @@
 /** Gives a server the users and directives of its group: the group's changes, and otherwise the values of its own files. */
 import { DIRECTIVES } from '../config/directives/index.js';
-import type { ConfigLine } from '../config/errors.js';
+import type { OtherLines } from '../config/config-file.js';
 import { directiveNameOf } from '../config/server-config.js';
 import { DEFAULT_USER } from '../server/acl/acl.js';
 import type { Client } from '../server/clients/client.js';
+import { toLowerAscii } from '../resp/ascii.js';
 import type { Server } from '../server/server.js';
 import {
   bySubject,
@@ -34,9 +35,9 @@ export class GroupValues {
 
   constructor(
     private readonly server: Server,
-    userLines: readonly ConfigLine[],
+    lines: OtherLines,
   ) {
-    const names = userLines.flatMap(({ includedFrom, words }) => (includedFrom === null ? [] : [words[1]]));
+    const names = lines.users.flatMap(({ includedFrom, words }) => (includedFrom === null ? [] : [words[1]]));
     const users = [...new Set(names)].map((name) => subjectOf('user', name));
     const settingsOf = (directives: readonly string[]): Subject[] =>
       directives.filter(isOfGroup).map((name) => subjectOf('setting', name));
@@ -44,7 +45,11 @@ export class GroupValues {
     this.atStart = new Map(
       [subjectOf('user', DEFAULT_USER), ...users, ...settingsOf(Object.keys(DIRECTIVES))].map(read),
     );
-    this.files = [...users, ...settingsOf(server.config.includedNames)].sort().map(read);
+    const renamings = lines.renamedCommands.map(({ words }) => toLowerAscii(words.slice(1).join(' '))).sort();
+    this.files = [
+      ...[...users, ...settingsOf(server.config.includedNames)].sort().map(read),
+      ...(renamings.length === 0 ? [] : [[subjectOf('setting', 'rename-command'), renamings] as const]),
+    ];
     const { config, acl } = server;
     this.harmful = settingsOf(
       config.includedNames.filter((name) => harmOf(name, config.values, !acl.defaultUser.isOpen) !== null),

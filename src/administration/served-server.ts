@@ -5,6 +5,7 @@
 import { dirname, join } from 'node:path';
 import * as v from 'valibot';
 import { formatAddress } from '../client/address.js';
+import type { OtherLines } from '../config/config-file.js';
 import type { ConfigLine } from '../config/errors.js';
 import { directiveNameOf } from '../config/server-config.js';
 import { textOfReplacedFile } from '../platform/in-place-replacement.js';
@@ -89,8 +90,8 @@ export class ServedServer implements Administration {
   }
 
   /** Applies the member's copy of the changes. Called before the data are loaded, because some settings concern the load. */
-  start(userLines: readonly ConfigLine[]): void {
-    this.values = new GroupValues(this.server, userLines);
+  start(lines: OtherLines): void {
+    this.values = new GroupValues(this.server, lines);
     this.readFile(this.values);
     this.server.cronTasks.push(() => this.tick());
   }

@@ -81,7 +81,7 @@ export function composeDataServer(parts: ServiceParts): DataService {
     },
     start(done) {
       removeLeftoversAtStart(server, persistence.temporaryPrefixes);
-      served?.start(lines.users);
+      served?.start(lines);
       server.start();
       persistence.loadAtStart((problem, facts) => {
         if (problem === null) replication.start(facts);
