@@ -145,6 +145,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const fitness = new MasterFitness(context, group, replication.guard, persistence, detector);
   group.hasLostMaster = () => fitness.hasLostMaster;
   group.shardAddresses = () => shardAddresses(context.view);
+  group.isOnlyClusterNode = () => context.view.nodeCount === 1;
   const candidate = new Candidate({
     context,
     election,

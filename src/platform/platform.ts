@@ -233,9 +233,10 @@ export interface FileIdentity {
    * the system does not tell.
    */
   readonly cacheId: string | null;
-  /** For a file of {@link Disk.replaceFile}: its times show that another program has put it there. */
-  readonly isCopy: boolean;
 }
+
+/** A function gets the {@link FileIdentity.id} of the file that will have the bytes. It may be called more than once. */
+export type NewContent = Buffer | ((fileId: string) => Buffer);
 
 /** An open file. Operations on one file complete in the order in which they were started. */
 export interface FileHandle {
@@ -299,7 +300,7 @@ export interface Disk {
    */
   replaceFile(
     path: string,
-    bytes: Buffer,
+    content: NewContent,
     mode: number,
     callback: (error: NodeJS.ErrnoException | null) => void,
   ): void;
@@ -308,7 +309,7 @@ export interface Disk {
   openSync(path: string, mode: OpenMode, permissions?: number): FileHandle;
   readFileSync(path: string): Buffer;
   /** As {@link replaceFile}, synchronously. */
-  replaceFileSync(path: string, bytes: Buffer, mode: number): void;
+  replaceFileSync(path: string, content: NewContent, mode: number): void;
   /**
    * Renames a finished temporary file of the same directory to its final name, durably: fsync, rename, fsync of the
    * directory. For content that is too large for {@link replaceFileSync}.

@@ -7,10 +7,12 @@ import type { Logger } from '../log/logger.js';
 import { textOfReplacedFile } from '../platform/in-place-replacement.js';
 import type { Disk, Platform } from '../platform/platform.js';
 import { isSystemError, systemErrorText } from '../platform/system-errors.js';
+import { GroupFile } from '../replication/group/group-file.js';
 import { splitWords } from '../resp/ascii.js';
 import { firstKeyring, keyringShape, type Keyring } from './access/keyring.js';
 import { ServeError } from './errors.js';
 import { memberName, type MemberName } from './member-list.js';
+import { savedMaster } from './parts/configuration.js';
 import { failsAsWhole } from './repair/disk-check.js';
 import { groupShape, type Group } from './report.js';
 import type { MemberSettings, PartKind } from './settings.js';
@@ -70,7 +72,7 @@ export class Folder {
   state: MemberState;
   /** The state that is being written; null if there is none. */
   pending: MemberState | null = null;
-  /** Set if the file of the state is damaged. The state is then a new one, which is not on disk. */
+  /** Set if the file of the state is damaged, or has gone from a member's folder. The state is then a new one, which is not on disk. */
   stateProblem: string | null = null;
   readonly statePath: string;
   private readonly disk: Disk;
@@ -135,6 +137,14 @@ export class Folder {
     return true;
   }
 
+  /** Saves the new state in place of a missing one, and tells whether it was missing. @throws the system's error */
+  beginAnew(): boolean {
+    if (this.stateProblem === null || this.disk.statusSync(this.statePath) !== null) return false;
+    this.disk.replaceFileSync(this.statePath, encode(this.state), PRIVATE);
+    this.stateProblem = null;
+    return true;
+  }
+
   configPath(kind: PartKind): string {
     return join(this.settings.directory, 'member', `${kind}.conf`);
   }
@@ -158,6 +168,11 @@ export class Folder {
   rewrite(path: string, change: (text: string) => string): void {
     const text = this.textOf(path);
     if (text !== null) this.disk.replaceFileSync(path, Buffer.from(change(text), 'latin1'), PRIVATE);
+  }
+
+  /** As {@link rewrite}, for the files of {@link voterPaths}. */
+  rewriteVotes(change: (text: string) => string): void {
+    for (const path of this.voterPaths) new GroupFile(this.disk, path).editSync(change);
   }
 
   get groupFilePath(): string {
@@ -208,7 +223,11 @@ export class Folder {
 
   private read(): MemberState | null {
     const text = this.textOf(this.statePath);
-    if (text === null) return null;
+    if (text === null) {
+      if (savedMaster(this.savedConfig('server')) !== undefined)
+        this.stateProblem = `${this.statePath} is missing`;
+      return null;
+    }
     const state = parseJson(text, stateShape);
     if (state?.format === FORMAT) return state;
     const format = parseJson(text, v.object({ format: count }))?.format ?? FORMAT;

@@ -57,7 +57,7 @@ export class Witness {
     if (request === null) return finish('-ERR A witness only votes');
     const next = witnessAfter(this.state, request.term, request.leading, () => this.newId());
     if (next === this.state) return answer();
-    this.file.write({ ...next, folder: this.file.origin.folder }, (error) => {
+    this.file.write(next, (error) => {
       if (error !== null && !this.hasWarned)
         this.context.log.warning(`${error}. Until it can, this witness does not vote.`);
       this.hasWarned = error !== null;
@@ -72,8 +72,10 @@ export class Witness {
   private read(): PersistentState | null {
     const { file, context } = this;
     try {
-      const [saved, { folder, isFileCopied }] = [file.read(), file.origin];
-      return saved?.folder === folder && !isFileCopied ? saved : null;
+      const { saved, isFileCopied } = file.read();
+      if (!isFileCopied) return saved;
+      context.log.warning('The file of this witness is a copy, and may be old. It joins as a new voter.');
+      return null;
     } catch (error) {
       const problem = error instanceof GroupFileError ? 'it is damaged' : systemErrorText(error);
       context.log.warning(`The file of this witness cannot be used: ${problem}. It joins as a new voter.`);

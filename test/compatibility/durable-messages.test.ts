@@ -55,6 +55,7 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
       const replica = new DrivenMachine({ master: masterAddress, offset: master.history.offset });
       replica.start({
         saved: parseState(files.replica),
+        isFileCopied: true,
         dataset: {
           replicationId: 'history',
           offset: master.history.offset,

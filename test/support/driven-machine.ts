@@ -42,6 +42,7 @@ const FACTS: ServerFacts = {
   replicas: [],
   isClusterNode: false,
   shardAddresses: [],
+  isOnlyClusterNode: false,
   mayAppend: true,
   isEmpty: true,
   boundForMs: 0,
@@ -64,7 +65,6 @@ export class DrivenMachine {
       kind: 'started',
       saved: null,
       dataset: null,
-      folder: 'folder',
       isFileCopied: false,
       ...found,
     });

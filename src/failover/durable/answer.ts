@@ -58,6 +58,8 @@ export interface GroupAnswer {
   readonly cannotSave?: boolean;
   /** The server has the role of master, and campaigns by itself while it does not lead. */
   readonly isIncumbent?: boolean;
+  /** The server is a cluster node that has lost its nodes.conf, and does not campaign. */
+  readonly isStray?: boolean;
   /** The server was ordered to lead a moment ago, and has refused because another member has more of the data. */
   readonly wasBehind?: boolean;
   /** The id of the master that last introduced itself at the address that this replica follows. */
@@ -135,6 +137,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     isWitness: fields.isWitness === true,
     isEmpty: fields.isEmpty === true || undefined,
     isIncumbent: fields.isIncumbent === true || undefined,
+    isStray: fields.isStray === true || undefined,
     wasBehind: fields.wasBehind === true || undefined,
     cannotSave: fields.cannotSave === true,
     masterId: parseMemberId(fields.masterId) ?? undefined,

@@ -127,6 +127,7 @@ export class Candidacy {
     switch (phase.kind) {
       case 'backoff':
         if (this.member.cannotSave(step.facts)) return defeat({ kind: 'cannot-save' });
+        if (this.member.isStray(step.facts)) return defeat({ kind: 'stray' });
         if (step.nowMs >= phase.untilMs) this.#beginPreVote(step);
         return null;
       case 'pre-vote':

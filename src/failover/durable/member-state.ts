@@ -39,7 +39,6 @@ export class MemberState {
   #inheritedIds: readonly MemberId[] = [];
   /** The vote that this process had in the group that it has left, until it joins or forgets another one. */
   #left: Pick<PersistentState, 'inheritedIds' | 'promised' | 'record'> | null = null;
-  #folder: string | undefined = undefined;
   #older = olderStateAt(0);
   #promiseRevision = 0;
   #recordRevision = 0;
@@ -97,7 +96,6 @@ export class MemberState {
       inheritedIds: this.#inheritedIds,
       promised,
       record: this.proposal ?? this.record,
-      folder: this.#folder,
       claim: this.claims.current,
       older: this.#older,
     };
@@ -135,6 +133,7 @@ export class MemberState {
       isRestored: this.#isRestored,
       isLoading: this.#isDiscarded && facts.isSynchronising,
       isIncumbent: facts.master === null,
+      isStray: this.isStray(facts) || undefined,
       cannotSave: this.cannotSave(facts),
       visitors: this.visitors.length === 0 ? undefined : this.visitors,
     };
@@ -142,6 +141,11 @@ export class MemberState {
 
   cannotSave({ isLogStalled }: ServerFacts): boolean {
     return this.saves.isFailing || isLogStalled;
+  }
+
+  /** A cluster node that knows none of the other members has lost its nodes.conf. It votes, but as master it would have no slots. */
+  isStray({ isOnlyClusterNode }: ServerFacts): boolean {
+    return isOnlyClusterNode && (this.record?.members.length ?? 0) > 1;
   }
 
   isOwn(id: MemberId): boolean {
@@ -153,15 +157,14 @@ export class MemberState {
   }
 
   /**
-   * Takes the state of the file after a restart. A file that was not written in this folder may be an old copy, or that of a server
-   * which still runs. So it does not give this server its id.
+   * Takes the state of the file after a restart. A copy of a file may be old, or come from a server which still runs.
+   * So it does not give this server its id.
    */
-  restore({ saved, dataset, folder, isFileCopied }: Start, { log, acknowledgements }: ServerFacts): void {
-    this.#folder = folder;
+  restore({ saved, dataset, isFileCopied }: Start, { log, acknowledgements }: ServerFacts): void {
     if (saved === null) return;
     if (acknowledgements === 0) {
       // As after a switch-off. If the mode comes on, the group need not wait for these ids.
-      if (saved.folder === folder && !isFileCopied) this.formerIds = [saved.id, ...saved.formerIds];
+      if (!isFileCopied) this.formerIds = [saved.id, ...saved.formerIds];
       return;
     }
     const { record, older, claim } = saved;
@@ -177,14 +180,14 @@ export class MemberState {
     else if (dataset !== null) history = placeWithoutTerm(older, record, dataset);
     this.#isRestored = true;
     const isOlderMaster = log.keeps === 'synced' && hasLoggedAll(older, dataset);
-    if (isOlderMaster || (saved.folder === folder && !isFileCopied)) this.id = saved.id;
+    if (isOlderMaster || !isFileCopied) this.id = saved.id;
     else this.#retire(saved.id);
     const isWhole = isOlderMaster || (this.id === saved.id && isClaimTrue(claim, log, dataset, history));
     this.#isRecovering = record !== null && !isWhole;
     // Writes whose mark was lost put this copy ahead of those that end at the same mark, and of no other one.
     const isAhead = !isWhole && dataset?.ending === 'cut' && !dataset.isExact && history !== NO_HISTORY;
     this.#frozenHistory = isAhead ? { ...history, offset: history.offset + 1 } : history;
-    if (saved.folder !== folder || isFileCopied) this.#promiseRevision = this.saves.noteChange();
+    if (isFileCopied) this.#promiseRevision = this.saves.noteChange();
   }
 
   /** Keeps the claim in the file as strong as the copy allows. */

@@ -22,14 +22,13 @@ export interface PersistentState {
   readonly inheritedIds: readonly MemberId[];
   readonly promised: Term;
   readonly record: GroupRecord | null;
-  /** The identity of the folder in which the file was written. */
-  readonly folder?: string;
   readonly claim: LogClaim | null;
   readonly older: OlderState;
 }
 
-export function formatState(state: PersistentState): string {
-  const { id, formerIds, inheritedIds, promised, record, folder, claim, older } = state;
+/** @param origin tells the file from its copies (replication/group/group-file.ts) */
+export function formatState(state: PersistentState, origin?: string): string {
+  const { id, formerIds, inheritedIds, promised, record, claim, older } = state;
   const fields = {
     format: 1,
     member: id,
@@ -38,7 +37,7 @@ export function formatState(state: PersistentState): string {
     inheritedMembers: inheritedIds,
     promised: formatTerm(promised),
     record: record === null ? null : (JSON.parse(formatRecord(record)) as unknown),
-    folder,
+    origin,
     claim: writtenClaim(claim),
     ...writtenOlderState(older),
   };
@@ -61,7 +60,6 @@ export function parseState(text: string): PersistentState | null {
     inheritedIds: parseMemberIds(fields.inheritedMembers),
     promised,
     record,
-    folder: typeof fields.folder === 'string' ? fields.folder : undefined,
     claim: readClaim(fields.claim),
     older,
   };

@@ -97,6 +97,7 @@ export interface ServerFacts {
   readonly isClusterNode: boolean;
   /** The addresses of the other nodes of this shard, as the cluster knows them. */
   readonly shardAddresses: readonly MemberAddress[];
+  readonly isOnlyClusterNode: boolean;
   /** `durable-election-timeout`, `durable-lease`, `durable-peers` and `durable-witness` */
   readonly electionTimeoutMs: number;
   readonly leaseMs: number;
@@ -130,9 +131,7 @@ export interface LoadedDataset {
 export interface Start {
   readonly saved: PersistentState | null;
   readonly dataset: LoadedDataset | null;
-  /** The identity of the folder of the group file. */
-  readonly folder: string | undefined;
-  /** Another program has put the group file there. */
+  /** Another program has put the content of the group file there. */
   readonly isFileCopied: boolean;
 }
 

@@ -30,6 +30,8 @@ export type SuccessionRefusal =
   | { readonly kind: 'no-member' }
   /** The server has begun a group without the data, and a replica has those of another group. */
   | { readonly kind: 'other-group' }
+  /** The server could never get the slots of its shard. */
+  | { readonly kind: 'stray' }
   /** Another server has more of the data, or is better placed. */
   | { readonly kind: 'behind'; readonly best: MemberId }
   /** The voters that did not answer could go on under another master. */
@@ -157,7 +159,9 @@ function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
   // A log can have been cut by hand. So a restarted copy is evidence only after all reachable servers have answered, and only if no
   // possible master among them has more than the candidate. A longer copy may reach too few servers to win, so the candidate
   // waits for it only for a limited time.
-  const rivals = answers.filter((answer) => answer.cannotSave !== true && mayLead(answer, record));
+  const rivals = answers.filter(
+    (answer) => answer.cannotSave !== true && answer.isStray !== true && mayLead(answer, record),
+  );
   const trustsLogs = isComplete && (haveRivalsFailed || isLongest(own, rivals));
   const whole = answers.filter(
     ({ history, isRecovering, isRestored }) =>
@@ -255,6 +259,8 @@ export function describeSuccessionRefusal(why: SuccessionRefusal): string {
       return 'this server is not a member of a durable group yet';
     case 'other-group':
       return 'a replica has the data of a durable group, and this server has not';
+    case 'stray':
+      return 'this node knows no other node of its shard; restore its cluster-config-file, or let it join as a replica';
     case 'behind':
       return `another member (${why.best.slice(0, 8)}) has more of the data`;
     case 'too-few-answers':

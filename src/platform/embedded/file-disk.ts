@@ -3,7 +3,7 @@
  * callbacks wait while it is stopped, and its files are closed when it ends. Bytes that it has written stay, as after a
  * real crash.
  */
-import type { Disk, FileHandle, FileIdentity, FileStatus, OpenMode } from '../platform.js';
+import type { Disk, FileHandle, FileIdentity, FileStatus, NewContent, OpenMode } from '../platform.js';
 
 /** The parts of the process that the disk needs. */
 export interface FileDiskOwner {
@@ -50,8 +50,8 @@ export class FileDisk implements Disk {
     this.machine.syncDirectory(this.absolutePath(path), this.told(callback));
   }
 
-  replaceFile(path: string, bytes: Buffer, mode: number, callback: Done): void {
-    this.machine.replaceFile(this.absolutePath(path), bytes, mode, this.told(callback));
+  replaceFile(path: string, content: NewContent, mode: number, callback: Done): void {
+    this.machine.replaceFile(this.absolutePath(path), content, mode, this.told(callback));
   }
 
   openSync(path: string, mode: OpenMode, permissions?: number): FileHandle {
@@ -64,8 +64,8 @@ export class FileDisk implements Disk {
     return this.machine.readFileSync(this.absolutePath(path));
   }
 
-  replaceFileSync(path: string, bytes: Buffer, mode: number): void {
-    this.machine.replaceFileSync(this.absolutePath(path), bytes, mode);
+  replaceFileSync(path: string, content: NewContent, mode: number): void {
+    this.machine.replaceFileSync(this.absolutePath(path), content, mode);
   }
 
   publishFileSync(temporaryPath: string, path: string): void {

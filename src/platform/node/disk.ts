@@ -21,8 +21,17 @@ import {
   type Stats,
 } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Disk, FileHandle, FileIdentity, FileStatus, OpenMode, Randomness } from '../platform.js';
+import type {
+  Disk,
+  FileHandle,
+  FileIdentity,
+  FileStatus,
+  NewContent,
+  OpenMode,
+  Randomness,
+} from '../platform.js';
 import { isRenameRefusal, isText } from '../in-place-replacement.js';
+import { bytesFor } from '../new-content.js';
 import { isSystemError } from '../system-errors.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../temporary-paths.js';
 import { NodeFileHandle } from './file-handle.js';
@@ -73,15 +82,15 @@ export class NodeDisk implements Disk {
     syncDirectory(path, callback);
   }
 
-  replaceFile(path: string, bytes: Buffer, mode: number, callback: Done): void {
+  replaceFile(path: string, content: NewContent, mode: number, callback: Done): void {
     const where = resolve(path);
     if (this.replacedInPlace.has(where)) {
-      replaceInPlace(where, bytes, (error) => {
+      replaceInPlace(where, bytesInPlace(where, content), (error) => {
         if (error?.code !== 'ENOENT') callback(error);
-        else this.replaceByRename(where, bytes, mode, callback);
+        else this.replaceByRename(where, content, mode, callback);
       });
     } else {
-      this.replaceByRename(where, bytes, mode, callback);
+      this.replaceByRename(where, content, mode, callback);
     }
   }
 
@@ -93,11 +102,12 @@ export class NodeDisk implements Disk {
     return readFileSync(path);
   }
 
-  replaceFileSync(path: string, bytes: Buffer, mode: number): void {
+  replaceFileSync(path: string, content: NewContent, mode: number): void {
     const where = resolve(path);
     try {
-      replaceFileSync(where, this.temporaryPath(where), bytes, mode);
+      replaceFileSync(where, this.temporaryPath(where), content, mode);
     } catch (error) {
+      const bytes = bytesInPlace(where, content);
       if (!isRenameRefusal(error as NodeJS.ErrnoException) || !isText(bytes) || !existsSync(where))
         throw error;
       replaceInPlaceSync(where, bytes);
@@ -176,10 +186,11 @@ export class NodeDisk implements Disk {
     return resolve(path);
   }
 
-  private replaceByRename(path: string, bytes: Buffer, mode: number, callback: Done): void {
+  private replaceByRename(path: string, content: NewContent, mode: number, callback: Done): void {
     this.replacedInPlace.delete(path);
-    replaceFile(path, this.temporaryPath(path), bytes, mode, (refusal) => {
-      if (refusal === null || !isRenameRefusal(refusal) || !isText(bytes) || !existsSync(path)) {
+    replaceFile(path, this.temporaryPath(path), content, mode, (refusal) => {
+      const bytes = refusal !== null && isRenameRefusal(refusal) ? bytesInPlace(path, content) : null;
+      if (bytes === null || !isText(bytes) || !existsSync(path)) {
         callback(refusal);
         return;
       }
@@ -194,6 +205,10 @@ export class NodeDisk implements Disk {
   private temporaryPath(path: string): string {
     return temporaryPath(replacementPrefix(path), process.pid, this.random.hex(UNIQUE_DIGITS));
   }
+}
+
+function bytesInPlace(path: string, content: NewContent): Buffer {
+  return bytesFor(content, () => fileIdentity(path)?.id ?? '');
 }
 
 /**

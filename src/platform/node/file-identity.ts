@@ -1,29 +1,27 @@
 /** Tells a file from its copies, and one life of the kernel's cache from the next. */
-import { readFileSync, realpathSync, statSync, type BigIntStats } from 'node:fs';
+import { fstatSync, readFileSync, realpathSync, statSync, type BigIntStats } from 'node:fs';
 import { basename } from 'node:path';
 import type { FileIdentity } from '../platform.js';
 import { isSystemError } from '../system-errors.js';
 
 /** These file systems have a folder in /sys/fs that is made anew at each mount. */
 const FILE_SYSTEMS = ['ext4', 'xfs', 'f2fs'];
-/** A file that is written in one go gets its last bytes within this time after its creation. */
-const WRITING_NS = 5_000_000_000n;
 
 export function fileIdentity(path: string): FileIdentity | null {
   const status = orNull(() => statSync(path, { bigint: true }));
-  if (status === null) return null;
-  // Inode numbers are reused at once, and device numbers change between boots.
-  return { id: `${status.ino}:${status.birthtimeNs}`, cacheId: cacheIdOf(status), isCopy: isCopy(status) };
+  return status === null ? null : { id: idOf(status), cacheId: cacheIdOf(status) };
+}
+
+export function idOfOpenFile(descriptor: number): string {
+  return idOf(fstatSync(descriptor, { bigint: true }));
 }
 
 /**
- * A copy that keeps the times was modified before it was created, and a copy over an existing file long after. Windows gives a
- * file the time of creation of the one that it replaces.
+ * Inode numbers are reused at once, and device numbers change between boots. Windows does not reuse its numbers, and gives a file the
+ * time of creation of the one that it replaces.
  */
-function isCopy({ birthtimeNs, mtimeNs, ctimeNs }: BigIntStats): boolean {
-  // Without times of creation Node reports 0, or the time of the last change.
-  if (process.platform === 'win32' || birthtimeNs === 0n || birthtimeNs === ctimeNs) return false;
-  return mtimeNs < birthtimeNs || mtimeNs > birthtimeNs + WRITING_NS;
+function idOf({ ino, birthtimeNs }: BigIntStats): string {
+  return process.platform === 'win32' ? String(ino) : `${ino}:${birthtimeNs}`;
 }
 
 /** The id of the mount is of no use, because each new container has another one. */

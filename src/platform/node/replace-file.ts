@@ -19,7 +19,10 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
+import { bytesFor } from '../new-content.js';
+import type { NewContent } from '../platform.js';
 import { soon } from './event-loop.js';
+import { idOfOpenFile } from './file-identity.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
@@ -33,7 +36,7 @@ const CREATE_NEW = 'wx';
 export function replaceFile(
   path: string,
   temporaryPath: string,
-  bytes: Buffer,
+  content: NewContent,
   mode: number,
   callback: Done,
 ): void {
@@ -46,7 +49,7 @@ export function replaceFile(
   }
   const discard = (error: NodeJS.ErrnoException): void => unlink(temporaryPath, () => callback(error));
   try {
-    fill(descriptor, bytes, mode);
+    fill(descriptor, content, mode);
   } catch (error) {
     closeSync(descriptor);
     discard(error as NodeJS.ErrnoException);
@@ -65,11 +68,16 @@ export function replaceFile(
   });
 }
 
-export function replaceFileSync(path: string, temporaryPath: string, bytes: Buffer, mode: number): void {
+export function replaceFileSync(
+  path: string,
+  temporaryPath: string,
+  content: NewContent,
+  mode: number,
+): void {
   const descriptor = openSync(temporaryPath, CREATE_NEW, mode);
   try {
     try {
-      fill(descriptor, bytes, mode);
+      fill(descriptor, content, mode);
       fsyncSync(descriptor);
     } finally {
       closeSync(descriptor);
@@ -132,7 +140,8 @@ function unlessImpossible(error: NodeJS.ErrnoException): NodeJS.ErrnoException |
   return NO_DIRECTORY_SYNC.includes(error.code ?? '') ? null : error;
 }
 
-function fill(descriptor: number, bytes: Buffer, mode: number): void {
+function fill(descriptor: number, content: NewContent, mode: number): void {
+  const bytes = bytesFor(content, () => idOfOpenFile(descriptor));
   for (let written = 0; written < bytes.length;) written += writeSync(descriptor, bytes, written);
   fchmodSync(descriptor, mode);
 }

@@ -13,7 +13,6 @@ import {
 } from '../../failover/durable/group-record.js';
 import { compareHistories, storedTerm, type HistoryPosition } from '../../failover/durable/history.js';
 import { OLDER_LEASE_MS } from '../../failover/durable/older-releases/answers.js';
-import type { PersistentState } from '../../failover/durable/persistent-state.js';
 import type { Requirement } from '../../failover/durable/quorum.js';
 import { SILENCE_MS } from '../../failover/durable/replica-tracker.js';
 import type { CampaignCause, LoadedDataset, LogFacts, ServerFacts } from '../../failover/durable/steps.js';
@@ -26,7 +25,7 @@ import type { AcknowledgingMember } from '../replica/acknowledger.js';
 import type { AcknowledgingGroup } from './acknowledged-stream.js';
 import { CopyFiles } from './copy-files.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
-import { GroupFileError } from './group-file.js';
+import { GroupFileError, NO_FILE, type FoundFile } from './group-file.js';
 import { readFacts, type FactSources } from './server-facts.js';
 import { WaitingReplicas } from './waiting-replicas.js';
 
@@ -52,8 +51,9 @@ const NO_REQUIREMENTS: readonly Requirement[] = [];
 export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   /** A cluster node sets this to its failure detector. */
   hasLostMaster: () => boolean = () => false;
-  /** A cluster node sets this to its view. */
+  /** A cluster node sets these to its view. */
   shardAddresses: () => readonly MemberAddress[] = () => [];
+  isOnlyClusterNode: () => boolean = () => false;
   /** Before its start the server has not read its file, and must not describe itself. */
   hasStarted = false;
   expectsReplicas = false;
@@ -328,10 +328,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
    */
   start(dataset: LoadedDataset | null): void {
     this.hasStarted = true;
-    const saved = this.readFile();
+    const found = this.readFile();
     // The former process may have given the longest lease.
-    if (saved !== null) this.boundUntilMs = this.createdAtMs + OLDER_LEASE_MS;
-    this.driver.send({ kind: 'started', saved, dataset, ...this.driver.file.origin });
+    if (found.saved !== null) this.boundUntilMs = this.createdAtMs + OLDER_LEASE_MS;
+    this.driver.send({ kind: 'started', dataset, ...found });
     const { record } = this;
     if (record !== null && dataset !== null && this.history.term.number > 0 && this.machine.leader === null)
       this.context.history.term ??= storedTerm({ group: record.group, term: this.history.term });
@@ -491,14 +491,14 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   /** A server that forgot its promises could break them, so in durable mode it does not start with a damaged file. */
-  private readFile(): PersistentState | null {
+  private readFile(): FoundFile {
     const { log, platform } = this.context.server;
     try {
       return this.driver.file.read();
     } catch (error) {
       log.warning(error instanceof GroupFileError ? error.message : systemErrorText(error));
       if (this.isEnabled) platform.processes.exit(1);
-      return null;
+      return NO_FILE;
     }
   }
 
@@ -509,6 +509,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
       log: this.files.facts,
       hasLostMaster: this.hasLostMaster(),
       shardAddresses: this.shardAddresses(),
+      isOnlyClusterNode: this.isOnlyClusterNode(),
     });
   }
 

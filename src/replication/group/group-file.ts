@@ -1,4 +1,7 @@
-/** Reads and writes `durable-group-file`. */
+/**
+ * Reads and writes `durable-group-file`. Each write makes a new file, whose text names that file's identity. So older content is
+ * recognised as a copy, however it was put back.
+ */
 import { dirname } from 'node:path';
 import { formatState, parseState, type PersistentState } from '../../failover/durable/persistent-state.js';
 import type { Start } from '../../failover/durable/steps.js';
@@ -7,6 +10,10 @@ import type { Disk } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 
 const FILE_MODE = 0o644;
+
+export type FoundFile = Pick<Start, 'saved' | 'isFileCopied'>;
+
+export const NO_FILE: FoundFile = { saved: null, isFileCopied: false };
 
 /** The file exists but has no valid content. */
 export class GroupFileError extends Error {
@@ -26,27 +33,43 @@ export class GroupFile {
     private readonly path: string,
   ) {}
 
-  /** What shows whether the file is the one that this server has written. */
-  get origin(): Pick<Start, 'folder' | 'isFileCopied'> {
-    const { disk, path } = this;
-    return {
-      folder: disk.identitySync(dirname(path))?.id,
-      isFileCopied: disk.identitySync(path)?.isCopy === true,
-    };
-  }
-
-  /** Null without a file. @throws {GroupFileError} */
-  read(): PersistentState | null {
-    if (this.disk.statusSync(this.path) === null) return null;
-    const state = parseState(textOfReplacedFile(this.disk.readFileSync(this.path)).toString('latin1'));
-    if (state === null) throw new GroupFileError(this.path);
-    return state;
+  /** @throws {GroupFileError} */
+  read(): FoundFile {
+    if (this.disk.statusSync(this.path) === null) return NO_FILE;
+    const text = this.text();
+    const saved = parseState(text);
+    if (saved === null) throw new GroupFileError(this.path);
+    return { saved, isFileCopied: !text.includes(this.presentOrigin()) };
   }
 
   /** @param done gets the text of the error, or null when the state is on disk */
   write(state: PersistentState, done: (error: string | null) => void): void {
-    this.disk.replaceFile(this.path, Buffer.from(formatState(state), 'latin1'), FILE_MODE, (error) => {
+    const content = (fileId: string): Buffer =>
+      Buffer.from(formatState(state, this.originOf(fileId)), 'latin1');
+    this.disk.replaceFile(this.path, content, FILE_MODE, (error) => {
       done(error === null ? null : `Can't save ${this.path} (${systemErrorText(error)})`);
     });
+  }
+
+  /** Changes the text of the file, if it exists. That makes no copy of an original, nor the reverse. @throws the system's error */
+  editSync(change: (text: string) => string): void {
+    if (this.disk.statusSync(this.path) === null) return;
+    const [text, origin] = [change(this.text()), this.presentOrigin()];
+    const content = (fileId: string): Buffer =>
+      Buffer.from(text.replace(origin, this.originOf(fileId)), 'latin1');
+    this.disk.replaceFileSync(this.path, content, FILE_MODE);
+  }
+
+  private text(): string {
+    return textOfReplacedFile(this.disk.readFileSync(this.path)).toString('latin1');
+  }
+
+  private presentOrigin(): string {
+    return this.originOf(this.disk.identitySync(this.path)?.id ?? '');
+  }
+
+  /** A hard link in another folder is the same file, so the folder counts too. */
+  private originOf(fileId: string): string {
+    return `<${this.disk.identitySync(dirname(this.path))?.id ?? ''} ${fileId}>`;
   }
 }

@@ -21,7 +21,7 @@ export interface FactSources {
 
 export function readFacts(
   sources: FactSources,
-  own: Pick<ServerFacts, 'boundForMs' | 'hasLostMaster' | 'shardAddresses' | 'log'>,
+  own: Pick<ServerFacts, 'boundForMs' | 'hasLostMaster' | 'shardAddresses' | 'isOnlyClusterNode' | 'log'>,
 ): ServerFacts {
   const { server } = sources;
   const { values } = server.config;

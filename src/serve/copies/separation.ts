@@ -48,7 +48,7 @@ export function forgetOriginal(folder: Folder, rename: Renaming): void {
       .flatMap((words) => renamedLine(words, rename)?.map(asWord).join(' ') ?? []);
     folder.rewrite(folder.configPath(kind), () => `${lines.join('\n')}\n`);
   }
-  for (const path of folder.voterPaths) folder.rewrite(path, (text) => renamedVoters(text, rename));
+  folder.rewriteVotes((text) => renamedVoters(text, rename));
   folder.rewrite(folder.nodesPath, withoutNodeAddresses);
 }
 

@@ -1,11 +1,12 @@
 /** The configuration files of a member's server and sentinel. Pure. */
+import { dirname, join } from 'node:path';
 import {
   addressFamily,
   isLoopbackHost,
   isNumericAddress,
   isWildcard,
 } from '../../platform/numeric-address.js';
-import { asWord, bytesFromText } from '../../resp/ascii.js';
+import { asWord, bytesFromText, textFromBytes } from '../../resp/ascii.js';
 import { bindHostsOf } from '../addresses/listening.js';
 import {
   addressOf,
@@ -54,6 +55,9 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     // A shard without a master must not stop the others.
     ...(role.kind === 'node' ? ['cluster-require-full-coverage no'] : []),
     ...commonLines(settings),
+    // The next start compares them with those of `--config`.
+    `appenddirname ${word(dirname(config.manifestFile))}`,
+    `appendfilename ${word(config.oldLogFile)}`,
     ...(config.path === null ? [] : [`include ${word(config.path)}`]),
     ...listeningLines(settings, role.kind === 'node' ? 'clients' : 'server'),
     `appendonly ${loadsSnapshot ? 'no' : 'yes'}`,
@@ -203,6 +207,14 @@ export function savedMaster(saved: readonly (readonly string[])[]): MemberName |
   if (!saved.some(([first]) => first === 'replica-announce-ip')) return undefined;
   const [, host, port] = saved.find(([first]) => first === 'replicaof') ?? [];
   return host === undefined ? null : nameAt({ host, port: Number(port) }, 'server');
+}
+
+/** The manifest of the log in the file that a server has left, relative to the folder; null if the file does not tell. */
+export function savedManifestFile(saved: readonly (readonly string[])[]): string | null {
+  const [folder, name] = ['appenddirname', 'appendfilename'].map(
+    (directive) => saved.find(([first]) => first === directive)?.[1],
+  );
+  return folder === undefined || name === undefined ? null : textFromBytes(join(folder, `${name}.manifest`));
 }
 
 /**

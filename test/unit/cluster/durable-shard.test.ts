@@ -398,3 +398,56 @@ describe('a shard with appendfsync always', () => {
     cluster.untilHolds(() => cluster.call('r1-2', 'GET', KEY) === 'value', 10_000);
   });
 });
+
+describe('a master that restarts with its data, and without its nodes.conf', () => {
+  const NODES_FILE = '/m1/nodes.conf';
+  const hasWrite = (name: string): boolean => cluster.call(name, 'APPEND', KEY, '') === 3;
+
+  /** Returns the text of the lost file. */
+  function restartAsNewNode(): string {
+    cluster.kill('m1');
+    const { disk } = cluster.virtualWorld.host('m1');
+    const text = disk.text(NODES_FILE)!;
+    disk.unlink(NODES_FILE);
+    cluster.heal();
+    cluster.restart('m1');
+    return text;
+  }
+
+  beforeEach(() => {
+    cluster = ClusterWorld.of(3, 2, [...DURABLE, 'appendonly yes']);
+    untilAllCount();
+    leaveBehind('r1-1');
+  });
+
+  it('does not lead, and gives its vote to a replica', () => {
+    cluster.kill('r1-1');
+    restartAsNewNode();
+    cluster.until(() => isLeading('r1-2'), 10_000);
+    expect(cluster.cluster('m1').replication.group.refusal).toContain('restore its cluster-config-file');
+    cluster.restart('r1-1');
+    cluster.untilHolds(() => hasWrite('r1-2'), 10_000);
+  });
+
+  it('does not hold up restarted replicas with a write that only it has', () => {
+    for (const name of ['r1-1', 'r1-2']) cluster.kill(name);
+    cluster.send('m1', ['SET', `${KEY}2`, 'value'], () => undefined);
+    cluster.advance(20);
+    restartAsNewNode();
+    for (const name of ['r1-1', 'r1-2']) cluster.restart(name);
+    expect(untilReplaced(15_000)).toBe('r1-2');
+    cluster.untilHolds(() => hasWrite('r1-2'), 10_000);
+  });
+
+  it('keeps the last copy of a write until that file is restored', () => {
+    cluster.kill('r1-2');
+    const text = restartAsNewNode();
+    cluster.advance(5000);
+    expect(['m1', 'r1-1'].filter(isLeading)).toEqual([]);
+    cluster.kill('m1');
+    cluster.virtualWorld.host('m1').disk.put(NODES_FILE, text);
+    cluster.restart('m1');
+    cluster.advance(500);
+    cluster.untilHolds(() => hasWrite('m1'), 20_000);
+  });
+});

@@ -16,6 +16,7 @@ import { nameOf, parentOf } from './paths.js';
 import { Writers } from './writers.js';
 
 export interface VirtualFile {
+  readonly id: string;
   readonly content: FileContent;
   mode: number;
 }
@@ -55,13 +56,13 @@ export class FileSystem {
   syncLatency: Duration;
   latency: Duration;
   private readonly directories = new Map<string, Directory>();
-  private madeDirectories = 0;
+  private lastId = 0;
   private boots = 0;
 
   constructor(
     private readonly random: SeededRandom,
     options: FileSystemOptions = {},
-    /** Tells this disk's folders from copies on other disks. */
+    /** Tells this disk's files and folders from copies on other disks. */
     private readonly name = '',
   ) {
     this.faults = new DiskFaults();
@@ -224,10 +225,9 @@ export class FileSystem {
     };
   }
 
-  /** A file has the id of its folder. */
   identity(path: string): FileIdentity | null {
-    const folder = this.directories.get(this.find(path) === null ? path : parentOf(path));
-    return folder === undefined ? null : { id: folder.id, cacheId: String(this.boots), isCopy: false };
+    const id = (this.find(path) ?? this.directories.get(path))?.id;
+    return id === undefined ? null : { id, cacheId: String(this.boots) };
   }
 
   isWritable(path: string): boolean {
@@ -248,14 +248,18 @@ export class FileSystem {
   }
 
   private newDirectory(): Directory {
-    return { id: `${this.name}:${++this.madeDirectories}`, files: new Map(), durableFiles: new Map() };
+    return { id: this.newId(), files: new Map(), durableFiles: new Map() };
+  }
+
+  private newId(): string {
+    return `${this.name}:${++this.lastId}`;
   }
 
   private create(path: string, mode: number): VirtualFile {
     const existing = this.find(path);
     if (existing !== null) return existing;
     if (this.directories.has(path)) throw systemError('EISDIR', 'open', path);
-    const file: VirtualFile = { content: new FileContent(), mode };
+    const file: VirtualFile = { id: this.newId(), content: new FileContent(), mode };
     this.directory(parentOf(path), 'open').files.set(nameOf(path), file);
     return file;
   }

@@ -8,11 +8,13 @@ import type {
   FileHandle,
   FileIdentity,
   FileStatus,
+  NewContent,
   OpenMode,
   Processes,
   Randomness,
 } from '../../platform.js';
 import { isRenameRefusal, isText, stepsInPlace } from '../../in-place-replacement.js';
+import { bytesFor } from '../../new-content.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../../temporary-paths.js';
 import type { DiskOperation } from './disk-faults.js';
 import { VirtualFileHandle } from './file-handle.js';
@@ -101,14 +103,14 @@ export class ProcessDisk implements Disk {
     );
   }
 
-  replaceFile(path: string, bytes: Buffer, mode: number, done: Done): void {
+  replaceFile(path: string, given: NewContent, mode: number, done: Done): void {
     const where = this.absolutePath(path);
     const endWriting = this.system.writers.begin(where, where, this.owner);
     const callback: Done = (error) => {
       endWriting();
       done(error);
     };
-    const content = Buffer.from(bytes);
+    const content = typeof given === 'function' ? given : Buffer.from(given);
     this.performAll(where, this.replacementSteps(where, content, mode), (refusal) => {
       if (refusal === null || !this.mayReplaceInPlace(where, content, refusal)) {
         callback(refusal);
@@ -128,15 +130,15 @@ export class ProcessDisk implements Disk {
     return this.block('read', () => this.read(path));
   }
 
-  replaceFileSync(path: string, bytes: Buffer, mode: number): void {
+  replaceFileSync(path: string, content: NewContent, mode: number): void {
     const where = this.absolutePath(path);
     const endWriting = this.system.writers.begin(where, where, this.owner);
     try {
       this.blockWhileHanging(where);
-      this.blockForAll(this.replacementSteps(path, bytes, mode));
+      this.blockForAll(this.replacementSteps(path, content, mode));
     } catch (error) {
-      if (!this.mayReplaceInPlace(path, bytes, error as NodeJS.ErrnoException)) throw error;
-      this.blockForAll(this.stepsInPlace(path, bytes));
+      if (!this.mayReplaceInPlace(path, content, error as NodeJS.ErrnoException)) throw error;
+      this.blockForAll(this.stepsInPlace(path, content));
     } finally {
       endWriting();
     }
@@ -289,7 +291,7 @@ export class ProcessDisk implements Disk {
   }
 
   /** The steps of Disk.replaceFile. A crash may happen after each of them. */
-  private replacementSteps(path: string, bytes: Buffer, mode: number): DiskStep[] {
+  private replacementSteps(path: string, content: NewContent, mode: number): DiskStep[] {
     const { system } = this;
     const { processes, random } = this.owner;
     const target = this.absolutePath(path);
@@ -306,6 +308,7 @@ export class ProcessDisk implements Disk {
         run: discardOnError(() => {
           const file = system.open(temporary, 'write');
           file.mode = mode;
+          const bytes = bytesFor(content, () => file.id);
           system.write(temporary, file, 0, bytes);
         }),
       },
@@ -318,15 +321,21 @@ export class ProcessDisk implements Disk {
     ];
   }
 
-  private mayReplaceInPlace(path: string, bytes: Buffer, refusal: NodeJS.ErrnoException): boolean {
-    return isRenameRefusal(refusal) && isText(bytes) && this.statusSync(path) !== null;
+  private mayReplaceInPlace(path: string, content: NewContent, refusal: NodeJS.ErrnoException): boolean {
+    return (
+      isRenameRefusal(refusal) && isText(this.bytesInPlace(path, content)) && this.statusSync(path) !== null
+    );
+  }
+
+  private bytesInPlace(path: string, content: NewContent): Buffer {
+    return bytesFor(content, () => this.identitySync(path)?.id ?? '');
   }
 
   /** The steps of Disk.replaceFile for a file onto which the system refuses a rename. */
-  private stepsInPlace(path: string, bytes: Buffer): DiskStep[] {
+  private stepsInPlace(path: string, content: NewContent): DiskStep[] {
     const { system } = this;
     const target = this.absolutePath(path);
-    return stepsInPlace(this.read(path), bytes).flatMap(({ change, undo }) => {
+    return stepsInPlace(this.read(path), this.bytesInPlace(path, content)).flatMap(({ change, undo }) => {
       const undoOnError = (run: () => void) => (): void => {
         const { error } = attempt(run);
         if (error === null) return;

@@ -209,7 +209,7 @@ describe('the id of a server', () => {
   it('is given up with each copy of its file, and the server tells all former ones', () => {
     const first = startReplica();
     const second = restart(first, { isFileCopied: true });
-    const third = restart(second, { folder: 'another' });
+    const third = restart(second, { isFileCopied: true });
     expect(JSON.parse(formatAnswer(third.machine.answer(third)))).toMatchObject({
       formerId: first.machine.member.id,
       formerIds: [second.machine.member.id, first.machine.member.id],
