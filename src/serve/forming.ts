@@ -57,8 +57,10 @@ export class Forming {
     const formation = decideFormation(report, peers.contacts, (text) =>
       machine.platform.hash.sha256Hex(text),
     );
-    // A member with a damaged state has had a group, so it helps to found none.
+    // A member with a damaged state has had a group, so it helps to found none. To allow that, an operator removes the file.
     if (repair.isDamaged) {
+      const hasNobodyGroup = formation.kind !== 'wait' && formation.kind !== 'join';
+      if (hasNobodyGroup && this.context.folder.beginAnew()) return null;
       const outlook = formation.kind === 'join' ? new Outlook(report, formation.group, peers.contacts) : null;
       if (outlook === null || !repair.setAside(outlook)) return null;
     }

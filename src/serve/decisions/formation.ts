@@ -78,7 +78,7 @@ function findGroup(own: Report, contacts: Contacts): Formation | null {
   if (list.isCluster !== own.list.isCluster)
     return { kind: 'wait', notes: [differentLists(own, best.report)] };
   if (!own.hasData) return { kind: 'join', group: best.group, secret: best.secret, keyring: best.keyring };
-  const reason = `${name} has a group already, whose data would replace those in this member's folder. To join it, empty the folder. But if the folder has only lost member/member.json, it may have that group's last writes. Then restore that file.`;
+  const reason = `${name} has a group already, whose data would replace those in this member's folder. To join it, empty the folder. But if it has only lost member/, it may have that group's last writes. Then restore that.`;
   return { kind: 'conflict', reason };
 }
 

@@ -9,6 +9,7 @@ import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import type { Folder } from '../folder.js';
+import { savedManifestFile } from '../parts/configuration.js';
 import type { MemberSettings } from '../settings.js';
 
 /** A server that cannot write does not start either, but its files are sound. */
@@ -56,7 +57,7 @@ export class DamagedFiles {
     const problem = nodesProblem ?? voteProblem;
     if (problem !== null)
       return { paths: [groupFilePath, ...(nodesProblem === null ? [] : [nodesPath])], problem };
-    const logDamage = this.findLogWithoutManifest() ?? this.findCutManifest();
+    const logDamage = this.findLogByFormerName() ?? this.findLogWithoutManifest() ?? this.findCutManifest();
     if (logDamage !== null) return logDamage;
     const isDamaged = loadProblem !== null && !FAILING_DISK.test(loadProblem) && this.dataPaths().length > 0;
     return isDamaged
@@ -94,14 +95,29 @@ export class DamagedFiles {
     return join(this.settings.directory, this.settings.config.manifestFile);
   }
 
-  private logPaths(): string[] {
+  private logPaths(manifestPath = this.manifestPath): string[] {
     const { disk } = this.platform;
-    const logDirectory = dirname(this.manifestPath);
+    const logDirectory = dirname(manifestPath);
     if (disk.statusSync(logDirectory)?.isDirectory !== true) return [];
     return disk
       .listDirectorySync(logDirectory)
-      .filter((name) => name.startsWith(this.settings.config.oldLogFile))
+      .filter((name) => name.startsWith(basename(manifestPath, '.manifest')))
       .map((name) => join(logDirectory, name));
+  }
+
+  /** A server would start empty beside its data. */
+  private findLogByFormerName(): Damage | null {
+    const { folder, settings, manifestPath } = this;
+    const former = folder.hasLog ? null : savedManifestFile(folder.savedConfig('server'));
+    if (former === null) return null;
+    const formerPath = join(settings.directory, former);
+    const paths = this.logPaths(formerPath);
+    if (!paths.includes(formerPath)) return null;
+    return {
+      paths: [...paths.filter((path) => path !== formerPath), formerPath],
+      problem: `its log is ${formerPath}, but --config now names ${manifestPath}`,
+      repair: 'set `appenddirname` and `appendfilename` back, and change them at one member after the other',
+    };
   }
 
   /** Without a manifest a server starts empty, and writes over the files of the log. */

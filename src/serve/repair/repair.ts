@@ -177,7 +177,7 @@ export class Repair {
     );
   }
 
-  private lastResort({ paths, repair = this.usualRepair }: Damage): string {
+  private lastResort({ paths, repair }: Damage): string {
     const { settings, folder } = this.context;
     const giveUp = this.hasOtherCopies
       ? 'Or give these data up, and start with an empty folder. `vedette status` then tells how to go on.'
@@ -185,7 +185,8 @@ export class Repair {
     if (paths.includes(folder.statePath) && !settings.list.isCluster)
       return `restore that file. Or remove ${folder.statePath}, empty the other members' folders, and restart all. The group then forms from these data. ${giveUp}`;
     if (paths.includes(folder.nodesPath)) return `restore that file. ${giveUp}`;
-    return paths.length > 0 ? 'restore that file, or remove it.' : `${repair}. ${giveUp}`;
+    if (paths.includes(folder.groupFilePath)) return 'restore that file, or remove it.';
+    return `${repair ?? this.usualRepair}. ${giveUp}`;
   }
 
   private get usualRepair(): string {
