@@ -8,6 +8,7 @@ import { LogClaims } from '../../src/failover/durable/log-claim.js';
 import { Lookout } from '../../src/failover/durable/lookout.js';
 import { Poller } from '../../src/failover/durable/poll.js';
 import { QuorumCheck } from '../../src/failover/durable/quorum-check.js';
+import { GroupFile } from '../../src/replication/group/group-file.js';
 import { Commit } from '../../src/serve/access/commit.js';
 import { Ledger } from '../../src/serve/access/ledger.js';
 import { Admitter } from '../../src/serve/copies/admitter.js';
@@ -199,6 +200,25 @@ export const serveMutations: readonly Mutation[] = [
       ),
     plan: (seed) =>
       namedScenario('beside a witness the only copy that counts stops, and the stale one starts', seed),
+    seeds: 3,
+    rules: ['durable-writes'],
+  },
+  {
+    name: 'an older content of a vote is taken for the present one',
+    apply: () =>
+      patch(
+        GroupFile,
+        'read',
+        (original) =>
+          function (this: GroupFile) {
+            return { ...original.call(this), isFileCopied: false };
+          },
+      ),
+    plan: (seed) =>
+      namedScenario(
+        'the witness gets its file from before the stale copy left, while the master is away',
+        seed,
+      ),
     seeds: 3,
     rules: ['durable-writes'],
   },

@@ -4,6 +4,7 @@ import type { PartKind } from '../../serve/settings.js';
 import type { SlotMove } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { ClientMistakeName } from '../serve/client-mistakes.js';
+import type { DamagedFile, Harm } from '../serve/damage.js';
 import type { MistakeName } from '../serve/mistakes.js';
 import type { SettingChange } from './settings.js';
 import type { AddressSharer } from './shared-address.js';
@@ -54,6 +55,8 @@ export type FaultDetail =
   | { readonly kind: 'part-kill'; readonly target: string; readonly part: PartKind }
   /** SIGSTOP for one process of a member. */
   | { readonly kind: 'part-pause'; readonly target: string; readonly part: PartKind }
+  /** A member is killed, and one kind of its files is harmed. An `older` content is that of the fault's begin, and is put back at its end. */
+  | { readonly kind: 'damage'; readonly target: string; readonly file: DamagedFile; readonly harm: Harm }
   /** The sentinels of all members hang, also those that start later. */
   | { readonly kind: 'sentinels-hang' }
   /** Only as a trial: an operator follows a procedure of the manual for `vedette serve`. */

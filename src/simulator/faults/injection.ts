@@ -302,6 +302,7 @@ export class Injection {
         this.operators.moveWholeSlots(fault);
         return nothing;
       case 'reboot':
+      case 'damage':
       case 'part-kill':
       case 'part-pause':
       case 'sentinels-hang':

@@ -114,8 +114,8 @@ export class Scene extends EventEmitter<SceneEvents> {
   latestWrite: Write | null = null;
   /** Whether the topology is complete. Until then members that know no others may decide alone. */
   isBuilt = false;
-  /** The machine whose files or disk a trial has damaged, until its member is ready again. */
-  troubledMachine: string | null = null;
+  /** The machines whose files or disks are damaged, so that their servers may fail to start. */
+  readonly troubledMachines = new Set<string>();
   /** Whether all faults have ended. From then on everything must work. */
   isHealed = false;
   /** Whether the clients have stopped, so that the members can reach the same offset. */
@@ -175,7 +175,7 @@ export class Scene extends EventEmitter<SceneEvents> {
 
   /** Records that a member could not start. That is a violation only after all faults have ended. */
   startFailed(member: SimulatedMember, problem: string): void {
-    if (this.isHealed && member.host.name !== this.troubledMachine)
+    if (this.isHealed && !this.troubledMachines.has(member.host.name))
       this.violate('recovery', `${member.name} cannot start: ${problem}`);
     else this.emit('noted', `${member.name} cannot start: ${problem}`);
   }

@@ -133,6 +133,13 @@ export const SERVED_SCENARIOS = {
   'beside a witness the only copy that counts stops, and the stale one starts': withWitness(
     waits(at(FIRST_MS, LATER_MS, stop(A)), gone(stop(M), LATER_MS)),
   ),
+  'the witness gets its file from before the stale copy left, while the master is away': withWitness(
+    waits(
+      at(FIRST_MS, LATER_MS, stop(A)),
+      at(FIRST_MS / 2, LATER_MS, { kind: 'damage', target: B, file: 'vote', harm: 'older' }),
+      gone(kill(M), LATER_MS),
+    ),
+  ),
   'the replica and the witness lose their disks, and the witness stays away': withWitness(
     waits(back(loseDisk(A)), gone(loseDisk(B))),
   ),

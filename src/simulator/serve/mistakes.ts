@@ -1,7 +1,7 @@
 /** Slips of an operator and faults of a disk at one member of a group that is in order. None may hurt the other members. */
-import { join } from 'node:path';
 import type { DiskOperation } from '../../platform/virtual/index.js';
-import { DIRECTORY, type ServedOptions, type ServedWorld } from './served-world.js';
+import { DAMAGED_FILES, damageFiles, readFiles, writeFiles } from './damage.js';
+import type { ServedOptions, ServedWorld } from './served-world.js';
 
 const STOP_MS = 30_000;
 
@@ -53,12 +53,12 @@ export const MISTAKES = {
       mend: () => restart({}),
     };
   },
-  'damaged log': damage(/\.incr\.aof$/),
-  'damaged snapshot': damage(/\.base\.rdb$/),
-  'damaged manifest': damage(/\.manifest$/),
-  'damaged vote': damage(/durable-group\.json$/),
-  'damaged state': damage(/member\.json$/),
-  'damaged configuration': damage(/\.conf$|addresses\.txt$/),
+  'damaged log': damage(DAMAGED_FILES.log),
+  'damaged snapshot': damage(DAMAGED_FILES.snapshot),
+  'damaged manifest': damage(DAMAGED_FILES.manifest),
+  'damaged vote': damage(DAMAGED_FILES.vote),
+  'damaged state': damage(DAMAGED_FILES.state),
+  'damaged configuration': damage(DAMAGED_FILES.configuration),
   'full disk': failDisk('ENOSPC', ['write']),
   'read-only disk': failDisk('EROFS', ['write', 'rename', 'unlink', 'mkdir']),
 } satisfies Record<string, Make>;
@@ -66,28 +66,7 @@ export const MISTAKES = {
 export type MistakeName = keyof typeof MISTAKES;
 
 export function copyFolder(world: ServedWorld, from: string, to: string): void {
-  const [source, target] = [from, to].map((host) => world.virtualWorld.host(host).disk);
-  for (const path of filesOf(world, from)) target.put(path, source.text(path) ?? '');
-}
-
-/** Puts zeros into the first half of these files, as a bad sector does. */
-export function damageFiles(world: ServedWorld, host: string, pattern: RegExp): void {
-  const { disk } = world.virtualWorld.host(host);
-  for (const path of filesOf(world, host, DIRECTORY).filter((each) => pattern.test(each))) {
-    const text = disk.text(path) ?? '';
-    const count = Math.ceil(text.length / 4);
-    disk.put(path, `${text.slice(0, count)}${'\0'.repeat(count)}${text.slice(2 * count)}`);
-  }
-}
-
-/** Without those that were set aside. */
-function filesOf(world: ServedWorld, host: string, directory = DIRECTORY): string[] {
-  const { disk } = world.virtualWorld.host(host);
-  return disk.list(directory).flatMap((name) => {
-    const path = join(directory, name);
-    if (name.startsWith('damaged-')) return [];
-    return disk.status(path)?.isDirectory === true ? filesOf(world, host, path) : [path];
-  });
+  writeFiles(world, to, readFiles(world, from, /./));
 }
 
 function outsiderFor(world: ServedWorld, host: string): string {

@@ -252,7 +252,7 @@ export class Procedures {
     );
     client.password = roster.password;
     world.advance(between(random, 100, 1000));
-    scene.troubledMachine = victim;
+    scene.troubledMachines.add(victim);
     const { trouble, outsiders, mend } = MISTAKES[name](world, victim);
     if (trouble === null) scene.emit('files-lost', victim, 'all');
     const hasParts = (host: string): boolean => (world.machine(host).member?.proxy ?? null) !== null;
@@ -273,7 +273,7 @@ export class Procedures {
     mend();
     if (!this.expect('liveness', () => world.isReady(victim), `${victim} is not ready after the ${name}`))
       return false;
-    scene.troubledMachine = null;
+    scene.troubledMachines.delete(victim);
     client.stop();
     const error = client.errors.at(0);
     if (error !== undefined) scene.violate('no-errors', `after the ${name} at ${victim}: ${error}`);

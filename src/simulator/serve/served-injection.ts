@@ -3,6 +3,7 @@ import type { VirtualProcess } from '../../platform/virtual/index.js';
 import type { Fault, Undo } from '../faults/fault.js';
 import { Injection, type Operators } from '../faults/injection.js';
 import type { Scene } from '../run/scene.js';
+import { DAMAGED_FILES, damageFiles, readFiles, writeFiles, type DamagedFile, type Harm } from './damage.js';
 import type { ServedGroup } from './served-group.js';
 import type { ServedWorld } from './served-world.js';
 import type { WatchedMachine } from './watched-machine.js';
@@ -89,6 +90,8 @@ export class ServedInjection extends Injection {
           group.noteMove();
           return undo;
         });
+      case 'damage':
+        return this.onMachine(fault.target, (machine) => this.damage(machine, fault.file, fault.harm));
       case 'part-kill':
         return this.onRunning(fault.target, ({ name }) => {
           world.killPart(name, fault.part);
@@ -155,15 +158,38 @@ export class ServedInjection extends Injection {
     return this.keepDown(machine.name, () => this.world.losePower(machine.name, torn));
   }
 
+  /** The table takes a harmed file for a lost disk, unless the member can do without that file. */
+  private damage(machine: WatchedMachine, file: DamagedFile, harm: Harm): Undo | null {
+    const { world, scene } = this;
+    const { name } = machine;
+    const pattern = DAMAGED_FILES[file];
+    const killAnd = (change: () => void): Undo | null => {
+      const act = (): void => {
+        world.kill(name);
+        change();
+        if (file === 'configuration') return;
+        scene.troubledMachines.add(name);
+        scene.on('started', (part) => part.name === name && scene.troubledMachines.delete(name));
+      };
+      return file === 'configuration' ? this.keepDown(name, act) : this.takeDisk(machine, act);
+    };
+    if (harm !== 'older') return killAnd(() => damageFiles(world, name, pattern, harm));
+    const texts = readFiles(world, name, pattern);
+    return () => killAnd(() => writeFiles(world, name, texts))?.();
+  }
+
   /** One copy of the data always stays. */
-  private takeDisk(machine: WatchedMachine): Undo | null {
-    const { group, world } = this;
+  private takeDisk(
+    machine: WatchedMachine,
+    lose = (): void => this.world.loseDisk(machine.name),
+  ): Undo | null {
+    const { group } = this;
     const keepsData = (other: WatchedMachine): boolean =>
       other !== machine && !other.isWitness && other.state !== 'empty';
     if (!group.machines.includes(machine) || !group.machines.some(keepsData) || machine.diskFaults > 0)
       return null;
     return this.keepDown(machine.name, () => {
-      world.loseDisk(machine.name);
+      lose();
       group.noteDiskLoss(machine);
     });
   }

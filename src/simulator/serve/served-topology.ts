@@ -213,11 +213,28 @@ export class ServedTopology implements SimulatedTopology {
     const { served } = this;
     const notes = this.roster.hosts.flatMap((host) => served.notesOf(host));
     const host = /vedette group accept-loss ([^:\s]+)/.exec(notes.join('\n'))?.[1];
-    if (host === undefined || scene.nowMs - this.orderedMs < ORDER_INTERVAL_MS) return;
+    if (scene.nowMs - this.orderedMs < ORDER_INTERVAL_MS) return;
+    if (host === undefined) return this.giveUpDamagedFiles(scene);
     this.orderedMs = scene.nowMs;
     scene.emit('repaired', 'accept-loss', host);
     this.group.noteAcceptedLoss(host);
     const refusal = served.order(host, 'accept-loss');
     if (refusal !== null) scene.emit('noted', `${host} refuses: ${refusal}`);
+  }
+
+  /** While a member keeps damaged files, `accept-loss` is not named. Its own note tells the operator to empty its folder first. */
+  private giveUpDamagedFiles(scene: Scene): void {
+    const { served, group } = this;
+    const damaged = group.machines.find(
+      ({ name, state }) =>
+        state === 'empty' &&
+        served.notesOf(name).some((note) => note.startsWith(`${name}:${CLIENT_PORT} has damaged files`)),
+    );
+    if (damaged === undefined) return;
+    this.orderedMs = scene.nowMs;
+    scene.emit('repaired', 'an empty folder for damaged files', damaged.name);
+    group.noteChange();
+    served.loseDisk(damaged.name);
+    served.start(damaged.name);
   }
 }

@@ -264,8 +264,11 @@ export class ServedWorld {
 
   private settingsOf(host: string, machine: ServedMachine): MemberSettings {
     const { options, process } = machine;
-    const { source } = options;
-    process.host.disk.put(CONFIG_PATH, `${(options.directives ?? []).join('\n')}\n`);
+    const { source, directives = [] } = options;
+    process.host.disk.put(CONFIG_PATH, `${directives.join('\n')}\n`);
+    const valueOf = (name: string): string | undefined =>
+      directives.find((line) => line.startsWith(`${name} `))?.slice(name.length + 1);
+    const logName = valueOf('appendfilename') ?? 'appendonly.aof';
     return {
       ...accessOf(options, () => machine.passwords),
       ...(options.bindsOwnAddress === true ? { bindHost: process.host.address } : {}),
@@ -280,8 +283,8 @@ export class ServedWorld {
       config: {
         path: CONFIG_PATH,
         snapshotFile: 'dump.rdb',
-        oldLogFile: 'appendonly.aof',
-        manifestFile: 'appendonlydir/appendonly.aof.manifest',
+        oldLogFile: logName,
+        manifestFile: `${valueOf('appenddirname') ?? 'appendonlydir'}/${logName}.manifest`,
         minReplicasToWrite: 0,
       },
       source:

@@ -1,7 +1,8 @@
 /** What `vedette status` prints: one finding for one cause, members by their names, and no command that needs editing. */
 import { describe, expect, test } from 'vitest';
 import type { Status } from '../../../src/monitoring/model/status.js';
-import { damageFiles, MISTAKES } from '../../../src/simulator/serve/mistakes.js';
+import { damageFiles } from '../../../src/simulator/serve/damage.js';
+import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import { Bench, NAME, type Layout } from '../../simulation/verdict/bench.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { printed } from '../../support/printed-status.js';
@@ -42,6 +43,16 @@ describe('vedette serve', () => {
       { severity: 'down', title: 'a is down', commands: [] },
       { severity: 'down', title: 'c is down', commands: ['vedette group accept-loss b'] },
     ]);
+  });
+
+  test('names a command that is renamed at one member, and not its new name', async () => {
+    const world = formed();
+    world.kill('c');
+    world.start('c', { ...world.machine('c').options, directives: ['rename-command FLUSHDB hidden-name'] });
+    world.advance(3000);
+    const text = flat(await statusAt(world, 'b'));
+    expect(text).toContain('disagree on setting rename-command');
+    expect(text).not.toContain('hidden-name');
   });
 
   test('shows the parts of a member only when they differ, and a member that hangs beside working parts', async () => {

@@ -4,7 +4,7 @@ import { createLogger } from '../../../src/log/logger.js';
 import { parseMemberName } from '../../../src/serve/member-list.js';
 import { waitingFor } from '../../../src/serve/note-kinds.js';
 import { Notes } from '../../../src/serve/notes.js';
-import { damageFiles } from '../../../src/simulator/serve/mistakes.js';
+import { damageFiles } from '../../../src/simulator/serve/damage.js';
 import { ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { PLAIN_ORDERS, rosterOf } from '../../../src/tool/serve/roster.js';
 import { PartLines } from '../../../src/tool/serve/routine-lines.js';

@@ -1,6 +1,7 @@
 /** Members with damaged files or a failing disk. */
 import { describe, expect, test } from 'vitest';
-import { damageFiles, MISTAKES } from '../../../src/simulator/serve/mistakes.js';
+import { damageFiles } from '../../../src/simulator/serve/damage.js';
+import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import { ServedClient } from '../../../src/simulator/serve/served-client.js';
 import { findLostWrite } from '../../../src/simulator/serve/served-rules.js';
 import {
@@ -11,6 +12,7 @@ import {
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 const LOG = /\.incr\.aof$/;
+const STATE = `${DIRECTORY}/member/member.json`;
 const MANIFEST = `${DIRECTORY}/appendonlydir/appendonly.aof.manifest`;
 
 function withKey(options: ServedOptions = THREE): ServedWorld {
@@ -162,6 +164,25 @@ describe('a member with damaged files', () => {
     untilReady(world, ['a']);
   });
 
+  test.each(['a', 'c'])('%s copies the data again without its member.json', (host) => {
+    const world = withKey();
+    restartWithout(world, host, STATE);
+    untilReady(world, THREE.members);
+    expect(filesAside(world, host)).toContain('appendonly.aof.manifest');
+    expect(call(world, host, 'INCR', 'n')).toBe(11);
+  });
+
+  test('founds a group from its data when member.json is removed and the other folders are empty', () => {
+    const world = withKey();
+    for (const host of 'bc') world.loseDisk(host);
+    restartWithout(world, 'a', STATE);
+    world.advance(2000);
+    expect(world.notesOf('a').join()).toContain('member.json is missing');
+    for (const host of 'bc') world.start(host);
+    untilReady(world, THREE.members);
+    expect(call(world, 'b', 'INCR', 'n')).toBe(11);
+  });
+
   test('in a group of two copies the data from the other one', () => {
     const world = withKey({ members: ['a', 'b'] });
     restartDamaged(world, 'b', LOG);
@@ -216,6 +237,34 @@ describe('a member with damaged files', () => {
       expect(filesAside(world, master)).toContainEqual(expect.stringMatching(pattern));
       world.advance(2500);
     }
+  });
+});
+
+describe.each(['appenddirname log', 'appendfilename log.aof'])('a new %s', (directive) => {
+  const changed = { ...THREE, directives: [directive] };
+
+  test('at all members together keeps the data, and names the way back', () => {
+    const world = withKey();
+    for (const host of THREE.members) world.kill(host);
+    for (const host of THREE.members) world.start(host, changed);
+    world.advance(15_000);
+    expect(world.notesOf('a').join()).toContain('set `appenddirname` and `appendfilename` back');
+    expect(world.notesOf('a').join()).not.toContain('accept-loss');
+    for (const host of THREE.members) world.kill(host);
+    for (const host of THREE.members) world.start(host, THREE);
+    untilReady(world, THREE.members);
+    expect(call(world, 'a', 'GET', 'n')).toBe('10');
+  });
+
+  test('at one member after the other moves the data', () => {
+    const world = withKey();
+    for (const host of THREE.members) {
+      world.kill(host);
+      world.start(host, changed);
+      untilReady(world, THREE.members);
+    }
+    expect(call(world, 'a', 'GET', 'n')).toBe('10');
+    expect(filesAside(world, 'a')).toContain('appendonly.aof.manifest');
   });
 });
 

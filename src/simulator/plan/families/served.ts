@@ -2,6 +2,7 @@
 import type { SeededRandom } from '../../../platform/virtual/index.js';
 import { FOR_GOOD, MASTER, PROCEDURES, type Fault, type FaultDetail } from '../../faults/fault.js';
 import { CLIENT_MISTAKES, type ClientMistakeName } from '../../serve/client-mistakes.js';
+import { DAMAGED_FILES, HARMS, type DamagedFile } from '../../serve/damage.js';
 import { MISTAKES, type MistakeName } from '../../serve/mistakes.js';
 import { between, oneOf, shuffled } from '../draw.js';
 import { drawMachine } from '../draw-served-plan.js';
@@ -114,6 +115,22 @@ const twoLostDisks: Family<ServedPlan> = {
   },
 };
 
+/** A log that ends earlier can look whole, so it is not cut (docs/durability.md). */
+const damagedFiles: Family<ServedPlan> = {
+  name: 'damaged-files',
+  share: 0.1,
+  add(plan, random) {
+    const files = Object.keys(DAMAGED_FILES) as DamagedFile[];
+    const file = oneOf(
+      random,
+      plan.topology.shape === 'cluster' ? files : files.filter((each) => each !== 'nodes'),
+    );
+    const harm = oneOf(random, file === 'log' ? (['zeros', 'removed'] as const) : HARMS);
+    const target = drawMachine(random, plan.topology);
+    return withFaults(plan, [{ kind: 'damage', target, file, harm, ...drawTimes(random, plan) }]);
+  },
+};
+
 /** Members fail while they form their group. One of them may lose its disk. */
 const formations: Family<ServedPlan> = {
   name: 'formations',
@@ -215,4 +232,5 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   mistakes,
   carelessClients,
   administration,
+  damagedFiles,
 ];

@@ -1,0 +1,58 @@
+/** Harm to single files in the folder of a member that does not run. */
+import { join } from 'node:path';
+import { DIRECTORY, type ServedWorld } from './served-world.js';
+
+export const DAMAGED_FILES = {
+  log: /\.incr\.aof$/,
+  snapshot: /\.base\.rdb$/,
+  manifest: /\.manifest$/,
+  vote: /(durable-group|witness)\.json$/,
+  state: /member\.json$/,
+  nodes: /nodes\.conf$/,
+  configuration: /(server|sentinel)\.conf$|addresses\.txt$/,
+} as const;
+
+export type DamagedFile = keyof typeof DAMAGED_FILES;
+
+/** `zeros` are those of a bad sector. `older`: the file gets the content that it had some time ago. */
+export const HARMS = ['zeros', 'cut', 'emptied', 'removed', 'older'] as const;
+
+export type Harm = (typeof HARMS)[number];
+
+/** The texts by path. */
+export function readFiles(world: ServedWorld, host: string, pattern: RegExp): Map<string, string> {
+  const { disk } = world.virtualWorld.host(host);
+  const paths = filesOf(world, host, DIRECTORY).filter((path) => pattern.test(path));
+  return new Map(paths.map((path) => [path, disk.text(path) ?? '']));
+}
+
+export function writeFiles(world: ServedWorld, host: string, texts: ReadonlyMap<string, string>): void {
+  for (const [path, text] of texts) world.virtualWorld.host(host).disk.put(path, text);
+}
+
+export function damageFiles(
+  world: ServedWorld,
+  host: string,
+  pattern: RegExp,
+  harm: Exclude<Harm, 'older'> = 'zeros',
+): void {
+  const { disk } = world.virtualWorld.host(host);
+  for (const [path, text] of readFiles(world, host, pattern)) {
+    const quarter = Math.ceil(text.length / 4);
+    if (harm === 'removed') disk.unlink(path);
+    else if (harm === 'zeros')
+      disk.put(path, `${text.slice(0, quarter)}${'\0'.repeat(quarter)}${text.slice(2 * quarter)}`);
+    else disk.put(path, harm === 'cut' ? text.slice(0, 2 * quarter) : '');
+  }
+}
+
+/** Without those that were set aside. */
+function filesOf(world: ServedWorld, host: string, directory: string): string[] {
+  const { disk } = world.virtualWorld.host(host);
+  if (disk.status(directory) === null) return [];
+  return disk.list(directory).flatMap((name) => {
+    const path = join(directory, name);
+    if (name.startsWith('damaged-')) return [];
+    return disk.status(path)?.isDirectory === true ? filesOf(world, host, path) : [path];
+  });
+}
