@@ -3,11 +3,12 @@
  * its processes, from the events of voters and of candidates.
  */
 import type { Scene } from '../run/scene.js';
-import { voterOf } from './voters.js';
+import { forgetsVotes, voterOf } from './voters.js';
 
 export function checkOneVotePerEpoch(scene: Scene): void {
   // If several sentinels share an id, each may vote.
   if (scene.plan.kind === 'sentinel' && scene.plan.topology.copies !== undefined) return;
+  if (forgetsVotes(scene.plan)) return;
   const votes = new Map<string, string>();
   const isCluster = scene.plan.kind === 'cluster';
   const count = (voter: string, masterName: string, epoch: bigint, candidate: string): void => {

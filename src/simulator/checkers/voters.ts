@@ -15,9 +15,16 @@ export function voterOf(
 }
 
 /** Under `vedette serve` a voter's file goes with its disk, and the list of members may change. */
-export function losesVotes({ kind, faults, trials = [] }: AnyPlan): boolean {
+export function losesVotes(plan: AnyPlan): boolean {
+  const { kind, faults, trials = [] } = plan;
   const losesDisk = faults.some(
     (fault) => fault.kind === 'replacement' || (fault.kind === 'relocation' && !fault.keepsDisk),
   );
-  return kind === 'serve' && (losesDisk || trials.length > 0);
+  const harmsFile = faults.some((fault) => fault.kind === 'damage' && fault.file === 'state');
+  return kind === 'serve' && (losesDisk || harmsFile || forgetsVotes(plan) || trials.length > 0);
+}
+
+/** As in Redis, a sentinel or a node cannot see that its file has its id but an earlier vote. No write depends on these votes. */
+export function forgetsVotes({ faults }: AnyPlan): boolean {
+  return faults.some((fault) => fault.kind === 'damage' && ['configuration', 'nodes'].includes(fault.file));
 }
