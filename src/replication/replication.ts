@@ -238,7 +238,7 @@ export class Replication {
    */
   start(facts: SnapshotFacts | null): void {
     this.origins.begin();
-    const { loadedEnding, lastLoadedPosition, hasLoadedMore } = this.aof;
+    const { loadedEnding, lastLoadedPosition, isLoadedAhead } = this.aof;
     const known = this.ownRole.begin(facts) ?? lastLoadedPosition;
     this.group.start(
       known && {
@@ -246,7 +246,7 @@ export class Replication {
         offset: known.offset,
         term: known.term,
         ending: loadedEnding ?? 'mark',
-        isExact: !hasLoadedMore,
+        isAhead: isLoadedAhead,
       },
     );
   }

@@ -61,7 +61,7 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
           offset: master.history.offset,
           term: undefined,
           ending: 'mark',
-          isExact: true,
+          isAhead: false,
         },
       });
       replica.send({ kind: 'persisted', error: null });

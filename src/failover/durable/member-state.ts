@@ -185,7 +185,7 @@ export class MemberState {
     const isWhole = isOlderMaster || (this.id === saved.id && isClaimTrue(claim, log, dataset, history));
     this.#isRecovering = record !== null && !isWhole;
     // Writes whose mark was lost put this copy ahead of those that end at the same mark, and of no other one.
-    const isAhead = !isWhole && dataset?.ending === 'cut' && !dataset.isExact && history !== NO_HISTORY;
+    const isAhead = !isWhole && dataset?.ending === 'cut' && dataset.isAhead && history !== NO_HISTORY;
     this.#frozenHistory = isAhead ? { ...history, offset: history.offset + 1 } : history;
     if (isFileCopied) this.#promiseRevision = this.saves.noteChange();
   }

@@ -123,8 +123,8 @@ export interface LoadedDataset {
   readonly term: string | undefined;
   /** What the log has after that place: nothing, a part of one write, or complete writes. */
   readonly ending: 'mark' | 'cut' | 'unplaced';
-  /** False if the dataset has commands from after that place. */
-  readonly isExact: boolean;
+  /** The dataset has commands from after that place. */
+  readonly isAhead: boolean;
 }
 
 /** What the process has found on its disk. */

@@ -43,7 +43,7 @@ export class Aof implements RewrittenLog {
   /** The last position that the log named at the start. The dataset may have further writes. Null for an edited log. */
   lastLoadedPosition: StreamPosition | null = null;
   /** The dataset got commands from after that position. */
-  hasLoadedMore = false;
+  isLoadedAhead = false;
   /** Null if no log was loaded at the start. */
   loadedEnding: LogEnding | null = null;
   private state: State = 'off';
@@ -204,7 +204,7 @@ export class Aof implements RewrittenLog {
       const end = result.kind === 'loaded' ? result.end : EMPTY_LOG;
       if (result.kind === 'loaded') {
         this.lastLoadedPosition = result.lastPosition;
-        this.hasLoadedMore = result.isAhead;
+        this.isLoadedAhead = result.isAhead;
         this.loadedEnding = result.ending;
         if (result.edit !== null) this.server.log.warning(EDITED);
         const seconds = (this.server.platform.clock.monotonicMs() - startedAtMs) / 1000;

@@ -194,7 +194,7 @@ export class Rules {
       offset: stream.length,
       term: 'stored',
       ending: 'mark',
-      isExact: true,
+      isAhead: false,
     } as const;
     return isClaimTrue(this.claimOf(server), log, dataset, historyOf(stream));
   }
