@@ -307,6 +307,23 @@ export const serveMutations: readonly Mutation[] = [
     rules: ['majority-serves'],
   },
   {
+    name: 'a new member takes the vote of a dead one that all still list',
+    apply: () =>
+      patchFacts((facts) => ({
+        ...facts,
+        replicas: facts.replicas.map((each) => ({
+          ...each,
+          introduction: { ...each.introduction, listed: [] },
+        })),
+      })),
+    plan: (seed) => ({
+      ...servedScenario(seed, []),
+      trials: [at(0, 0, { kind: 'procedure', name: 'growth without a dead member' })],
+    }),
+    seeds: 1,
+    rules: ['majority-serves'],
+  },
+  {
     name: 'a replica has no election timer',
     apply: () => patch(Lookout, 'watch', () => () => undefined),
     plan: (seed) => namedScenario('the master dies while all sentinels hang', seed),

@@ -6,9 +6,18 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
+import type { ServerFacts } from './steps.js';
 
 export function isSameAddress(a: MemberAddress, b: MemberAddress): boolean {
   return a.host === b.host && a.port === b.port;
+}
+
+/** The other voters that an operator wants. */
+export function listedAddresses({
+  peers,
+  witness,
+}: Pick<ServerFacts, 'peers' | 'witness'>): readonly MemberAddress[] {
+  return witness === null ? peers : [...peers, witness];
 }
 
 /** Whether both the address that the master sees and the local address are the same. */

@@ -70,6 +70,8 @@ export interface GroupAnswer {
   readonly local?: MemberAddress;
   /** In the introduction of a replica: the address to which it has connected. */
   readonly masterAddress?: MemberAddress;
+  /** In the introduction of a replica: `durable-peers` and `durable-witness`. */
+  readonly listed?: readonly MemberAddress[];
   readonly dissolved?: readonly DissolvedGroup[];
   /** The addresses of the candidates that have asked this server, and of the replicas to which it had no master to offer. */
   readonly visitors?: readonly MemberAddress[];
@@ -94,6 +96,7 @@ export function formatAnswer(answer: GroupAnswer): string {
     local: local === undefined ? undefined : formatAddress(local),
     masterAddress: masterAddress === undefined ? undefined : formatAddress(masterAddress),
     visitors: answer.visitors?.map(formatAddress),
+    listed: answer.listed?.map(formatAddress),
     dissolved: dissolved?.map(({ group, term }) => ({ group, term: formatTerm(term) })),
   });
 }
@@ -126,7 +129,7 @@ export function parseAnswer(text: string): GroupAnswer | null {
 }
 
 function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
-  const { dissolved, visitors, leaseMs, priority } = fields;
+  const { dissolved, visitors, listed, leaseMs, priority } = fields;
   return {
     rules: fields.rules === 2 ? 2 : undefined,
     leaseMs: isAmount(leaseMs) ? leaseMs : undefined,
@@ -144,11 +147,14 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     hasLostMaster: fields.hasLostMaster === true,
     local: parseAddress(fields.local) ?? undefined,
     masterAddress: parseAddress(fields.masterAddress) ?? undefined,
-    visitors: Array.isArray(visitors)
-      ? visitors.slice(0, MOST_VISITORS).flatMap((each) => parseAddress(each) ?? [])
-      : undefined,
+    visitors: parseAddresses(visitors)?.slice(0, MOST_VISITORS),
+    listed: parseAddresses(listed),
     dissolved: Array.isArray(dissolved) ? dissolved.flatMap(parseDissolved) : undefined,
   };
+}
+
+function parseAddresses(value: unknown): MemberAddress[] | undefined {
+  return Array.isArray(value) ? value.flatMap((each) => parseAddress(each) ?? []) : undefined;
 }
 
 function parseDissolved(value: unknown): DissolvedGroup[] {

@@ -1,5 +1,5 @@
 /** Which servers the master of a durable group wants as voters, which of their copies count, and the record that comes next. */
-import { countSameAddresses, isSameLocation } from './addresses.js';
+import { countSameAddresses, isSameAddress, isSameLocation } from './addresses.js';
 import {
   allMembers,
   hasMember,
@@ -44,6 +44,8 @@ export interface MembershipFacts {
   readonly listedCount: number;
   /** The members that the operator has taken off that list. */
   readonly unlisted: readonly MemberId[];
+  /** The members in the lists of the master and of all its replicas. No change of the list takes them away, so they keep their votes. */
+  readonly wanted: readonly MemberId[];
   /** One of the replicas runs an older release. */
   readonly hasOlderReplica: boolean;
   /** No write beyond this place has been acknowledged. */
@@ -140,9 +142,11 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
     const surplusLimitMs = isReplaced ? 0 : SHORT_ABSENCE_MS;
     const isUnwanted = size > facts.listedCount || isVacated(member);
     const limitMs = isSurplus ? surplusLimitMs : isUnwanted ? LONG_ABSENCE_MS : Infinity;
+    const isWanted =
+      facts.wanted.includes(member.id) && !connected.some((each) => isSameAddress(each, member));
     const isSpared = retired.has(member.id)
       ? size > leastSize || isVacated(member)
-      : canAcknowledge && absentMs(member) >= limitMs;
+      : !isWanted && canAcknowledge && absentMs(member) >= limitMs;
     if (isSpared) size--;
     else kept.push(member);
   }

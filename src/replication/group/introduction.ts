@@ -1,5 +1,6 @@
 /** The REPLCONF messages of durable groups: introductions in the handshake, records, and requests for votes. */
 import { replicationPort } from '../../config/client-port.js';
+import { listedAddresses } from '../../failover/durable/addresses.js';
 import { formatAnswer, parseAnswer } from '../../failover/durable/answer.js';
 import { describeFollowingRefusal, hasDissolved } from '../../failover/durable/following.js';
 import { parseRecord } from '../../failover/durable/group-record.js';
@@ -27,9 +28,10 @@ export function groupIntroduction(
   group.onHandshake();
   if (!group.isEnabled) return null;
   const local = { host: localHost, port: replicationPort(server.config.values) };
-  const masterAddress = server.config.values.replicaof ?? undefined;
+  const { replicaof, 'durable-peers': peers, 'durable-witness': witness } = server.config.values;
+  const listed = peers.length === 0 ? undefined : listedAddresses({ peers, witness });
   return {
-    text: formatAnswer({ ...group.answer, local, masterAddress }),
+    text: formatAnswer({ ...group.answer, local, masterAddress: replicaof ?? undefined, listed }),
     refusal: (reply) => {
       const master = reply === null ? null : parseAnswer(reply);
       if (isHandingOver) {

@@ -36,7 +36,11 @@ export const FOR_GOOD = Infinity;
 
 export const PROCEDURES = ['rolling restart', 'replacement', 'other size', 'new password'] as const;
 /** Only explicit plans for three members have these. */
-type ExplicitProcedure = 'one member and back' | 'failover to a hung member' | 'two failures while growing';
+type ExplicitProcedure =
+  | 'one member and back'
+  | 'failover to a hung member'
+  | 'two failures while growing'
+  | 'growth without a dead member';
 export type Procedure = (typeof PROCEDURES)[number] | ExplicitProcedure | MistakeName | ClientMistakeName;
 
 /** Ends a fault. */

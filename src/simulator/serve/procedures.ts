@@ -54,6 +54,8 @@ export class Procedures {
         return this.failOverToHungMember();
       case 'two failures while growing':
         return this.failWhileGrowing();
+      case 'growth without a dead member':
+        return this.growWithoutDeadMember();
       case 'new password':
         return this.rotatePassword();
       default:
@@ -194,14 +196,38 @@ export class Procedures {
   /** `majority-serves`: the master and one of two new members die before the other members have the longer list. */
   private failWhileGrowing(): boolean {
     const { world, roster } = this;
-    const [staying, coming] = [roster.members, roster.newMachines(2)];
-    roster.members = [...staying, ...coming];
+    const coming = roster.newMachines(2);
+    roster.members = [...roster.members, ...coming];
     for (const host of coming) roster.start(host);
     const areReady = (): boolean => roster.members.every((host) => world.isReady(host));
     if (!this.expect('liveness', areReady, 'a new member is not ready')) return false;
     const dead = [world.masters[0], coming[0]];
     for (const host of dead) world.kill(host);
-    const alive = staying.filter((host) => !dead.includes(host));
+    return this.servesWithout(dead);
+  }
+
+  /** `majority-serves`: a member is dead while two new ones join. It returns when the master and one of those are dead. */
+  private growWithoutDeadMember(): boolean {
+    const { world, roster } = this;
+    const [away] = roster.members.filter((host) => !world.masters.includes(host));
+    const coming = roster.newMachines(2);
+    world.kill(away);
+    roster.members = [...roster.members, ...coming];
+    for (const host of coming) roster.start(host);
+    const haveJoined = (): boolean => coming.every((host) => world.isReady(host));
+    if (!this.expect('liveness', haveJoined, 'a new member is not ready')) return false;
+    world.advance(MISTAKE_MS);
+    const dead = [world.masters[0], coming[0]];
+    for (const host of dead) world.kill(host);
+    roster.start(away);
+    return this.servesWithout(dead);
+  }
+
+  /** Then they return, and the change of the list is completed. */
+  private servesWithout(dead: readonly string[]): boolean {
+    const { world, roster } = this;
+    const areReady = (): boolean => roster.members.every((host) => world.isReady(host));
+    const alive = roster.members.filter((host) => !dead.includes(host));
     const client = new ServedClient(world, `beside two dead at ${world.nowMs}`, () => alive);
     client.password = roster.password;
     const serves = this.expect(

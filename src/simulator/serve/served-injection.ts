@@ -175,7 +175,9 @@ export class ServedInjection extends Injection {
     };
     if (harm !== 'older') return killAnd(() => damageFiles(world, name, pattern, harm));
     const texts = readFiles(world, name, pattern);
-    return () => killAnd(() => writeFiles(world, name, texts))?.();
+    // A disk that was replaced meanwhile has no file to put back.
+    const hasFiles = (): boolean => readFiles(world, name, pattern).size > 0;
+    return () => (hasFiles() ? killAnd(() => writeFiles(world, name, texts))?.() : undefined);
   }
 
   /** One copy of the data always stays. */

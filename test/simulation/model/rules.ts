@@ -135,6 +135,7 @@ export class Rules {
         acknowledgements: record.acknowledgements,
         listedCount: 2 * record.acknowledgements + 1,
         unlisted: [],
+        wanted: [],
         hasOlderReplica: false,
         acknowledged: historyOf(acknowledged),
       };

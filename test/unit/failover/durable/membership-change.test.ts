@@ -34,6 +34,7 @@ describe.each(Object.entries(LOCATIONS))('both needed replicas were replaced %s'
       expected: [],
       listedCount: Infinity,
       unlisted: [],
+      wanted: [],
       hasOlderReplica: false,
       acknowledged: { term: record.term, offset: 0 },
       absentMs: new Map(),

@@ -294,6 +294,7 @@ describe('The members of a durable group', () => {
     expected: [],
     listedCount: Infinity,
     unlisted: [],
+    wanted: [],
     hasOlderReplica: false,
     acknowledged: { term: FIRST, offset: 70 },
     absentMs: new Map(),
