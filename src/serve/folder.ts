@@ -1,7 +1,7 @@
 /** The folder of a member: its own state in `member/`, and the files of its server. */
 import * as v from 'valibot';
 import { count, hex, parseJson, type Shape } from '../platform/json-shapes.js';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { parseState } from '../failover/durable/persistent-state.js';
 import type { Logger } from '../log/logger.js';
 import { textOfReplacedFile } from '../platform/in-place-replacement.js';
@@ -21,6 +21,7 @@ const FORMAT = 1;
 const PRIVATE = 0o600;
 const RETRY_MS = 1000;
 const GROUP_FILE = 'durable-group.json';
+const LOG_FILE = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
 
 /** The content of `member/member.json`. */
 export interface MemberState {
@@ -191,6 +192,26 @@ export class Folder {
   get hasLog(): boolean {
     const { manifestFile, oldLogFile } = this.settings.config;
     return this.has(manifestFile) || this.has(oldLogFile);
+  }
+
+  /** A first start leaves the first base and an empty increment. */
+  get hasLoggedWrites(): boolean {
+    return this.logPaths().some((path) => {
+      const [, sequence, kind] = LOG_FILE.exec(path) ?? [];
+      return kind === 'base'
+        ? sequence !== '1'
+        : kind === 'incr' && this.disk.statusSync(path)?.sizeBytes !== 0;
+    });
+  }
+
+  /** The files of the log with this manifest, also if the manifest is missing. */
+  logPaths(manifestFile = this.settings.config.manifestFile): string[] {
+    const logDirectory = join(this.settings.directory, dirname(manifestFile));
+    if (this.disk.statusSync(logDirectory)?.isDirectory !== true) return [];
+    return this.disk
+      .listDirectorySync(logDirectory)
+      .filter((name) => name.startsWith(basename(manifestFile, '.manifest')))
+      .map((name) => join(logDirectory, name));
   }
 
   get hasSnapshot(): boolean {

@@ -6,10 +6,10 @@ import type { MemberState } from './member-state.js';
 import type { ServerFacts } from './steps.js';
 import { termAfter } from './term.js';
 
-/** The first record of a new group, whose only member is its master. */
-export function foundingRecord(member: MemberState, facts: ServerFacts): GroupRecord {
+/** The first record of a group, whose only member is its master. */
+export function foundingRecord(member: MemberState, facts: ServerFacts, group = member.newId()): GroupRecord {
   return {
-    group: member.newId(),
+    group,
     term: termAfter(member.id, [member.promised]),
     version: 1,
     master: member.id,

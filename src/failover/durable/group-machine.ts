@@ -398,12 +398,16 @@ export class GroupMachine {
     const { member } = this;
     this.#endCandidacy(step);
     if (!this.#isEnabled) return;
-    const term = termAfter(member.id, [member.promised, member.history(step.facts).term]);
+    const { orphan } = member;
+    const term = termAfter(member.id, [
+      member.promised,
+      (orphan?.history ?? member.history(step.facts)).term,
+    ]);
     member.promise(term);
     const victory: Victory = {
       kind: 'won',
       term,
-      record: member.record ?? foundingRecord(member, step.facts),
+      record: member.record ?? foundingRecord(member, step.facts, orphan?.group),
       manner: 'alone',
       voters: [],
       ownAddresses: [],

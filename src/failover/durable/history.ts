@@ -1,5 +1,13 @@
 /** Places in the history of a durable group. Servers, sentinels, members and `vedette status` all compare them here. */
-import { compareTerms, formatTerm, NO_TERM, parseTerm, type MemberId, type Term } from './term.js';
+import {
+  compareTerms,
+  formatTerm,
+  NO_TERM,
+  parseMemberId,
+  parseTerm,
+  type MemberId,
+  type Term,
+} from './term.js';
 
 /** The term of the last record in a dataset's stream, and the offset of the dataset. */
 export interface HistoryPosition {
@@ -30,6 +38,10 @@ export function readHistory(value: unknown): HistoryPosition | null {
 /** The term as snapshots and logs store it. It names the group, because the terms of two groups are not comparable. */
 export function storedTerm({ term, group }: { readonly term: Term; readonly group: MemberId }): string {
   return `${formatTerm(term)}@${group}`;
+}
+
+export function groupOfStoredTerm(text: string | undefined): MemberId | null {
+  return parseMemberId(text?.split('@')[1]);
 }
 
 /** `NO_TERM` for the data of another group. */

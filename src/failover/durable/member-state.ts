@@ -8,7 +8,7 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
-import { NO_HISTORY, parseStoredTerm, type HistoryPosition } from './history.js';
+import { groupOfStoredTerm, NO_HISTORY, parseStoredTerm, type HistoryPosition } from './history.js';
 import { isClaimTrue, LogClaims, type LogOffsets } from './log-claim.js';
 import { hasLoggedAll, olderStateAt, placeWithoutTerm } from './older-releases/files.js';
 import type { PersistentState } from './persistent-state.js';
@@ -35,6 +35,8 @@ export class MemberState {
   visitors: readonly MemberAddress[] = [];
   /** Where a later master has asked from while this server had none. No record here may have that address. */
   announcedMaster: MemberAddress | null = null;
+  /** The loaded data are a group's, and the file with the vote is gone. No election counts them, but an operator may choose them. */
+  orphan: { readonly group: MemberId; readonly history: HistoryPosition } | null = null;
 
   #inheritedIds: readonly MemberId[] = [];
   /** The vote that this process had in the group that it has left, until it joins or forgets another one. */
@@ -161,7 +163,15 @@ export class MemberState {
    * So it does not give this server its id.
    */
   restore({ saved, dataset, isFileCopied }: Start, { log, acknowledgements }: ServerFacts): void {
-    if (saved === null) return;
+    if (saved === null) {
+      const group = groupOfStoredTerm(dataset?.term);
+      if (dataset !== null && group !== null && acknowledgements > 0)
+        this.orphan = {
+          group,
+          history: { term: parseStoredTerm(dataset.term, group), offset: dataset.offset },
+        };
+      return;
+    }
     if (acknowledgements === 0) {
       // As after a switch-off. If the mode comes on, the group need not wait for these ids.
       if (!isFileCopied) this.formerIds = [saved.id, ...saved.formerIds];
@@ -279,6 +289,7 @@ export class MemberState {
 
   noteDatasetDiscarded(): void {
     this.#isDiscarded = true;
+    this.orphan = null;
     this.#isRestored = false;
   }
 
@@ -303,6 +314,7 @@ export class MemberState {
 
   /** This server's stream is the group's again. */
   thaw(): void {
+    this.orphan = null;
     this.visitors = [];
     this.announcedMaster = null;
     this.#frozenHistory = null;

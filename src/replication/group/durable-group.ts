@@ -2,10 +2,12 @@
  * This server's durable group (`min-replicas-to-acknowledge`), as the rest of the server sees it. The getters read the
  * state machine, and the methods send it events.
  */
+import { isSameAddress } from '../../failover/durable/addresses.js';
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { FollowingRefusal } from '../../failover/durable/following.js';
 import type { GroupMachine } from '../../failover/durable/group-machine.js';
 import {
+  allMembers,
   hasMember,
   membershipsOf,
   type GroupRecord,
@@ -198,6 +200,20 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   get awaitedCopies(): readonly MemberAddress[] {
     const { refusal } = this.machine;
     return refusal?.kind === 'missing-copies' ? refusal.missing : [];
+  }
+
+  /** The members with data whose answers the last election lacked. */
+  get silentMembers(): readonly MemberAddress[] {
+    const { refusal, member } = this.machine;
+    const { record } = member;
+    if (refusal === null || !('missing' in refusal) || record === null) return [];
+    const witnesses = allMembers(record).filter(({ id }) => record.witnesses.includes(id));
+    return refusal.missing.filter((address) => !witnesses.some((each) => isSameAddress(each, address)));
+  }
+
+  /** The place of a group's data that this server has loaded without its file; null at other times. */
+  get orphanedHistory(): HistoryPosition | null {
+    return this.machine.member.orphan?.history ?? null;
   }
 
   get record(): GroupRecord | null {

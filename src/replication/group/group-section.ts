@@ -9,7 +9,8 @@ import type { DurableGroup } from './durable-group.js';
 
 export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster: boolean): void {
   if (!group.isEnabled) return;
-  const { record, history } = group;
+  const { record, orphanedHistory } = group;
+  const history = orphanedHistory ?? group.history;
   const witnesses = record?.witnesses.length ?? 0;
   info.field('min_replicas_to_acknowledge', group.acknowledgements);
   info.field('durable_state', group.stateName);
@@ -17,7 +18,10 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   // The id is in the group's file, which the server reads after its dataset.
   info.field('durable_member', group.hasStarted ? group.memberId : '');
   info.field('durable_term', group.promised.number);
-  info.field('durable_history_term', record === null ? '' : formatTerm(history.term));
+  info.field(
+    'durable_history_term',
+    record === null && orphanedHistory === null ? '' : formatTerm(history.term),
+  );
   info.field('durable_history_offset', history.offset);
   info.field('durable_is_member', group.isMember);
   info.field('durable_is_voter', group.isVoter);
@@ -50,6 +54,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('durable_priority', group.configuredPriority);
   info.field('durable_refusal', group.refusal);
   info.field('durable_awaited_copies', group.awaitedCopies.map(formatAddress).join(','));
+  info.field('durable_silent_members', group.silentMembers.map(formatAddress).join(','));
 }
 
 function replicasIn(record: GroupRecord): string[] {

@@ -45,7 +45,9 @@ export function parseDurableReport(fields: ReadonlyMap<string, string>): Durable
     term: count(fields.get('durable_term')),
     isMember: fields.get('durable_is_member') === '1',
     hasDiskProblem: fields.get('durable_disk_problem') === '1',
-    historyTerm: parseTerm(fields.get('durable_history_term') ?? ''),
+    // No election counts the data of a server that is in no group.
+    historyTerm:
+      fields.get('durable_group') === '' ? null : parseTerm(fields.get('durable_history_term') ?? ''),
     historyOffset: fields.has('durable_history_offset')
       ? count(fields.get('durable_history_offset'))
       : undefined,

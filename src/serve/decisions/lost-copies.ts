@@ -91,7 +91,9 @@ function withoutCandidate(holders: readonly Report[]): Note {
 function factsOf({ empty, newcomers, silent }: Loss): string {
   return [
     ...(empty.length === 0 ? [] : [`No data at ${empty.join(', ')}.`]),
-    ...(newcomers.length === 0 ? [] : [`No vote at ${newcomers.join(', ')}, after the loss of a disk.`]),
+    ...(newcomers.length === 0
+      ? []
+      : [`No vote at ${newcomers.join(', ')}, after the loss of a disk or of durable-group.json.`]),
     ...(silent.length === 0 ? [] : [`No answer from ${silent.join(', ')}.`]),
   ].join(' ');
 }

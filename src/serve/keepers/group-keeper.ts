@@ -96,7 +96,9 @@ export class GroupKeeper implements Keeper {
       this.server === null || keepLogins(this.server, 'server', this.context),
     ].every(Boolean);
 
-    const votes = this.witness?.isVoter !== false || leader?.server?.acknowledgements === 0;
+    // A new witness can get its vote only after the master has restarted with the new list.
+    const isUnknown = leader !== null && !leader.list.witnesses.includes(own.name);
+    const votes = this.witness?.isVoter !== false || leader?.server?.acknowledgements === 0 || isUnknown;
     const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
     const works =
       serves &&
@@ -159,8 +161,9 @@ export class GroupKeeper implements Keeper {
     const start = decideServerStart(outlook, {
       ...rest,
       isFounding: folder.state.isFounding,
-      hasFiles: this.hasData,
-      savedMaster: saved,
+      hasFiles: this.hasData || folder.hasLoggedWrites,
+      // A master without its vote would begin another group.
+      savedMaster: this.hasData ? saved : undefined,
     });
     if (start.kind === 'wait')
       return start.note === null ? [] : [{ ...waiting(start.note), holdsServerBack: true }];
@@ -191,7 +194,11 @@ export class GroupKeeper implements Keeper {
       (leader === null || votingWitness(list) !== null) && acknowledgements > 0
         ? 0
         : Math.max(1, acknowledgements);
-    const loss = isStuck ? lostCopiesNote(outlook, dataMembers(list), spareCount) : null;
+    const holders = outlook.others.flatMap((other) =>
+      other.hasData && other.server !== null ? [other.name] : [],
+    );
+    const copies = [...new Set([...dataMembers(list), ...holders, ...(server?.view?.awaited ?? [])])];
+    const loss = isStuck ? lostCopiesNote(outlook, copies, spareCount) : null;
     const notes: Note[] = loss === null ? [] : [loss];
     if (leader === own && isOnlyCopy(server?.view?.info))
       notes.push({ kind: 'only-copy', text: `${onlyCopyTitle(own.name)}.`, detail: ONLY_COPY_RISK });

@@ -2,6 +2,7 @@
 import { parseClusterNodes, rangesOf, type NodeView } from '../../client/cluster-nodes.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
 import { fieldsOf, type Reply } from '../../client/reply.js';
+import { parseAddress } from '../../failover/durable/group-record.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { localHostOf } from '../addresses/listening.js';
@@ -18,6 +19,8 @@ export interface OwnServer {
   readonly info: InfoFields;
   /** The replicas that are connected, by the names that they would have as members. */
   readonly replicas: readonly MemberName[];
+  /** The members that the last election lacked. The server's record may be later than the member's list. */
+  readonly awaited: readonly MemberName[];
   /** Empty outside a cluster. */
   readonly nodes: readonly NodeView[];
 }
@@ -92,7 +95,8 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     isLeading,
     counts: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
     isNewcomer:
-      count('durable_is_joining') === 1 || (count('durable_members') > 1 && count('durable_is_voter') === 0),
+      count('durable_is_joining') === 1 ||
+      (term !== null && count('durable_members') !== 1 && count('durable_is_voter') === 0),
     mustNotLead: myself === undefined && info.get('durable_priority') === '0',
     acknowledgements,
     term: term?.number ?? 0,
@@ -100,7 +104,11 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),
     node: myself === undefined ? null : { id: myself.id, slots: slotCount(myself) },
   };
-  return { shared, info, replicas, nodes };
+  const awaited = (info.get('durable_silent_members')?.split(',') ?? [])
+    .flatMap((text) => parseAddress(text) ?? [])
+    .map((address) => nameAt(address, kind))
+    .filter(isMemberName);
+  return { shared, info, replicas, awaited, nodes };
 }
 
 export function slotCount(node: NodeView): number {

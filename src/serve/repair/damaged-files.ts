@@ -15,7 +15,6 @@ import type { MemberSettings } from '../settings.js';
 /** A server that cannot write does not start either, but its files are sound. */
 const FAILING_DISK = /No space left on device|Disk quota exceeded|Read-only file system|Too many open files/;
 const FEW_DATABASES = /DB index is out of range|to handle more than \d+ databases/;
-const LOG_FILE = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
 const MANIFEST_REPAIR =
   'write that file again, with the line `file NAME seq NUMBER type b` for the newest base, and a line with `type i` for each increment after it';
 
@@ -85,7 +84,7 @@ export class DamagedFiles {
         join(directory, name),
       ),
       this.manifestPath,
-      ...this.logPaths(),
+      ...this.folder.logPaths(),
       dirname(this.manifestPath),
     ];
     return [...new Set(paths)].filter((path) => disk.statusSync(path)?.isFile === true);
@@ -95,23 +94,13 @@ export class DamagedFiles {
     return join(this.settings.directory, this.settings.config.manifestFile);
   }
 
-  private logPaths(manifestPath = this.manifestPath): string[] {
-    const { disk } = this.platform;
-    const logDirectory = dirname(manifestPath);
-    if (disk.statusSync(logDirectory)?.isDirectory !== true) return [];
-    return disk
-      .listDirectorySync(logDirectory)
-      .filter((name) => name.startsWith(basename(manifestPath, '.manifest')))
-      .map((name) => join(logDirectory, name));
-  }
-
   /** A server would start empty beside its data. */
   private findLogByFormerName(): Damage | null {
     const { folder, settings, manifestPath } = this;
     const former = folder.hasLog ? null : savedManifestFile(folder.savedConfig('server'));
     if (former === null) return null;
     const formerPath = join(settings.directory, former);
-    const paths = this.logPaths(formerPath);
+    const paths = folder.logPaths(former);
     if (!paths.includes(formerPath)) return null;
     return {
       paths: [...paths.filter((path) => path !== formerPath), formerPath],
@@ -129,12 +118,7 @@ export class DamagedFiles {
     const logDirectory = dirname(manifestPath);
     if (disk.statusSync(logDirectory)?.isFile === true)
       return { paths: [], problem: `${logDirectory} is no folder`, repair: 'restore that folder' };
-    const hasWrites = this.logPaths().some((path) => {
-      const [, sequence, kind] = LOG_FILE.exec(path) ?? [];
-      // A first start that ends before the manifest leaves the first base and an empty increment.
-      return kind === 'base' ? sequence !== '1' : kind === 'incr' && disk.statusSync(path)?.sizeBytes !== 0;
-    });
-    if (!hasWrites) return null;
+    if (!folder.hasLoggedWrites) return null;
     return { paths: [], problem: `${manifestPath} is missing`, repair: MANIFEST_REPAIR };
   }
 
@@ -144,12 +128,14 @@ export class DamagedFiles {
     const read = this.read(manifestPath);
     const manifest = read !== null && 'text' in read ? validManifest(read.text) : null;
     if (manifest === null || manifest.increments.length > 0) return null;
-    const unnamed = this.logPaths().find(
-      (path) =>
-        LOG_FILE.exec(path)?.[2] === 'incr' &&
-        !manifest.history.some(({ name }) => name === basename(path)) &&
-        this.platform.disk.statusSync(path)?.sizeBytes !== 0,
-    );
+    const unnamed = this.folder
+      .logPaths()
+      .find(
+        (path) =>
+          path.endsWith('.incr.aof') &&
+          !manifest.history.some(({ name }) => name === basename(path)) &&
+          this.platform.disk.statusSync(path)?.sizeBytes !== 0,
+      );
     if (unnamed === undefined) return null;
     return { paths: [], problem: `${manifestPath} lacks ${basename(unnamed)}`, repair: MANIFEST_REPAIR };
   }

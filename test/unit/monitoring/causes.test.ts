@@ -6,7 +6,7 @@ import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import { Bench, NAME, type Layout } from '../../simulation/verdict/bench.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { printed } from '../../support/printed-status.js';
-import { call, connect, formed, LIMIT_MS } from '../../support/served-calls.js';
+import { call, connect, formed, LIMIT_MS, untilReady } from '../../support/served-calls.js';
 
 const flat = (status: Status): string => printed(status).replace(/\s+/g, ' ');
 
@@ -43,6 +43,19 @@ describe('vedette serve', () => {
       { severity: 'down', title: 'a is down', commands: [] },
       { severity: 'down', title: 'c is down', commands: ['vedette group accept-loss b'] },
     ]);
+  });
+
+  test('names an awaited member that the list lacks, and the step after accept-loss', async () => {
+    const world = formed();
+    world.kill('c');
+    world.start('d', { members: ['a', 'b', 'd'] });
+    untilReady(world, ['d']);
+    for (const host of 'abd') world.kill(host);
+    world.start('a');
+    world.advance(10_000);
+    const text = flat(await statusAt(world, 'a'));
+    expect(text).toContain('Start d too.');
+    expect(text).toMatch(/If b, c and d are lost for ever.*start them with empty folders/);
   });
 
   test('names a command that is renamed at one member, and not its new name', async () => {

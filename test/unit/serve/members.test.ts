@@ -386,3 +386,20 @@ test('the only copy that counts takes a new replica and a new witness by itself'
   world.losePower('a');
   expect(call(world, 'b', 'INCR', 'n')).toBe(2);
 });
+
+test('a new witness is ready before the others restart, and then allows a failover', () => {
+  const world = formed({ members: ['a', 'b'], witnesses: ['c'] });
+  const options = { members: ['a', 'b'], witnesses: ['d'] };
+  world.kill('c');
+  for (const host of 'dba') {
+    if (world.isRunning(host)) world.terminate(host);
+    world.until(() => !world.isRunning(host), LIMIT_MS);
+    world.start(host, options);
+    untilReady(world, [host]);
+  }
+  untilReady(world, ['a', 'b', 'd']);
+  world.advance(2500);
+  const [master] = world.masters;
+  world.kill(master);
+  expect(call(world, master === 'a' ? 'b' : 'a', 'INCR', 'n')).toBe(1);
+});

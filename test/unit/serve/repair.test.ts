@@ -240,6 +240,28 @@ describe('a member with damaged files', () => {
   });
 });
 
+describe.each([
+  ['three members', THREE, 'ac'],
+  ['a witness', { members: ['a', 'b'], witnesses: ['c'] }, 'a'],
+])('with %s, data without their durable-group.json', (_, options, hosts) => {
+  test('are the copy that accept-loss goes on with, and the stale member follows it', () => {
+    const world = withKey(options);
+    world.kill('b');
+    world.advance(2500);
+    expect(call(world, 'a', 'INCR', 'n')).toBe(11);
+    for (const host of hosts) world.kill(host);
+    for (const host of hosts) restartWithout(world, host, `${DIRECTORY}/durable-group.json`);
+    world.start('b');
+    const named = (): string | undefined => /accept-loss (\w)/.exec(world.notesOf('b').join())?.[1];
+    world.advance(8000);
+    expect([...hosts]).toContain(named());
+    expect(world.order('b', 'accept-loss')).toContain('has more of the data');
+    expect(world.order(named()!, 'accept-loss')).toBeNull();
+    untilReady(world, ['a', 'b', 'c']);
+    expect(call(world, 'b', 'INCR', 'n')).toBe(12);
+  });
+});
+
 describe.each(['appenddirname log', 'appendfilename log.aof'])('a new %s', (directive) => {
   const changed = { ...THREE, directives: [directive] };
 

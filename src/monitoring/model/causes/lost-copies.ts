@@ -77,7 +77,19 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
   const troubled = troubles.flatMap(namesIn);
   const emptied = loss.emptied.filter((name) => !troubled.includes(name));
   // A member that runs may have later writes, so no step gives them up.
-  const lastResort = troubled.length === 0 && loss.silent.every(isAbsent) ? lastResortOf(loss, served) : [];
+  const unknown = loss.silent.filter((name) => !served.all.some((member) => member.name === name));
+  const mayGiveUp =
+    troubled.length === 0 && loss.silent.every((name) => isAbsent(name) || unknown.includes(name));
+  const lastResort = [
+    ...(unknown.length === 0
+      ? []
+      : [
+          advice(
+            `Start ${enumerated(unknown)} too. The group has that vote, although this list of members lacks it.`,
+          ),
+        ]),
+    ...(mayGiveUp ? lastResortOf(loss, served, unknown) : []),
+  ];
   const roots = [
     ...absences.map((absence) => ({
       ...absence,
@@ -105,7 +117,7 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
 }
 
 /** While the last master is away, the remaining copy may be stale. A member that hangs still has its data. Then no command is offered. */
-function lastResortOf(loss: ShardLoss, served: ServedMembers): Step[] {
+function lastResortOf(loss: ShardLoss, served: ServedMembers, unknown: readonly string[]): Step[] {
   const absent = served.absent.filter(({ name }) => loss.mates.includes(name));
   const isRash = absent.some(
     ({ name, parts, refuses }) =>
@@ -113,20 +125,24 @@ function lastResortOf(loss: ShardLoss, served: ServedMembers): Step[] {
       refuses !== undefined ||
       parts.some(({ problem }) => problem?.isReached === true),
   );
+  const names = [...absent.map(({ name }) => name), ...unknown];
   const [verb, fresh] =
-    absent.length === 1 ? ['is', 'it with an empty folder'] : ['are', 'them with empty folders'];
+    names.length === 1 ? ['is', 'it with an empty folder'] : ['are', 'them with empty folders'];
   const waits =
     loss.best === null
       ? 'The group waits for a member with its data.'
       : loss.lacksMasters
         ? `Too few masters are left to elect ${loss.best}.`
         : `The group waits, because ${loss.best} may lack the last writes.`;
-  const start = `${waits} If ${enumerated(absent.map(({ name }) => name))} ${verb} lost for ever,`;
+  const start = `${waits} If ${enumerated(names)} ${verb} lost for ever,`;
   // When no other copy is left to wait for, the servers go on by themselves.
   const price = loss.best === null ? '' : ' That gives those writes up.';
+  // A forced master takes no writes before most members run.
+  const lacksMajority = !loss.lacksMasters && 2 * absent.length >= new Set(loss.mates).size;
+  const first = lacksMajority ? ` start ${fresh}, and` : '';
   return isRash || loss.command === null || loss.best === null
     ? [advice(`${start} start ${fresh}, and ask again (docs/production.md has the steps).${price}`)]
-    : [advice(`${start} go on with the data of ${loss.best}:`), ...stepsOf(loss)];
+    : [advice(`${start}${first} go on with the data of ${loss.best}:`), ...stepsOf(loss)];
 }
 
 function tooFewCopies({ text, command, lacksMasters }: LostCopies): Draft {
