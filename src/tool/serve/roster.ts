@@ -87,9 +87,20 @@ export function listOfGroup(list: MemberList, reports: readonly Report[]): Membe
 }
 
 /** The members to ask after this one. A wrong list lacks some with which it has worked. A copy under a new name never worked with those. */
-export function namesKnownTo({ name, list, group, agreedNames = [] }: Report): MemberName[] {
+export function namesKnownTo(report: Report): MemberName[] {
+  const { name, list, group, agreedNames = [], reachedRuns = [] } = report;
+  // A new member also works with the one that it replaces.
+  const reached = isActive(report) ? reachedRuns.map((run) => run.name) : [];
   const ofShards = group?.layout?.shards.flatMap(({ members }) => members) ?? [];
-  return [...new Set([name, ...list.names, ...ofShards, ...(agreedNames.includes(name) ? agreedNames : [])])];
+  return [
+    ...new Set([
+      name,
+      ...list.names,
+      ...ofShards,
+      ...reached,
+      ...(agreedNames.includes(name) ? agreedNames : []),
+    ]),
+  ];
 }
 
 function isActive({ phase, group }: Report): boolean {

@@ -58,6 +58,15 @@ describe('vedette serve', () => {
     expect(text).toMatch(/If b, c and d are lost for ever.*start them with empty folders/);
   });
 
+  test('at a new member does not take the one that it replaces for hanging', async () => {
+    const world = formed();
+    world.start('d', { members: ['a', 'b', 'd'] });
+    untilReady(world, ['d']);
+    const text = flat(await statusAt(world, 'd'));
+    expect(text).toMatch(/ c replica up /);
+    expect(text).not.toContain('does not answer');
+  });
+
   test('names a command that is renamed at one member, and not its new name', async () => {
     const world = formed();
     world.kill('c');
