@@ -49,6 +49,15 @@ function masterBackForVotersOnly(seed: string): ServedPlan {
 }
 
 /** An empty member takes the members that have a group for ones that agree to a new group. */
+/** The replica has connected again, but with slow disks a record that left it out would still hold when the master is cut off. */
+function resetAndLostMaster(seed: string): ServedPlan {
+  const faults = [
+    at(700, 0, { kind: 'cut', left: ['node-1'], right: null }),
+    at(880, FOR_GOOD, { kind: 'partition', left: ['node-1'], right: null }),
+  ];
+  return { ...servedScenario(seed, faults, { shape: 'witness' }), syncLatency: 50 };
+}
+
 function withFalseAgreement(): () => void {
   const original = Object.getOwnPropertyDescriptor(Peers.prototype, 'contacts')!;
   Object.defineProperty(Peers.prototype, 'contacts', {
@@ -94,7 +103,7 @@ export const serveMutations: readonly Mutation[] = [
   {
     name: 'beside a witness a master goes on as the only copy at each reset of its link',
     apply: () => patch(Leader, 'reconnecting', () => () => []),
-    plan: () => withServedOperator(drawServedPlan('21000084')),
+    plan: resetAndLostMaster,
     seeds: 1,
     rules: ['majority-serves'],
   },

@@ -55,7 +55,6 @@ test.each([
   ['7100003', 'a master with a failing disk did not tell the outcome of a session'],
   ['22001760', 'accept-loss did not wait for a member with more data, whose server was starting'],
   ['22000720', 'a server that wrote its first log refused the only SIGTERM'],
-  ['21000084', 'beside a witness a reset of the link left one copy, which was lost a moment later'],
   ['7010021', 'a server that was stopped after a failed hand-over claimed more than its log said'],
   ['97400261', 'a member was never ready whose server followed its master under an IP address'],
   ['97400454', 'no member named accept-loss while a link to the dead master seemed up, and no sentinel ran'],
