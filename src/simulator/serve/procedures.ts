@@ -196,14 +196,14 @@ export class Procedures {
   /** `majority-serves`: the master and one of two new members die before the other members have the longer list. */
   private failWhileGrowing(): boolean {
     const { world, roster } = this;
-    const coming = roster.newMachines(2);
-    roster.members = [...roster.members, ...coming];
+    const [staying, coming] = [roster.members, roster.newMachines(2)];
+    roster.members = [...staying, ...coming];
     for (const host of coming) roster.start(host);
     const areReady = (): boolean => roster.members.every((host) => world.isReady(host));
     if (!this.expect('liveness', areReady, 'a new member is not ready')) return false;
     const dead = [world.masters[0], coming[0]];
     for (const host of dead) world.kill(host);
-    return this.servesWithout(dead);
+    return this.servesWithout(dead, staying);
   }
 
   /** `majority-serves`: a member is dead while two new ones join. It returns when the master and one of those are dead. */
@@ -220,14 +220,14 @@ export class Procedures {
     const dead = [world.masters[0], coming[0]];
     for (const host of dead) world.kill(host);
     roster.start(away);
-    return this.servesWithout(dead);
+    return this.servesWithout(dead, roster.members);
   }
 
-  /** Then they return, and the change of the list is completed. */
-  private servesWithout(dead: readonly string[]): boolean {
+  /** A client writes at those of `entries` that run. Then the dead return, and the change of the list is completed. */
+  private servesWithout(dead: readonly string[], entries: readonly string[]): boolean {
     const { world, roster } = this;
     const areReady = (): boolean => roster.members.every((host) => world.isReady(host));
-    const alive = roster.members.filter((host) => !dead.includes(host));
+    const alive = entries.filter((host) => !dead.includes(host));
     const client = new ServedClient(world, `beside two dead at ${world.nowMs}`, () => alive);
     client.password = roster.password;
     const serves = this.expect(
