@@ -48,7 +48,6 @@ function masterBackForVotersOnly(seed: string): ServedPlan {
   return servedScenario(seed, faults, { shape: 'cluster' });
 }
 
-/** An empty member takes the members that have a group for ones that agree to a new group. */
 /** The replica has connected again, but with slow disks a record that left it out would still hold when the master is cut off. */
 function resetAndLostMaster(seed: string): ServedPlan {
   const faults = [
@@ -58,6 +57,7 @@ function resetAndLostMaster(seed: string): ServedPlan {
   return { ...servedScenario(seed, faults, { shape: 'witness' }), syncLatency: 50 };
 }
 
+/** An empty member takes the members that have a group for ones that agree to a new group. */
 function withFalseAgreement(): () => void {
   const original = Object.getOwnPropertyDescriptor(Peers.prototype, 'contacts')!;
   Object.defineProperty(Peers.prototype, 'contacts', {

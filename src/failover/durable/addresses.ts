@@ -12,6 +12,10 @@ export function isSameAddress(a: MemberAddress, b: MemberAddress): boolean {
   return a.host === b.host && a.port === b.port;
 }
 
+export function hasAddress(list: readonly MemberAddress[], address: MemberAddress): boolean {
+  return list.some((each) => isSameAddress(each, address));
+}
+
 /** The other voters that an operator wants. */
 export function listedAddresses({
   peers,

@@ -4,7 +4,7 @@
  * In the pre-vote the members answer without a promise, so that a candidate without a chance disturbs no master. In the
  * vote the candidate and the members promise to ignore all masters before the candidate's term.
  */
-import { addressesOf, bestAddress, isSameAddress, localAddressesOf } from './addresses.js';
+import { addressesOf, bestAddress, hasAddress, isSameAddress, localAddressesOf } from './addresses.js';
 import { answersFor, type GroupAnswer } from './answer.js';
 import { hasLedAlone, isOtherGroup } from './following.js';
 import {
@@ -274,9 +274,7 @@ export class Candidacy {
     if (compareRecords(latest, this.record) <= 0) return false;
     const asked = this.#preVoteAddresses(step);
     this.record = latest;
-    return this.#preVoteAddresses(step).some(
-      (address) => !asked.some((other) => isSameAddress(address, other)),
-    );
+    return this.#preVoteAddresses(step).some((address) => !hasAddress(asked, address));
   }
 
   /** Looks for addresses that the record does not have. Returns true if there are any. */
@@ -289,7 +287,7 @@ export class Candidacy {
       ...upstream,
       ...shardAddresses,
       ...answers.flatMap(({ visitors = [] }) => visitors),
-    ].filter((address) => !asked.some((other) => isSameAddress(address, other)));
+    ].filter((address) => !hasAddress(asked, address));
     this.#hints = [...this.#hints, ...hints];
     return hints.length > 0;
   }

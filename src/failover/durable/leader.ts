@@ -5,7 +5,7 @@
  * older record, and lead without asking the members that have the acknowledged writes. Nothing is acknowledged before a record of this
  * term is committed, and until a later one is, each write must satisfy both.
  */
-import { haveOwnAddresses, isSameAddress, listedAddresses } from './addresses.js';
+import { hasAddress, haveOwnAddresses, isSameAddress, listedAddresses } from './addresses.js';
 import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
 import type { HistoryPosition } from './history.js';
 import type { MemberState } from './member-state.js';
@@ -408,18 +408,17 @@ export class Leader {
     const returning = formerIdsOf(facts.replicas.filter((replica) => !this.#replicas.isCounted(replica)));
     const listed = listedAddresses(facts);
     const lists = [listed, ...present.map(({ introduction }) => introduction.listed ?? [])];
-    const membersIn = (some: readonly (typeof listed)[], isIn: boolean): MemberId[] =>
-      allMembers(this.#record)
-        .filter((member) => some.every((list) => list.some((each) => isSameAddress(each, member)) === isIn))
-        .map(({ id }) => id);
+    const members = allMembers(this.#record);
+    const isUnlisted = (member: GroupMember): boolean => !hasAddress(listed, member);
+    const isWanted = (member: GroupMember): boolean => lists.every((list) => hasAddress(list, member));
     return {
       self: this.#self(facts),
       replicas: this.#admitted(present).map(asMember),
       witness: this.#quorumCheck.witnessOf(this.#record),
       expected: [...this.expected, ...this.reconnecting(nowMs).map(([id]) => id)],
       listedCount: facts.peers.length === 0 ? Infinity : listed.length + 1,
-      unlisted: facts.peers.length === 0 ? [] : membersIn([listed], false),
-      wanted: membersIn(lists, true),
+      unlisted: facts.peers.length === 0 ? [] : members.filter(isUnlisted).map(({ id }) => id),
+      wanted: members.filter(isWanted).map(({ id }) => id),
       hasOlderReplica: present.some(({ introduction }) => introduction.rules !== 2),
       acknowledged:
         facts.acknowledgedOffset > this.#startOffset

@@ -1,5 +1,5 @@
 /** Which servers the master of a durable group wants as voters, which of their copies count, and the record that comes next. */
-import { countSameAddresses, isSameAddress, isSameLocation } from './addresses.js';
+import { countSameAddresses, hasAddress, isSameLocation } from './addresses.js';
 import {
   allMembers,
   hasMember,
@@ -142,11 +142,10 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
     const surplusLimitMs = isReplaced ? 0 : SHORT_ABSENCE_MS;
     const isUnwanted = size > facts.listedCount || isVacated(member);
     const limitMs = isSurplus ? surplusLimitMs : isUnwanted ? LONG_ABSENCE_MS : Infinity;
-    const isWanted =
-      facts.wanted.includes(member.id) && !connected.some((each) => isSameAddress(each, member));
+    const keepsVote = facts.wanted.includes(member.id) && !hasAddress(connected, member);
     const isSpared = retired.has(member.id)
       ? size > leastSize || isVacated(member)
-      : !isWanted && canAcknowledge && absentMs(member) >= limitMs;
+      : !keepsVote && canAcknowledge && absentMs(member) >= limitMs;
     if (isSpared) size--;
     else kept.push(member);
   }

@@ -31,7 +31,7 @@ import type {
   Randomness,
 } from '../platform.js';
 import { isRenameRefusal, isText } from '../in-place-replacement.js';
-import { bytesFor } from '../new-content.js';
+import { bytesInPlace } from '../new-content.js';
 import { isSystemError } from '../system-errors.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../temporary-paths.js';
 import { NodeFileHandle } from './file-handle.js';
@@ -85,7 +85,7 @@ export class NodeDisk implements Disk {
   replaceFile(path: string, content: NewContent, mode: number, callback: Done): void {
     const where = resolve(path);
     if (this.replacedInPlace.has(where)) {
-      replaceInPlace(where, bytesInPlace(where, content), (error) => {
+      replaceInPlace(where, bytesInPlace(this, where, content), (error) => {
         if (error?.code !== 'ENOENT') callback(error);
         else this.replaceByRename(where, content, mode, callback);
       });
@@ -107,7 +107,7 @@ export class NodeDisk implements Disk {
     try {
       replaceFileSync(where, this.temporaryPath(where), content, mode);
     } catch (error) {
-      const bytes = bytesInPlace(where, content);
+      const bytes = bytesInPlace(this, where, content);
       if (!isRenameRefusal(error as NodeJS.ErrnoException) || !isText(bytes) || !existsSync(where))
         throw error;
       replaceInPlaceSync(where, bytes);
@@ -189,7 +189,7 @@ export class NodeDisk implements Disk {
   private replaceByRename(path: string, content: NewContent, mode: number, callback: Done): void {
     this.replacedInPlace.delete(path);
     replaceFile(path, this.temporaryPath(path), content, mode, (refusal) => {
-      const bytes = refusal !== null && isRenameRefusal(refusal) ? bytesInPlace(path, content) : null;
+      const bytes = refusal !== null && isRenameRefusal(refusal) ? bytesInPlace(this, path, content) : null;
       if (bytes === null || !isText(bytes) || !existsSync(path)) {
         callback(refusal);
         return;
@@ -205,10 +205,6 @@ export class NodeDisk implements Disk {
   private temporaryPath(path: string): string {
     return temporaryPath(replacementPrefix(path), process.pid, this.random.hex(UNIQUE_DIGITS));
   }
-}
-
-function bytesInPlace(path: string, content: NewContent): Buffer {
-  return bytesFor(content, () => fileIdentity(path)?.id ?? '');
 }
 
 /**

@@ -2,7 +2,7 @@
  * This server's durable group (`min-replicas-to-acknowledge`), as the rest of the server sees it. The getters read the
  * state machine, and the methods send it events.
  */
-import { isSameAddress } from '../../failover/durable/addresses.js';
+import { hasAddress } from '../../failover/durable/addresses.js';
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { FollowingRefusal } from '../../failover/durable/following.js';
 import type { GroupMachine } from '../../failover/durable/group-machine.js';
@@ -208,7 +208,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     const { record } = member;
     if (refusal === null || !('missing' in refusal) || record === null) return [];
     const witnesses = allMembers(record).filter(({ id }) => record.witnesses.includes(id));
-    return refusal.missing.filter((address) => !witnesses.some((each) => isSameAddress(each, address)));
+    return refusal.missing.filter((address) => !hasAddress(witnesses, address));
   }
 
   /** The place of a group's data that this server has loaded without its file; null at other times. */

@@ -10,7 +10,7 @@ import { isRaisingAcknowledgements, nextSize } from '../decisions/group-size.js'
 import { lostCopiesNote } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { decideServerStart, leaderOf, newestConfiguration } from '../decisions/server-start.js';
-import { dataMembers, votingWitness } from '../member-list.js';
+import { dataMembers, votingWitness, type MemberName } from '../member-list.js';
 import { waiting, type Note } from '../note-kinds.js';
 import {
   MASTER_NAME,
@@ -194,11 +194,7 @@ export class GroupKeeper implements Keeper {
       (leader === null || votingWitness(list) !== null) && acknowledgements > 0
         ? 0
         : Math.max(1, acknowledgements);
-    const holders = outlook.others.flatMap((other) =>
-      other.hasData && other.server !== null ? [other.name] : [],
-    );
-    const copies = [...new Set([...dataMembers(list), ...holders, ...(server?.view?.awaited ?? [])])];
-    const loss = isStuck ? lostCopiesNote(outlook, copies, spareCount) : null;
+    const loss = isStuck ? lostCopiesNote(outlook, this.knownCopies(outlook), spareCount) : null;
     const notes: Note[] = loss === null ? [] : [loss];
     if (leader === own && isOnlyCopy(server?.view?.info))
       notes.push({ kind: 'only-copy', text: `${onlyCopyTitle(own.name)}.`, detail: ONLY_COPY_RISK });
@@ -215,6 +211,14 @@ export class GroupKeeper implements Keeper {
     );
     server.ensure('fence', ['CONFIG', 'SET', 'min-replicas-to-write', String(leastReplicas)]);
     return notes;
+  }
+
+  /** While the list changes, members that it lacks may have the data or a vote. */
+  private knownCopies({ list, others }: Outlook): MemberName[] {
+    const holders = others
+      .filter(({ hasData, server }) => hasData && server !== null)
+      .map(({ name }) => name);
+    return [...new Set([...dataMembers(list), ...holders, ...(this.server?.view?.awaited ?? [])])];
   }
 
   private keepSentinel(outlook: Outlook, leader: Report | null): void {

@@ -76,8 +76,8 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
   const troubles = own.filter(({ code }) => code === 'member-trouble');
   const troubled = troubles.flatMap(namesIn);
   const emptied = loss.emptied.filter((name) => !troubled.includes(name));
-  // A member that runs may have later writes, so no step gives them up.
   const unknown = loss.silent.filter((name) => !served.all.some((member) => member.name === name));
+  // A member that runs may have later writes, so no step gives them up.
   const mayGiveUp =
     troubled.length === 0 && loss.silent.every((name) => isAbsent(name) || unknown.includes(name));
   const lastResort = [

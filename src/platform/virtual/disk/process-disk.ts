@@ -14,7 +14,7 @@ import type {
   Randomness,
 } from '../../platform.js';
 import { isRenameRefusal, isText, stepsInPlace } from '../../in-place-replacement.js';
-import { bytesFor } from '../../new-content.js';
+import { bytesFor, bytesInPlace } from '../../new-content.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../../temporary-paths.js';
 import type { DiskOperation } from './disk-faults.js';
 import { VirtualFileHandle } from './file-handle.js';
@@ -323,19 +323,15 @@ export class ProcessDisk implements Disk {
 
   private mayReplaceInPlace(path: string, content: NewContent, refusal: NodeJS.ErrnoException): boolean {
     return (
-      isRenameRefusal(refusal) && isText(this.bytesInPlace(path, content)) && this.statusSync(path) !== null
+      isRenameRefusal(refusal) && isText(bytesInPlace(this, path, content)) && this.statusSync(path) !== null
     );
-  }
-
-  private bytesInPlace(path: string, content: NewContent): Buffer {
-    return bytesFor(content, () => this.identitySync(path)?.id ?? '');
   }
 
   /** The steps of Disk.replaceFile for a file onto which the system refuses a rename. */
   private stepsInPlace(path: string, content: NewContent): DiskStep[] {
     const { system } = this;
     const target = this.absolutePath(path);
-    return stepsInPlace(this.read(path), this.bytesInPlace(path, content)).flatMap(({ change, undo }) => {
+    return stepsInPlace(this.read(path), bytesInPlace(this, path, content)).flatMap(({ change, undo }) => {
       const undoOnError = (run: () => void) => (): void => {
         const { error } = attempt(run);
         if (error === null) return;
