@@ -172,6 +172,8 @@ export class Candidacy {
     const isMasterLost = (record: GroupRecord): boolean =>
       this.cause !== 'master-lost' ||
       haveLostMaster(record, [{ ...own, hasLostMaster: step.facts.hasLostMaster }, ...peers]);
+    const needsMaster = (record: GroupRecord): boolean =>
+      this.lookout.needsMaster(step, record, own, peers, wiped);
     if (decision.kind === 'refuse') {
       if (!poll.isComplete) return null;
       if (decision.why.kind === 'behind' && !isMasterLost(this.record))
@@ -185,6 +187,13 @@ export class Candidacy {
         return null;
       }
       if (hasOwnTimer) this.lookout.noteRefusal(step.nowMs, decision.why);
+      // In a group that others direct, a replica that only looks must not begin to copy from another one.
+      else if (
+        this.cause === 'leaderless' &&
+        decision.why.kind === 'behind' &&
+        !needsMaster(latestRecord(this.record, peers))
+      )
+        return defeat({ kind: 'master-in-contact' }, poll);
       return defeat(decision.why, poll);
     }
     // If every copy may have lost writes, a replica that is no member may still have them.
@@ -196,7 +205,8 @@ export class Candidacy {
     if (!isMasterLost(decision.record)) return poll.isComplete ? defeat({ kind: 'master-in-contact' }) : null;
     if (this.cause === 'leaderless') {
       if (!poll.isComplete) return null;
-      const objection = this.lookout.objection(step, decision.record, own, peers, wiped);
+      if (!needsMaster(decision.record)) return defeat({ kind: 'master-in-contact' }, poll);
+      const objection = this.lookout.objection(step, own, peers);
       if (objection !== null) return defeat(objection, poll);
     }
 

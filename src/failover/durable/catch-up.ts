@@ -15,7 +15,11 @@ export class CatchUp {
   /** The longer history that last cost this server an election, and since when it has not grown. */
   #seen: { readonly history: HistoryPosition; readonly sinceMs: number } | null = null;
   /** The other replica's record, and this copy's state, at the last order. */
-  #ordered: { readonly record: GroupRecord; readonly wasWhole: boolean } | null = null;
+  #ordered: {
+    readonly record: GroupRecord;
+    readonly wasWhole: boolean;
+    readonly wasRestored: boolean;
+  } | null = null;
 
   constructor(private readonly member: MemberState) {}
 
@@ -42,7 +46,7 @@ export class CatchUp {
       return;
     }
     this.#seen = { history, sinceMs: nowMs };
-    this.#ordered = { record, wasWhole: this.member.isWhole };
+    this.#ordered = { record, wasWhole: this.member.isWhole, wasRestored: this.member.isRestored };
     const term = storedTerm({ term: history.term, group: record.group });
     actions.push({ do: 'catch-up', source: { address, term, offset: history.offset } });
   }
@@ -52,7 +56,7 @@ export class CatchUp {
     const { member } = this;
     // A snapshot has passed over the records.
     if (member.isDiscarded && this.#ordered !== null) member.adopt(this.#ordered.record, facts.offset);
-    member.noteSynchronised();
+    member.noteCaughtUp(this.#ordered?.wasRestored === true);
     if (this.#ordered?.wasWhole === true) member.noteWhole();
   }
 }

@@ -212,7 +212,7 @@ export class GroupMachine {
         // Servers with a list of their peers know every place at which a master can be.
         if (this.leader === null && !facts.isLinkUp && facts.peers.length === 0)
           member.noteAnnouncement(event.record, event.peerHost);
-        return this.#noteLeader(step, event.record);
+        return this.#noteLeader(step, event.record, event.peerHost);
       case 'candidate-seen':
         if (this.leader === null && facts.peers.length === 0) member.noteVisitor(event.address);
         return;
@@ -305,10 +305,11 @@ export class GroupMachine {
     this.#hasMetGroup ||= this.#isEnabled && record !== null && hasFormed(record);
   }
 
-  #noteLeader(step: Step, record: GroupRecord | null): void {
+  #noteLeader(step: Step, record: GroupRecord | null, seenHost: string): void {
     const awaitsWinner =
       this.#role.kind === 'elected' || this.isCampaigning || this.lookout.awaitsCandidate(step.nowMs);
-    if (this.#isEnabled && record !== null) followLeader(step, this.answer(step), record, awaitsWinner);
+    if (this.#isEnabled && record !== null)
+      followLeader(step, this.answer(step), record, seenHost, awaitsWinner);
   }
 
   /** This replica has found that the group does not need it as master. */
@@ -326,7 +327,7 @@ export class GroupMachine {
     if (master === null && lacksAnswers(why) && step.facts.isLinkUp) step.actions.push({ do: 'reconnect' });
     // An older master sends no heartbeats, so a silent link to it may be sound.
     if (master !== null && (master.answer.rules === 2 || !step.facts.isLinkUp))
-      this.#noteLeader(step, master.answer.record);
+      this.#noteLeader(step, master.answer.record, master.address.host);
   }
 
   #campaign(cause: CampaignCause, record: GroupRecord, visitorsPromise?: Term, isQuiet?: boolean): void {
@@ -347,9 +348,7 @@ export class GroupMachine {
     const candidacy = this.#candidacy;
     const outcome = candidacy?.advance(step) ?? null;
     if (candidacy === null || outcome === null) return;
-    // In a group that others direct, a replica that only looks is not wanted as master yet.
-    const isWanted = candidacy.cause !== 'leaderless' || step.facts.electionTimeoutMs > 0;
-    if (outcome.kind === 'lost' && outcome.ahead !== undefined && outcome.master === null && isWanted)
+    if (outcome.kind === 'lost' && outcome.ahead !== undefined && outcome.master === null)
       this.#catchUp.noteDefeat(step, outcome.ahead);
     if (outcome.kind === 'lost' && candidacy.cause === 'leaderless' && step.facts.master !== null)
       return this.#stayReplica(step, outcome);
@@ -469,7 +468,8 @@ export class GroupMachine {
     this.#becomeDeposed(step);
     this.#lacksAnswers = lacksAnswers(why);
     const { electionTimeoutMs, isClusterNode } = step.facts;
-    if (electionTimeoutMs > 0 && master !== null) this.#noteLeader(step, master.answer.record);
+    if (electionTimeoutMs > 0 && master !== null)
+      this.#noteLeader(step, master.answer.record, master.address.host);
     else if (why.kind === 'outbid' && why.isMaster && master !== null && !isClusterNode) {
       const reason = `This server was replaced as master by ${formatAddress(master.address)}, and follows it.`;
       step.actions.push({ do: 'follow', master: master.address, reason });

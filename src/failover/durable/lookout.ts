@@ -71,29 +71,32 @@ export class Lookout {
   }
 
   /**
-   * Why a server that would win an election does not campaign; null if it does.
+   * Whether the group has no master, and gets none unless its servers elect one without an order.
    * @param wiped the members at whose addresses a new server has answered
    */
-  objection(
+  needsMaster(
     step: Step,
     record: GroupRecord,
     description: GroupAnswer,
     answers: readonly GroupAnswer[],
     wiped: readonly MemberId[],
-  ): SuccessionRefusal | null {
-    const { nowMs, facts } = step;
+  ): boolean {
     const own = { ...description, hasLostMaster: this.hasLostMaster(step) };
     const peers = answers.map(withOlderFacts);
     const isMasterGone =
       wiped.includes(record.master) ||
       [own, ...peers].some((each) => answersFor(each, record.master) && each.hasLostMaster === true);
-    const isNeeded =
-      facts.electionTimeoutMs > 0
-        ? isMasterGone || haveLostMaster(record, [own, ...peers])
-        : isPassedOver(own, peers, isMasterGone || (answersFor(own, record.master) && peers.length > 0));
+    return step.facts.electionTimeoutMs > 0
+      ? isMasterGone || haveLostMaster(record, [own, ...peers])
+      : isPassedOver(own, peers, isMasterGone || (answersFor(own, record.master) && peers.length > 0));
+  }
+
+  /** Why a server that would win an election does not campaign in a group that needs a master; null if it does. */
+  objection(step: Step, own: GroupAnswer, peers: readonly GroupAnswer[]): SuccessionRefusal | null {
+    const { nowMs, facts } = step;
     // The answers are outdated if this server has got a link to a master while it waited for the last of them.
-    const isFollowing = facts.isLinkUp && !own.hasLostMaster;
-    if (!isNeeded || isFollowing || facts.priority === 0 || this.awaitsCandidate(nowMs))
+    const isFollowing = facts.isLinkUp && !this.hasLostMaster(step);
+    if (isFollowing || facts.priority === 0 || this.awaitsCandidate(nowMs))
       return { kind: 'master-in-contact' };
     const better = peers.find((peer) => mayLead(peer) && comparePlaces(peer, own) > 0);
     if (better === undefined) return null;

@@ -73,6 +73,10 @@ export class MemberState {
     return this.#inheritedIds.length > 0;
   }
 
+  get isRestored(): boolean {
+    return this.#isRestored;
+  }
+
   get isDiscarded(): boolean {
     return this.#isDiscarded;
   }
@@ -298,6 +302,12 @@ export class MemberState {
     this.#isRecovering ||= this.#isDiscarded && this.record !== null;
     this.#isDiscarded = false;
     this.thaw();
+  }
+
+  /** The dataset is a part of another replica's history. This server has still had no master since its start. */
+  noteCaughtUp(wasRestored: boolean): void {
+    this.noteSynchronised();
+    this.#isRestored = wasRestored;
   }
 
   /** This server has won an election, or has caught up with a leading master. Either way it has all acknowledged writes. */

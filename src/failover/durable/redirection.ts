@@ -9,13 +9,21 @@ import { compareTerms, NO_TERM, type MemberId } from './term.js';
 
 /**
  * With `durable-election-timeout` every server follows the leading master with the greatest term.
+ * @param seenHost where the master has answered or asked from. It does not know its own host before a replica has come.
  * @param awaitsWinner this server campaigns, or has just promised to a candidate
  */
-export function followLeader(step: Step, own: GroupAnswer, record: GroupRecord, awaitsWinner: boolean): void {
+export function followLeader(
+  step: Step,
+  own: GroupAnswer,
+  record: GroupRecord,
+  seenHost: string,
+  awaitsWinner: boolean,
+): void {
   const { electionTimeoutMs, mayAppend, isLinkUp, masterSilentMs, master: followed } = step.facts;
   if (electionTimeoutMs === 0 || !mayAppend || record.master === own.id) return;
   const isOwnGroup = own.record === null ? followed !== null : own.record.group === record.group;
-  const master = allMembers(record).find(({ id }) => id === record.master);
+  const recorded = allMembers(record).find(({ id }) => id === record.master);
+  const master = recorded?.host === '' ? { ...recorded, host: seenHost } : recorded;
   if (!isOwnGroup || master === undefined || master.host === '') return;
   // After a promise to a candidate that has failed, this server's visit makes the master take a later term.
   if (compareTerms(record.term, awaitsWinner ? own.promised : (own.record?.term ?? NO_TERM)) < 0) return;

@@ -49,7 +49,7 @@ export function readFacts(
     mayAppend: sources.mayAppend(),
     isLogStalled: server.logStall.isStalled,
     // A server that hands over, or whose log fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
-    priority: own.log.isFailing || !sources.mayAppend() ? 0 : sources.priority(),
+    priority: own.log.isFailing || !sources.mayAppend() ? 0 : priorityOf(sources),
     electionTimeoutMs: server.mode === 'cluster' ? 0 : values['durable-election-timeout'],
     leaseMs: values['durable-lease'],
     peers: values['durable-peers'],
@@ -77,4 +77,9 @@ function replicaLink(session: ReplicaSession, nowMs: number): ReplicaLink | null
     resumedOffset: session.resumedOffset,
     silentMs: nowMs - session.lastHeardMs,
   };
+}
+
+/** `replica-priority 0` does not keep a master from leading again. No other server could copy its last writes. */
+function priorityOf({ link, priority }: FactSources): number {
+  return link() === null && priority() === 0 ? Number.MAX_SAFE_INTEGER : priority();
 }
