@@ -7,6 +7,8 @@ import { isSystemError } from '../system-errors.js';
 /** These file systems have a folder in /sys/fs that is made anew at each mount. */
 const FILE_SYSTEMS = ['ext4', 'xfs', 'f2fs'];
 
+let hasCreationTimes: boolean | undefined;
+
 export function fileIdentity(path: string): FileIdentity | null {
   const status = orNull(() => statSync(path, { bigint: true }));
   return status === null ? null : { id: idOf(status), cacheId: cacheIdOf(status) };
@@ -16,12 +18,20 @@ export function idOfOpenFile(descriptor: number): string {
   return idOf(fstatSync(descriptor, { bigint: true }));
 }
 
-/**
- * Inode numbers are reused at once, and device numbers change between boots. Windows does not reuse its numbers, and gives a file the
- * time of creation of the one that it replaces.
- */
+/** Inode numbers are reused at once, and device numbers change between boots. */
 function idOf({ ino, birthtimeNs }: BigIntStats): string {
-  return process.platform === 'win32' ? String(ino) : `${ino}:${birthtimeNs}`;
+  hasCreationTimes ??= tellsCreationTimes();
+  return hasCreationTimes ? `${ino}:${birthtimeNs}` : String(ino);
+}
+
+/**
+ * Windows gives a file the time of creation of the one that it replaces. Where Linux lacks statx(2), or a container forbids it, Node
+ * reports the last change instead. That shows at /proc, which has no time of creation.
+ */
+function tellsCreationTimes(): boolean {
+  if (process.platform !== 'linux') return process.platform !== 'win32';
+  const status = orNull(() => statSync('/proc/version', { bigint: true }));
+  return status === null || status.birthtimeNs !== status.ctimeNs;
 }
 
 /** The id of the mount is of no use, because each new container has another one. */
