@@ -395,6 +395,7 @@ export class Member {
     this.secretKeeper.look(outlook);
     repair.look(outlook, keeper.server, keeper.hasAllParts);
     this.tell([
+      ...repair.notes,
       ...condition.notes,
       ...admitter.notes,
       ...disagreements(outlook),

@@ -11,17 +11,28 @@ import type { Logger } from '../log/logger.js';
 const STALL_MS = 2000;
 /** After a standstill of the process the end of the fsync may be waiting to be read, so a long gap counts only in part. */
 const LONGEST_GAP_MS = STALL_MS / 2;
+/** No disk that works needs this time for an fsync. */
+const OVERDUE_MS = 10_000;
 
 export class LogStall {
   /** Called when a stall begins or ends. */
   readonly listeners: (() => void)[] = [];
   isStalled = false;
+  /** An fsync does not end. That stops nothing while no reply waits for it, but this server could not save a vote. */
+  isOverdue = false;
+  private runningSinceMs: number | null = null;
   private waitedMs = 0;
   /** The last look during the present wait; null without a wait. */
   private lookedAtMs: number | null = null;
   private readonly postponed: (() => void)[] = [];
 
   constructor(private readonly log: Logger) {}
+
+  /** Periodic work during any fsync. */
+  noteRunning(nowMs: number): void {
+    this.runningSinceMs ??= nowMs;
+    this.isOverdue = nowMs - this.runningSinceMs >= OVERDUE_MS;
+  }
 
   /** Periodic work while the server waits for an fsync. */
   noteWaiting(nowMs: number): void {
@@ -37,6 +48,8 @@ export class LogStall {
 
   /** An fsync has ended. */
   noteProgress(): void {
+    this.isOverdue = false;
+    this.runningSinceMs = null;
     this.waitedMs = 0;
     this.lookedAtMs = null;
     if (!this.isStalled) return;

@@ -161,6 +161,7 @@ export class AppendLog implements PropagationSink {
     if (this.buffer.length > 0) this.flush();
     else if (!this.isSynced) this.syncIfDue();
     const { heldReplies, shutdown, logStall, steadyNowMs } = this.server;
+    if (this.syncsRunning > 0) logStall.noteRunning(steadyNowMs);
     if (this.syncsRunning > 0 && (heldReplies.awaitsLog || shutdown.isInProgress))
       logStall.noteWaiting(steadyNowMs);
     this.buffer.shrink();

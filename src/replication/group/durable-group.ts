@@ -158,6 +158,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.context.server.logStall.isStalled || this.machine.member.saves.isFailing;
   }
 
+  get isFsyncOverdue(): boolean {
+    return this.context.server.logStall.isOverdue;
+  }
+
   /** A master that leads needs its file only for changes, so it goes on without it while it has enough members. */
   get isBlockedByDisk(): boolean {
     if (this.context.server.logStall.isStalled) return true;

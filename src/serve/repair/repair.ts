@@ -6,6 +6,7 @@ import type { Outlook } from '../decisions/outlook.js';
 import { isCopySpare, otherCopies, successorOf } from '../decisions/repair.js';
 import type { Folder } from '../folder.js';
 import { addressOf } from '../member-list.js';
+import type { Note } from '../note-kinds.js';
 import type { Part } from '../parts/part.js';
 import type { OwnServer } from '../parts/views.js';
 import type { Trouble } from '../report.js';
@@ -37,6 +38,7 @@ export class Repair {
   private retryAtMs = 0;
   private nextHandOverMs = -Infinity;
   private isLogFailing = false;
+  private isFsyncOverdue = false;
   private hasOtherCopies: boolean;
 
   constructor(private readonly context: RepairContext) {
@@ -64,6 +66,17 @@ export class Repair {
 
   get hasFailingDisk(): boolean {
     return this.check.problem !== null || this.isLogFailing;
+  }
+
+  /** The member stays ready, because one busy volume under all members must not take them from a load balancer. */
+  get notes(): Note[] {
+    if (!this.isFsyncOverdue) return [];
+    const { self, directory } = this.context.settings;
+    const detail =
+      'Until it does, this member takes no part in a failover. Repair that disk, and stop no other member.';
+    return [
+      { kind: 'problem', text: `The disk of ${self} does not finish an fsync in ${directory}.`, detail },
+    ];
   }
 
   get trouble(): Trouble | null {
@@ -128,6 +141,7 @@ export class Repair {
   look(outlook: Outlook, server: Part<OwnServer> | null, hasAllParts: boolean): void {
     const view = server?.view ?? null;
     this.isLogFailing = view?.info.get('aof_last_write_status') === 'err';
+    this.isFsyncOverdue = view?.info.get('durable_fsync_overdue') === '1';
     this.check.look(!hasAllParts || this.isLogFailing);
     if (server === null) return;
     if (view !== null) {

@@ -357,3 +357,14 @@ test('a member with too few databases for its data keeps its files, and names th
   expect(filesAside(world, 'c')).toEqual([]);
   expect(world.notesOf('c')).toContainEqual(expect.stringContaining('Raise `databases`'));
 });
+
+test('a member says that its fsync hangs, although no reply waits for it', () => {
+  const world = withKey();
+  const release = world.virtualWorld.host('c').disk.faults.hang('');
+  expect(call(world, 'a', 'INCR', 'n')).toBe(11);
+  world.advance(14_000);
+  expect(world.notesOf('c')).toEqual([expect.stringContaining('does not finish an fsync')]);
+  release();
+  world.advance(3000);
+  expect(world.notesOf('c')).toEqual([]);
+});
