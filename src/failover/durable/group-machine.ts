@@ -28,7 +28,7 @@ import type {
   Step,
 } from './steps.js';
 import { describeSuccessionRefusal, lacksAnswers, type SuccessionRefusal } from './succession.js';
-import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './term.js';
+import { compareTerms, forcedTermAfter, NO_TERM, type MemberId, type Term } from './term.js';
 import { Voter } from './voter.js';
 
 /** A deposed master waits for one to two of these periods before it campaigns, so that its successor can take over. */
@@ -398,7 +398,7 @@ export class GroupMachine {
     this.#endCandidacy(step);
     if (!this.#isEnabled) return;
     const { orphan } = member;
-    const term = termAfter(member.id, [
+    const term = forcedTermAfter(member.id, [
       member.promised,
       (orphan?.history ?? member.history(step.facts)).term,
     ]);

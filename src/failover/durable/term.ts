@@ -18,6 +18,8 @@ export interface Term {
 }
 
 const MEMBER_ID = /^[0-9a-f]{40}$/;
+/** More elections than a member can miss. */
+const UNKNOWN_TERMS = 1_000_000;
 
 export const NO_MEMBER = '0'.repeat(40) as MemberId;
 /** Earlier than all terms of masters. */
@@ -42,6 +44,14 @@ export function compareTerms(a: Term, b: Term): number {
 /** The first term of this owner that is later than all of these. */
 export function termAfter(owner: MemberId, terms: readonly Term[]): Term {
   return { number: 1 + terms.map(({ number }) => number).reduce((a, b) => Math.max(a, b), 0), owner };
+}
+
+/**
+ * The term of a master that an operator forces. The missing members may have had terms that it does not know. If one of them returned
+ * with a later term, it would erase the writes of this master.
+ */
+export function forcedTermAfter(owner: MemberId, terms: readonly Term[]): Term {
+  return { number: termAfter(owner, terms).number + UNKNOWN_TERMS, owner };
 }
 
 export function formatTerm({ number, owner }: Term): string {
