@@ -281,6 +281,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,proxy',
       'the successor of a hand-over lost its disk, and the third server restarted',
     ],
+    ['sentinel', '171000215', 'random', 'after a power failure of all, the longest copy was no voter yet'],
     ['sentinel', '153000071', 'random', 'a stale name with a working link hid another replica'],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     [
