@@ -6,6 +6,7 @@ import { CatchUp } from '../../src/failover/durable/catch-up.js';
 import { Leader } from '../../src/failover/durable/leader.js';
 import { LogClaims } from '../../src/failover/durable/log-claim.js';
 import { Lookout } from '../../src/failover/durable/lookout.js';
+import { MemberState } from '../../src/failover/durable/member-state.js';
 import { Poller } from '../../src/failover/durable/poll.js';
 import { QuorumCheck } from '../../src/failover/durable/quorum-check.js';
 import { GroupFile } from '../../src/replication/group/group-file.js';
@@ -228,6 +229,23 @@ export const serveMutations: readonly Mutation[] = [
         'the witness gets its file from before the stale copy left, while the master is away',
         seed,
       ),
+    seeds: 3,
+    rules: ['durable-writes'],
+  },
+  {
+    name: 'a restored file is taken to have the latest record',
+    apply: () =>
+      patch(
+        MemberState,
+        'describe',
+        (original) =>
+          function (this: MemberState, facts) {
+            const answer = original.call(this, facts);
+            return answer.isRecovering ? { ...answer, id: answer.inheritedIds[0] ?? answer.id } : answer;
+          },
+      ),
+    plan: (seed) =>
+      namedScenario('a former master meets a member whose folder is from before the failover', seed),
     seeds: 3,
     rules: ['durable-writes'],
   },

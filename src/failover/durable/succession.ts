@@ -20,7 +20,7 @@ import {
   type Membership,
 } from './group-record.js';
 import { compareHistories } from './history.js';
-import { answersNeeded, writeSets, type WriteSets } from './quorum.js';
+import { answersNeeded, countedCopies, hasWitness, writeSets, type WriteSets } from './quorum.js';
 import { compareTerms, type MemberId, type Term } from './term.js';
 
 export type SuccessionRefusal =
@@ -124,7 +124,7 @@ export function decideSuccession(
       .map((each) => bestAddress(record, each));
     return refuse({ kind: 'too-few-answers', answers: voters.size, needed: answersNeeded(short), missing });
   }
-  const missing = writeSets(record, own.history).flatMap(({ copies }) => silent(copies, ballot));
+  const missing = possibleWriteSets(own, ballot).flatMap(({ copies }) => silent(copies, ballot));
   if (missing.length === 0)
     return refuse(best === own ? { kind: 'no-member' } : { kind: 'behind', best: best.id });
   const distinct = allMembers(record).filter(({ id }) => missing.some((each) => each.id === id));
@@ -171,8 +171,8 @@ function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
   );
   // The master is in every set of its term, and was elected with all earlier writes.
   const master = whole.find(({ id }) => id === record.master);
-  if (record.rules === 2 && master !== undefined && compareTerms(master.history.term, record.term) === 0)
-    return true;
+  const hasMaster = master !== undefined && compareTerms(master.history.term, record.term) === 0;
+  if (record.rules === 2 && hasMaster && knowsLatestRecord(ballot)) return true;
   const isCovered = ({ copies, size, membership }: WriteSets): boolean => {
     if (copies.filter(({ id }) => !whole.some((answer) => answer.id === id)).length < size) return true;
     const missing = silent(copies, ballot);
@@ -180,7 +180,24 @@ function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
       isComplete && missing.length < size && areGone(missing, membership, ballot) && isLongest(own, answers)
     );
   };
-  return writeSets(record, own.history).every(isCovered);
+  return possibleWriteSets(own, ballot).every(isCovered);
+}
+
+/** In a record that no answer shows, any copy may have counted. */
+function possibleWriteSets({ history }: GroupAnswer, ballot: Ballot): WriteSets[] {
+  const { record } = ballot;
+  const records = knowsLatestRecord(ballot) ? [record] : [record, { ...record, away: [] }];
+  return records.flatMap((each) => writeSets(each, history));
+}
+
+/** An heir's file may be from an old backup, and lack records that its voter has saved. */
+function knowsLatestRecord({ record, answers }: Ballot): boolean {
+  return membershipsOf(record).every((membership) =>
+    hasPromises(
+      membership,
+      answers.filter(({ id, isRecovering }) => isRecovering !== true || hasMember(membership, id)),
+    ),
+  );
 }
 
 function isLongest(own: GroupAnswer, answers: readonly GroupAnswer[]): boolean {
@@ -188,10 +205,21 @@ function isLongest(own: GroupAnswer, answers: readonly GroupAnswer[]): boolean {
 }
 
 /** A server that loads a snapshot will soon have more than it can tell now. */
-function silent(members: readonly GroupMember[], { allAnswers }: Ballot): GroupMember[] {
-  return members.filter(
-    ({ id }) => !allAnswers.some((each) => answersFor(each, id) && each.isLoading !== true),
+function silent(members: readonly GroupMember[], ballot: Ballot): GroupMember[] {
+  const telling = ballot.allAnswers.filter(
+    (each) => each.isLoading !== true && !hasLostOnlyCopy(each, ballot),
   );
+  return members.filter(({ id }) => !telling.some((each) => answersFor(each, id)));
+}
+
+/**
+ * Whether the only copy that counts beside a witness has come back without its log, or with a restored folder that is behind another
+ * copy. That is more than a power failure costs, and an operator may still have the files.
+ */
+function hasLostOnlyCopy(server: GroupAnswer, { record, answers }: Ballot): boolean {
+  const copies = countedCopies(record, record);
+  if (!hasWitness(record, record) || copies.length !== 1 || !answersFor(server, copies[0].id)) return false;
+  return (server.history.offset === 0 || server.id !== copies[0].id) && !isLongest(server, answers);
 }
 
 /**
@@ -269,7 +297,7 @@ export function describeSuccessionRefusal(why: SuccessionRefusal): string {
         `missing; no vote came from ${why.missing.map(formatAddress).join(' or ')}`
       );
     case 'missing-copies':
-      return `an acknowledged write may be only at ${why.missing.map(formatAddress).join(' or ')}, which does not answer`;
+      return `an acknowledged write may be only at ${why.missing.map(formatAddress).join(' or ')}, which does not answer with its data`;
     case 'master-in-contact':
       return 'too few other members have lost the master';
     case 'cannot-save':

@@ -6,7 +6,8 @@
  */
 import { compareHistories, type HistoryPosition } from '../../failover/durable/history.js';
 import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
-import { dataMembers, type MemberName } from '../member-list.js';
+import { dataMembers, votingWitness, type MemberName } from '../member-list.js';
+import { waiting, type Note } from '../note-kinds.js';
 import type { Report, ServerView } from '../report.js';
 import type { Outlook } from './outlook.js';
 
@@ -17,7 +18,7 @@ const MASTER_MS = 3000;
 
 export type ServerStart =
   | { readonly kind: 'start'; readonly master: MemberName | null }
-  | { readonly kind: 'wait'; readonly note: string | null };
+  | { readonly kind: 'wait'; readonly note: Note | null };
 
 export interface StartFacts {
   readonly isFounding: boolean;
@@ -28,6 +29,8 @@ export interface StartFacts {
   /** The server has ended by itself, while this member ran. */
   readonly hasCrashed: boolean;
   readonly waitedMs: number;
+  /** The operator has given up the writes of a master that is away. */
+  readonly isLossAccepted: boolean;
 }
 
 export function decideServerStart(outlook: Outlook, facts: StartFacts): ServerStart {
@@ -56,19 +59,39 @@ function emptyStart(outlook: Outlook, { hasFiles, waitedMs }: StartFacts): Serve
       kind: 'start',
       master: holders.at(0)?.name ?? dataMembers(list).find((name) => name !== own.name) ?? null,
     };
-  return { kind: 'wait', note: `${own.name} has no data, and waits for a master.` };
+  return { kind: 'wait', note: waiting(`${own.name} has no data, and waits for a master.`) };
 }
 
 /** A server without durable mode takes writes at once, so only the sentinels' newest configuration may make it a master. */
-function plainStart(outlook: Outlook, { hasFiles }: StartFacts): ServerStart {
+function plainStart(outlook: Outlook, { hasFiles, isLossAccepted }: StartFacts): ServerStart {
   const { own } = outlook;
   const named = namedMaster(outlook);
   if (named === null || own.sentinel === null) return { kind: 'wait', note: null };
-  if (named !== own.name && hasFiles) return { kind: 'start', master: named };
-  if (!hasFiles) return { kind: 'wait', note: `${own.name} has no data, and waits for a master.` };
+  if (named !== own.name && hasFiles) {
+    // The sentinels of this member and of the witness would promote this copy, although the master has written without it.
+    const master = outlook.reportOf(named);
+    const mayBeStale = votingWitness(outlook.list) !== null && (master === undefined || master.hasData);
+    return mayBeStale && !isLossAccepted
+      ? { kind: 'wait', note: master === undefined ? staleCopyNote(own.name, named) : null }
+      : { kind: 'start', master: named };
+  }
+  if (!hasFiles) return { kind: 'wait', note: waiting(`${own.name} has no data, and waits for a master.`) };
   const isConfirmed = outlook.hasMajority && outlook.others.every(({ sentinel }) => sentinel !== null);
   if (isConfirmed) return { kind: 'start', master: null };
-  return { kind: 'wait', note: `${own.name} was the master, and waits for most members to confirm that.` };
+  return {
+    kind: 'wait',
+    note: waiting(`${own.name} was the master, and waits for most members to confirm that.`),
+  };
+}
+
+function staleCopyNote(name: MemberName, master: MemberName): Note {
+  return {
+    kind: 'lost-copies',
+    text: `${name} may lack the last writes, and waits for ${master}.`,
+    detail: 'Start that member. If it is lost for ever, to go on without its writes:',
+    command: `vedette group accept-loss ${name}`,
+    loss: { empty: [], newcomers: [], silent: [master], best: name },
+  };
 }
 
 /** The member whose server is the group's master, as far as the reports show. */

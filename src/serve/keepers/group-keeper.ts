@@ -9,9 +9,9 @@ import type { Proxy } from '../../proxy/proxy.js';
 import { isRaisingAcknowledgements, nextSize } from '../decisions/group-size.js';
 import { lostCopiesNote } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
-import { decideServerStart, leaderOf, newestConfiguration } from '../decisions/server-start.js';
+import { decideServerStart, leaderOf, namedMaster, newestConfiguration } from '../decisions/server-start.js';
 import { dataMembers, votingWitness, type MemberName } from '../member-list.js';
-import { waiting, type Note } from '../note-kinds.js';
+import type { Note } from '../note-kinds.js';
 import {
   MASTER_NAME,
   savedConfiguration,
@@ -44,6 +44,8 @@ export class GroupKeeper implements Keeper {
   private readonly sentinel: Part<OwnSentinel>;
   private readonly lasting: Lasting<'leaderless' | 'refused' | 'ghosts' | 'leaving'>;
   private hasData = false;
+  /** Holds for the next start of the server. */
+  private isLossAccepted = false;
   /** The last run of the sentinel that has answered. */
   private answeredRun: number | null = null;
 
@@ -72,6 +74,16 @@ export class GroupKeeper implements Keeper {
     );
   }
 
+  /** The server is a voter, and its elections wait for the data of that voter. */
+  private get hasLostOnlyCopy(): boolean {
+    const view = this.server?.view;
+    return (
+      view?.shared.isNewcomer === false &&
+      isOnlyCopy(view.info) &&
+      view.awaited.includes(this.context.settings.self)
+    );
+  }
+
   describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'> {
     const server = this.server?.view?.shared ?? null;
     const sentinel = this.sentinel.view?.shared ?? null;
@@ -81,7 +93,11 @@ export class GroupKeeper implements Keeper {
     const master = watched.find((name) => name === server?.master);
     const isLinkDead =
       server !== null && master !== undefined && sentinel?.servers.includes(master) === false;
-    return { hasData: this.hasData, server: isLinkDead ? { ...server, counts: false } : server, sentinel };
+    return {
+      hasData: this.hasData && !this.hasLostOnlyCopy,
+      server: isLinkDead ? { ...server, counts: false } : server,
+      sentinel,
+    };
   }
 
   look(outlook: Outlook): Condition {
@@ -130,6 +146,13 @@ export class GroupKeeper implements Keeper {
     if (server === null) return callback('a witness has no data');
     if (!server.isRunning && outlook.others.some(({ hasData }) => hasData))
       return callback('another member has data, and is starting');
+    // Without durable mode the sentinels must promote a replica, or they would go on naming the lost master.
+    const isPlainReplica =
+      outlook.group.size.acknowledgements === 0 && namedMaster(outlook) !== outlook.own.name;
+    if (!server.isRunning && this.hasData && isPlainReplica) {
+      this.isLossAccepted = true;
+      return callback(null);
+    }
     if (!server.isRunning) return this.context.folder.save({ isFounding: true }, () => callback(null));
     server.order(
       outlook.group.size.acknowledgements > 0 ? ['FAILOVER', 'ACCEPT-LOSS'] : ['REPLICAOF', 'NO', 'ONE'],
@@ -160,13 +183,14 @@ export class GroupKeeper implements Keeper {
     const saved = hasLog ? savedMaster(folder.savedConfig('server')) : undefined;
     const start = decideServerStart(outlook, {
       ...rest,
+      isLossAccepted: this.isLossAccepted,
       isFounding: folder.state.isFounding,
       hasFiles: this.hasData || folder.hasLoggedWrites,
       // A master without its vote would begin another group.
       savedMaster: this.hasData ? saved : undefined,
     });
-    if (start.kind === 'wait')
-      return start.note === null ? [] : [{ ...waiting(start.note), holdsServerBack: true }];
+    if (start.kind === 'wait') return start.note === null ? [] : [{ ...start.note, holdsServerBack: true }];
+    this.isLossAccepted = false;
     const role = {
       kind: 'member',
       master: start.master,

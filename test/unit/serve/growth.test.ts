@@ -33,3 +33,26 @@ test.each([
   world.advance(5000);
   expect(call(world, 'b', 'INCR', 'n')).toBe(2);
 });
+
+test.each([
+  ['the master returns', 3],
+  ['the operator accepts the loss', 2],
+])('beside a witness, before the group is durable, a stale copy waits until %s', (ending, count) => {
+  const options = { members: ['a', 'b'], witnesses: ['c'] };
+  const world = formed({ members: ['a'] });
+  for (const host of 'bc') world.start(host, options);
+  untilReady(world, ['b', 'c']);
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  world.advance(3000);
+  world.kill('b');
+  expect(call(world, 'a', 'INCR', 'n')).toBe(2);
+  world.kill('a');
+  world.start('b', options);
+  world.advance(15_000);
+  expect(world.masters).toEqual([]);
+  expect(world.notesOf('b')).toContainEqual(expect.stringContaining('accept-loss b:6379'));
+  if (ending === 'the master returns') world.start('a', options);
+  else expect(world.order('b', 'accept-loss')).toBeNull();
+  untilReady(world, ['b']);
+  expect(call(world, 'b', 'INCR', 'n')).toBe(count);
+});
