@@ -5,6 +5,7 @@ import {
   allMembers,
   compareRecords,
   hasMember,
+  membershipsOf,
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
@@ -196,7 +197,11 @@ export class MemberState {
     const isOlderMaster = log.keeps === 'synced' && hasLoggedAll(older, dataset);
     if (isOlderMaster || !isFileCopied) this.id = saved.id;
     else this.#retire(saved.id);
-    const isWhole = isOlderMaster || (this.id === saved.id && isClaimTrue(claim, log, dataset, history));
+    // Among other members a master logs writes without a place only while it campaigns, and acknowledges none of them.
+    const hasFellows = record !== null && membershipsOf(record).every(({ members }) => members.length > 1);
+    const claimed =
+      dataset?.ending === 'unplaced' && hasFellows ? { ...dataset, ending: 'mark' as const } : dataset;
+    const isWhole = isOlderMaster || (this.id === saved.id && isClaimTrue(claim, log, claimed, history));
     this.#isRecovering = record !== null && !isWhole;
     // Writes whose mark was lost put this copy ahead of those that end at the same mark, and of no other one.
     const isAhead = !isWhole && dataset?.ending === 'cut' && dataset.isAhead && history !== NO_HISTORY;
