@@ -261,6 +261,11 @@ export class Replication {
     this.group.close();
   }
 
+  /** As {@link ServerRole.takeGroupPlace}. */
+  takeGroupPlace(): void {
+    this.ownRole.takeGroupPlace();
+  }
+
   /** The error text if a client with these options cannot synchronise now; otherwise null. */
   syncRefusal({ catchUpPlace }: ReplconfOptions): string | null {
     if (this.failover.isActive) return "NOMASTERLINK Can't SYNC while failing over";

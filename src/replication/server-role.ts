@@ -170,6 +170,20 @@ export class ServerRole {
     if (wasMaster && group.isEnabled) this.formerClients.onDemoted();
   }
 
+  /**
+   * Gives a position to a replica whose log has ended after its last mark, so that a candidate can copy it. No other dataset is like this
+   * one, so the history gets a new id, from which no other server resumes.
+   */
+  takeGroupPlace(): void {
+    const { history, server, group } = this.context;
+    const { offset } = group().history;
+    const { replicaRole } = this;
+    if (replicaRole?.currentResumePoint !== null || replicaRole.progress !== null || offset === 0) return;
+    history.adopt(null, toOffset(offset));
+    server.replicationOffset = history.offset;
+    replicaRole.beginResumePoint();
+  }
+
   /** Makes this server a master with its present dataset. */
   promote(): void {
     const { server, history, replicas, persistence, group, onChange } = this.context;

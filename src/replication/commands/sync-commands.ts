@@ -106,6 +106,7 @@ function takeOptions(replication: Replication, client: Client, request: Request)
     if (option === 'catch-up') {
       options.catchUpPlace = args[i + 1];
       options.isFollower = true;
+      replication.takeGroupPlace();
       const refusal = replication.syncRefusal(options);
       if (refusal === null) reply.ok();
       else reply.error(refusal);

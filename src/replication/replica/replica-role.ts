@@ -205,6 +205,11 @@ export class ReplicaRole implements LinkOwner {
     return this.applierAt(history.offset, databaseIndex, connection);
   }
 
+  /** The present dataset is the beginning of a new history. */
+  beginResumePoint(): void {
+    this.resumePoint = { databaseIndex: 0 };
+  }
+
   /**
    * The dataset is being replaced, so the old stream cannot be resumed any more. If a full resynchronisation fails before
    * this call, the old stream can still be resumed.
