@@ -20,6 +20,8 @@ const ACTIONS = [
   'hand-over',
   'promote',
   'rewrite',
+  'switch-fsync',
+  'restart-decider',
   'large-write',
   'join',
   'back-up',
@@ -36,8 +38,18 @@ const steps = fc.record({
 
 export const bursts = fc.record({
   seed: fc.noShrink(fc.nat()),
-  /** The servers of a `directed` group have no timer, and those of an `unlisted` one no `durable-peers`. Both have three. */
-  shape: fc.constantFrom('three', 'three', 'witness', 'witness', 'five', 'unlisted', 'directed'),
+  /** Up to `five` the servers have a timer and `durable-peers`, and in `unlisted` only the timer. The others have neither. */
+  shape: fc.constantFrom(
+    'three',
+    'three',
+    'witness',
+    'witness',
+    'five',
+    'unlisted',
+    'directed',
+    'sentinels',
+    'shard',
+  ),
   fsync: fc.constantFrom('always', 'everysec'),
   slowestSyncMs: fc.constantFrom(2, 40),
   /** The server with `replica-priority 0`. There is none beside a witness. */

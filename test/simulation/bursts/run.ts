@@ -3,6 +3,8 @@ import type { Burst, Step } from './plans.js';
 import { Voters, WITNESS, type Files } from './voters.js';
 
 const SERVING_MS = 20_000;
+/** As in Redis, sentinels wait for two periods of INFO when their master has become a replica. */
+const SENTINELS_MS = 20_000;
 /** A group that may wait has this time to serve with a loss. */
 const WAITING_MS = 3500;
 /** A step waits this long at most for a state. */
@@ -17,7 +19,10 @@ export class BurstRun {
   private readonly lost = new Set<string>();
   private readonly repairs: (() => void)[] = [];
   private readonly backups = new Map<string, Files>();
+  /** The servers that were told to change `appendfsync`. */
+  private readonly switched = new Set<string>();
   private writeCount = 0;
+  private openOrders = 0;
   private hasLostDisk = false;
   /** The machines that may have lost writes which they have confirmed. */
   private readonly forgetful = new Set<string>();
@@ -63,7 +68,8 @@ export class BurstRun {
   private read(present: readonly string[], mustServe: boolean): void {
     const { group } = this;
     const replies: unknown[] = [];
-    const endMs = group.nowMs + (mustServe ? SERVING_MS : WAITING_MS);
+    const limitMs = SERVING_MS + (this.burst.shape === 'sentinels' ? SENTINELS_MS : 0);
+    const endMs = group.nowMs + (mustServe ? limitMs : WAITING_MS);
     while (group.nowMs < endMs) {
       // A server may still have been stopping.
       for (const name of present) this.apply('start', name);
@@ -94,11 +100,12 @@ export class BurstRun {
     const { names } = group;
     const { network } = group.virtualWorld;
     const process = group.processOf(name);
-    const send = (...args: string[]) => name === WITNESS || group.send(name, args, () => undefined);
+    const isShard = burst.shape === 'shard';
     const actions: Record<Step['action'], () => unknown> = {
       kill: () => process.isAlive && process.kill(),
       power: () => {
-        if (burst.fsync === 'everysec' && name !== WITNESS) this.forgetful.add(name);
+        if ((burst.fsync === 'everysec' || this.switched.has(name)) && name !== WITNESS)
+          this.forgetful.add(name);
         process.host.powerLoss({ torn: true });
       },
       stop: () => process.isAlive && process.signal('SIGTERM'),
@@ -120,12 +127,19 @@ export class BurstRun {
         ),
       'hang-disk': () => repairs.push(process.host.disk.faults.hang('')),
       mend: () => repairs.splice(0).forEach((repair) => repair()),
-      'hand-over': () => send('FAILOVER'),
+      'hand-over': () => this.order(name, isShard ? 'CLUSTER FAILOVER' : 'FAILOVER'),
       // A server that has never met the group would begin another one.
-      promote: () => group.stateOf(name)?.record && send('REPLICAOF', 'NO', 'ONE'),
-      rewrite: () => send('BGREWRITEAOF'),
+      promote: () =>
+        group.stateOf(name)?.record &&
+        this.order(name, isShard ? 'CLUSTER FAILOVER FORCE' : 'REPLICAOF NO ONE'),
+      rewrite: () => this.order(name, 'BGREWRITEAOF'),
+      'switch-fsync': () => {
+        this.switched.add(name);
+        this.order(name, `CONFIG SET appendfsync ${burst.fsync === 'always' ? 'everysec' : 'always'}`);
+      },
+      'restart-decider': () => group.restartDecider(),
       'large-write': () => this.write('x'.repeat(LARGE_BYTES)),
-      join: () => burst.shape === 'witness' || group.join(),
+      join: () => burst.shape === 'witness' || isShard || group.join(),
       'back-up': () => names.forEach((each) => this.backups.set(each, group.filesOf(each))),
       restore: () => this.replaceDisk(name, this.backups.get(name) ?? []),
       'lose-disk': () => this.replaceDisk(name, []),
@@ -133,10 +147,18 @@ export class BurstRun {
     actions[action]();
   }
 
-  /** One disk at most. A directed group would need an order, and beside a witness either copy may be the only one that counts. */
+  private order(name: string, command: string): void {
+    if (name === WITNESS) return;
+    this.openOrders++;
+    this.group.send(name, command.split(' '), () => this.openOrders--);
+  }
+
+  /** One disk at most. A group without a timer would need an operator, and beside a witness either copy may be the only one that counts. */
   private replaceDisk(name: string, files: Files): void {
     const { shape } = this.burst;
-    if (this.hasLostDisk || shape === 'directed' || (shape === 'witness' && name !== WITNESS)) return;
+    if (this.hasLostDisk || !this.group.hasTimer || (shape === 'witness' && name !== WITNESS)) return;
+    // A promotion that is under way would reach the empty server.
+    if (this.openOrders > 0) return;
     this.hasLostDisk = true;
     if (name !== WITNESS) this.forgetful.add(name);
     this.group.replaceDisk(name, files);

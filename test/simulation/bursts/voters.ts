@@ -5,6 +5,15 @@ import { SERVER_PORT, SimulatedSentinels } from '../../../src/simulator/world/si
 import type { Burst } from './plans.js';
 
 export const WITNESS = 'w';
+const TIMEOUT_MS = 500;
+const QUIET = { logLevel: 'nothing' } as const;
+const NODE_LINES = [
+  'cluster-enabled yes',
+  `cluster-node-timeout ${TIMEOUT_MS}`,
+  'cluster-election-delay fast',
+  'cluster-replica-validity-factor 0',
+  'cluster-allow-replica-migration no',
+];
 
 /** The texts by path. */
 export type Files = readonly [string, string][];
@@ -21,8 +30,14 @@ export class Voters extends SimulatedSentinels {
     this.names = [...this.founders];
     for (const name of this.names) {
       if (name === WITNESS) this.startWitness();
-      else this.startServer(name, name === 'a' ? null : 'a', this.linesOf(name), { logLevel: 'nothing' });
+      else this.startServer(name, name === 'a' || shape === 'shard' ? null : 'a', this.linesOf(name), QUIET);
     }
+    if (shape === 'shard') this.formCluster();
+    if (shape === 'sentinels') this.startWatching();
+  }
+
+  get hasTimer(): boolean {
+    return !['directed', 'sentinels', 'shard'].includes(this.burst.shape);
   }
 
   get masters(): string[] {
@@ -47,9 +62,16 @@ export class Voters extends SimulatedSentinels {
     else if (!this.processOf(name).isAlive) this.startWitness();
   }
 
+  /** One of the sentinels, or of the further masters of the cluster. */
+  restartDecider(): void {
+    if (!this.runningNames.includes('x')) return;
+    this.losePower('x');
+    this.restart('x');
+  }
+
   join(): void {
     const name = `new-${this.names.length}`;
-    this.startServer(name, this.masters.at(-1) ?? 'a', this.linesOf(name), { logLevel: 'nothing' });
+    this.startServer(name, this.masters.at(-1) ?? 'a', this.linesOf(name), QUIET);
     this.names.push(name);
   }
 
@@ -81,15 +103,44 @@ export class Voters extends SimulatedSentinels {
     const listing = [`durable-peers ${peers.join(' ')}`, `replica-announce-ip ${this.address(name)}`];
     return [
       `min-replicas-to-acknowledge ${this.founders.length >> 1}`,
-      `durable-election-timeout ${shape === 'directed' ? 0 : 500}`,
+      `durable-election-timeout ${this.hasTimer ? TIMEOUT_MS : 0}`,
       'appendonly yes',
       `appendfsync ${fsync}`,
       'repl-backlog-size 16384',
-      ...(shape === 'directed' || shape === 'unlisted' ? [] : listing),
+      ...(this.hasTimer && shape !== 'unlisted' ? listing : []),
+      ...(shape === 'shard' ? NODE_LINES : []),
       ...(shape === 'witness'
         ? [`durable-witness ${this.hostAndPort(WITNESS)}`, 'masteruser default', 'masterauth any']
         : [`replica-priority ${name === barred ? 0 : 100}`]),
     ];
+  }
+
+  private startWatching(): void {
+    const sentinels = ['x', 'y'];
+    this.advance(500);
+    for (const name of sentinels)
+      this.startSentinel(name, { master: 'a', downAfterMs: TIMEOUT_MS, failoverTimeoutMs: 2000, ...QUIET });
+    this.untilHolds(
+      () => this.published.filter(({ channel }) => channel === '+sentinel').length >= sentinels.length,
+    );
+  }
+
+  /** Two further masters have one slot each. */
+  private formCluster(): void {
+    for (const [slot, name] of ['x', 'y'].entries()) {
+      this.startServer(name, null, NODE_LINES, QUIET);
+      this.order(name, 'ADDSLOTS', slot);
+    }
+    this.order('a', 'ADDSLOTSRANGE', 2, 16_383);
+    for (const name of 'bcxy') this.order('a', 'MEET', this.address(name), SERVER_PORT);
+    for (const name of 'bc') this.order(name, 'REPLICATE', String(this.call('a', 'CLUSTER', 'MYID')));
+    for (const name of 'abcxy')
+      this.untilHolds(() => String(this.call(name, 'CLUSTER', 'NODES')).split('slave').length === 3);
+    this.untilHolds(() => this.call('a', 'GET', 'key') === null);
+  }
+
+  private order(name: string, ...args: (string | number)[]): void {
+    this.untilHolds(() => this.call(name, 'CLUSTER', ...args) === 'OK');
   }
 
   private hostAndPort(name: string): string {
