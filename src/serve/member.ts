@@ -177,6 +177,7 @@ export class Member {
       addresses: this.addresses.shared,
       trouble: this.trouble,
       hasFailingDisk: this.repair.hasFailingDisk,
+      isFsyncOverdue: this.repair.isFsyncOverdue || undefined,
       hasDamagedFiles: this.repair.isDamaged,
       zone: settings.zone,
       machine: settings.machineName,
@@ -395,7 +396,6 @@ export class Member {
     this.secretKeeper.look(outlook);
     repair.look(outlook, keeper.server, keeper.hasAllParts);
     this.tell([
-      ...repair.notes,
       ...condition.notes,
       ...admitter.notes,
       ...disagreements(outlook),

@@ -121,6 +121,7 @@ export interface Report {
   readonly reachedRuns?: readonly Run[];
   readonly trouble?: Trouble;
   readonly hasFailingDisk?: boolean;
+  readonly isFsyncOverdue?: boolean;
   readonly hasDamagedFiles?: boolean;
   readonly zone: string;
   /** The text of `--machine`. */
@@ -220,6 +221,7 @@ export const reportShape: Shape<Report> = v.object({
     }),
   ),
   hasFailingDisk: v.optional(v.boolean()),
+  isFsyncOverdue: v.optional(v.boolean()),
   hasDamagedFiles: v.optional(v.boolean()),
   zone: v.string(),
   machine: v.optional(v.string()),

@@ -3,7 +3,7 @@ import type { Fields } from '../reading/member-text.js';
 
 export const ONLY_COPY_RISK = 'If it fails, the group waits until it is back.';
 
-/** @param info that of the server whose copy counts */
+/** @param info that of a leading master */
 export function isOnlyCopy(info: Fields | undefined): boolean {
   return info?.get('durable_copies') === '1' && info.get('durable_witnesses') === '1';
 }

@@ -79,7 +79,7 @@ export class GroupKeeper implements Keeper {
     const view = this.server?.view;
     return (
       view?.shared.isNewcomer === false &&
-      isOnlyCopy(view.info) &&
+      votingWitness(this.context.settings.list) !== null &&
       view.awaited.includes(this.context.settings.self)
     );
   }

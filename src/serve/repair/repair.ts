@@ -6,7 +6,6 @@ import type { Outlook } from '../decisions/outlook.js';
 import { isCopySpare, otherCopies, successorOf } from '../decisions/repair.js';
 import type { Folder } from '../folder.js';
 import { addressOf } from '../member-list.js';
-import type { Note } from '../note-kinds.js';
 import type { Part } from '../parts/part.js';
 import type { OwnServer } from '../parts/views.js';
 import type { Trouble } from '../report.js';
@@ -31,6 +30,7 @@ export interface RepairContext {
 }
 
 export class Repair {
+  isFsyncOverdue = false;
   private readonly files: DamagedFiles;
   private readonly check: DiskCheck;
   private damage: Damage | null = null;
@@ -38,7 +38,6 @@ export class Repair {
   private retryAtMs = 0;
   private nextHandOverMs = -Infinity;
   private isLogFailing = false;
-  private isFsyncOverdue = false;
   private hasOtherCopies: boolean;
 
   constructor(private readonly context: RepairContext) {
@@ -68,17 +67,6 @@ export class Repair {
     return this.check.problem !== null || this.isLogFailing;
   }
 
-  /** The member stays ready, because one busy volume under all members must not take them from a load balancer. */
-  get notes(): Note[] {
-    if (!this.isFsyncOverdue) return [];
-    const { self, directory } = this.context.settings;
-    const detail =
-      'Until it does, this member takes no part in a failover. Repair that disk, and stop no other member.';
-    return [
-      { kind: 'problem', text: `The disk of ${self} does not finish an fsync in ${directory}.`, detail },
-    ];
-  }
-
   get trouble(): Trouble | null {
     const { self, directory } = this.context.settings;
     if (this.check.isFolderGone) {
@@ -92,6 +80,11 @@ export class Repair {
       const cause = this.check.problem ?? 'its server cannot write the AOF';
       const text = `The disk of ${self} takes no writes in ${directory}: ${cause}. Free or repair it. The member then goes on by itself.`;
       return { title: 'A member has a full or failing disk', text, command: null };
+    }
+    // The member stays ready, because one busy volume under all members must not take them from a load balancer.
+    if (this.isFsyncOverdue) {
+      const text = `The disk of ${self} does not finish an fsync in ${directory}. Until it does, this member takes no part in a failover. Repair that disk, and stop no other member.`;
+      return { title: 'A member has a hanging disk', text, command: null };
     }
     if (this.damage === null) return null;
     if (this.damage.lacksDatabases === true) {

@@ -143,9 +143,8 @@ export const SERVED_SCENARIOS = {
   'a former master meets a member whose folder is from before the failover': waits(
     at(FIRST_MS, LATER_MS, kill(M)),
     gone(kill(B), LATER_MS),
-    ...(['vote', 'log'] as const).map((file, index) =>
-      at(FIRST_MS / 2, LATER_MS + index, { kind: 'damage', target: A, file, harm: 'older' }),
-    ),
+    at(FIRST_MS / 2, LATER_MS, { kind: 'damage', target: A, file: 'vote', harm: 'older' }),
+    at(FIRST_MS / 2, LATER_MS + 1, { kind: 'damage', target: A, file: 'log', harm: 'older' }),
   ),
   'the replica and the witness lose their disks, and the witness stays away': withWitness(
     waits(back(loseDisk(A)), gone(loseDisk(B))),

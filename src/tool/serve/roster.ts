@@ -143,7 +143,7 @@ export function orderLine(command: string, { program, options }: OrderWords): st
 
 function stateOf(report: Report | undefined): ListedMember['state'] {
   if (report === undefined) return 'silent';
-  if (report.hasFailingDisk === true) return 'disk fails';
+  if (report.hasFailingDisk === true || report.isFsyncOverdue === true) return 'disk fails';
   if (report.hasDamagedFiles === true) return 'load fails';
   if (report.phase !== 'running') return report.phase === 'retired' ? 'idle' : 'stopping';
   return report.isReady ? 'ready' : 'not ready';

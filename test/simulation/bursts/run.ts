@@ -180,7 +180,7 @@ export class BurstRun {
       victory: (name: string) => group.stateOf(name)?.isLeading && !formerMasters.includes(name),
       discard: (name: string) => group.stateOf(name)?.isDiscarded,
       change: (name: string) => group.stateOf(name)?.isChangingMembers,
-    }[until];
+    }[until]!;
     for (let leftMs = STATE_MS; leftMs > 0 && !group.names.some(isReached); leftMs--) group.advance(1);
   }
 

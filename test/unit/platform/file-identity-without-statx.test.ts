@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { fileIdentity } from '../../../src/platform/node/file-identity.js';
 
 vi.mock('node:fs', async (original) => {
-  const fs = await original<typeof import('node:fs')>();
+  const fs = await original<{ statSync: typeof statSync }>();
   const withoutCreation = (path: string) => {
     const status = fs.statSync(path, { bigint: true });
     return Object.assign(status, { birthtimeNs: status.ctimeNs });
