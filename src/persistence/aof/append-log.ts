@@ -5,7 +5,7 @@
  * - `always`: replies wait for an fsync. One fsync covers all writes before it. The event loop goes on, and commands
  *   that arrive during an fsync wait for the next one.
  * - `everysec`: one fsync a second, in the background. While an fsync is slow, writing is postponed for up to two
- *   seconds. A server of a durable group does not postpone, because it acknowledges only what outlives its process.
+ *   seconds. A server of a durable group postpones only for an earlier file, because it acknowledges only what outlives its process.
  * - `no`: the operating system decides.
  *
  * Bytes that could not be written stay in memory, and writing is tried again. Under `always` the server exits instead,
@@ -162,7 +162,7 @@ export class AppendLog implements PropagationSink {
     else if (!this.isSynced) this.syncIfDue();
     const { heldReplies, shutdown, logStall, steadyNowMs } = this.server;
     if (this.syncsRunning > 0) logStall.noteRunning(steadyNowMs);
-    if (this.syncsRunning > 0 && (heldReplies.awaitsLog || shutdown.isInProgress))
+    if (this.syncsRunning > 0 && (heldReplies.awaitsLog || shutdown.isInProgress || this.awaitsEarlierFile))
       logStall.noteWaiting(steadyNowMs);
     this.buffer.shrink();
     this.report();
@@ -221,13 +221,20 @@ export class AppendLog implements PropagationSink {
     return this.earlierFiles.length > 0 && this.syncProblem !== null;
   }
 
+  /** A gap between two files would not show in the position after it, and a durable group relies on that position. */
+  private get awaitsEarlierFile(): boolean {
+    return this.earlierFiles.length > 0 && this.server.config.values['min-replicas-to-acknowledge'] > 0;
+  }
+
   /**
    * Whether writing is postponed because of a running fsync. The operating system would block the write, and with it
    * all clients.
    */
   private mustWait(): boolean {
     const { server, policy } = this;
-    if (this.syncsRunning === 0 || policy === 'no') return false;
+    if (this.syncsRunning === 0) return false;
+    if (this.awaitsEarlierFile) return true;
+    if (policy === 'no') return false;
     if (policy === 'always' || server.heldReplies.awaitsLog) return true;
     if (server.config.values['min-replicas-to-acknowledge'] > 0) return false;
     const nowMs = server.platform.clock.monotonicMs();

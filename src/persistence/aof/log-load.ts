@@ -14,6 +14,8 @@ import { EMPTY_CHECKSUM } from './checksum.js';
 import { LoadedPosition, type LogEdit, type LogEnd } from './position-marks.js';
 import { Replay } from './replay.js';
 
+const NOT_LAST = 'Fatal error: the truncated file is not the last file';
+
 export interface LogLoadParts {
   readonly server: Server;
   readonly loading: Loading;
@@ -143,11 +145,13 @@ export class LogLoad {
           "2) Alternatively you can set the 'aof-load-truncated' configuration option to yes and restart the server.",
       );
     }
+    // A rewrite opens the next increment before the last one is complete, so empty files may follow an incomplete one.
+    const isLast = this.files.slice(index + 1).every((later) => directory.sizeOf(later.name) === 0);
+    // As in Redis, the next start would load the truncated file and the later ones. A durable group would rely on that dataset.
+    if (!isLast && config.values['min-replicas-to-acknowledge'] > 0) return this.fail(NOT_LAST);
     this.wasTruncated = true;
     log.warning(`!!! Warning: short read while loading the AOF file ${name}!!!`);
     log.warning(`!!! Truncating the AOF ${name} at offset ${torn.wholeBytes} !!!`);
-    // A rewrite opens the next increment before the last one is complete, so empty files may follow an incomplete one.
-    const isLast = this.files.slice(index + 1).every((later) => directory.sizeOf(later.name) === 0);
     this.truncate(directory.pathOf(name), torn.wholeBytes, (error) => {
       if (error !== null) {
         log.warning(`Error truncating the AOF file ${name}: ${systemErrorText(error)}`);
@@ -155,7 +159,7 @@ export class LogLoad {
         log.warning(`AOF ${name} loaded anyway because aof-load-truncated is enabled`);
         return next();
       }
-      this.fail('Fatal error: the truncated file is not the last file');
+      this.fail(NOT_LAST);
     });
   }
 
