@@ -183,6 +183,7 @@ export class Cluster implements BusHandler {
     this.listeners.close();
     this.bus.close();
     this.parts.deadMasters.close();
+    this.parts.openSlots.close();
     this.store.close();
     this.lock.release();
   }
@@ -228,7 +229,7 @@ export class Cluster implements BusHandler {
       this.parts.search.runDue(nowMs),
     );
     const manualFailoverMs = manualFailover.runDue(nowMs);
-    this.parts.openSlots.runDue();
+    const openSlotsMs = this.parts.openSlots.runDue(nowMs);
     const stateMs = state.update();
     standstill.settleReplies();
     const candidateMs = candidate.runDue(nowMs);
@@ -242,6 +243,7 @@ export class Cluster implements BusHandler {
       detectorMs,
       membershipMs,
       manualFailoverMs,
+      openSlotsMs,
       stateMs,
       candidateMs,
       handOverMs,

@@ -18,6 +18,7 @@ import { formatRanges } from '../view/slot-ranges.js';
 import { SlotSet, type Slot } from '../view/slots.js';
 import { groupRecord, RecordedSlots, type OpenSlotGroup } from './recorded-slots.js';
 import { SlotTargetCopies } from './target-copies.js';
+import { TargetReminders } from './target-reminders.js';
 
 export interface OpenSlotsParts {
   readonly server: Server;
@@ -29,6 +30,7 @@ export interface OpenSlotsParts {
 
 export class OpenSlots {
   readonly targetCopies: SlotTargetCopies;
+  private readonly reminders: TargetReminders;
   private readonly recorded = new RecordedSlots((slots, ownerId, epoch) =>
     this.onGiven(slots, ownerId, epoch),
   );
@@ -38,6 +40,7 @@ export class OpenSlots {
     const { view } = context;
     this.targetCopies = new SlotTargetCopies(view, server.keyspace.databases[0], this.recorded, records);
     server.targetCopies = this.targetCopies;
+    this.reminders = new TargetReminders(server, context);
     records.add(this.recorded);
   }
 
@@ -79,8 +82,8 @@ export class OpenSlots {
     this.record();
   }
 
-  /** Follows the failovers of other shards, and records what has changed. Called after every event of the bus. */
-  runDue(): void {
+  /** Follows the failovers of other shards, and records what has changed. Called after every event of the bus. Returns the next deadline. */
+  runDue(nowMs: number): number {
     const { view, store, log } = this.parts.context;
     if (!view.myself.isMaster) this.forgetUnmaintained();
     for (const peers of [view.migratingTo, view.importingFrom]) {
@@ -89,11 +92,20 @@ export class OpenSlots {
         const successor = shardMasterOf(view, peer);
         if (successor === peer || successor === view.myself || !successor.isMaster) continue;
         log.notice(`Node ${successor.id} takes the place of ${peer.id} in the open slots.`);
-        for (const [slot, other] of peers) if (other === peer) peers.set(slot, successor);
+        for (const [slot, other] of peers) {
+          if (other !== peer) continue;
+          peers.set(slot, successor);
+          if (peers === view.migratingTo) this.reminders.slots.add(slot);
+        }
         store.save();
       }
     }
     this.record();
+    return this.reminders.runDue(nowMs);
+  }
+
+  close(): void {
+    this.reminders.close();
   }
 
   /** Writes the records for all changes so far. */
@@ -123,7 +135,9 @@ export class OpenSlots {
           `Slots ${formatRanges(slots)} were migrating to the unknown node ${peerId}. Use --cluster fix.`,
         );
     } else if (kind === 'migrating') {
-      if (owner === myself) for (const slot of slots) view.migratingTo.set(slot, peer);
+      if (owner !== myself) return;
+      for (const slot of slots) view.migratingTo.set(slot, peer);
+      this.reminders.slots.addAll(slots);
     } else if (kind === 'importing') {
       if (owner !== myself) for (const slot of slots) view.importingFrom.set(slot, peer);
     } else if (owner === myself || owner === null || owner.shardId === peer.shardId) {

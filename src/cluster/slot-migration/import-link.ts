@@ -1,4 +1,4 @@
-/** A connection to another master, for CLUSTER IMPORTSLOTS and for the keys that follow it. */
+/** A connection to another master, for the commands that move slots to it and for their keys. */
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Credentials } from '../../migration/request.js';
 import { TargetLink, type LinkUser } from '../../migration/target-link.js';
@@ -41,10 +41,15 @@ export class ImportLink implements LinkUser {
     return this.link.unwrittenBytes;
   }
 
-  /** @param answer is not called if the node refuses */
+  /** Sends a step of CLUSTER IMPORTSLOTS. */
   ask(args: readonly string[], answer: Answer): void {
+    this.send(['CLUSTER', 'IMPORTSLOTS', ...args], answer);
+  }
+
+  /** @param answer is not called if the node refuses */
+  send(command: readonly string[], answer: Answer): void {
     this.answers.push(answer);
-    this.link.write(encodeCommand(['CLUSTER', 'IMPORTSLOTS', ...args]));
+    this.link.write(encodeCommand(command));
   }
 
   /** Sends commands that get no replies. Returns whether the kernel has all bytes, so that the buffer may be reused. */

@@ -87,6 +87,28 @@ describe('an open slot', () => {
     },
   );
 
+  it('is opened at the successor of its target that has missed the record', () => {
+    const world = withKeys(1);
+    world.cutFromReplicas(2);
+    world.open('m1', 'm2');
+    world.kill('m2');
+    const target = world.successorIn(2);
+    expect(world.routed('SET', `${TAG}new`, '1')).toBe('OK');
+    expectMoveGoesOn(world, 'm1', target);
+  });
+
+  it('is opened at its target again by a successor of the source that has missed its end', () => {
+    const world = withKeys(1);
+    world.open('m1', 'm2');
+    world.advance(100);
+    world.cutFromReplicas(1);
+    for (const name of ['m1', 'm2']) world.call(name, 'CLUSTER', 'SETSLOT', SLOT, 'STABLE');
+    world.kill('m1');
+    const source = world.successorIn(1);
+    expect(world.routed('SET', `${TAG}new`, '1')).toBe('OK');
+    expectMoveGoesOn(world, source, 'm2');
+  });
+
   it('cannot change while a replica takes over', () => {
     const world = halfMove(withKeys(1));
     world.pause('m2');

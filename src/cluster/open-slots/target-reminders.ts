@@ -1,0 +1,68 @@
+/**
+ * Opens migrating slots at their target again after a failover of either end. A successor's dataset can be older than that of
+ * the other end. A target that does not import answers each ASK with MOVED, so clients could write no new key.
+ */
+import type { Server } from '../../server/server.js';
+import type { NodeContext } from '../node-context.js';
+import { ImportLink } from '../slot-migration/import-link.js';
+import type { KnownNode } from '../view/node.js';
+import { SlotSet } from '../view/slots.js';
+
+/** A target refuses while it loads, and until it has heard of the source's failover. */
+const RETRY_MS = 200;
+
+export class TargetReminders {
+  /** The slots that their target has not confirmed yet. */
+  readonly slots = new SlotSet();
+  private readonly links = new Map<KnownNode, ImportLink>();
+  private dueMs = -Infinity;
+
+  constructor(
+    private readonly server: Server,
+    private readonly context: NodeContext,
+  ) {}
+
+  /** Returns the next deadline. */
+  runDue(nowMs: number): number {
+    if (this.slots.size === 0 && this.links.size === 0) return Infinity;
+    if (nowMs < this.dueMs) return this.dueMs;
+    const { view, nodeTimeoutMs } = this.context;
+    const shares = view.migratingTo.byPeer(this.slots);
+    for (const [target, { heardMs }] of this.links)
+      if (!shares.has(target) || nowMs - heardMs > nodeTimeoutMs) this.end(target);
+    this.slots.clear();
+    for (const [target, slots] of shares) {
+      this.slots.addAll(slots);
+      if (target.isMaster && target.isUsable && !this.links.has(target)) this.connect(target);
+    }
+    this.dueMs = nowMs + RETRY_MS;
+    return this.dueMs;
+  }
+
+  close(): void {
+    for (const target of this.links.keys()) this.end(target);
+  }
+
+  private connect(target: KnownNode): void {
+    const end = (): void => this.end(target);
+    const owner = {
+      onReady: () => this.remind(target),
+      onRefused: end,
+      onLost: end,
+      onDrain: () => undefined,
+    };
+    this.links.set(target, new ImportLink(this.server, target, owner));
+  }
+
+  private remind(target: KnownNode): void {
+    const { migratingTo, myself } = this.context.view;
+    const link = this.links.get(target);
+    for (const slot of migratingTo.byPeer(this.slots).get(target) ?? [])
+      link?.send(['CLUSTER', 'SETSLOT', String(slot), 'IMPORTING', myself.id], () => this.slots.delete(slot));
+  }
+
+  private end(target: KnownNode): void {
+    this.links.get(target)?.close();
+    this.links.delete(target);
+  }
+}
