@@ -32,6 +32,7 @@ export type HelloContext = Pick<
   | 'learnEpoch'
   | 'ledger'
   | 'log'
+  | 'lostInstances'
   | 'masterSwitcher'
   | 'masters'
   | 'myId'
@@ -154,7 +155,7 @@ export class Hellos {
   /** Calls back with the address of the master in a hello. Only a name that no known server has needs a look-up. */
   #findMasterAddress(master: MonitoredMaster, hello: Hello, then: (address: InstanceAddress) => void): void {
     const named = addressOf(hello.masterHost, hello.masterPort);
-    const known = sameAddress(master.address, named) ? master : master.findReplica(named);
+    const known = master.findServer(named);
     if (known !== null) {
       then(withIp(named, known.address.ip));
       return;
@@ -245,7 +246,7 @@ export class Hellos {
     master.configEpoch = hello.configEpoch;
     const follow = (from: InstanceAddress): void =>
       this.sentinel.runReconfigurationScript(master, 'observer', address, from);
-    if (!sameAddress(master.address, address)) {
+    if (master.findServer(address) !== master || this.sentinel.lostInstances.isAlias(master, address)) {
       this.#publishAdopted(master, peer);
       this.sentinel.masterSwitcher.switchTo(master, address, follow);
       return;

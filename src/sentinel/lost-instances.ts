@@ -80,6 +80,11 @@ export class LostInstances {
     this.aliases.set(master, aliases);
   }
 
+  /** Whether this name has lately been that of a replica, and only its IP address says that it is a known server. */
+  isAlias(master: MonitoredMaster, { host, port }: InstanceAddress): boolean {
+    return host !== master.address.host && this.aliases.get(master)?.has(joinHostPort(host, port)) === true;
+  }
+
   /**
    * When machines exchange their addresses, a stale name makes two servers look like one, and any name of the group may be that one.
    * So all of them are looked up again while there is a recent alias. It becomes a replica if it has an address of its own then.

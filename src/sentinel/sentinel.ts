@@ -14,7 +14,7 @@ import type { Logger } from '../log/logger.js';
 import type { Network, Platform, Timer } from '../platform/platform.js';
 import type { PubSub } from '../server/pubsub.js';
 import { matchesGlob } from '../resp/glob.js';
-import { addressOf, announcedHost, sameAddress, type InstanceAddress } from './instances/address.js';
+import { addressOf, announcedHost, type InstanceAddress } from './instances/address.js';
 import { DownQueries } from './failover/down-queries.js';
 import { InstanceScheduler, earlier } from './instance-scheduler.js';
 import { ConfigurationStore } from './configuration/configuration-store.js';
@@ -334,7 +334,7 @@ export class Sentinel implements InstanceWatcher {
 
   findMaster(host: string, port: number): MonitoredMaster | null {
     const wanted = this.resolver.known(host, port);
-    for (const master of this.masters.values()) if (sameAddress(master.address, wanted)) return master;
+    for (const master of this.masters.values()) if (master.findServer(wanted) === master) return master;
     return null;
   }
 

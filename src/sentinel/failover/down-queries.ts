@@ -6,7 +6,7 @@ import { ReplyError, type Reply } from '../../client/reply.js';
 import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { toNodeId, type NodeId } from '../../failover/identity.js';
 import type { Vote, VoteAnswer } from '../../failover/vote-ledger.js';
-import { sameAddress, type InstanceAddress } from '../instances/address.js';
+import type { InstanceAddress } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Peer } from '../instances/peer.js';
 import { eagerAskMs, PROMPTED_ASK_MS } from '../periods.js';
@@ -115,7 +115,7 @@ export class DownQueries {
   /** @param about the server in the question; if the master has changed since, only the vote counts */
   #take(peer: Peer, about: InstanceAddress, votingEpoch: Epoch | null, reply: Reply): void {
     const { master } = peer;
-    const isAboutMaster = sameAddress(about, master.address);
+    const isAboutMaster = master.findServer(about) === master;
     if (isAboutMaster) peer.asking = false;
     if (master.peers.get(peer.runId) !== peer) return;
     const nowMs = this.sentinel.nowMs();

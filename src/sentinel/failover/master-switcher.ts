@@ -19,6 +19,7 @@ export type SwitchContext = Pick<
   | 'hellos'
   | 'ledger'
   | 'links'
+  | 'lostInstances'
   | 'nowMs'
   | 'options'
   | 'reports'
@@ -112,7 +113,8 @@ export class MasterSwitcher {
 
   #addReplicas(master: MonitoredMaster, from: InstanceAddress): void {
     const { sentinel } = this;
-    if (!sameAddress(from, master.address)) sentinel.addReplica(master, from, false);
+    if (sameAddress(from, master.address)) sentinel.lostInstances.noteAlias(master, from, master.address);
+    else sentinel.addReplica(master, from, false);
     for (const replica of master.replicas.values()) {
       sentinel.events.publish({ kind: 'replica-found', master: master.reference, peer: replica.reference });
       sentinel.checkSoon(replica);

@@ -281,6 +281,16 @@ export class MonitoredMaster extends ServerInstance {
     return found;
   }
 
+  /**
+   * The known server at an address. A host decides before an IP address, because a stale name makes two servers look like one.
+   * Otherwise the master comes first.
+   */
+  findServer(address: InstanceAddress): MonitoredMaster | Replica | null {
+    const replica = this.findReplica(address);
+    const isReplicasHost = replica?.address.host === address.host && this.address.host !== address.host;
+    return sameAddress(this.address, address) && !isReplicasHost ? this : replica;
+  }
+
   /** Whether this server reports `address` as its master. */
   follows(address: InstanceAddress): boolean {
     const { followed } = this;

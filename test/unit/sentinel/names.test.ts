@@ -77,6 +77,18 @@ it.each(['server-1', 'server-2'])(
   },
 );
 
+it('a sentinel announces a failover to a replica whose stale name has the address of the master', () => {
+  const group = namedGroup(2, 3);
+  group.virtualWorld.network.names.set('server-2', group.member('server-1').address);
+  group.kill('sentinel-3');
+  group.restart('sentinel-3');
+  group.advance(1000);
+  expect(group.call('sentinel-1', 'SENTINEL', 'FAILOVER', MASTER_NAME)).toBe('OK');
+  group.advance(3000);
+  const switches = group.published.filter(({ channel }) => channel === '+switch-master');
+  expect(switches.map(({ sentinel }) => sentinel)).toContain('sentinel-3');
+});
+
 it('a replica that has never looked up the new master follows it while no name exists', () => {
   const group = namedGroup(3, 3);
   const servers = ['server-1', 'server-2', 'server-3'];
