@@ -282,6 +282,9 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'the successor of a hand-over lost its disk, and the third server restarted',
     ],
     ['sentinel', '171000215', 'random', 'after a power failure of all, the longest copy was no voter yet'],
+    ['cluster', '173000086', 'random', 'an old snapshot opened a slot again, and only at its source'],
+    ['sentinel', '202000359', 'random', 'a sentinel took a new master with a stale name for the old one'],
+    ['cluster', '202000394', 'random', 'the simulator moved an empty machine that its group still needed'],
     ['sentinel', '153000071', 'random', 'a stale name with a working link hid another replica'],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     [

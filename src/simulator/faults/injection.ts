@@ -136,7 +136,10 @@ export class Injection {
 
   private begin(fault: Fault): void {
     const { losses } = this.scene;
-    if (fault.isFromStart !== true && losses?.allows(this.targets.namesOf(losersOf(fault))) === false) {
+    const isTooEarly = (): boolean =>
+      losses?.allows(this.targets.namesOf(losersOf(fault))) === false ||
+      (fault.kind === 'renumbering' && losses?.allowsRenumbering === false);
+    if (fault.isFromStart !== true && isTooEarly()) {
       // The group has to recover from earlier losses first.
       this.postpone(fault, POSTPONE_MS);
       return;

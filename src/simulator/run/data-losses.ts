@@ -9,7 +9,7 @@ import { minOf } from '../../platform/arrays.js';
 import type { AnyPlan, Durability } from '../plan/plan.js';
 import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
-import { acknowledgementsAt, isFragile } from './groups.js';
+import { acknowledgementsAt, isFragile, spareReplicas } from './groups.js';
 import { isKeptVoter, isRecovered } from './leadership.js';
 import type { Scene } from './scene.js';
 
@@ -25,6 +25,8 @@ export class DataLosses {
   private readonly expectedEnds: { readonly name: string; readonly holds: () => boolean }[] = [];
   /** Lost servers whose former address is gone. The group may still count the former server. */
   private readonly withGoneAddress = new Set<string>();
+  /** Empty machines in a group without a spare server. The group recognises them only by the address of the lost ones. */
+  private readonly neededAtAddress = new Set<string>();
   /** Servers that an outage stops, and whose logs have every write that they have confirmed. */
   private readonly inSafeOutage = new Set<string>();
   /** By group: the time of its first acknowledged write. */
@@ -49,6 +51,7 @@ export class DataLosses {
     });
     scene.on('ending', (member, how) => {
       if (member.kind !== 'server') return;
+      if (how === 'replacement' && spareReplicas(scene, member) < 1) this.neededAtAddress.add(member.name);
       if (this.inSafeOutage.delete(member.name) && how !== 'replacement')
         this.stopped.set(member.name, member);
       else this.add(member);
@@ -81,6 +84,13 @@ export class DataLosses {
       ...names,
     ]);
     return names.every((name) => this.countIn(groupOf(name), together) <= this.tolerance);
+  }
+
+  /** Whether the promise covers a change of all addresses now. */
+  get allowsRenumbering(): boolean {
+    if (this.durability.exceedsPromise || this.durability.acknowledgements === 0) return true;
+    this.forgetRecovered();
+    return this.neededAtAddress.size === 0;
   }
 
   /** The server has no data of its group now. */
@@ -150,6 +160,7 @@ export class DataLosses {
       if (this.withGoneAddress.has(name) && isFragile(this.scene, member)) continue;
       this.lost.delete(name);
       this.withGoneAddress.delete(name);
+      this.neededAtAddress.delete(name);
     }
   }
 }
