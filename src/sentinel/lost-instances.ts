@@ -107,7 +107,7 @@ export class LostInstances {
     }
   }
 
-  private forget(instance: Replica | Peer): void {
+  forget(instance: Replica | Peer): void {
     const { master } = instance;
     this.sentinel.events.publish({
       kind: 'forgotten',

@@ -362,7 +362,7 @@ const SENTINEL: readonly Difference[] = [
     reason: 'They are extensions of Vedette.',
     subjects: named(
       "a sentinel's command",
-      'sentinel|ckfailover sentinel|history sentinel|ranking sentinel|standing sentinel|stand-down',
+      'sentinel|ckfailover sentinel|forget sentinel|history sentinel|ranking sentinel|standing sentinel|stand-down',
     ),
   },
   {

@@ -2,7 +2,7 @@
 import { textFromBytes } from '../../resp/ascii.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import type { Client } from '../../server/clients/client.js';
-import { addressOf, type InstanceAddress } from '../instances/address.js';
+import { addressOf, isAddress, type InstanceAddress } from '../instances/address.js';
 import {
   defaultMasterSettings,
   findMasterSetting,
@@ -43,6 +43,13 @@ export const monitoringSubcommands: SubcommandGroup = (sentinel) => [
     3,
     'Forgets replicas, sentinels and state of matching masters.',
     ({ reply }, request) => reply.integer(sentinel.reset(request.text(2))),
+  ),
+  subcommand(
+    'forget',
+    'master-name host port:integer',
+    5,
+    'Forgets a replica or a sentinel of a master.',
+    withMaster(sentinel, (client, master, args) => forget(client, sentinel, master, args[3], args[4])),
   ),
   subcommand(
     'set',
@@ -86,6 +93,26 @@ function monitor(client: Client, sentinel: Sentinel, args: string[]): void {
       else client.reply.error(error);
     },
   );
+}
+
+/** Replies with the number of instances at the address. One that runs is found again by its next message. */
+function forget(
+  client: Client,
+  sentinel: Sentinel,
+  master: MonitoredMaster,
+  host: string,
+  portText: string,
+): void {
+  const port = parseSafeInteger(portText);
+  if (Number.isNaN(port)) return client.reply.error('ERR Invalid port');
+  const found = [...master.replicas.values(), ...master.peers.values()].filter(({ address }) =>
+    isAddress(address, host, port),
+  );
+  if (master.leadership !== null && found.some(({ role }) => role === 'replica'))
+    return client.reply.error('INPROG Failover already in progress');
+  for (const instance of found) sentinel.lostInstances.forget(instance);
+  sentinel.checkSoon(master);
+  client.reply.integer(found.length);
 }
 
 function refusalToMonitor(sentinel: Sentinel, name: string, address: InstanceAddress | null): string | null {

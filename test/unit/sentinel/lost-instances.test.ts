@@ -80,3 +80,30 @@ describe('a sentinel that is gone', () => {
     expect(group.masterAt('sentinel-1')).toBe('server-1');
   });
 });
+
+describe('SENTINEL FORGET', () => {
+  const forget = (group: SentinelWorld, at: string, name: string, port: number | string) =>
+    group.call(at, 'SENTINEL', 'FORGET', MASTER_NAME, group.address(name), port);
+
+  it('lets a failover go on that two lost sentinels of four have held up', () => {
+    const group = groupOf(4, 2, 0);
+    for (const name of ['sentinel-3', 'sentinel-4', 'server-1']) group.kill(name);
+    group.advance(10_000);
+    expect(group.has('+switch-master')).toBe(false);
+    for (const at of ['sentinel-1', 'sentinel-2']) expect(forget(group, at, 'sentinel-4', 26379)).toBe(1);
+    group.advance(1000);
+    expect(group.has('+switch-master')).toBe(true);
+  });
+
+  it('removes a replica from the file, and never the master', () => {
+    const group = groupOf(3, 2, 0);
+    group.kill('server-3');
+    group.advance(12_000);
+    expect(
+      ['server-3', 'server-3', 'server-1'].map((name) => forget(group, 'sentinel-1', name, 6379)),
+    ).toEqual([1, 0, 0]);
+    expect(String(forget(group, 'sentinel-1', 'server-2', 'x'))).toContain('ERR Invalid port');
+    group.advance(100);
+    expect(group.file('sentinel-1')).not.toContain(group.address('server-3'));
+  });
+});
