@@ -20,6 +20,7 @@ import { Admitter } from './copies/admitter.js';
 import { disagreements } from './decisions/disagreements.js';
 import { promiseOf } from './decisions/group-size.js';
 import { Outlook } from './decisions/outlook.js';
+import { Departure } from './departure.js';
 import { ServeError } from './errors.js';
 import { FailoverRest } from './failover-rest.js';
 import { Folder } from './folder.js';
@@ -73,13 +74,12 @@ export class Member {
   private readonly addresses: KnownAddresses;
   private readonly readiness: Readiness;
   private readonly forming: Forming;
+  private readonly departure: Departure;
   private readonly rest: FailoverRest;
   private listener: Listener | null = null;
   private timer: Timer | null = null;
   private phase: Report['phase'] = 'running';
   private keeper: Keeper | null = null;
-  /** The members of the list for which this member has left. */
-  private successors: readonly MemberName[] | null = null;
   /** The keyring whose passwords the parts have. */
   private appliedKeyring: Keyring | null = null;
   /** Set if the last look has failed at a file. */
@@ -142,6 +142,7 @@ export class Member {
     const context = { machine, settings, folder, log: this.log, onChange: owner.onChange };
     this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
+    this.departure = new Departure(platform.clock, this.folder, this.log);
     this.rest = new FailoverRest(platform.clock, settings.list);
     this.forming = new Forming(
       { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
@@ -384,12 +385,12 @@ export class Member {
     const { folder, settings, keeper, admitter, repair } = this;
     const outlook = new Outlook(this.report, group, this.peers.contacts);
     const formerNames = admitter.formerNames.filter((name) => name !== settings.self);
-    this.peers.watch([...namesToAsk(outlook), ...formerNames, ...(this.successors ?? [])]);
+    this.peers.watch([...namesToAsk(outlook), ...formerNames, ...this.departure.successors]);
     if (this.phase === 'retired') return;
     if (outlook.isStranger) return this.stop(this.strangerError());
     const isBehind = this.secretKeeper.adopt(outlook.contacts);
     if (keeper === null) return isBehind ? undefined : this.begin(outlook);
-    if (!isBehind && !admitter.keeps(outlook)) return this.withdraw(keeper, () => undefined);
+    if (!isBehind && !admitter.keeps(outlook)) return this.withdraw(keeper);
     this.passwords.learn(outlook);
     const condition = keeper.look(outlook);
     if (condition.hasLogins) this.noteLogins(outlook);
@@ -408,8 +409,9 @@ export class Member {
     });
     if (!folder.state.wasListed && outlook.agreementOn(settings.list) !== null)
       folder.save({ wasListed: true }, () => undefined);
-    if (condition.mayRetire && folder.state.wasListed && folder.pending === null)
-      this.retire(keeper, outlook);
+    if (!condition.mayRetire || !folder.state.wasListed || folder.pending !== null) return;
+    this.departure.begin(outlook.successors ?? []);
+    this.withdraw(keeper);
   }
 
   /** A replica's link outlasts its password. */
@@ -433,15 +435,14 @@ export class Member {
 
   /** Makes the keeper, when the member is admitted. */
   private begin(outlook: Outlook): void {
-    const { folder, settings, admitter, successors } = this;
-    const listsThis = (name: MemberName): boolean =>
-      outlook.reportOf(name)?.list.names.includes(settings.self) === true;
-    if (successors !== null && !successors.some(listsThis)) return;
-    if (successors !== null) this.log.notice('The others list this member again, so it returns.');
-    this.successors = null;
+    const { folder, settings, admitter } = this;
+    if (this.departure.holdsBack(outlook)) return;
     if (!admitter.admits(outlook))
       return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(outlook)] : []);
-    if (folder.state.hasLeft === true && !outlook.others.some(({ name }) => listsThis(name)))
+    if (
+      folder.state.hasLeft === true &&
+      !outlook.others.some(({ list }) => list.names.includes(settings.self))
+    )
       return this.tell([
         {
           kind: 'problem',
@@ -480,23 +481,12 @@ export class Member {
     return new ServeError('BAD_FOLDER', text);
   }
 
-  private retire(keeper: Keeper, { successors }: Outlook): void {
-    this.successors = successors?.map(({ name }) => name) ?? [];
-    this.folder.save({ wasListed: false, hasLeft: true }, () => undefined);
-    this.withdraw(keeper, () =>
-      this.log.notice(
-        'This member has left the group, because the others do not list it. It can be stopped.',
-      ),
-    );
-  }
-
   /** Ends the parts. The member goes on answering, and starts them again when it is admitted. */
-  private withdraw(keeper: Keeper, then: () => void): void {
+  private withdraw(keeper: Keeper): void {
     this.phase = 'retired';
     this.readiness.isReady = false;
     this.tell([]);
     keeper.stop(() => {
-      then();
       if (this.phase !== 'retired') return;
       this.keeper = null;
       this.phase = 'running';

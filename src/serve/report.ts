@@ -49,6 +49,8 @@ export interface ServerView {
   /** It has `replica-priority 0`, so it never campaigns by itself. */
   readonly mustNotLead?: boolean;
   readonly acknowledgements: number;
+  /** The number of voters in its record, and one more during a change of members. */
+  readonly voters?: number;
   /** The term and the offset order the histories of a durable group. */
   readonly term: number;
   readonly termOwner?: string;
@@ -241,6 +243,7 @@ export const reportShape: Shape<Report> = v.object({
       counts: v.boolean(),
       isNewcomer: v.optional(v.boolean()),
       mustNotLead: v.optional(v.boolean()),
+      voters: v.optional(count),
       acknowledgements: count,
       term: count,
       termOwner: v.optional(hex),

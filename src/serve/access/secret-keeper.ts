@@ -1,6 +1,7 @@
 /** Changes the secret of the members (keyring.ts): when one has left, and at the operator's order. */
 import type { Logger } from '../../log/logger.js';
 import type { Platform } from '../../platform/platform.js';
+import { REMOVAL_MS, withSurplusVoters } from '../decisions/group-size.js';
 import type { Outlook } from '../decisions/outlook.js';
 import type { Folder } from '../folder.js';
 import { Lasting } from '../keepers/lasting.js';
@@ -14,7 +15,7 @@ const OVERLAP_MS = 2500;
 const PATIENCE_MS = 10_000;
 
 export class SecretKeeper {
-  private readonly lasting: Lasting<'majority'>;
+  private readonly lasting: Lasting<'majority' | 'working'>;
 
   constructor(
     private readonly platform: Platform,
@@ -58,9 +59,14 @@ export class SecretKeeper {
     const names = membersIn(outlook);
     if (names[0] !== outlook.own.name || names.join() === keyring.names.join()) return;
     const agreed = outlook.agreementOn(outlook.list);
-    if (agreed?.every(({ isReady, access }) => isReady && access !== undefined) !== true) return;
     const left = keyring.names.filter((name) => !names.includes(name));
-    if (left.some((name) => outlook.reportOf(name) !== undefined)) return;
+    const isDue =
+      agreed?.every(({ isReady, access }) => isReady && access !== undefined) === true &&
+      left.every((name) => outlook.reportOf(name) === undefined);
+    // The group may still need the vote of a member that leaves.
+    const counting = withSurplusVoters(agreed ?? []);
+    const works = isDue && counting.every(({ server }) => server?.counts === true);
+    if (!this.lasting.isDue('working', works, counting.length === 0 ? 0 : REMOVAL_MS)) return;
     this.save(renewed(keyring, names, left.length === 0 ? null : this.platform.random.hex(64)), () => {
       if (left.length > 0)
         this.log.notice(`Changing the secret of the members, because ${left.join(' and ')} left.`);

@@ -4,7 +4,7 @@
  * The operator restarts the members one by one, so lists differ for a while. A number is raised only when all new members work,
  * because the group would wait for them otherwise.
  */
-import { dataMembers, majorityOf, votingWitness, type MemberList } from '../member-list.js';
+import { dataMembers, majorityOf, SHARD_SIZE, votingWitness, type MemberList } from '../member-list.js';
 import type { GroupSize, Report } from '../report.js';
 import type { Outlook } from './outlook.js';
 
@@ -13,6 +13,17 @@ export function sizeOf(list: MemberList): GroupSize {
   const quorum = majorityOf(list.names.length);
   if (list.isCluster || copies === 2) return { acknowledgements: 1, quorum };
   return { acknowledgements: Math.floor((copies - 1) / 2), quorum };
+}
+
+/** A master that works for this time has taken the votes of all members that are gone. Any other surplus voter is an outside server. */
+export const REMOVAL_MS = 5000;
+
+/** The members whose servers have more voters than their list. A group keeps a third voter, which costs it nothing. */
+export function withSurplusVoters(reports: readonly Report[]): Report[] {
+  return reports.filter(
+    ({ list, server }) =>
+      (server?.voters ?? 0) > (list.isCluster ? SHARD_SIZE : Math.max(3, dataMembers(list).length)),
+  );
 }
 
 /** The promise of a group with this list, for the log. */

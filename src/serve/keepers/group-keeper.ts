@@ -10,7 +10,7 @@ import { isRaisingAcknowledgements, nextSize } from '../decisions/group-size.js'
 import { lostCopiesNote } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { decideServerStart, leaderOf, namedMaster, newestConfiguration } from '../decisions/server-start.js';
-import { dataMembers, votingWitness, type MemberName } from '../member-list.js';
+import { addressOf, dataMembers, votingWitness, type MemberName } from '../member-list.js';
 import type { Note } from '../note-kinds.js';
 import {
   MASTER_NAME,
@@ -30,8 +30,10 @@ import { assumeSentinelLogins, keepLogins, sentinelLogins } from './logins.js';
 
 /** The time beyond the timeout that the servers have for an election. */
 const PATIENCE_MS = 2000;
-/** Members restart their sentinels this far apart. */
-const TURN_MS = 2000;
+/** A member leaves when its successors have worked for this time. */
+const LEAVING_MS = 2000;
+/** Within this time a new member that the sentinel knows has answered this member too. */
+const GHOST_MS = 1000;
 /** A member notices within this time that a part of its own hangs. */
 const REFUSED_MS = 4000;
 const LEAST_REPLICAS = subjectOf('setting', 'min-replicas-to-write');
@@ -67,7 +69,7 @@ export class GroupKeeper implements Keeper {
     return this.server?.view !== null && (this.sentinel.view !== null || this.canSpareSentinel);
   }
 
-  /** A durable group serves and fails over while its sentinels hang, so that must not take its members from a load balancer. */
+  /** A durable group serves and fails over while its sentinels hang or lack votes, so that must not take its members from a load balancer. */
   private get canSpareSentinel(): boolean {
     return (
       this.sentinel.run === this.answeredRun && this.context.folder.state.group?.size.acknowledgements !== 0
@@ -116,12 +118,9 @@ export class GroupKeeper implements Keeper {
     const isUnknown = leader !== null && !leader.list.witnesses.includes(own.name);
     const votes = this.witness?.isVoter !== false || leader?.server?.acknowledgements === 0 || isUnknown;
     const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
+    const isLeaderUnknown = own.sentinel !== null && leader !== null && own.sentinel.master !== leader.name;
     const works =
-      serves &&
-      outlook.hasMajority &&
-      (own.sentinel === null
-        ? this.canSpareSentinel
-        : leader === null || own.sentinel.master === leader.name);
+      serves && outlook.hasMajority && (this.canSpareSentinel || (own.sentinel !== null && !isLeaderUnknown));
     const isKnownTo = (other: Report): boolean =>
       other.sentinel === null ||
       ((other === own ||
@@ -129,7 +128,10 @@ export class GroupKeeper implements Keeper {
           own.sentinel?.sentinels.includes(other.name) === true)) &&
         (this.server === null || other.sentinel.servers.includes(own.name)));
     const isAcknowledged =
-      leader?.server?.counts === true && outlook.all.every(isKnownTo) && !isRaisingAcknowledgements(outlook);
+      leader?.server?.counts === true &&
+      !isLeaderUnknown &&
+      outlook.all.every(isKnownTo) &&
+      !isRaisingAcknowledgements(outlook);
     for (const part of [this.server, this.sentinel])
       if (part !== null) part.isUrgent = !(works && isAcknowledged);
 
@@ -137,7 +139,11 @@ export class GroupKeeper implements Keeper {
     const isReplaced =
       successors?.every(({ server }) => server?.counts === true) === true && list.names.length > 1;
     // The master goes last, so that it hands over to a member that stays.
-    const mayRetire = this.lasting.hasHeld('leaving', isReplaced, leader === own ? 2 * TURN_MS : TURN_MS);
+    const mayRetire = this.lasting.hasHeld(
+      'leaving',
+      isReplaced,
+      leader === own ? 2 * LEAVING_MS : LEAVING_MS,
+    );
     return { works, isAcknowledged, mayRetire, hasLogins, notes };
   }
 
@@ -247,7 +253,7 @@ export class GroupKeeper implements Keeper {
 
   private keepSentinel(outlook: Outlook, leader: Report | null): void {
     const { sentinel, context, lasting } = this;
-    const { own, group, list } = outlook;
+    const { own, group } = outlook;
     if (sentinel.rest !== null) return this.startSentinel(outlook, leader);
     sentinel.ensure('quorum', ['SENTINEL', 'SET', MASTER_NAME, 'quorum', String(group.size.quorum)]);
     // After a pause of its machine a sentinel would not fail over for 30 s, although one timeout renews all its measurements.
@@ -261,13 +267,15 @@ export class GroupKeeper implements Keeper {
     if (lasting.isDue('refused', context.folder.hasRotated && outlook.others.some(isRefused), REFUSED_MS))
       for (const command of sentinelLogins(context.users)) sentinel.order(command);
 
-    const turnMs = list.names.toSorted().indexOf(own.name) * TURN_MS;
-    const isSettled = outlook.agreementOn(list)?.every(({ isReady }) => isReady) === true;
-    const ghost = sentinel.view?.down.find((name) => !list.names.includes(name));
-    if (lasting.isDue('ghosts', isSettled && ghost !== undefined, TURN_MS + turnMs)) {
-      context.log.notice(`Restarting the sentinel, so that it forgets ${ghost}.`);
-      sentinel.stop(() => undefined);
-    }
+    // A sentinel that is gone raises the number of votes for a failover, so it is forgotten during one too.
+    const isGhost = (name: MemberName): boolean =>
+      outlook.all.every(({ list }) => !list.names.includes(name));
+    const ghosts =
+      outlook.hasMajority && outlook.hasAskedAll ? (sentinel.view?.down.filter(isGhost) ?? []) : [];
+    if (!lasting.isDue('ghosts', ghosts.length > 0, GHOST_MS)) return;
+    for (const name of new Set(ghosts))
+      for (const { host, port } of [addressOf(name, 'sentinel'), addressOf(name, 'server')])
+        sentinel.order(['SENTINEL', 'FORGET', MASTER_NAME, host, String(port)]);
   }
 
   private startSentinel(outlook: Outlook, leader: Report | null): void {

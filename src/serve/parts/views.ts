@@ -99,6 +99,7 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
       (term !== null && count('durable_members') !== 1 && count('durable_is_voter') === 0),
     mustNotLead: myself === undefined && info.get('durable_priority') === '0',
     acknowledgements,
+    voters: count('durable_members') + count('durable_witnesses') + count('durable_members_changing'),
     term: term?.number ?? 0,
     termOwner: term?.owner,
     offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),
