@@ -142,7 +142,8 @@ function groupOf(
   const epochOf = ({ view }: Witness): number => numberIn(view.fields, 'config-epoch') ?? 0;
   const latestEpoch = maxOf(witnesses.map(epochOf));
   const latest = witnesses.filter((witness) => epochOf(witness) === latestEpoch);
-  const masterAddress = commonest(latest.map(({ view }) => view.master))!;
+  const named = commonest(latest.map(({ view }) => view.master))!;
+  const masterAddress = servingMaster(readings, named, witnesses);
   const opinions = new Map<string, Opinion[]>([[masterAddress, []]]);
   for (const { sentinel, view } of witnesses) {
     for (const fields of [view.fields, ...view.replicas]) {
@@ -206,6 +207,20 @@ function groupOf(
     takesMs: downAfterMs + failoverMs,
     takesAfterExitMs: failoverMs + (noticing.length >= (numberIn(fields, 'quorum') ?? 1) ? 0 : downAfterMs),
   };
+}
+
+/** Under `vedette serve` clients follow the server that leads, also while too few sentinels are left to name it. */
+function servingMaster(
+  { served, byAddress }: Readings,
+  named: string,
+  witnesses: readonly Witness[],
+): string {
+  const leads = (address: string): boolean => {
+    const info = byAddress.get(address)?.answer?.info;
+    return info?.get('durable_state') === 'leading' && info.get('durable_isolated') === '0';
+  };
+  if (served?.roster?.().hasMaster !== true || leads(named)) return named;
+  return witnesses.flatMap(({ view }) => view.replicas.map((each) => addressIn(each))).find(leads) ?? named;
 }
 
 /** With a quorum of 1 a sentinel that is cut off agrees with itself, but it cannot act. */

@@ -180,6 +180,18 @@ test('sentinels that all hang do not hide that the group has a master', async ()
   expect([status.health, ...status.served!.map(({ state }) => state)]).toEqual(['at-risk', 'up', 'up', 'up']);
 });
 
+test('a group that has failed over without enough sentinels serves, and its members stay ready', async () => {
+  const world = after(formed(), (each) => {
+    each.virtualWorld.process('c/sentinel')!.pause();
+    each.kill('a');
+    each.advance(20_000);
+  });
+  expect(['b', 'c'].map((host) => world.isReady(host))).toEqual([true, true]);
+  const status = await statusAt(world, 'b');
+  expect(status.health).toBe('at-risk');
+  expect(headlineOf(status, 0).join(' ')).toContain('The group has a master and serves');
+});
+
 test('a member that dies while the list grows is named as down', async () => {
   const world = formed();
   const longer = { members: [...THREE.members, 'd', 'e'] };
