@@ -13,6 +13,7 @@ import { GroupFile } from '../../src/replication/group/group-file.js';
 import { Commit } from '../../src/serve/access/commit.js';
 import { Ledger } from '../../src/serve/access/ledger.js';
 import { Admitter } from '../../src/serve/copies/admitter.js';
+import { Departure } from '../../src/serve/departure.js';
 import { Outlook } from '../../src/serve/decisions/outlook.js';
 import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
@@ -331,6 +332,24 @@ export const serveMutations: readonly Mutation[] = [
       trials: [at(0, 0, { kind: 'procedure', name: 'two failures while growing' })],
     }),
     seeds: 1,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a member that leaves stays away although the others need its vote',
+    apply: () =>
+      patch(
+        Departure,
+        'holdsBack',
+        () =>
+          function (this: Departure) {
+            return this.successors.length > 0;
+          },
+      ),
+    plan: (seed) => ({
+      ...servedScenario(seed, []),
+      trials: [at(0, 0, { kind: 'procedure', name: 'a failure while the list changes' })],
+    }),
+    seeds: 5,
     rules: ['majority-serves'],
   },
   {

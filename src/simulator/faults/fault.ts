@@ -40,6 +40,7 @@ type ExplicitProcedure =
   | 'one member and back'
   | 'failover to a hung member'
   | 'two failures while growing'
+  | 'a failure while the list changes'
   | 'growth without a dead member';
 export type Procedure = (typeof PROCEDURES)[number] | ExplicitProcedure | MistakeName | ClientMistakeName;
 

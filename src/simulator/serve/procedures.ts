@@ -47,13 +47,15 @@ export class Procedures {
       case 'replacement':
         return this.replace(oneOf(this.random, roster.members));
       case 'other size':
-        return this.resize();
+        return this.changeList(this.otherSize());
       case 'one member and back':
         return this.shrinkToOneAndBack();
       case 'failover to a hung member':
         return this.failOverToHungMember();
       case 'two failures while growing':
         return this.failWhileGrowing();
+      case 'a failure while the list changes':
+        return this.failWhileListChanges();
       case 'growth without a dead member':
         return this.growWithoutDeadMember();
       case 'new password':
@@ -107,16 +109,14 @@ export class Procedures {
     return this.changeList(roster.members.map((host) => (host === old ? successor : host)));
   }
 
-  private resize(): boolean {
+  private otherSize(): string[] {
     const { roster } = this;
     const { members, isCluster } = roster;
     const step = isCluster ? SHARD_SIZE : 2;
     const isSmall = members.length === (isCluster ? 9 : 3);
     // A cluster only gives up a shard that has no slots.
     const first = isCluster ? members.length - step : this.random.integer(members.length - 1);
-    return this.changeList(
-      isSmall ? [...members, ...roster.newMachines(step)] : members.toSpliced(first, step),
-    );
+    return isSmall ? [...members, ...roster.newMachines(step)] : members.toSpliced(first, step);
   }
 
   /** `durable-writes`: a write of the last member outlives the return of the former master, also if its sentinel has missed the hand-over. */
@@ -223,43 +223,97 @@ export class Procedures {
     return this.servesWithout(dead, roster.members);
   }
 
+  /**
+   * `majority-serves`: a member dies during one of the restarts, or just when a member that is no longer listed ends its parts.
+   * A replaced machine may have been down, and return with its old list.
+   */
+  private failWhileListChanges(): boolean {
+    const { world, roster, random } = this;
+    const former = roster.members;
+    const members = random.chance(0.3)
+      ? this.otherSize()
+      : former.with(random.integer(former.length), roster.newMachines(1)[0]);
+    const leaving = former.filter((host) => !members.includes(host));
+    const staying = former.filter((host) => members.includes(host));
+    const away = leaving.length === 1 && random.chance(0.5) ? leaving : [];
+    for (const host of away) world.kill(host);
+    if (!this.startComing(members)) return false;
+    const failureStep = random.chance(0.5) ? staying.length : random.integer(staying.length);
+    const returnStep = random.integer(failureStep + 1);
+    if (!this.restartOneByOne(staying.slice(0, returnStep))) return false;
+    for (const host of away) world.start(host);
+    if (!this.restartOneByOne(staying.slice(returnStep, failureStep))) return false;
+    const restarting = staying.at(failureStep);
+    const isLeaving = (host: string): boolean => world.machine(host).member?.report.phase === 'retired';
+    if (restarting !== undefined) world.terminate(restarting);
+    else if (
+      !this.expect('liveness', () => leaving.length === 0 || leaving.some(isLeaving), 'no member leaves')
+    )
+      return false;
+    world.advance(oneOf(random, [0, 0, 50, 1000, 5000]) * random.fraction());
+    const others = [...members, ...leaving].filter((host) => host !== restarting);
+    const master = others.find((host) => world.masters.includes(host) && !isLeaving(host));
+    const dead = master !== undefined && random.chance(0.7) ? master : oneOf(random, others);
+    this.scene.emit('noted', `${dead} dies while the list changes`);
+    world.kill(dead);
+    if (restarting !== undefined) {
+      if (!this.expect('clean-stop', () => !world.isRunning(restarting), `${restarting} does not stop`))
+        return false;
+      roster.start(restarting);
+    }
+    return this.servesWithout([dead], members, leaving);
+  }
+
   /** A client writes at those of `entries` that run. Then the dead return, and the change of the list is completed. */
-  private servesWithout(dead: readonly string[], entries: readonly string[]): boolean {
+  private servesWithout(
+    dead: readonly string[],
+    entries: readonly string[],
+    leaving: readonly string[] = [],
+  ): boolean {
     const { world, roster } = this;
     const areReady = (): boolean => roster.members.every((host) => world.isReady(host));
     const alive = entries.filter((host) => !dead.includes(host));
-    const client = new ServedClient(world, `beside two dead at ${world.nowMs}`, () => alive);
+    const client = new ServedClient(world, `beside the dead at ${world.nowMs}`, () => alive);
     client.password = roster.password;
     const serves = this.expect(
       'majority-serves',
       () => client.acknowledged.size > 0,
-      'three of five take no write',
+      'a majority takes no write',
     );
     client.stop();
-    for (const host of dead) roster.start(host);
+    for (const host of dead) if (!leaving.includes(host)) roster.start(host);
     return (
       serves &&
       this.expect('liveness', areReady, 'a member does not return') &&
-      this.changeList(roster.members)
+      this.completeChange(roster.hosts, leaving)
     );
   }
 
   private changeList(members: readonly string[]): boolean {
-    const { world, roster } = this;
+    const { roster } = this;
     const leaving = roster.members.filter((host) => !members.includes(host));
     const staying = roster.hosts.filter((host) => !leaving.includes(host));
+    return this.startComing(members) && this.completeChange(staying, leaving);
+  }
+
+  private startComing(members: readonly string[]): boolean {
+    const { world, roster } = this;
     const coming = members.filter((host) => !roster.members.includes(host));
     this.scene.emit('noted', `the list becomes ${members.join()}`);
     roster.members = members;
     for (const host of coming) roster.start(host);
+    return this.expect(
+      'liveness',
+      () => coming.every((host) => world.isReady(host)),
+      'a new member is not ready',
+    );
+  }
+
+  private completeChange(staying: readonly string[], leaving: readonly string[]): boolean {
+    const { world, roster } = this;
     const hasLeft = (host: string): boolean =>
       !world.isRunning(host) || (!world.isReady(host) && world.serverOf(host) === null);
     const isChanged =
-      this.expect(
-        'liveness',
-        () => coming.every((host) => world.isReady(host)),
-        'a new member is not ready',
-      ) &&
       this.restartOneByOne(staying) &&
       this.expect('liveness', () => leaving.every(hasLeft), 'a member that is not listed has not left');
     if (!isChanged) return false;
