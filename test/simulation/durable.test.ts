@@ -285,6 +285,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ['cluster', '173000086', 'random', 'an old snapshot opened a slot again, and only at its source'],
     ['sentinel', '202000359', 'random', 'a sentinel took a new master with a stale name for the old one'],
     ['cluster', '202000394', 'random', 'the simulator moved an empty machine that its group still needed'],
+    ['replication', '210070355', 'random', 'the simulator took a needed machine away while it loaded'],
     ['sentinel', '153000071', 'random', 'a stale name with a working link hid another replica'],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     [

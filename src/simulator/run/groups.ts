@@ -1,6 +1,6 @@
 /** The groups of a run: a master with its replicas. A cluster has one group for each shard. */
 import { infoFields } from '../../client/info.js';
-import { membershipsOf, type Membership } from '../../failover/durable/group-record.js';
+import { membershipsOf, type GroupMember, type Membership } from '../../failover/durable/group-record.js';
 import { isFormed } from '../../failover/durable/quorum.js';
 import { maxOf } from '../../platform/arrays.js';
 import { groupOf } from '../plan/server-names.js';
@@ -34,10 +34,13 @@ export function isIndispensable(
   member: SimulatedMember,
   goneIds: ReadonlySet<string>,
 ): boolean {
-  const ownId = member.dataService?.replication.group.memberId;
+  const group = member.dataService?.replication.group;
+  // A server reads its id after its dataset.
+  const isOwn = ({ id, host }: GroupMember): boolean =>
+    group?.hasStarted === true ? id === group.memberId : [member.name, member.address].includes(host);
   const needsIt = ({ members, acknowledgements }: Membership): boolean =>
-    members.some(({ id }) => id === ownId) &&
-    members.filter(({ id }) => id !== ownId && !goneIds.has(id)).length <= acknowledgements;
+    members.some(isOwn) &&
+    members.filter((each) => !isOwn(each) && !goneIds.has(each.id)).length <= acknowledgements;
   return serversIn(scene, groupOf(member.name)).some(({ dataService }) => {
     const record = dataService?.replication.group.record ?? null;
     return record !== null && membershipsOf(record).filter(isFormed).some(needsIt);
