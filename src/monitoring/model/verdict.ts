@@ -120,7 +120,9 @@ function hostLossOf(group: Group, mode: Mode, parts: readonly string[]): HostLos
   const lacksVotes = election.votes.working < election.votes.needed;
   const risk: Risk = {
     code: 'shared-host',
-    title: 'A master shares its host with members that its failover needs',
+    title: members.every(({ address }) => parts.includes(address))
+      ? "A failover needs the sentinel of the master's own member"
+      : 'A master shares its host with members that its failover needs',
     text: `if ${isOneHost ? 'its whole member' : `the host ${host}`} failed, ${cause}`,
     members: [master, ...members],
     mend: (shell) => [lacksVotes ? shell.addVoter(voters) : shell.addReplica(master)],

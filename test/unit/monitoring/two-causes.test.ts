@@ -192,6 +192,15 @@ test('a group that has failed over without enough sentinels serves, and its memb
   expect(headlineOf(status, 0).join(' ')).toContain('The group has a master and serves');
 });
 
+test('a member that still has the shorter list is not told to restart for a setting of its sentinel', async () => {
+  const world = formed();
+  for (const host of ['d', 'e']) world.virtualWorld.host(host);
+  for (const host of ['d', 'e']) world.start(host, { members: [...THREE.members, 'd', 'e'] });
+  untilReady(world, ['d', 'e']);
+  const { findings } = await statusAt(world, 'd');
+  expect(findings.map(({ title }) => title).join()).not.toContain('parallel-syncs');
+});
+
 test('a member that dies while the list grows is named as down', async () => {
   const world = formed();
   const longer = { members: [...THREE.members, 'd', 'e'] };

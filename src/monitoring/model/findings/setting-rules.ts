@@ -42,6 +42,8 @@ function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable
     for (const name of GROUP_SETTINGS) yield* ofServers(serversOf(group), name);
     if (readings.mode === 'cluster') continue;
     for (const [name, unshown] of Object.entries(SENTINEL_SETTINGS)) {
+      // A member takes this value from its list, and another finding tells of lists that differ.
+      if (shell.isServed && name === 'parallel-syncs') continue;
       const valueOf = (sentinel: Peer): string | null => {
         const fields = viewOf(sentinel, group.name)?.fields;
         return fields === undefined ? null : (fields.get(name) ?? (isVedette(sentinel) ? unshown : null));
