@@ -10,12 +10,16 @@ import { SlotSet } from '../view/slots.js';
 
 /** A target refuses while it loads, and until it has heard of the source's failover. */
 const RETRY_MS = 200;
+/** A refusal that lasts longer has another cause, such as the rights of `masteruser`. */
+const QUICK_RETRIES = 25;
+const SLOW_RETRY_MS = 5000;
 
 export class TargetReminders {
   /** The slots that their target has not confirmed yet. */
   readonly slots = new SlotSet();
   private readonly links = new Map<KnownNode, ImportLink>();
   private dueMs = -Infinity;
+  private refusals = 0;
 
   constructor(
     private readonly server: Server,
@@ -28,14 +32,16 @@ export class TargetReminders {
     if (nowMs < this.dueMs) return this.dueMs;
     const { view, nodeTimeoutMs } = this.context;
     const shares = view.migratingTo.byPeer(this.slots);
+    const silentSinceMs = this.server.steadyClock.nowMs() - nodeTimeoutMs;
     for (const [target, { heardMs }] of this.links)
-      if (!shares.has(target) || nowMs - heardMs > nodeTimeoutMs) this.end(target);
+      if (!shares.has(target) || heardMs < silentSinceMs) this.end(target);
     this.slots.clear();
     for (const [target, slots] of shares) {
       this.slots.addAll(slots);
       if (target.isMaster && target.isUsable && !this.links.has(target)) this.connect(target);
     }
-    this.dueMs = nowMs + RETRY_MS;
+    if (shares.size === 0) this.refusals = 0;
+    this.dueMs = nowMs + (this.refusals > QUICK_RETRIES ? SLOW_RETRY_MS : RETRY_MS);
     return this.dueMs;
   }
 
@@ -45,12 +51,14 @@ export class TargetReminders {
 
   private connect(target: KnownNode): void {
     const end = (): void => this.end(target);
-    const owner = {
-      onReady: () => this.remind(target),
-      onRefused: end,
-      onLost: end,
-      onDrain: () => undefined,
+    const onRefused = (text: string): void => {
+      if (this.refusals++ === QUICK_RETRIES)
+        this.context.log.warning(
+          `Node ${target.id} does not import the open slots: ${text}. Use --cluster fix.`,
+        );
+      end();
     };
+    const owner = { onReady: () => this.remind(target), onRefused, onLost: end, onDrain: () => undefined };
     this.links.set(target, new ImportLink(this.server, target, owner));
   }
 

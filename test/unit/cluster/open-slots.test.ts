@@ -109,6 +109,20 @@ describe('an open slot', () => {
     expectMoveGoesOn(world, source, 'm2');
   });
 
+  it('is opened at a target that has refused for a long time, and the source warns once', () => {
+    const world = withKeys(1);
+    world.setSlot('m1', 'MIGRATING', 'm2');
+    expect(world.call('m2', 'ACL', 'SETUSER', 'default', '-cluster|setslot')).toBe('OK');
+    world.advance(100);
+    world.kill('m1');
+    const source = world.successorIn(1);
+    world.advance(20_000);
+    expect(world.processOf(source).output.filter((line) => line.includes('NOPERM'))).toHaveLength(1);
+    expect(world.call('m2', 'ACL', 'SETUSER', 'default', '+@all')).toBe('OK');
+    world.advance(5500);
+    expect(world.routed('SET', `${TAG}new`, '1')).toBe('OK');
+  });
+
   it('cannot change while a replica takes over', () => {
     const world = halfMove(withKeys(1));
     world.pause('m2');
