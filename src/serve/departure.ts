@@ -19,8 +19,8 @@ const LEADERLESS_MS = 1000;
 export class Departure {
   /** The members of the list for which this member leaves; empty while it stays. */
   successors: readonly MemberName[] = [];
-  /** The records of the successors may still name this member. */
-  private isVoter = false;
+  /** `voter`: the records of the successors may still name this member. `told`: the log says that it has left. */
+  private step: 'voter' | 'released' | 'told' = 'voter';
   private readonly lasting: Lasting<'leaderless' | 'working'>;
 
   constructor(
@@ -34,9 +34,9 @@ export class Departure {
   /** Called before the parts end. */
   begin(successors: readonly Report[]): void {
     this.successors = successors.map(({ name }) => name);
-    this.isVoter = true;
+    this.step = 'voter';
     // A group of one goes on without durable mode, so this must outlive a crash during the end of the parts.
-    if (withSurplusVoters(successors).length === 0) this.saveLeft();
+    if (withSurplusVoters(successors).length === 0) this.release();
   }
 
   /** Whether a member without parts must not start them. */
@@ -45,21 +45,33 @@ export class Departure {
     const reports = this.successors.flatMap((name) => outlook.reportOf(name) ?? []);
     if (reports.some(({ list }) => list.names.includes(outlook.own.name)))
       return this.end('The others list this member again, so it returns.');
-    if (!this.isVoter) return true;
-    const counting = withSurplusVoters(reports);
-    const isLeaderless = counting.length > 0 && counting.every(({ server }) => server?.isLeading !== true);
-    if (this.lasting.isDue('leaderless', isLeaderless, LEADERLESS_MS))
+    if (this.step === 'voter' && this.isNeeded(reports))
       return this.end('The others have no master, and this member still has a vote, so it returns.');
-    const works = counting.some(({ server }) => server?.isLeading === true && server.counts);
-    const isRemoved = counting.length === 0 && reports.some(({ server }) => server !== null);
-    if (!this.lasting.isDue('working', works, REMOVAL_MS) && !isRemoved) return true;
-    this.isVoter = false;
-    this.saveLeft();
-    this.log.notice('This member has left the group, because the others do not list it. It can be stopped.');
+    if (this.step === 'voter' && this.isRemoved(reports)) this.release();
+    if (this.step === 'released') {
+      this.step = 'told';
+      this.log.notice(
+        'This member has left the group, because the others do not list it. It can be stopped.',
+      );
+    }
     return true;
   }
 
-  private saveLeft(): void {
+  private isNeeded(reports: readonly Report[]): boolean {
+    const counting = withSurplusVoters(reports);
+    const isLeaderless = counting.length > 0 && counting.every(({ server }) => server?.isLeading !== true);
+    return this.lasting.isDue('leaderless', isLeaderless, LEADERLESS_MS);
+  }
+
+  private isRemoved(reports: readonly Report[]): boolean {
+    const counting = withSurplusVoters(reports);
+    const works = counting.some(({ server }) => server?.isLeading === true && server.counts);
+    if (this.lasting.isDue('working', works, REMOVAL_MS)) return true;
+    return counting.length === 0 && reports.some(({ server }) => server !== null);
+  }
+
+  private release(): void {
+    this.step = 'released';
     this.folder.save({ wasListed: false, hasLeft: true }, () => undefined);
   }
 
