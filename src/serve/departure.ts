@@ -16,11 +16,19 @@ import type { Report } from './report.js';
 /** A hand-over leaves the group without a master for less than this time. */
 const LEADERLESS_MS = 1000;
 
+type Step =
+  /** The member runs its parts, or may start them. */
+  | 'staying'
+  /** The records of the successors may still name the member. */
+  | 'voter'
+  | 'released'
+  /** The log says that the member has left. */
+  | 'told';
+
 export class Departure {
-  /** The members of the list for which this member leaves; empty while it stays. */
+  /** The members of the list for which this member has last ended its parts. */
   successors: readonly MemberName[] = [];
-  /** `voter`: the records of the successors may still name this member. `told`: the log says that it has left. */
-  private step: 'voter' | 'released' | 'told' = 'voter';
+  private step: Step = 'staying';
   private readonly lasting: Lasting<'leaderless' | 'working'>;
 
   constructor(
@@ -29,6 +37,10 @@ export class Departure {
     private readonly log: Logger,
   ) {
     this.lasting = new Lasting(clock);
+  }
+
+  get isUnderWay(): boolean {
+    return this.step === 'voter' || this.step === 'released';
   }
 
   /** Called before the parts end. */
@@ -41,33 +53,33 @@ export class Departure {
 
   /** Whether a member without parts must not start them. */
   holdsBack(outlook: Outlook): boolean {
-    if (this.successors.length === 0) return false;
     const reports = this.successors.flatMap((name) => outlook.reportOf(name) ?? []);
-    if (reports.some(({ list }) => list.names.includes(outlook.own.name)))
-      return this.end('The others list this member again, so it returns.');
-    if (this.step === 'voter' && this.isNeeded(reports))
-      return this.end('The others have no master, and this member still has a vote, so it returns.');
-    if (this.step === 'voter' && this.isRemoved(reports)) this.release();
+    // The others change their secret only after the removal, and give this member no report from then on.
+    const isShutOut = this.successors.some((name) => outlook.contacts.get(name)?.kind === 'removed');
+    if (reports.some(({ list }) => list.names.includes(outlook.own.name))) {
+      this.successors = [];
+      this.stay('The others list this member again, so it returns.');
+    } else if (this.step !== 'told' && isShutOut) this.release();
+    else if (this.step === 'voter') this.awaitRemoval(reports, outlook);
     if (this.step === 'released') {
       this.step = 'told';
       this.log.notice(
         'This member has left the group, because the others do not list it. It can be stopped.',
       );
     }
-    return true;
+    return this.step !== 'staying';
   }
 
-  private isNeeded(reports: readonly Report[]): boolean {
+  private awaitRemoval(reports: readonly Report[], outlook: Outlook): void {
     const counting = withSurplusVoters(reports);
-    const isLeaderless = counting.length > 0 && counting.every(({ server }) => server?.isLeading !== true);
-    return this.lasting.isDue('leaderless', isLeaderless, LEADERLESS_MS);
-  }
-
-  private isRemoved(reports: readonly Report[]): boolean {
-    const counting = withSurplusVoters(reports);
-    const works = counting.some(({ server }) => server?.isLeading === true && server.counts);
-    if (this.lasting.isDue('working', works, REMOVAL_MS)) return true;
-    return counting.length === 0 && reports.some(({ server }) => server !== null);
+    if (counting.length === 0 && reports.some(({ server }) => server !== null)) return this.release();
+    // The master may be another member that leaves.
+    const masters = counting.flatMap(({ name, server }) => outlook.reportOf(server?.master ?? name) ?? []);
+    const leaders = masters.filter(({ server }) => server?.isLeading === true);
+    const works = leaders.some((leader) => reports.includes(leader) && leader.server?.counts === true);
+    if (this.lasting.isDue('working', works, REMOVAL_MS)) this.release();
+    if (this.lasting.isDue('leaderless', counting.length > 0 && leaders.length === 0, LEADERLESS_MS))
+      this.stay('The others have no master, and this member still has a vote, so it returns.');
   }
 
   private release(): void {
@@ -75,9 +87,8 @@ export class Departure {
     this.folder.save({ wasListed: false, hasLeft: true }, () => undefined);
   }
 
-  private end(reason: string): false {
-    this.log.notice(reason);
-    this.successors = [];
-    return false;
+  private stay(reason: string): void {
+    if (this.step !== 'staying') this.log.notice(reason);
+    this.step = 'staying';
   }
 }

@@ -158,6 +158,11 @@ export class Member {
     return this.readiness.isReady;
   }
 
+  /** The member is ending its parts for good, and the group may still need its vote. */
+  get isDeparting(): boolean {
+    return this.departure.isUnderWay;
+  }
+
   get report(): Report {
     const { settings, folder } = this;
     const { state } = folder;

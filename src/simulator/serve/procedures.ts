@@ -312,7 +312,10 @@ export class Procedures {
   private completeChange(staying: readonly string[], leaving: readonly string[]): boolean {
     const { world, roster } = this;
     const hasLeft = (host: string): boolean =>
-      !world.isRunning(host) || (!world.isReady(host) && world.serverOf(host) === null);
+      !world.isRunning(host) ||
+      (!world.isReady(host) &&
+        world.serverOf(host) === null &&
+        world.machine(host).member?.isDeparting === false);
     const isChanged =
       this.restartOneByOne(staying) &&
       this.expect('liveness', () => leaving.every(hasLeft), 'a member that is not listed has not left');

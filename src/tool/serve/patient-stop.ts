@@ -1,13 +1,17 @@
 /** `--stop-wait`: keeps a member running after the request to stop, until its group can spare it. */
 import type { Logger } from '../../log/logger.js';
 import type { Platform } from '../../platform/platform.js';
-import { decideStopTurn } from '../../serve/decisions/stop-turn.js';
+import { decideStopTurn, type StopTurn } from '../../serve/decisions/stop-turn.js';
 import { Lasting } from '../../serve/keepers/lasting.js';
 import type { Member } from '../../serve/member.js';
 import { waiting } from '../../serve/note-kinds.js';
 import { Notes } from '../../serve/notes.js';
 
 const LOOK_MS = 100;
+const DEPARTING: StopTurn = {
+  kind: 'wait',
+  reason: 'Waiting to stop until the others can do without the vote of this member.',
+};
 
 /** Returns the function for each request to stop. The second request does not wait. */
 export function patientStop(
@@ -28,7 +32,7 @@ export function patientStop(
   };
   const look = (): void => {
     if (hasStopped) return;
-    const turn = decideStopTurn(member.report, member.otherReports);
+    const turn = member.isDeparting ? DEPARTING : decideStopTurn(member.report, member.otherReports);
     notes.replace(
       turn.kind === 'wait' ? [waiting(turn.reason, 'A second signal stops this member at once.')] : [],
     );

@@ -1,0 +1,63 @@
+/** A member that the others do not list any more says that it has left only when they can do without its vote. */
+import { expect, test } from 'vitest';
+import { ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
+
+const STAYING = ['a', 'b', 'd'];
+
+function restart(world: ServedWorld, host: string, members: readonly string[]): void {
+  world.terminate(host);
+  world.until(() => !world.isRunning(host), LIMIT_MS);
+  world.start(host, { members });
+  untilReady(world, [host]);
+}
+
+/** Replaces c by d, up to the moment at which c is about to end its parts. */
+function withReplacedMember(): ServedWorld {
+  const world = formed(THREE, new ServedWorld({}, 'notice'));
+  world.start('d', { members: STAYING });
+  untilReady(world, ['d']);
+  for (const host of ['a', 'b']) restart(world, host, STAYING);
+  return world;
+}
+
+function hasLeft(world: ServedWorld, host = 'c'): boolean {
+  return world.machine(host).process.output.some((line) => line.includes('It can be stopped.'));
+}
+
+test('a member whose parts end only after the change of the secret says that it has left', () => {
+  const world = withReplacedMember();
+  world.virtualWorld.process('c/sentinel')!.pause();
+  expect(world.until(() => hasLeft(world), LIMIT_MS)).toBe(true);
+});
+
+test('a member does not return while the master is another one that leaves', () => {
+  const world = formed({ members: ['a', 'b', 'c', 'd', 'e'] }, new ServedWorld({}, 'notice'));
+  const shorter = ['b', 'd', 'e'];
+  for (const host of shorter) restart(world, host, shorter);
+  expect(world.masters).toEqual(['a']);
+  expect(world.until(() => hasLeft(world) && hasLeft(world, 'a'), LIMIT_MS)).toBe(true);
+  expect(world.machine('c').process.output.join()).not.toContain('so it returns');
+});
+
+test('a member returns with its vote if the master dies as it leaves, and leaves later', () => {
+  const world = withReplacedMember();
+  const member = world.machine('c').member!;
+  const master = (): string | undefined => world.masters.find((host) => host !== 'c');
+  world.until(() => member.report.phase === 'retired' && master() !== undefined, LIMIT_MS);
+  const dead = master()!;
+  world.kill(dead);
+  expect([member.isDeparting, hasLeft(world)]).toEqual([true, false]);
+  expect(
+    call(
+      world,
+      STAYING.find((host) => host !== dead)!,
+      'SET',
+      'key',
+      '1',
+    ),
+  ).toBe('OK');
+  world.start(dead);
+  expect(world.until(() => hasLeft(world), LIMIT_MS)).toBe(true);
+  expect(member.isDeparting).toBe(false);
+});
