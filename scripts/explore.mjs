@@ -14,11 +14,12 @@ const BATCHES = [
     ['--kind', kind, '--durable', 'promised'],
   ]),
   ['--kind', 'serve'],
+  ['--kind', 'serve', '--operator', 'list-failures'],
   ['--kind', 'sentinel', '--durable', 'promised', '--operator', 'random,proxy'],
   ['--kind', 'cluster', '--fast-moves'],
   ...['sentinel', 'cluster'].map((kind) => ['--kind', kind, '--operator', 'random,down-when-refused']),
 ];
-/** A run of `serve` takes longer than the others, so this batch gets more time. Then it has a quarter of the durable runs. */
+/** A run of `serve` takes longer than the others, so its batches get more time. Then they have at least a quarter of the durable runs. */
 const SERVE_WEIGHT = 3;
 const VITEST = join('node_modules', 'vitest', 'vitest.mjs');
 
@@ -37,8 +38,10 @@ process.exitCode = replays.length === 0 ? 0 : 1;
 /** Resolves to the commands that replay the failures. */
 async function exploreSimulator() {
   const replays = [];
+  const weightOf = (batch) => (batch.includes('serve') ? SERVE_WEIGHT : 1);
+  const totalWeight = BATCHES.reduce((sum, batch) => sum + weightOf(batch), 0);
   for (const batch of BATCHES) {
-    const share = (batch.includes('serve') ? SERVE_WEIGHT : 1) / (BATCHES.length - 1 + SERVE_WEIGHT);
+    const share = weightOf(batch) / totalWeight;
     const flags = [...batch, '--from', String(newSeed()), '--minutes', String(minutes * share)];
     const { status, output } = await runNode([join('scripts', 'simulate.mjs'), ...flags]);
     const summary = /^\w+: (\d+ runs, \d+ failed)/m.exec(output)?.[1];

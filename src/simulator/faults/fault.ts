@@ -35,7 +35,7 @@ export type OutageCause = 'SIGTERM' | 'kill' | 'power-loss' | 'torn';
 export const FOR_GOOD = Infinity;
 
 export const PROCEDURES = ['rolling restart', 'replacement', 'other size', 'new password'] as const;
-/** Only explicit plans for three members have these. */
+/** The family `procedures` does not draw these. */
 type ExplicitProcedure =
   | 'one member and back'
   | 'failover to a hung member'

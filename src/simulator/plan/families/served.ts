@@ -190,6 +190,18 @@ const procedures: Family<ServedPlan> = {
   },
 };
 
+/** Only on request, because such a run takes three times as long. */
+const listFailures: Family<ServedPlan> = {
+  name: 'list-failures',
+  share: 0,
+  add(plan) {
+    // Two copies may have to wait if one fails while the other restarts, and the further proxy keeps its list.
+    if (!['three', 'five'].includes(plan.topology.shape) || plan.proxyClients !== undefined) return plan;
+    const trial: Fault = { kind: 'procedure', name: 'a failure while the list changes', atMs: 0, forMs: 0 };
+    return { ...plan, trials: [trial] };
+  },
+};
+
 const mistakes: Family<ServedPlan> = {
   name: 'mistakes',
   share: 0.1,
@@ -229,6 +241,7 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   formations,
   proxy,
   procedures,
+  listFailures,
   mistakes,
   carelessClients,
   administration,
