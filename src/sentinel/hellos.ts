@@ -2,7 +2,6 @@
  * Sends and receives hello messages. With them the sentinels of a master discover each other and adopt the
  * configuration with the greatest epoch.
  */
-import { NO_EPOCH } from '../failover/epoch.js';
 import { isNumericAddress } from '../platform/numeric-address.js';
 import { HELLO_CHANNEL } from '../server/hello-channel.js';
 import { formatHello, parseHello, type Hello } from './hello.js';
@@ -144,7 +143,7 @@ export class Hellos {
     this.sentinel.learnEpoch(hello.currentEpoch);
     if (peer === null) return;
     peer.lastHelloReceivedMs = this.sentinel.nowMs();
-    if (hello.configEpoch < master.configEpoch || hello.configEpoch === NO_EPOCH) return;
+    if (hello.configEpoch < master.configEpoch) return;
     this.#findMasterAddress(master, hello, (address) => {
       const isNewer = hello.configEpoch > master.configEpoch;
       if (isNewer || this.#isOvertaken(master, hello, address))
@@ -167,9 +166,9 @@ export class Hellos {
 
   /**
    * Whether the configuration of a hello replaces this sentinel's configuration although both have the same epoch. Two
-   * forced failovers on the two sides of a partition can have the same epoch, because they need no votes. The roles of
-   * the servers then decide: the hello's configuration is valid if its master reports the role master and this
-   * sentinel's master is a replica of it.
+   * forced failovers on the two sides of a partition can have the same epoch, because they need no votes. So have new
+   * sentinels that were given different servers. The roles of the servers then decide: the hello's configuration is
+   * valid if its master reports the role master and this sentinel's master is a replica of it.
    */
   #isOvertaken(master: MonitoredMaster, { configEpoch }: Hello, address: InstanceAddress): boolean {
     if (configEpoch !== master.configEpoch || master.failoverInProgress) return false;

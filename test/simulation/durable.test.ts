@@ -286,6 +286,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ['sentinel', '202000359', 'random', 'a sentinel took a new master with a stale name for the old one'],
     ['cluster', '202000394', 'random', 'the simulator moved an empty machine that its group still needed'],
     ['replication', '210070355', 'random', 'the simulator took a needed machine away while it loaded'],
+    [
+      'sentinel',
+      '210220159',
+      'random,proxy',
+      'a new sentinel monitored a replica, and the others its master',
+    ],
     ['sentinel', '153000071', 'random', 'a stale name with a working link hid another replica'],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     [

@@ -354,3 +354,15 @@ describe('a replica that refuses commands', () => {
     expect(group.nowMs - faultMs).toBeLessThan(DOWN_AFTER_MS + 250);
   });
 });
+
+it('a new sentinel that was given a replica takes the master of the other new ones', () => {
+  const group = new SentinelWorld();
+  for (let i = 1; i <= 3; i++) group.startServer(`server-${i}`, i === 1 ? null : 'server-1');
+  group.advance(500);
+  for (const name of ['sentinel-1', 'sentinel-2']) group.startSentinel(name, { quorum: 2 });
+  const lines = [`sentinel known-replica ${MASTER_NAME} ${group.address('server-1')} 6379`];
+  group.startSentinel('sentinel-3', { quorum: 2, master: 'server-2', lines });
+  group.advance(15_000);
+  expect(group.sentinelNames().map((name) => group.masterAt(name))).toEqual(Array(3).fill('server-1'));
+  expect(group.role('server-1')).toBe('master');
+});
