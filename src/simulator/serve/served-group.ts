@@ -234,7 +234,13 @@ export class ServedGroup {
     const { sinceMs, last } = this.service;
     this.service.last = write;
     for (const machine of this.group) {
-      if (this.isAway(machine) && nowMs - sinceMs >= this.awayMs && !machine.isWitness) {
+      // The only copy beside a witness may be cut off, and still be the one that serves.
+      if (
+        this.isAway(machine) &&
+        nowMs - sinceMs >= this.awayMs &&
+        !machine.isWitness &&
+        !machine.has(write)
+      ) {
         machine.isLeftOut = true;
         // The others have confirmed everything that it may have lost.
         if (machine.state === 'unsure') machine.state = 'whole';
