@@ -340,9 +340,9 @@ export const serveMutations: readonly Mutation[] = [
       patch(
         Departure,
         'holdsBack',
-        () =>
-          function (this: Departure) {
-            return this.successors.length > 0;
+        (original) =>
+          function (this: Departure, outlook) {
+            return original.call(this, outlook) || this.successors.length > 0;
           },
       ),
     plan: (seed) => ({
