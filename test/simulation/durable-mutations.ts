@@ -3,6 +3,7 @@ import { MasterFitness } from '../../src/cluster/master-fitness.js';
 import { isSameAddress } from '../../src/failover/durable/addresses.js';
 import { Follower } from '../../src/failover/durable/follower.js';
 import { CatchUp } from '../../src/failover/durable/catch-up.js';
+import { Encounters } from '../../src/failover/durable/encounters.js';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
 import { allMembers, hasMember } from '../../src/failover/durable/group-record.js';
 import { MemberState } from '../../src/failover/durable/member-state.js';
@@ -121,7 +122,7 @@ export const durableMutations: readonly Mutation[] = [
   },
   {
     name: 'an empty server that has met the group begins another one when it is promoted',
-    apply: () => patchGetter(GroupMachine, 'hasMetGroup', () => false),
+    apply: () => patch(Encounters, 'noteGroup', () => () => undefined),
     plan: () => ({
       ...withOperator(drawDurablePlan('replication', '22500947', 'promised')),
       seed: 'mutation-2',

@@ -5,9 +5,10 @@
  * A server leads only after it has won an election (candidacy.ts), or when it begins a new group. That holds whether an
  * operator, a sentinel or the cluster has ordered the promotion, or its own timer (lookout.ts).
  */
-import { MOST_VISITORS, type DissolvedGroup, type GroupAnswer } from './answer.js';
+import type { GroupAnswer } from './answer.js';
 import { Candidacy, type Defeat, type Victory } from './candidacy.js';
 import { CatchUp } from './catch-up.js';
+import { Encounters } from './encounters.js';
 import { foundingRecord, successorRecord } from './first-record.js';
 import { Follower } from './follower.js';
 import { hasDissolved, yieldsToOtherGroup } from './following.js';
@@ -16,7 +17,6 @@ import { Leader } from './leader.js';
 import { intervalMs, Lookout } from './lookout.js';
 import { MemberState } from './member-state.js';
 import { Poller } from './poll.js';
-import { hasFormed } from './quorum.js';
 import { followLeader, followMissedMaster } from './redirection.js';
 import type {
   CampaignCause,
@@ -35,7 +35,6 @@ import { Voter } from './voter.js';
 const RETRY_MS = 1000;
 /** An empty master waits this long after the last visit of a replica that has data. Then it begins a new group. */
 const STAND_ASIDE_MS = 20_000;
-const KEPT_DISSOLVED_GROUPS = 8;
 /** A replica that was ordered to lead says for this time that another member has more of the data. */
 const BEHIND_MS = 5000;
 
@@ -108,12 +107,9 @@ export class GroupMachine {
   #campaignAtMs = Infinity;
   /** The last campaign of this master lacked answers, so a replica that arrives may be the missing one. */
   #lacksAnswers = false;
-  #dissolved: readonly DissolvedGroup[] = [];
+  readonly #encounters = new Encounters();
   /** When this replica last refused an order to lead because of a longer history; null if that is long ago. */
   #behindAtMs: number | null = null;
-  #hasMetGroup = false;
-  /** The last introductions of the replicas that have come to this master. */
-  #visitors: readonly GroupAnswer[] = [];
   /** The promise for which a replica has last ignored this master. */
   #visitorsPromise = NO_TERM;
 
@@ -138,11 +134,6 @@ export class GroupMachine {
     return this.#role.kind === 'leader' && this.#role.isForced;
   }
 
-  /** Since durable mode is on, this server has met a member of a group that may have acknowledged writes. */
-  get hasMetGroup(): boolean {
-    return this.#hasMetGroup;
-  }
-
   /** An election is under way, or its winner is about to lead. */
   get isCampaigning(): boolean {
     return this.#candidacy?.isOnlyLooking === false || this.#role.kind === 'saving';
@@ -164,7 +155,7 @@ export class GroupMachine {
       isEmpty: facts.isEmpty || undefined,
       wasBehind: this.#behindAtMs !== null,
       masterId: this.follower.masterId,
-      dissolved: this.#dissolved,
+      dissolved: this.#encounters.dissolved,
       ...this.member.describe(facts),
     };
   }
@@ -226,14 +217,16 @@ export class GroupMachine {
       case 'handshake-begun':
         return follower.beginHandshake(facts);
       case 'master-introduced':
-        if (this.#isEnabled) follower.takeIntroduction(step, this.answer(step), event.master);
-        return this.#noteGroup(event.master?.record ?? null);
+        if (!this.#isEnabled) return;
+        follower.takeIntroduction(step, this.answer(step), event.master);
+        return this.#encounters.noteGroup(event.master?.record ?? null);
       case 'successor-introduced':
         if (this.#isEnabled) follower.takeSuccessor(step, this.answer(step), event.successor);
         return;
       case 'replica-introduced':
         this.#noteReplica(step, event.replica);
-        return this.#noteGroup(event.replica.record);
+        if (this.#isEnabled) this.#encounters.noteGroup(event.replica.record);
+        return;
       case 'dataset-discarded':
         return member.noteDatasetDiscarded();
       case 'synchronised':
@@ -299,10 +292,6 @@ export class GroupMachine {
     lookout.watch(step);
     if (!isInsideLink && this.#candidacy === null && step.nowMs >= lookout.lookAtMs)
       this.#campaign('leaderless', member.record);
-  }
-
-  #noteGroup(record: GroupRecord | null): void {
-    this.#hasMetGroup ||= this.#isEnabled && record !== null && hasFormed(record);
   }
 
   #noteLeader(step: Step, record: GroupRecord | null, seenHost: string): void {
@@ -379,7 +368,7 @@ export class GroupMachine {
       return;
     }
     // A server that knows of a group may lack its writes. Any other server begins a group of its own.
-    const isRefused = this.#isEnabled && (this.follower.master !== null || this.hasMetGroup);
+    const isRefused = this.#isEnabled && (this.follower.master !== null || this.#encounters.hasMetGroup);
     if (isRefused) this.refusal = { kind: 'no-member' };
     step.actions.push({ do: 'campaign-ended', request, refusal: isRefused ? this.refusalText : null });
   }
@@ -520,14 +509,12 @@ export class GroupMachine {
     if (leader === null && !step.facts.isLinkUp && isFellow && replica.local !== undefined)
       member.noteVisitor(replica.local);
     if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.answer(step), replica)) return;
-    this.#visitors = [replica, ...this.#visitors.filter(({ id }) => id !== replica.id)].slice(
-      0,
-      MOST_VISITORS,
-    );
+    this.#encounters.noteVisitor(replica);
+    const { visitors } = this.#encounters;
     const own = member.record;
     const other = replica.record?.group === own?.group ? null : replica.record;
     const isForced = 'isForced' in this.#role && this.#role.isForced;
-    if (other !== null && yieldsToOtherGroup(this.answer(step), replica, this.#visitors, isForced)) {
+    if (other !== null && yieldsToOtherGroup(this.answer(step), replica, visitors, isForced)) {
       this.#standAside(step);
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
       // A replica of this group ignores this master until it has a later term. Its next visits must not delay the campaign.
@@ -566,10 +553,7 @@ export class GroupMachine {
     const record = this.leader?.record;
     if (record !== undefined) {
       step.actions.push({ do: 'append', record: { ...record, acknowledgements: 0 } });
-      this.#dissolved = [{ group: record.group, term: record.term }, ...this.#dissolved].slice(
-        0,
-        KEPT_DISSOLVED_GROUPS,
-      );
+      this.#encounters.noteDissolved(record);
       for (const { link } of step.facts.replicas) step.actions.push({ do: 'count', link, id: null });
     }
     // Sentinels that take a master for durable promote none of its plain replicas. That holds also if it does not lead.
@@ -582,7 +566,7 @@ export class GroupMachine {
     this.#becomeFollower(step);
     this.follower.master = null;
     this.follower.refusal = null;
-    this.#hasMetGroup = false;
+    this.#encounters.hasMetGroup = false;
     this.follower.noteNewMaster();
     if (this.member.record !== null) this.member.leaveGroup();
     else if (this.member.promised.number > 0) this.member.forgetGroup();

@@ -1,0 +1,28 @@
+/** What a server remembers of the groups and replicas that it has met. That tells a new group from one that has lost its master's data. */
+import { MOST_VISITORS, type DissolvedGroup, type GroupAnswer } from './answer.js';
+import type { GroupRecord } from './group-record.js';
+import { hasFormed } from './quorum.js';
+
+const KEPT_DISSOLVED_GROUPS = 8;
+
+export class Encounters {
+  /** The groups that this master has ended, the latest first. */
+  dissolved: readonly DissolvedGroup[] = [];
+  /** The last introductions of the replicas that have come to this master. */
+  visitors: readonly GroupAnswer[] = [];
+  /** Since durable mode is on, this server has met a member of a group that may have acknowledged writes. */
+  hasMetGroup = false;
+
+  noteGroup(record: GroupRecord | null): void {
+    this.hasMetGroup ||= record !== null && hasFormed(record);
+  }
+
+  noteVisitor(replica: GroupAnswer): void {
+    const others = this.visitors.filter(({ id }) => id !== replica.id);
+    this.visitors = [replica, ...others].slice(0, MOST_VISITORS);
+  }
+
+  noteDissolved({ group, term }: GroupRecord): void {
+    this.dissolved = [{ group, term }, ...this.dissolved].slice(0, KEPT_DISSOLVED_GROUPS);
+  }
+}
