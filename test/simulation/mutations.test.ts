@@ -31,6 +31,11 @@ function firstBroken({ plan, seeds }: Mutation): string | null {
   return null;
 }
 
+/** Vitest would cut a `$name` short, and `-t` could not find it. */
+function named(list: readonly Mutation[]): [string, Mutation][] {
+  return list.map((mutation) => [mutation.name, mutation]);
+}
+
 const chosen = [
   ...mutations,
   ...durableMutations,
@@ -48,7 +53,7 @@ const chosen = [
 ].filter(({ isSlow }) => isSlow !== true || process.env.VEDETTE_ALL_MUTATIONS !== undefined);
 
 describe('the simulator finds a violation if', () => {
-  it.each(chosen)('$name', (mutation) => {
+  it.each(named(chosen))('%s', (_name, mutation) => {
     const remove = mutation.apply();
     try {
       expect(mutation.rules).toContain(firstBroken(mutation));
@@ -62,7 +67,7 @@ describe('without the mutation there is no violation in the plan for', () => {
   // Several mutations share a plan.
   const byPlan = new Map(chosen.map((mutation) => [JSON.stringify(mutation.plan('mutation-1')), mutation]));
 
-  it.each([...byPlan.values()])('$name', ({ plan }) => {
+  it.each(named([...byPlan.values()]))('%s', (_name, { plan }) => {
     expect(run(plan('mutation-1')).violations).toEqual([]);
   });
 });
