@@ -159,6 +159,8 @@ export class ServedMembers {
     if (state === 'silent' || state === 'unlisted') return mainPart?.state ?? 'down';
     if (state !== 'ready' && state !== 'not ready') return state;
     if (this.servesWithoutSentinels) return state === 'ready' ? 'up' : state;
+    // A durable group does not need the sentinel of a member.
+    if (state === 'ready' && mainPart?.state === 'up') return 'up';
     if (partsDiffer || mainPart === undefined || mainPart.state === 'down') return 'not ready';
     // The sentinels also suspect a sound master that waits for its replicas.
     if (mainPart.state === 'suspected' && mainPart.role === 'master') return 'not ready';

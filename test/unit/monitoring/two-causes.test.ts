@@ -190,6 +190,22 @@ test('a group that has failed over without enough sentinels serves, and its memb
   const status = await statusAt(world, 'b');
   expect(status.health).toBe('at-risk');
   expect(headlineOf(status, 0).join(' ')).toContain('The group has a master and serves');
+  expect(status.served!.map(({ state }) => state)).toEqual(['down', 'up', 'up']);
+});
+
+test('a group that waits does not ask for a witness that it has removed', async () => {
+  const world = formed({ members: ['a', 'b'], witnesses: ['w'] });
+  world.start('c', THREE);
+  for (const host of 'cba') {
+    world.kill(host);
+    world.start(host, THREE);
+    untilReady(world, [host]);
+  }
+  after(world, () => {
+    for (const host of 'wab') world.kill(host);
+  });
+  const { causes } = await statusAt(world, 'c');
+  expect(JSON.stringify(causes)).toContain('If a and b are lost for ever');
 });
 
 test('a member that still has the shorter list is not told to restart for a setting of its sentinel', async () => {

@@ -29,9 +29,11 @@ export function withLostCopies(causes: readonly Draft[], scene: Scene, served: S
         scene.readings.mode === 'sentinel' ||
         serversOf(each).some(({ address }) => served.nameOf(address) === loss.author),
     );
+    // The sentinels may still know a member that has left. The servers do not wait for it.
+    const voters = served.all.filter(({ name, state }) => state !== 'unlisted' || loss.silent.includes(name));
     const mates =
       scene.readings.mode === 'sentinel'
-        ? served.all.map(({ name }) => name)
+        ? voters.map(({ name }) => name)
         : [
             ...[loss.author, loss.best ?? [], loss.emptied, loss.silent].flat(),
             ...addressesOf(group === undefined ? [] : serversOf(group)).map((each) => served.nameOf(each)),
