@@ -90,7 +90,10 @@ export class ClusterKeeper implements Keeper {
     );
     // A member that is ready need not see each new one at once. All would poll together, just when the machines are busy.
     server.isUrgent = !(works && (isAcknowledged || own.isReady));
-    const isSuperseded = isSpare && outlook.successors?.every(({ isReady }) => isReady) === true;
+    // A spare stays ready for some seconds after it has got a place, although it may still be copying the data.
+    const fillsPlace = ({ name, isReady, server: other }: Report): boolean =>
+      isReady && (shardOf(layout, name) === undefined || other?.counts === true);
+    const isSuperseded = isSpare && outlook.successors?.every(fillsPlace) === true;
     const notes = [
       ...(isStuck && note !== null ? [note] : []),
       ...this.rebalancingNotes(outlook, layout, shard),
