@@ -10,6 +10,7 @@ import { newWitness, witnessAfter, witnessAnswer } from '../failover/durable/wit
 import { systemErrorText } from '../platform/system-errors.js';
 import { GroupFile, GroupFileError } from '../replication/group/group-file.js';
 import type { KeeperContext } from './keepers/keeper.js';
+import { votingWitness } from './member-list.js';
 
 /** Takes a line of RESP, without its end. */
 type Reply = (line: string) => void;
@@ -22,15 +23,27 @@ export class Witness {
   private readonly requests: { readonly words: readonly string[]; readonly reply: Reply }[] = [];
   private hasWarned = false;
 
-  constructor(private readonly context: KeeperContext) {
-    const path = join(dirname(context.folder.configPath('sentinel')), 'witness.json');
+  /** A former witness goes on voting, because its server has no vote before it has copied the data. Null for other members. */
+  static of(context: KeeperContext): Witness | null {
+    const { settings, folder, machine } = context;
+    const path = join(dirname(folder.configPath('sentinel')), 'witness.json');
+    const isLeaving = votingWitness(settings.list) !== settings.self;
+    if (isLeaving && machine.platform.disk.statusSync(path) === null) return null;
+    return new Witness(context, path, isLeaving);
+  }
+
+  private constructor(
+    private readonly context: KeeperContext,
+    path: string,
+    private readonly isLeaving: boolean,
+  ) {
     this.file = new GroupFile(context.machine.platform.disk, path);
     this.state = this.read() ?? newWitness(this.newId());
   }
 
-  /** Whether the master has recorded this witness as a voter. */
-  get isVoter(): boolean {
-    return this.state.record?.witnesses.includes(this.state.id) === true;
+  /** Whether the master has still to record this witness as a voter. */
+  get isJoining(): boolean {
+    return !this.isLeaving && this.state.record?.witnesses.includes(this.state.id) !== true;
   }
 
   /** Whether these are the words of the servers' AUTH. */
@@ -52,7 +65,8 @@ export class Witness {
       reply(line);
       this.answerNext();
     };
-    const answer = (): void => finish(`+${formatAnswer(witnessAnswer(this.state))}`);
+    const answer = (): void =>
+      finish(`+${formatAnswer({ isLeaving: this.isLeaving || undefined, ...witnessAnswer(this.state) })}`);
     const request = words[1] === 'PREPARE' ? parseVoteRequest(words.slice(2)) : null;
     if (request === null) return finish('-ERR A witness only votes');
     const next = witnessAfter(this.state, request.term, request.leading, () => this.newId());

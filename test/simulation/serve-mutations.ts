@@ -8,13 +8,14 @@ import { LogClaims } from '../../src/failover/durable/log-claim.js';
 import { Lookout } from '../../src/failover/durable/lookout.js';
 import { MemberState } from '../../src/failover/durable/member-state.js';
 import { Poller } from '../../src/failover/durable/poll.js';
-import { QuorumCheck } from '../../src/failover/durable/quorum-check.js';
+import { WitnessTracker } from '../../src/failover/durable/witness-tracker.js';
 import { GroupFile } from '../../src/replication/group/group-file.js';
 import { Commit } from '../../src/serve/access/commit.js';
 import { Ledger } from '../../src/serve/access/ledger.js';
 import { Admitter } from '../../src/serve/copies/admitter.js';
 import { Departure } from '../../src/serve/departure.js';
 import { Outlook } from '../../src/serve/decisions/outlook.js';
+import { ClusterKeeper } from '../../src/serve/keepers/cluster-keeper.js';
 import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
 import { Peers, type Contacts } from '../../src/serve/peers/peers.js';
@@ -24,7 +25,12 @@ import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
 import { withServedOperator } from '../../src/simulator/plan/families/index.js';
 import type { ServedPlan } from '../../src/simulator/plan/plan.js';
 import { at } from '../../src/simulator/scenarios/scenarios.js';
-import { namedScenario, servedScenario } from '../../src/simulator/scenarios/served-scenarios.js';
+import {
+  namedScenario,
+  servedScenario,
+  slowReplacementInCluster,
+  witnessChange,
+} from '../../src/simulator/scenarios/served-scenarios.js';
 import { patchFacts, takeRecoveringForWhole } from './durable-mutations.js';
 import { all, patch, type Mutation } from './mutation.js';
 
@@ -280,20 +286,18 @@ export const serveMutations: readonly Mutation[] = [
     apply: () =>
       all(
         patch(
-          QuorumCheck,
-          'witnessOf',
+          WitnessTracker,
+          'present',
           (original) =>
-            function (this: QuorumCheck, record) {
-              return (
-                record.members.find(({ id }) => record.witnesses.includes(id)) ?? original.call(this, record)
-              );
+            function (this: WitnessTracker, record) {
+              return [...record.witnesses, ...original.call(this, record)];
             },
         ),
         patch(
-          QuorumCheck,
-          'informedOf',
+          WitnessTracker,
+          'informed',
           (original) =>
-            function (this: QuorumCheck, record) {
+            function (this: WitnessTracker, record) {
               return record.away.length > 0 ? [...record.witnesses] : original.call(this, record);
             },
         ),
@@ -351,6 +355,37 @@ export const serveMutations: readonly Mutation[] = [
     }),
     seeds: 5,
     rules: ['majority-serves'],
+  },
+  {
+    name: 'a master asks only the witness of its own list',
+    apply: () =>
+      patch(
+        WitnessTracker,
+        'observe',
+        (original) =>
+          function (this: WitnessTracker, record, configured, poll) {
+            original.call(this, { ...record, witnesses: [] }, configured, poll);
+          },
+      ),
+    plan: witnessChange,
+    seeds: 12,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a member of a cluster leaves while its successor copies the data',
+    apply: () =>
+      patch(
+        ClusterKeeper,
+        'look',
+        (original) =>
+          function (this: ClusterKeeper, outlook) {
+            const mayRetire = outlook.successors?.every(({ isReady }) => isReady) === true;
+            return { ...original.call(this, outlook), mayRetire };
+          },
+      ),
+    plan: slowReplacementInCluster,
+    seeds: 1,
+    rules: ['replaced-first'],
   },
   {
     name: 'a new member takes the vote of a dead one that all still list',

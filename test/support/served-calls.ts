@@ -19,6 +19,14 @@ export function formed(options: ServedOptions = THREE, world = new ServedWorld()
   return world;
 }
 
+/** Stops a member in order, and waits until it is ready with these options. */
+export function restart(world: ServedWorld, host: string, options: ServedOptions): void {
+  world.terminate(host);
+  world.until(() => !world.isRunning(host), LIMIT_MS);
+  world.start(host, options);
+  untilReady(world, [host]);
+}
+
 let clientCount = 0;
 
 export function connect(

@@ -52,6 +52,8 @@ export interface GroupAnswer {
   /** The server has discarded its dataset, and loads a snapshot. */
   readonly isLoading?: boolean;
   readonly isWitness?: boolean;
+  /** The witness has got another job, and votes only until the group can spare it. */
+  readonly isLeaving?: boolean;
   /** The server has no keys. */
   readonly isEmpty?: boolean;
   /** The server cannot write its file or its log, so it cannot vote. */
@@ -138,6 +140,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     isRecovering: fields.isRecovering === true,
     isLoading: fields.isLoading === true,
     isWitness: fields.isWitness === true,
+    isLeaving: fields.isLeaving === true || undefined,
     isEmpty: fields.isEmpty === true || undefined,
     isIncumbent: fields.isIncumbent === true || undefined,
     isStray: fields.isStray === true || undefined,

@@ -75,6 +75,10 @@ export function allMembers(record: GroupRecord): readonly GroupMember[] {
   return [...record.members, ...(record.former?.members ?? []).filter(({ id }) => !hasMember(record, id))];
 }
 
+export function witnessesIn(record: GroupRecord): GroupMember[] {
+  return allMembers(record).filter(({ id }) => record.witnesses.includes(id));
+}
+
 export function hasMember({ members }: Membership, id: MemberId): boolean {
   return members.some((member) => member.id === id);
 }

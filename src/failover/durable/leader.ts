@@ -30,6 +30,7 @@ import { QuorumCheck } from './quorum-check.js';
 import { asMember, ReplicaTracker, SILENCE_MS } from './replica-tracker.js';
 import type { GroupAction, ReplicaLink, ServerFacts, Step } from './steps.js';
 import type { MemberId } from './term.js';
+import { WitnessTracker } from './witness-tracker.js';
 
 const ISOLATED: GroupAction = {
   do: 'log',
@@ -59,6 +60,7 @@ export class Leader {
   /** Too few members are present to acknowledge a write, and other replicas wait to count. */
   needsNewMembers = false;
   readonly #replicas = new ReplicaTracker();
+  readonly #witnesses = new WitnessTracker();
   readonly #quorumCheck: QuorumCheck;
   /** The history with which this master was elected, and the offset of its stream then. */
   readonly #startHistory: HistoryPosition;
@@ -96,7 +98,7 @@ export class Leader {
     const { facts, actions } = step;
     this.#startHistory = member.history(facts);
     this.#startOffset = facts.offset;
-    this.#quorumCheck = new QuorumCheck(member, poller);
+    this.#quorumCheck = new QuorumCheck(member, poller, this.#witnesses);
     this.#record = firstRecord;
     this.#revision = member.adopt(firstRecord, facts.offset);
     member.noteWhole();
@@ -117,7 +119,7 @@ export class Leader {
 
   /** The witness is about to let this master go on without a missing replica. */
   get awaitsWitness(): boolean {
-    return this.#record.witnesses.some((id) => id === this.#quorumCheck.witnessOf(this.#record)?.id);
+    return this.#record.witnesses.some((id) => this.#witnesses.present(this.#record).includes(id));
   }
 
   get #isCommitted(): boolean {
@@ -160,7 +162,7 @@ export class Leader {
         hasSavedRecords &&
         introduction.cannotSave !== true,
     );
-    const witnesses = this.#quorumCheck.informedOf(record).filter((id) => hasMember(record, id));
+    const witnesses = record.members.filter(({ id }) => this.#witnesses.informed(record).includes(id));
     return working.length + witnesses.length >= membersNeeded(record) && !this.member.cannotSave(facts);
   }
 
@@ -236,7 +238,7 @@ export class Leader {
     if (this.#isCommitted || this.#recordOffset === Infinity || !this.member.saves.hasSaved(this.#revision))
       return;
     const replicas = this.#replicas.informed(facts.replicas, this.#recordOffset);
-    const informed = new Set([...replicas, ...this.#quorumCheck.informedOf(record)]);
+    const informed = new Set([...replicas, ...this.#witnesses.informed(record)]);
     const isFormerSpared = record.former !== null && this.#isOnlyCopy;
     if (!isCommitted(isFormerSpared ? { ...record, former: null } : record, this.#confirmations(informed)))
       return;
@@ -326,8 +328,7 @@ export class Leader {
   }
 
   #withWitness(present: readonly ReplicaLink[]): Set<MemberId> {
-    const witness = this.#quorumCheck.witnessOf(this.#record);
-    return witness === null ? idsOf(present) : idsOf(present).add(witness.id);
+    return new Set([...idsOf(present), ...this.#witnesses.present(this.#record)]);
   }
 
   #append({ actions }: Step): void {
@@ -409,12 +410,13 @@ export class Leader {
     const listed = listedAddresses(facts);
     const lists = [listed, ...present.map(({ introduction }) => introduction.listed ?? [])];
     const members = allMembers(this.#record);
-    const isUnlisted = (member: GroupMember): boolean => !hasAddress(listed, member);
+    const isUnlisted = (member: GroupMember): boolean =>
+      !hasAddress(listed, member) || this.#witnesses.isLeaving(member.id);
     const isWanted = (member: GroupMember): boolean => lists.every((list) => hasAddress(list, member));
     return {
       self: this.#self(facts),
       replicas: this.#admitted(present).map(asMember),
-      witness: this.#quorumCheck.witnessOf(this.#record),
+      witness: this.#witnesses.wanted(this.#record),
       expected: [...this.expected, ...this.reconnecting(nowMs).map(([id]) => id)],
       listedCount: facts.peers.length === 0 ? Infinity : listed.length + 1,
       unlisted: facts.peers.length === 0 ? [] : members.filter(isUnlisted).map(({ id }) => id),

@@ -30,7 +30,7 @@ export interface MembershipFacts {
   readonly self: GroupMember;
   /** The replicas that have a record of this term and respond. */
   readonly replicas: readonly GroupMember[];
-  /** The configured witness, if it responds. */
+  /** The configured witness, if it responds. Any other one goes when the group can spare it. */
   readonly witness: GroupMember | null;
   /** For how long each other member has been away. */
   readonly absentMs: ReadonlyMap<MemberId, number>;

@@ -11,19 +11,13 @@
  */
 import { addressesOf, hasTakenPlace, isSameAddress, localAddressesOf } from './addresses.js';
 import { answersFor } from './answer.js';
-import {
-  allMembers,
-  compareRecords,
-  hasMember,
-  membershipsOf,
-  type GroupMember,
-  type GroupRecord,
-} from './group-record.js';
+import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
 import type { MemberState } from './member-state.js';
 import type { AddressedAnswer, Poll, Poller } from './poll.js';
 import { acknowledgementsNeeded, hasFormed, isFormed } from './quorum.js';
 import type { ReplicaLink, Step } from './steps.js';
 import { compareTerms, NO_TERM, type MemberId } from './term.js';
+import type { WitnessTracker } from './witness-tracker.js';
 
 /** A replica that has only lost its connection is back within this time. */
 const PATIENCE_MS = 500;
@@ -32,8 +26,6 @@ const INTERVAL_MS = 1000;
 export class QuorumCheck {
   /** The master cannot reach enough members to acknowledge anything. */
   isIsolated = false;
-  /** The witness's last answer; null if it has not answered the last poll. */
-  #witness: AddressedAnswer | null = null;
   /** Since when the master has had too few replicas. */
   #shortSinceMs: number | null = null;
   #nextPollMs = Infinity;
@@ -46,6 +38,7 @@ export class QuorumCheck {
   constructor(
     private readonly member: MemberState,
     private readonly poller: Poller,
+    private readonly witnesses: WitnessTracker,
   ) {}
 
   get isShort(): boolean {
@@ -56,24 +49,9 @@ export class QuorumCheck {
     return this.#poll === null ? this.#nextPollMs : Infinity;
   }
 
-  /** The witness, if it responds and follows this master. */
-  witnessOf({ group, term }: GroupRecord): GroupMember | null {
-    if (this.#witness === null) return null;
-    const { address, answer } = this.#witness;
-    const follows = answer.record?.group === group && compareTerms(answer.promised, term) === 0;
-    return follows ? { id: answer.id, ...address } : null;
-  }
-
-  /** The id of the witness, if it has saved this record. */
-  informedOf(record: GroupRecord): MemberId[] {
-    const saved = this.#witness?.answer.record ?? null;
-    const id = this.witnessOf(record)?.id;
-    return id !== undefined && saved !== null && compareRecords(saved, record) === 0 ? [id] : [];
-  }
-
-  /** Asks again at once, because a new replica may have replaced a missing member. */
+  /** Asks again at once, because a new replica may have replaced a missing member or the witness. */
   hurry(): void {
-    if (this.isShort) this.#nextPollMs = -Infinity;
+    if (this.isShort || this.witnesses.addresses.length > 0) this.#nextPollMs = -Infinity;
   }
 
   /**
@@ -82,10 +60,12 @@ export class QuorumCheck {
    */
   advance(step: Step, record: GroupRecord, responsive: readonly ReplicaLink[], writesAlone: boolean): void {
     const { nowMs, facts } = step;
-    this.#takeAnswers(step);
-    const witnessId = this.witnessOf(record)?.id;
+    const { witnesses } = this;
+    witnesses.observe(record, facts.witness, this.#poll);
+    this.#finishPoll(step);
+    const witnessIds = witnesses.present(record);
     const isConnected = ({ id }: GroupMember): boolean =>
-      id === witnessId || responsive.some(({ introduction }) => answersFor(introduction, id));
+      witnessIds.includes(id) || responsive.some(({ introduction }) => answersFor(introduction, id));
     const missing = allMembers(record).filter((each) => !isConnected(each) && !this.member.isOwn(each.id));
     // A group that is too small grows only with the consent of its members, or when they turn out to be replaced.
     const cannotGrow = !hasFormed(record) && missing.length > 0;
@@ -97,28 +77,22 @@ export class QuorumCheck {
     this.#shortSinceMs = isShort ? (this.#shortSinceMs ?? nowMs) : null;
 
     const announces = facts.electionTimeoutMs > 0;
-    const witnesses = facts.witness === null ? [] : [facts.witness];
     const strays = facts.peers.filter(
       (peer) => !responsive.some(({ address }) => isSameAddress(address, peer)),
     );
     const members =
       isShort || announces ? [...addressesOf(record, missing, null), ...localAddressesOf(missing)] : [];
-    const addresses = [...witnesses, ...members, ...(announces ? strays : [])];
+    const addresses = [...witnesses.addresses, ...members, ...(announces ? strays : [])];
     const isNews =
-      this.#announced !== record && (facts.witness !== null || (announces && this.#announced === null));
+      this.#announced !== record &&
+      (witnesses.addresses.length > 0 || (announces && this.#announced === null));
     this.#announced = record;
     if (addresses.length === 0) {
       this.poller.end(step);
-      this.#poll = this.#lastPoll = this.#witness = null;
+      this.#poll = this.#lastPoll = null;
       this.#nextPollMs = isShort ? nowMs + INTERVAL_MS : Infinity;
     } else if (isNews || (this.#poll === null && nowMs >= this.#nextPollMs)) {
-      this.#poll = this.poller.begin(
-        step,
-        addresses,
-        NO_TERM,
-        this.#witness === null ? [] : witnesses,
-        record,
-      );
+      this.#poll = this.poller.begin(step, addresses, NO_TERM, witnesses.responsiveAddresses, record);
       this.#nextPollMs = nowMs + INTERVAL_MS;
     } else if (this.#nextPollMs === Infinity) {
       this.#nextPollMs = nowMs + PATIENCE_MS;
@@ -138,18 +112,12 @@ export class QuorumCheck {
     });
   }
 
-  /** The witness's answer is taken at once, because writes may wait for it. Its connection stays open. */
-  #takeAnswers(step: Step): void {
-    const poll = this.#poll;
-    if (poll === null) return;
-    const { witness } = step.facts;
-    if (witness === null || !poll.isAwaiting(witness))
-      this.#witness =
-        poll.answers.find(({ answer }) => witness !== null && answer.isWitness === true) ?? null;
-    if (!poll.isComplete) return;
-    this.#lastPoll = poll;
+  /** The connection to a witness stays open. */
+  #finishPoll(step: Step): void {
+    if (this.#poll?.isComplete !== true) return;
+    this.#lastPoll = this.#poll;
     this.#poll = null;
-    if (this.#witness === null) this.poller.end(step);
+    if (this.witnesses.responsiveAddresses.length === 0) this.poller.end(step);
   }
 
   /** The members whose machines were replaced by one of these servers, which have no file that names the old id. */

@@ -7,7 +7,7 @@ import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { FollowingRefusal } from '../../failover/durable/following.js';
 import type { GroupMachine } from '../../failover/durable/group-machine.js';
 import {
-  allMembers,
+  witnessesIn,
   hasMember,
   membershipsOf,
   type GroupRecord,
@@ -211,8 +211,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     const { refusal, member } = this.machine;
     const { record } = member;
     if (refusal === null || !('missing' in refusal) || record === null) return [];
-    const witnesses = allMembers(record).filter(({ id }) => record.witnesses.includes(id));
-    return refusal.missing.filter((address) => !hasAddress(witnesses, address));
+    return refusal.missing.filter((address) => !hasAddress(witnessesIn(record), address));
   }
 
   /** The place of a group's data that this server has loaded without its file; null at other times. */

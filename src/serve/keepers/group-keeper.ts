@@ -57,7 +57,7 @@ export class GroupKeeper implements Keeper {
     this.server = isWitness ? null : serverPart(context, settings, users);
     // This may throw, so nothing is started before it.
     this.readFolder();
-    this.witness = votingWitness(settings.list) === settings.self ? new Witness(context) : null;
+    this.witness = Witness.of(context);
     this.sentinel = sentinelPart(context, settings, users);
     this.proxy = isWitness
       ? null
@@ -116,7 +116,7 @@ export class GroupKeeper implements Keeper {
 
     // A new witness can get its vote only after the master has restarted with the new list.
     const isUnknown = leader !== null && !leader.list.witnesses.includes(own.name);
-    const votes = this.witness?.isVoter !== false || leader?.server?.acknowledgements === 0 || isUnknown;
+    const votes = this.witness?.isJoining !== true || leader?.server?.acknowledgements === 0 || isUnknown;
     const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
     const isLeaderUnknown = own.sentinel !== null && leader !== null && own.sentinel.master !== leader.name;
     const works =

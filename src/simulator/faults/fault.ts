@@ -41,6 +41,7 @@ type ExplicitProcedure =
   | 'failover to a hung member'
   | 'two failures while growing'
   | 'a failure while the list changes'
+  | 'a failure while the witness changes'
   | 'growth without a dead member';
 export type Procedure = (typeof PROCEDURES)[number] | ExplicitProcedure | MistakeName | ClientMistakeName;
 

@@ -58,6 +58,8 @@ export interface PlannedCluster {
 /** The members of `vedette serve`: `node-1`, `node-2`... The witness comes last, and the first three make a cluster's first shard. */
 export interface PlannedMembers {
   readonly shape: 'three' | 'five' | 'two' | 'witness' | 'cluster';
+  /** Further lines of `--config`. */
+  readonly directives?: readonly string[];
   readonly persistence: Extract<Persistence, `aof-${string}`>;
   readonly downAfterMs: number;
   /** The members start at random moments within this time. */

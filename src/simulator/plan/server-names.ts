@@ -26,6 +26,10 @@ export function machinesOf({ shape }: Pick<PlannedMembers, 'shape'>): string[] {
   return Array.from({ length: MACHINE_COUNTS[shape] }, (_, index) => machineName(index + 1));
 }
 
+export function witnessesOf(members: Pick<PlannedMembers, 'shape'>): string[] {
+  return members.shape === 'witness' ? machinesOf(members).slice(-1) : [];
+}
+
 /** The machines that keep the clients' keys, with their witness. In a cluster the clients use only the first shard. */
 export function groupMachinesOf(members: Pick<PlannedMembers, 'shape'>): string[] {
   return machinesOf(members).slice(0, members.shape === 'cluster' ? SHARD_SIZE : undefined);

@@ -157,3 +157,18 @@ export function namedScenario(name: ServedScenarioName, seed: string): ServedPla
   const { faults, members }: ServedScenario = SERVED_SCENARIOS[name];
   return servedScenario(seed, faults, members);
 }
+
+export function witnessChange(seed: string): ServedPlan {
+  return {
+    ...servedScenario(seed, [], { shape: 'witness' }),
+    trials: [at(0, 0, { kind: 'procedure', name: 'a failure while the witness changes' })],
+  };
+}
+
+/** The new member needs some seconds for its copy, as with much data. */
+export function slowReplacementInCluster(seed: string): ServedPlan {
+  return {
+    ...servedScenario(seed, [], { shape: 'cluster', directives: ['repl-diskless-sync-delay 4'] }),
+    trials: [at(0, 0, { kind: 'procedure', name: 'replacement' })],
+  };
+}

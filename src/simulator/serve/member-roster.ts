@@ -1,12 +1,12 @@
 /** The operator's list of members and password, and the command line that follows from them. */
 import type { ServedPlan } from '../plan/plan.js';
-import { machineName, machinesOf, SHARD_SIZE } from '../plan/server-names.js';
+import { machineName, machinesOf, SHARD_SIZE, witnessesOf } from '../plan/server-names.js';
 import { PASSWORD, type ServedOptions, type ServedWorld } from './served-world.js';
 
 export class MemberRoster {
   /** The machines with data, and the witness. */
   members: readonly string[];
-  readonly witnesses: readonly string[];
+  witnesses: readonly string[];
   readonly isCluster: boolean;
   private machineCount: number;
 
@@ -16,7 +16,7 @@ export class MemberRoster {
   ) {
     const machines = machinesOf(plan.topology);
     for (const name of machines) world.virtualWorld.host(name);
-    this.witnesses = plan.topology.shape === 'witness' ? machines.slice(-1) : [];
+    this.witnesses = witnessesOf(plan.topology);
     this.members = machines.filter((name) => !this.witnesses.includes(name));
     this.isCluster = plan.topology.shape === 'cluster';
     this.machineCount = machines.length;
@@ -56,7 +56,10 @@ export class MemberRoster {
         : {}),
       downAfterMs: topology.downAfterMs,
       clock: clocks.get(host),
-      directives: topology.persistence === 'aof-always' ? ['appendfsync always'] : [],
+      directives: [
+        ...(topology.persistence === 'aof-always' ? ['appendfsync always'] : []),
+        ...(topology.directives ?? []),
+      ],
     };
   }
 

@@ -13,6 +13,7 @@ import { ServedClient } from './served-client.js';
 import type { ServedGroup } from './served-group.js';
 import { STOP_LIMIT_MS } from './served-injection.js';
 import type { ServedWorld } from './served-world.js';
+import { drawWitnessChange } from './witness-changes.js';
 
 const SERVER_PORT = 16379;
 const LIMIT_MS = 60_000;
@@ -56,6 +57,8 @@ export class Procedures {
         return this.failWhileGrowing();
       case 'a failure while the list changes':
         return this.failWhileListChanges();
+      case 'a failure while the witness changes':
+        return this.failWhileWitnessChanges();
       case 'growth without a dead member':
         return this.growWithoutDeadMember();
       case 'new password':
@@ -244,24 +247,53 @@ export class Procedures {
     for (const host of away) world.start(host);
     if (!this.restartOneByOne(staying.slice(returnStep, failureStep))) return false;
     const restarting = staying.at(failureStep);
-    const isLeaving = (host: string): boolean => world.machine(host).member?.report.phase === 'retired';
+    const hasBegunToLeave = (): boolean =>
+      leaving.length === 0 || leaving.some((host) => this.isLeaving(host));
     if (restarting !== undefined) world.terminate(restarting);
-    else if (
-      !this.expect('liveness', () => leaving.length === 0 || leaving.some(isLeaving), 'no member leaves')
-    )
-      return false;
+    else if (!this.expect('liveness', hasBegunToLeave, 'no member leaves')) return false;
     world.advance(oneOf(random, [0, 0, 50, 1000, 5000]) * random.fraction());
-    const others = [...members, ...leaving].filter((host) => host !== restarting);
-    const master = others.find((host) => world.masters.includes(host) && !isLeaving(host));
-    const dead = master !== undefined && random.chance(0.7) ? master : oneOf(random, others);
-    this.scene.emit('noted', `${dead} dies while the list changes`);
-    world.kill(dead);
+    const dead = this.killOneOf([...members, ...leaving].filter((host) => host !== restarting));
     if (restarting !== undefined) {
       if (!this.expect('clean-stop', () => !world.isRunning(restarting), `${restarting} does not stop`))
         return false;
       roster.start(restarting);
     }
     return this.servesWithout([dead], members, leaving);
+  }
+
+  /**
+   * `majority-serves`: a member dies between two restarts, or while a former witness starts its server. It does not die during
+   * the restart of a copy, because two copies may then have to wait.
+   */
+  private failWhileWitnessChanges(): boolean {
+    const { world, roster, random } = this;
+    const [former, formerWitnesses] = [roster.hosts, roster.witnesses];
+    const { members, witnesses } = drawWitnessChange(random, roster);
+    if (!this.startComing(members, witnesses)) return false;
+    const leaving = former.filter((host) => !roster.hosts.includes(host));
+    const restarted = former.filter((host) => !leaving.includes(host) && random.chance(0.5));
+    if (!this.restartOneByOne(restarted)) return false;
+    const promoted = formerWitnesses.filter((host) => members.includes(host) && !restarted.includes(host));
+    for (const host of promoted) {
+      world.kill(host);
+      roster.start(host);
+    }
+    world.advance(oneOf(random, [0, 300, 5000]) * random.fraction());
+    return this.servesWithout([this.killOneOf([...roster.hosts, ...leaving])], members, leaving);
+  }
+
+  /** Mostly that is the master. */
+  private killOneOf(hosts: readonly string[]): string {
+    const { world, random } = this;
+    const master = hosts.find((host) => world.masters.includes(host) && !this.isLeaving(host));
+    const dead = master !== undefined && random.chance(0.7) ? master : oneOf(random, hosts);
+    this.scene.emit('noted', `${dead} dies while the list changes`);
+    world.kill(dead);
+    return dead;
+  }
+
+  private isLeaving(host: string): boolean {
+    return this.world.machine(host).member?.report.phase === 'retired';
   }
 
   /** A client writes at those of `entries` that run. Then the dead return, and the change of the list is completed. */
@@ -296,11 +328,12 @@ export class Procedures {
     return this.startComing(members) && this.completeChange(staying, leaving);
   }
 
-  private startComing(members: readonly string[]): boolean {
+  private startComing(members: readonly string[], witnesses = this.roster.witnesses): boolean {
     const { world, roster } = this;
-    const coming = members.filter((host) => !roster.members.includes(host));
-    this.scene.emit('noted', `the list becomes ${members.join()}`);
+    const coming = [...members, ...witnesses].filter((host) => !roster.hosts.includes(host));
+    this.scene.emit('noted', `the list becomes ${[members.join(), ...witnesses].join(' and the witness ')}`);
     roster.members = members;
+    roster.witnesses = witnesses;
     for (const host of coming) roster.start(host);
     return this.expect(
       'liveness',
@@ -319,11 +352,22 @@ export class Procedures {
     const isChanged =
       this.restartOneByOne(staying) &&
       this.expect('liveness', () => leaving.every(hasLeft), 'a member that is not listed has not left');
-    if (!isChanged) return false;
+    if (!isChanged || !this.areReplaced(leaving.filter((host) => world.isRunning(host)))) return false;
     for (const host of leaving) this.discard(host);
     const size = roster.isCluster ? SHARD_SIZE : roster.hosts.length;
-    this.group.watch(roster.hosts.slice(0, size), roster.hosts.slice(size));
+    this.group.watch(roster.hosts.slice(0, size), roster.hosts.slice(size), roster.witnesses);
     return true;
+  }
+
+  /** `replaced-first`: a member leaves only when all listed servers are voters. Before that, the next failure would need it. */
+  private areReplaced(left: readonly string[]): boolean {
+    const late = this.roster.members.find((host) => {
+      const group = this.world.serverOf(host)?.replication.group;
+      return group?.isVoter !== true || group.record?.members.length === 1;
+    });
+    if (left.length === 0 || late === undefined) return true;
+    this.scene.violate('replaced-first', `${left.join()} has left before ${late} has a vote`);
+    return false;
   }
 
   /** `copies-apart`: a copy starts no part. `no-errors`: clients of the other members notice nothing. `names-cause`: the hurt member says why. */

@@ -3,7 +3,7 @@
  * a member has been away. majority-table.ts says what follows from them.
  */
 import type { PlannedMembers } from '../plan/plan.js';
-import { groupMachinesOf, machinesOf } from '../plan/server-names.js';
+import { groupMachinesOf, machinesOf, witnessesOf } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
 import type { Write } from '../workload/write-ledger.js';
 import { ExcusedLosses } from './excused-losses.js';
@@ -49,7 +49,7 @@ export class ServedGroup {
     this.awayMs = 2 * plan.downAfterMs + 1000;
     this.outageLimitMs = 4 * plan.downAfterMs + 6000;
     const group = groupMachinesOf(plan);
-    this.watch(group, machinesOf(plan).slice(group.length));
+    this.watch(group, machinesOf(plan).slice(group.length), witnessesOf(plan));
     scene.on('acknowledged', (write) => this.noteService(write));
     scene.on('composed', ({ name }) => {
       this.follow();
@@ -82,9 +82,9 @@ export class ServedGroup {
   }
 
   /** Begins anew with members that are all in order. */
-  watch(group: readonly string[], bystanders: readonly string[]): void {
-    const witness = this.plan.shape === 'witness' ? group.at(-1) : undefined;
-    const watched = (name: string): WatchedMachine => new WatchedMachine(this.world, name, name === witness);
+  watch(group: readonly string[], bystanders: readonly string[], witnesses: readonly string[]): void {
+    const watched = (name: string): WatchedMachine =>
+      new WatchedMachine(this.world, name, witnesses.includes(name));
     this.group = group.map(watched);
     this.bystanders = bystanders.map(watched);
     this.noteChange();

@@ -79,7 +79,7 @@ export class ServedTopology implements SimulatedTopology {
     if (!served.until(isOver, FORMATION_LIMIT_MS))
       scene.violate('liveness', `the group does not form: ${this.findProblem()}${this.group.describe()}`);
     const group = groupMachinesOf(topology);
-    this.group.watch(group, machinesOf(topology).slice(group.length));
+    this.group.watch(group, machinesOf(topology).slice(group.length), roster.witnesses);
   }
 
   clients(scene: Scene): RunClient[] {

@@ -1,23 +1,16 @@
 /** A member that the others do not list any more says that it has left only when they can do without its vote. */
 import { expect, test } from 'vitest';
 import { ServedWorld } from '../../../src/simulator/serve/served-world.js';
-import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
+import { call, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';
 
 const STAYING = ['a', 'b', 'd'];
-
-function restart(world: ServedWorld, host: string, members: readonly string[]): void {
-  world.terminate(host);
-  world.until(() => !world.isRunning(host), LIMIT_MS);
-  world.start(host, { members });
-  untilReady(world, [host]);
-}
 
 /** Replaces c by d, up to the moment at which c is about to end its parts. */
 function withReplacedMember(): ServedWorld {
   const world = formed(THREE, new ServedWorld({}, 'notice'));
   world.start('d', { members: STAYING });
   untilReady(world, ['d']);
-  for (const host of ['a', 'b']) restart(world, host, STAYING);
+  for (const host of ['a', 'b']) restart(world, host, { members: STAYING });
   return world;
 }
 
@@ -34,7 +27,7 @@ test('a member whose parts end only after the change of the secret says that it 
 test('a member does not return while the master is another one that leaves', () => {
   const world = formed({ members: ['a', 'b', 'c', 'd', 'e'] }, new ServedWorld({}, 'notice'));
   const shorter = ['b', 'd', 'e'];
-  for (const host of shorter) restart(world, host, shorter);
+  for (const host of shorter) restart(world, host, { members: shorter });
   expect(world.masters).toEqual(['a']);
   expect(world.until(() => hasLeft(world) && hasLeft(world, 'a'), LIMIT_MS)).toBe(true);
   expect(world.machine('c').process.output.join()).not.toContain('so it returns');

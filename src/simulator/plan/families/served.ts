@@ -194,11 +194,15 @@ const procedures: Family<ServedPlan> = {
 const listFailures: Family<ServedPlan> = {
   name: 'list-failures',
   share: 0,
-  add(plan) {
-    // Two copies may have to wait if one fails while the other restarts, and the further proxy keeps its list.
-    if (!['three', 'five'].includes(plan.topology.shape) || plan.proxyClients !== undefined) return plan;
-    const trial: Fault = { kind: 'procedure', name: 'a failure while the list changes', atMs: 0, forMs: 0 };
-    return { ...plan, trials: [trial] };
+  add(plan, random) {
+    const { shape } = plan.topology;
+    // Two members need each other, and the further proxy keeps its list.
+    if (shape === 'two' || shape === 'cluster' || plan.proxyClients !== undefined) return plan;
+    const name =
+      shape === 'witness' || random.chance(0.2)
+        ? 'a failure while the witness changes'
+        : 'a failure while the list changes';
+    return { ...plan, trials: [{ kind: 'procedure', name, atMs: 0, forMs: 0 }] };
   },
 };
 

@@ -1,0 +1,71 @@
+/**
+ * A master's knowledge of its witnesses, which answer its polls.
+ *
+ * A witness votes as long as the record names it, also when it is no longer configured. Otherwise a master that it has elected
+ * could commit no record, not even the one that replaces it.
+ */
+import { hasAddress, isSameAddress } from './addresses.js';
+import {
+  compareRecords,
+  witnessesIn,
+  type GroupMember,
+  type GroupRecord,
+  type MemberAddress,
+} from './group-record.js';
+import type { AddressedAnswer, Poll } from './poll.js';
+import { compareTerms, type MemberId } from './term.js';
+
+export class WitnessTracker {
+  /** The addresses of the configured witness and of the recorded ones. */
+  addresses: readonly MemberAddress[] = [];
+  #configured: MemberAddress | null = null;
+  /** The last answer from each of these addresses, unless it has missed a poll since. */
+  #answers: readonly AddressedAnswer[] = [];
+
+  get responsiveAddresses(): MemberAddress[] {
+    return this.#answers.map(({ address }) => address);
+  }
+
+  /** Takes an answer before the end of its poll, because writes may wait for it. */
+  observe(record: GroupRecord, configured: MemberAddress | null, poll: Poll | null): void {
+    const listed = configured === null ? [] : [configured];
+    this.#configured = configured;
+    this.addresses = [...listed, ...witnessesIn(record).filter((each) => !hasAddress(listed, each))];
+    this.#answers = this.addresses.flatMap((asked) =>
+      (poll === null || poll.isAwaiting(asked) ? this.#answers : poll.answers).filter(
+        ({ address, answer }) => answer.isWitness === true && isSameAddress(address, asked),
+      ),
+    );
+  }
+
+  /** The witness for the next record: the configured one, if it is present and stays a witness. */
+  wanted(record: GroupRecord): GroupMember | null {
+    const found = this.#following(record).find(
+      ({ address, answer }) =>
+        this.#configured !== null && isSameAddress(address, this.#configured) && answer.isLeaving !== true,
+    );
+    return found === undefined ? null : { id: found.answer.id, ...found.address };
+  }
+
+  isLeaving(id: MemberId): boolean {
+    return this.#answers.some(({ answer }) => answer.id === id && answer.isLeaving === true);
+  }
+
+  /** The witnesses that respond, and follow this master. */
+  present(record: GroupRecord): MemberId[] {
+    return this.#following(record).map(({ answer }) => answer.id);
+  }
+
+  /** Those of them that have saved this record. */
+  informed(record: GroupRecord): MemberId[] {
+    return this.#following(record).flatMap(({ answer }) =>
+      answer.record !== null && compareRecords(answer.record, record) === 0 ? [answer.id] : [],
+    );
+  }
+
+  #following({ group, term }: GroupRecord): AddressedAnswer[] {
+    return this.#answers.filter(
+      ({ answer }) => answer.record?.group === group && compareTerms(answer.promised, term) === 0,
+    );
+  }
+}

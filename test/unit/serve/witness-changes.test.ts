@@ -1,0 +1,49 @@
+/** A witness that is replaced, or becomes a copy, keeps its vote until the group can spare it. */
+import { expect, test } from 'vitest';
+import type { ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { call, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';
+
+const WITH_WITNESS = { members: ['a', 'b'], witnesses: ['c'] };
+
+function votersOf(world: ServedWorld): string[] {
+  const { members } = world.serverOf(world.masters[0]!)!.replication.group.record!;
+  return members.map(({ host, port }) => `${host}:${port}`).sort();
+}
+
+test.each([
+  ['another witness', { members: ['a', 'b'], witnesses: ['d'] }],
+  ['no witness', THREE],
+])('a replica whose list has %s goes on with the former witness', (_, options) => {
+  const world = formed(WITH_WITNESS);
+  if (options !== THREE) world.start('d', options);
+  restart(world, 'b', options);
+  expect(call(world, 'b', 'INCR', 'n')).toBe(1);
+  world.kill('a');
+  expect(call(world, 'b', 'INCR', 'n')).toBe(2);
+});
+
+test('a witness votes while it copies the data', () => {
+  const world = formed({ ...WITH_WITNESS, directives: ['repl-diskless-sync-delay 2'] });
+  world.kill('c');
+  world.start('c', THREE);
+  world.until(() => world.serverOf('c') !== null, LIMIT_MS);
+  expect(call(world, 'b', 'INCR', 'n')).toBe(1);
+  expect(votersOf(world)).toContain('c:9379');
+  world.kill('a');
+  expect(call(world, 'b', 'INCR', 'n')).toBe(2);
+  untilReady(world, ['c']);
+});
+
+test('a machine has one vote when its witness becomes a copy, and a witness again', () => {
+  const world = formed(WITH_WITNESS);
+  const expectVote = (port: number): void =>
+    expect(votersOf(world)).toEqual(['a:16379', 'b:16379', `c:${port}`]);
+  for (const host of 'cba') {
+    restart(world, host, THREE);
+    expectVote(16379);
+  }
+  for (const host of 'abc') {
+    restart(world, host, WITH_WITNESS);
+    expectVote(host === 'c' ? 9379 : 16379);
+  }
+});
