@@ -25,19 +25,16 @@ export class Witness {
 
   /** A former witness goes on voting, because its server has no vote before it has copied the data. Null for other members. */
   static of(context: KeeperContext): Witness | null {
-    const { settings, folder, machine } = context;
-    const path = join(dirname(folder.configPath('sentinel')), 'witness.json');
-    const isLeaving = votingWitness(settings.list) !== settings.self;
-    if (isLeaving && machine.platform.disk.statusSync(path) === null) return null;
-    return new Witness(context, path, isLeaving);
+    const { settings, machine } = context;
+    if (votingWitness(settings.list) === settings.self) return new Witness(context);
+    return machine.platform.disk.statusSync(pathOf(context)) === null ? null : new Witness(context, true);
   }
 
-  private constructor(
+  constructor(
     private readonly context: KeeperContext,
-    path: string,
-    private readonly isLeaving: boolean,
+    private readonly isLeaving = false,
   ) {
-    this.file = new GroupFile(context.machine.platform.disk, path);
+    this.file = new GroupFile(context.machine.platform.disk, pathOf(context));
     this.state = this.read() ?? newWitness(this.newId());
   }
 
@@ -100,4 +97,8 @@ export class Witness {
   private newId(): MemberId {
     return this.context.machine.platform.random.hex(40) as MemberId;
   }
+}
+
+function pathOf({ folder }: KeeperContext): string {
+  return join(dirname(folder.configPath('sentinel')), 'witness.json');
 }
