@@ -2,10 +2,11 @@
 // Suite: long
 import { expect, test } from 'vitest';
 import { headlineOf } from '../../../src/monitoring/headline.js';
+import { assess } from '../../../src/monitoring/model/assess.js';
 import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
-import { statusAt } from '../../simulation/verdict/served-experiment.js';
-import { call, connect, formed, THREE, untilReady } from '../../support/served-calls.js';
+import { readingsAt, statusAt } from '../../simulation/verdict/served-experiment.js';
+import { call, connect, formed, restart, THREE, untilReady } from '../../support/served-calls.js';
 
 const SETTLING_MS = 5000;
 const OTHER_LIST = 'c has another list of members';
@@ -231,4 +232,14 @@ test('a member that dies while the list grows is named as down', async () => {
   }
   world.advance(SETTLING_MS);
   expect(headlineOf(await statusAt(world, 'a'), 0)[0]).toContain('c is down');
+});
+
+test('an upgraded member is not told to take the settings of the earlier release', async () => {
+  const world = formed();
+  restart(world, 'c', { ...THREE, directives: ['maxmemory 100mb'] });
+  const readings = await readingsAt(world, 'c');
+  const titles = (): string[] => assess(readings, ['vedette-cli']).findings.map(({ title }) => title);
+  expect(titles()).toContain('The setting maxmemory differs');
+  (readings.byAddress.get('a:16379')!.answer!.info as Map<string, string>).set('vedette_version', '0.2.0');
+  expect(titles()).not.toContain('The setting maxmemory differs');
 });

@@ -31,6 +31,9 @@ const MEGABYTE = 1024 * 1024;
 const SHORTEST_ABSENCE_MS = 10_000;
 
 function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
+  // Members give their parts the values of their release, so the rest of an upgrade ends the difference.
+  const releases = allServers(topology).flatMap(({ answer }) => answer?.info.get('vedette_version') ?? []);
+  if (shell.isServed && new Set(releases).size > 1) return;
   const ofServers = (servers: readonly Peer[], name: string) =>
     differing(
       servers,
