@@ -1,7 +1,7 @@
 /** Whether a member is ready. It becomes ready only when all is well, and stays ready through a failover. */
 import type { Logger } from '../log/logger.js';
 import type { Clock } from '../platform/platform.js';
-import type { Outlook } from './decisions/outlook.js';
+import { APART_MS, type Outlook } from './decisions/outlook.js';
 import type { Condition } from './keepers/keeper.js';
 import { Lasting } from './keepers/lasting.js';
 import { PEER_TIMEOUT_MS } from './peers/peers.js';
@@ -9,8 +9,6 @@ import type { MemberSettings } from './settings.js';
 
 /** A member stays ready for the timeout and this time, so that a failover makes no member unready. */
 const GRACE_MS = 5000;
-/** The sentinels of all members lose a failed master within this time. */
-const APART_MS = 1500;
 
 interface OwnState {
   readonly hasAllParts: boolean;

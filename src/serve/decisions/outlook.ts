@@ -3,6 +3,9 @@ import { describeList, majorityOf, type MemberList, type MemberName } from '../m
 import type { Contacts } from '../peers/peers.js';
 import type { Group, Report } from '../report.js';
 
+/** The sentinels of all members lose a failed master within this time. */
+export const APART_MS = 1500;
+
 export class Outlook {
   /** The members of this group that answer and take part, without this one. They may be missing in this member's list. */
   readonly others: readonly Report[];

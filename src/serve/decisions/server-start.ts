@@ -84,6 +84,21 @@ function plainStart(outlook: Outlook, { hasFiles, isLossAccepted }: StartFacts):
   };
 }
 
+/**
+ * Whether this replica is cut off from a master that writes without it, beside a witness and before durable mode is on. The
+ * sentinels would promote it all the same. So it ends, and waits for that master as after a restart.
+ */
+export function isGoingStale(outlook: Outlook): boolean {
+  const { own, list } = outlook;
+  if (own.server?.acknowledgements !== 0 || votingWitness(list) === null || !outlook.hasAskedAll)
+    return false;
+  const { master } = own.server;
+  if (master === null || outlook.reportOf(master) !== undefined) return false;
+  return (
+    own.sentinel?.servers.includes(master) === false && (!outlook.hasMajority || outlook.isApartFromMaster)
+  );
+}
+
 function staleCopyNote(name: MemberName, master: MemberName): Note {
   return {
     kind: 'lost-copies',
@@ -115,13 +130,17 @@ export function newestConfiguration({ all }: Outlook): Report['sentinel'] {
 
 /** Null if none of these members has a running server. */
 export function longestHistory(reports: readonly Report[]): Report | null {
+  // A member of 0.2.0 tells only the number of its term. With the owner, any upgraded one would seem to have more data.
+  const hasOwners = reports.every(
+    ({ server }) => server === null || server.term === 0 || server.termOwner !== undefined,
+  );
   const servers = reports.flatMap((report) =>
-    report.server === null ? [] : [{ report, history: historyOf(report.server) }],
+    report.server === null ? [] : [{ report, history: historyOf(report.server, hasOwners) }],
   );
   servers.sort((a, b) => compareHistories(b.history, a.history) || (a.report.name < b.report.name ? -1 : 1));
   return servers.at(0)?.report ?? null;
 }
 
-function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView): HistoryPosition {
-  return { term: { number: term, owner: termOwner as MemberId }, offset };
+function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView, hasOwners: boolean): HistoryPosition {
+  return { term: { number: term, owner: hasOwners ? (termOwner as MemberId) : NO_MEMBER }, offset };
 }

@@ -8,8 +8,14 @@ import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../../monitoring/mode
 import type { Proxy } from '../../proxy/proxy.js';
 import { isRaisingAcknowledgements, nextSize } from '../decisions/group-size.js';
 import { lostCopiesNote } from '../decisions/lost-copies.js';
-import type { Outlook } from '../decisions/outlook.js';
-import { decideServerStart, leaderOf, namedMaster, newestConfiguration } from '../decisions/server-start.js';
+import { APART_MS, type Outlook } from '../decisions/outlook.js';
+import {
+  decideServerStart,
+  isGoingStale,
+  leaderOf,
+  namedMaster,
+  newestConfiguration,
+} from '../decisions/server-start.js';
 import { addressOf, dataMembers, votingWitness, type MemberName } from '../member-list.js';
 import type { Note } from '../note-kinds.js';
 import {
@@ -44,7 +50,7 @@ export class GroupKeeper implements Keeper {
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;
   private readonly sentinel: Part<OwnSentinel>;
-  private readonly lasting: Lasting<'leaderless' | 'refused' | 'ghosts' | 'leaving'>;
+  private readonly lasting: Lasting<'leaderless' | 'refused' | 'ghosts' | 'leaving' | 'stale'>;
   private hasData = false;
   /** Holds for the next start of the server. */
   private isLossAccepted = false;
@@ -230,6 +236,12 @@ export class GroupKeeper implements Keeper {
       notes.push({ kind: 'only-copy', text: `${onlyCopyTitle(own.name)}.`, detail: ONLY_COPY_RISK });
     if (server === null) return notes;
 
+    if (lasting.isDue('stale', isGoingStale(outlook), outlook.hasMajority ? APART_MS : 0)) {
+      this.context.log.warning(
+        'Stopping the server until the master is back, because its copy must not take over.',
+      );
+      server.stop(() => undefined);
+    }
     server.ensure('log', ['CONFIG', 'SET', 'appendonly', 'yes']);
     server.ensure('mode', ['CONFIG', 'SET', 'min-replicas-to-acknowledge', String(acknowledgements)]);
     // Without durable mode nothing else stops a master that the majority is about to replace.
