@@ -292,6 +292,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,proxy',
       'a new sentinel monitored a replica, and the others its master',
     ],
+    ['sentinel', '320001237', 'random', 'a replaced master handed over to a replica that no sentinel knew'],
     ['sentinel', '153000071', 'random', 'a stale name with a working link hid another replica'],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     [

@@ -37,6 +37,8 @@ export class Replica extends ServerInstance {
   /** It has been synchronised with the group's master since its last start and its last change of master. */
   private wasSynchronised = false;
   private replicationIds: readonly string[] = [];
+  /** The replication id that it has last reported as a master. */
+  private idAsMaster: string | null = null;
   /** Its last refusal to be promoted. */
   promotionRefused: { readonly atMs: number; readonly text: string; readonly isOnlyBehind: boolean } | null =
     null;
@@ -60,6 +62,14 @@ export class Replica extends ServerInstance {
 
   follows(address: InstanceAddress): boolean {
     return this.reportedRole === 'replica' && isAddress(address, this.masterHost, this.masterPort);
+  }
+
+  /** It was a second master, and follows a server that has continued its history. That one is a second master now. */
+  get hasHandedOver(): boolean {
+    const { master } = this;
+    const [id, formerId] = this.replicationIds;
+    const isContinued = this.reportedRole === 'replica' && this.masterLinkUp && formerId === this.idAsMaster;
+    return isContinued && !master.lineage.has(id) && !this.follows(master.currentAddress);
   }
 
   /** The monitored master has lost the data that this replica holds. */
@@ -95,6 +105,7 @@ export class Replica extends ServerInstance {
     this.zone = report.zone;
     if (report.priority !== null) this.priority = report.priority;
     if (report.announced !== null) this.announced = report.announced;
+    if (report.role === 'master') this.idAsMaster = report.replicationId;
     if (report.role !== 'replica') return;
     this.cameBackEmpty = false;
     this.isFormerMaster = false;

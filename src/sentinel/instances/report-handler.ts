@@ -198,6 +198,13 @@ export class ReportHandler {
       replica.follows(master.address) ||
       (isFormed(replica.durable) && replica.durable?.group === master.durable?.group);
     if (master.suspected && isOfGroup) this.#findMembers(master, replica);
+    // A replaced master may have got a replica of which it could tell no sentinel.
+    if (replica.hasHandedOver && !master.isDurable)
+      this.sentinel.addReplica(
+        master,
+        this.sentinel.resolver.known(replica.masterHost, replica.masterPort),
+        true,
+      );
     this.sentinel.failovers.look(master);
     if (this.sentinel.isWatched(replica)) this.#correct(replica, nowMs);
     this.#logOutlook(master);

@@ -52,3 +52,20 @@ it('a sentinel hears of a hand-over just after a power failure of the master', (
   group.advance(500);
   expect(group.masterAt('sentinel-1')).toBe('server-2');
 });
+
+it.each([
+  ['corrects the replica to which a replaced master hands over', 'server-1', 'slave'],
+  ['leaves the stranger alone that a replaced master is told to follow', null, 'master'],
+])('a sentinel %s', (_, upstream, role) => {
+  const group = SentinelWorld.of(2, 1, { quorum: 1 });
+  const heal = group.virtualWorld.network.partition(['server-1'], ['server-2', 'sentinel-1']);
+  group.startServer('server-3', upstream);
+  group.untilPublished('+switch-master');
+  heal();
+  group.advance(3000);
+  expect(group.role('server-1')).toBe('master');
+  if (upstream === null) group.call('server-1', 'REPLICAOF', group.address('server-3'), SERVER_PORT);
+  else group.call('server-1', 'FAILOVER');
+  group.advance(30_000);
+  expect([group.masterAt('sentinel-1'), group.role('server-3')]).toEqual(['server-2', role]);
+});
