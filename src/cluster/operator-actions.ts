@@ -179,14 +179,14 @@ export class OperatorActions implements ClusterActions {
 
   /**
    * The reply waits for the disk if keys can be moved. After a crash without the saved state this node would answer that
-   * a key that has been moved does not exist.
+   * a key that has been moved does not exist. A durable shard always waits, because clients can write new keys at the target.
    */
   setMigrating(slot: Slot, target: KnownNode): void {
     const { context, ownership } = this.parts;
     ownership.endedImports.forget(SlotSet.of([slot]));
     this.view.migratingTo.set(slot, target);
     this.view.onChange();
-    if (this.keysIn(slot) > 0) context.store.saveForReply();
+    if (this.keysIn(slot) > 0 || this.confirmation.isNeeded) context.store.saveForReply();
     else context.store.save('later');
   }
 

@@ -68,6 +68,7 @@ export class OpenSlots {
       const source = kind === 'imported' ? this.masterOf(peerId) : null;
       if (source !== null) endedImports.add(slots.intersection(view.myself.slots), source);
     }
+    if (context.values.appendonly) this.reopenLogged();
     this.adoptRecords();
   }
 
@@ -121,6 +122,20 @@ export class OpenSlots {
       records.send();
     }
     changedMoves.clear();
+  }
+
+  /**
+   * The log can also be newer than nodes.conf, because clients are sent to the target before that file is written. A source that
+   * forgot the move would deny the keys that they have written there. A snapshot may be far too old to be trusted so.
+   */
+  private reopenLogged(): void {
+    const { view, store } = this.parts.context;
+    for (const group of this.recorded.groups.filter(({ kind }) => kind !== 'imported')) {
+      const unsaved = group.slots.difference(view.givenAway);
+      for (const saved of this.groupsOf(group.slots)) unsaved.deleteAll(saved.slots);
+      for (const [owner, slots] of view.byOwner(unsaved)) this.reopen({ ...group, slots }, owner);
+      if (unsaved.size > 0) store.save();
+    }
   }
 
   /** @param owner the owner of all slots of the group */

@@ -154,6 +154,26 @@ describe('an open slot', () => {
     expectMoveGoesOn(world, world.successorIn(1), 'm2');
   });
 
+  it.each([
+    ['m1', 1],
+    ['m2', 0],
+  ])('stays open at %s, which restarts before it has written nodes.conf', (name, earlierWrites) => {
+    const world = ReshardingWorld.withReplicas(0, ['appendonly yes']);
+    world.open('m1', 'm2');
+    if (earlierWrites > 0) expect(world.routed('INCR', MOVED)).toBe(1);
+    expect(world.file(name)).not.toContain(`[${SLOT}-`);
+    world.kill(name);
+    world.restart(name);
+    world.untilReady();
+    expect(world.routed('INCR', MOVED)).toBe(earlierWrites + 1);
+  });
+
+  it('is on the disk of a durable source before the reply, also without keys', () => {
+    const world = ReshardingWorld.withReplicas(1, DURABLE);
+    world.open('m1', 'm2');
+    expect(world.file('m1')).toContain(`[${SLOT}->-`);
+  });
+
   it('makes a replica of the source send its readers to the target', () => {
     const world = halfMove(withKeys(1));
     const read = (key: string): Reply => world.pipeline(world.address('r1-1'), ['READONLY'], ['GET', key]);
