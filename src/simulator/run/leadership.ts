@@ -4,8 +4,7 @@ import { compareTerms } from '../../failover/durable/term.js';
 import type { DataService } from '../../launch/data-server.js';
 import { groupOf } from '../plan/server-names.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
-import { serversIn } from './groups.js';
-import { acknowledgementsAt } from './groups.js';
+import { acknowledgementsAt, serversIn } from './groups.js';
 import type { Scene } from './scene.js';
 
 /** Whether the server is a master that can acknowledge writes: in a durable group, one with enough replicas. */
@@ -64,7 +63,6 @@ function isPlain({ dataService }: SimulatedMember): boolean {
   return dataService?.replication.group.isEnabled === false;
 }
 
-/** The record of the group's present master; null: no server leads the group. */
 /** Whether a server is gone for good, and its group keeps its vote without counting its copy. It never recovers. */
 export function isKeptVoter(scene: Scene, { name, address }: SimulatedMember): boolean {
   if (scene.world.members.some((each) => each.name === name)) return false;
@@ -75,6 +73,7 @@ export function isKeptVoter(scene: Scene, { name, address }: SimulatedMember): b
   });
 }
 
+/** The record of the group's present master; null: no server leads the group. */
 function latestRecord(scene: Scene, { replication }: DataService) {
   const records = scene.dataServers.flatMap(({ service }) => {
     const { group } = service.replication;

@@ -181,6 +181,15 @@ test('sentinels that all hang do not hide that the group has a master', async ()
   expect([status.health, ...status.served!.map(({ state }) => state)]).toEqual(['at-risk', 'up', 'up', 'up']);
 });
 
+test('a sentinel that hangs is not told as a shared host', async () => {
+  const world = after(formed(), (each) => each.virtualWorld.process('c/sentinel')!.pause());
+  const { findings } = await statusAt(world, 'a');
+  expect(findings.map(({ title }) => title)).toEqual([
+    "A failover needs the sentinel of the master's own member",
+    'A sentinel is down',
+  ]);
+});
+
 test('a group that has failed over without enough sentinels serves, and its members stay ready', async () => {
   const world = after(formed(), (each) => {
     each.virtualWorld.process('c/sentinel')!.pause();

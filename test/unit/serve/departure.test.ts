@@ -1,6 +1,7 @@
 /** A member that the others do not list any more says that it has left only when they can do without its vote. */
 import { expect, test } from 'vitest';
 import { ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { patientStop } from '../../../src/tool/serve/patient-stop.js';
 import { call, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';
 
 const STAYING = ['a', 'b', 'd'];
@@ -53,4 +54,16 @@ test('a member returns with its vote if the master dies as it leaves, and leaves
   world.start(dead);
   expect(world.until(() => hasLeft(world), LIMIT_MS)).toBe(true);
   expect(member.isDeparting).toBe(false);
+});
+
+test('--stop-wait keeps a leaving member until the others can do without its vote', () => {
+  const world = withReplacedMember();
+  const { process, member } = world.machine('c');
+  world.until(() => member!.report.phase === 'retired', LIMIT_MS);
+  const log = { notice: () => undefined, warning: () => undefined };
+  const departingAtStop: boolean[] = [];
+  expect(member!.isDeparting).toBe(true);
+  patientStop(process, member!, log as never, 3_600_000, () => departingAtStop.push(member!.isDeparting))();
+  world.until(() => departingAtStop.length > 0, LIMIT_MS);
+  expect(departingAtStop).toEqual([false]);
 });
