@@ -105,6 +105,10 @@ export class Leadership {
     return this.#stage.name;
   }
 
+  get acceptsLoss(): boolean {
+    return this.#succession === 'lossy-promotion';
+  }
+
   /** The chosen replica; null before the choice. */
   get promoted(): string | null {
     return this.#stage.name === 'selecting' || this.#stage.name === 'over' ? null : this.#stage.replica;
@@ -240,7 +244,7 @@ export class Leadership {
   #limits(nowMs: number, facts: LeadershipFacts): EligibilityLimits {
     return {
       ...facts.limits,
-      membersOnly: facts.limits.membersOnly && this.#succession !== 'lossy-promotion',
+      membersOnly: facts.limits.membersOnly && !this.acceptsLoss,
       isDataAwaited: facts.limits.isDataAwaited ?? this.#succession === 'hand-over',
       maxInfoAgeMs: Math.min(facts.limits.maxInfoAgeMs, Math.max(0, nowMs - this.#freshSinceMs)),
     };
@@ -331,7 +335,7 @@ export class Leadership {
         : {
             do: 'promote',
             replica: stage.replica,
-            acceptsLoss: this.#succession === 'lossy-promotion',
+            acceptsLoss: this.acceptsLoss,
           },
       entered('awaiting-promotion', stage.replica),
     );

@@ -66,7 +66,7 @@ export class GroupFacts implements ElectionFacts {
  */
 export function rankGroup(master: MonitoredMaster, nowMs: number, acceptsLoss = false): Ranking {
   const facts = [...master.replicas.values()].map((replica) =>
-    replica.facts(nowMs, master.settings.failoverTimeoutMs),
+    replica.facts(nowMs, master.settings.failoverTimeoutMs, acceptsLoss),
   );
   const limits = master.eligibilityLimits(nowMs);
   return rankReplicas(facts, acceptsLoss ? { ...limits, membersOnly: false } : limits);
@@ -106,7 +106,7 @@ export function leadershipFacts(
   return {
     acting,
     replicas: [...master.replicas.values()].map((replica) => ({
-      ...replica.facts(nowMs, failoverTimeoutMs),
+      ...replica.facts(nowMs, failoverTimeoutMs, master.leadership?.acceptsLoss),
       ...(isMasterAlive ? { promotionRefused: 'the master is alive, only its name does not resolve' } : {}),
       reportNumber: replica.reportNumber,
       // A server of a durable group is of use only when it leads.

@@ -130,13 +130,19 @@ export class Replica extends ServerInstance {
   }
 
   /** A busy sentinel may be late with its PING. Unless the replica refuses PING, a reply to INFO is a sign of life too. */
-  private get lastSignMs(): number {
+  private lastSignMs(awaitsOrder: boolean): number {
     const { lastSignMs } = this.link.suspicion;
-    return this.pingProblem === '' ? Math.max(lastSignMs, this.infoAtMs ?? lastSignMs) : lastSignMs;
+    return this.pingProblem === '' || awaitsOrder
+      ? Math.max(lastSignMs, this.infoAtMs ?? lastSignMs)
+      : lastSignMs;
   }
 
-  /** The facts for the choice among replicas. A refusal to be promoted counts for `memoryMs`. */
-  facts(nowMs: number, memoryMs: number): ReplicaFacts {
+  /**
+   * The facts for the choice among replicas. A refusal to be promoted counts for `memoryMs`.
+   * @param acceptsLoss a former master that cannot win its election refuses PING, and may have the most data
+   */
+  facts(nowMs: number, memoryMs: number, acceptsLoss = false): ReplicaFacts {
+    const awaitsOrder = acceptsLoss && this.pingProblem === 'NOTLEADING' && this.link.isUp;
     // A replica that was behind may catch up at any moment, so the sentinel asks it again. While a durable group is still
     // forming, sentinels do not pause between attempts. There the refusal counts, or they would begin epochs without end.
     const isAskedAgain =
@@ -150,9 +156,9 @@ export class Replica extends ServerInstance {
       isUnsynchronised: this.isUnsynchronised,
       isInPreferredZone: this.zone !== '' && this.zone === settings.preferredZone,
       offset: this.offset,
-      suspected: this.suspected,
+      suspected: this.suspected && !awaitsOrder,
       connected: this.link.isUp,
-      silentMs: nowMs - this.lastSignMs,
+      silentMs: nowMs - this.lastSignMs(awaitsOrder),
       infoAgeMs: this.infoAsOfMs === null ? null : nowMs - this.infoAsOfMs,
       masterLinkDownMs: this.masterLinkDownMs,
       dataGeneration: this.isEmptied

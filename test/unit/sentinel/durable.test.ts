@@ -237,6 +237,20 @@ describe('SENTINEL FAILOVER with ACCEPT-LOSS', () => {
     expect(attempts.at(-1)?.payload).toMatch(/ #acknowledged writes may be lost$/);
   });
 
+  it('it chooses a former master that cannot win its election, although that one refuses PING', () => {
+    const group = durableGroup();
+    group.kill('server-1');
+    untilReplaced(group, 'server-1');
+    for (const name of ['server-2', 'server-3']) group.kill(name);
+    const lost = group.masterAt('sentinel-1');
+    group.restart('server-1');
+    group.advance(10_000);
+    expect(text(group.call('sentinel-1', 'SENTINEL', 'FAILOVER', MASTER_NAME))).toMatch(/^NOGOODSLAVE/);
+    expect(group.call('sentinel-1', 'SENTINEL', 'FAILOVER', MASTER_NAME, 'ACCEPT-LOSS')).toMatch(/^OK/);
+    expect(untilReplaced(group, lost)).toBe('server-1');
+    expect(isLeading(group, 'server-1')).toBe(true);
+  });
+
   it('it is refused for a plain group', () => {
     const group = SentinelWorld.of(2, 1, { quorum: 1 });
     expect(text(group.call('sentinel-1', 'SENTINEL', 'FAILOVER', MASTER_NAME, 'ACCEPT-LOSS'))).toBe(
