@@ -3,7 +3,7 @@
  * OK for before, and the masters at the end have all of them.
  *
  * If more nodes have lost their data at once than the servers promise to survive, only those writes count that another
- * server of the group still has. Nothing counts for a master for which the operator has accepted the loss of writes.
+ * server of the group still has, unless they have been in another shard since. Nothing counts for a master for which the operator has accepted the loss of writes.
  *
  * Under `vedette serve` only the writes of serve/excused-losses.ts may be missing.
  */
@@ -23,6 +23,7 @@ export function checkDurableWrites(scene: Scene): void {
   if ((scene.plan.durability?.acknowledgements ?? 0) === 0) return;
   /** The terms of leading processes that were checked. */
   const checked = new Set<string>();
+  const hasBeenAway = watchMoves(scene);
   const check = (member: SimulatedMember, service: DataService, untilMs = Infinity): void => {
     if (scene.mode.isPromiseSuspended) return;
     const missing = missingAt(scene, service).filter(
@@ -34,7 +35,7 @@ export function checkDurableWrites(scene: Scene): void {
     if (missing.length === 0) return;
     const kept =
       losses?.isPromiseExceeded === true
-        ? missing.filter((write) => isInGroupOf(member, scene, write))
+        ? missing.filter((write) => isInGroupOf(member, scene, write) && !hasBeenAway(member, write))
         : missing;
     if (kept.length === 0) return;
     const [{ key, server, acknowledgedMs }] = kept;
@@ -93,4 +94,18 @@ function isInGroupOf({ name }: SimulatedMember, scene: Scene, { key }: Write): b
       service.replication.group.record !== null &&
       service.server.keyspace.databases[0].exists(key),
   );
+}
+
+/**
+ * Tells whether a key has moved to another shard after its write. If it has come back, a short history may have it from before the
+ * move, while the longest one ends between the two moves.
+ */
+function watchMoves(scene: Scene): (member: SimulatedMember, write: Write) => boolean {
+  const moves: { readonly to: string; readonly keys: ReadonlySet<string> }[] = [];
+  scene.on('key-taken', ({ name }, key) => moves.push({ to: groupOf(name), keys: new Set([key]) }));
+  scene.on('slots-taken', ({ name }, slots) => {
+    const keys = scene.writes.all.flatMap(({ key }) => (slots.has(keySlot(key) as Slot) ? key : []));
+    moves.push({ to: groupOf(name), keys: new Set(keys) });
+  });
+  return ({ name }, { key }) => moves.some(({ to, keys }) => to !== groupOf(name) && keys.has(key));
 }

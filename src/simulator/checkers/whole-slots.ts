@@ -20,12 +20,13 @@ export function checkWholeSlots(scene: Scene): void {
     for (const { name, operation, state, sourceId, ranges } of migrations.list) {
       if (operation !== 'IMPORT' || state !== 'success' || checked.has(name)) continue;
       checked.add(name);
-      scene.emit('slots-taken');
       const source = scene.dataServers.find(
         ({ service: other }) => other.cluster?.view.myself.id === sourceId,
       );
       const slots = parseRanges(ranges);
-      if (source === undefined || slots === null) continue;
+      if (slots === null) continue;
+      scene.emit('slots-taken', member, slots);
+      if (source === undefined) continue;
       const sent = keysOf(source.member, source.service, slots);
       const taken = keysOf(member, service, slots);
       for (const key of new Set([...sent.keys(), ...taken.keys()])) {

@@ -6,6 +6,7 @@
  */
 import { EventEmitter } from 'eventemitter3';
 import type { Reply } from '../../client/reply.js';
+import type { SlotSet } from '../../cluster/view/slots.js';
 import type { FailoverEvent } from '../../failover/events.js';
 import type { DataService } from '../../launch/data-server.js';
 import { BeforeRepliesRank } from '../../server/before-replies.js';
@@ -74,7 +75,7 @@ export interface SceneEvents {
   /** An operator has completed this stage of a slot move. */
   'slot-move': (stage: SlotMoveStage) => void;
   /** A node has taken whole slots from another one. */
-  'slots-taken': () => void;
+  'slots-taken': (member: SimulatedMember, slots: SlotSet) => void;
   /** All sentinels have been replaced, so their epochs begin at 0. */
   'epochs-restarted': () => void;
   /** A fault has begun. */
