@@ -197,7 +197,7 @@ export interface ListedMember {
 
 /** A sentence about something that a member waits for or objects to. */
 export interface MemberNote {
-  readonly kind: 'waiting' | 'other';
+  readonly kind: 'waiting' | 'only-copy' | 'other';
   readonly title: string;
   readonly reason: string;
   readonly command: string | null;

@@ -165,12 +165,12 @@ function notesIn(
   for (const report of reports) {
     for (const note of notesOf(report)) {
       const { kind, text, detail = '', command } = note;
-      if (kind === 'lost-copies' || kind === 'missing' || kind === 'only-copy') continue;
+      if (kind === 'lost-copies' || kind === 'missing') continue;
       if (troubles.includes(wordsOf(note)) || isTold(note)) continue;
       const key = kind === 'lists-differ' || kind === 'passwords-differ' ? kind : wordsOf(note);
       if (notes.has(key)) continue;
       notes.set(key, {
-        kind: kind === 'waiting' ? kind : 'other',
+        kind: kind === 'waiting' || kind === 'only-copy' ? kind : 'other',
         title: shown(withoutStop(text)),
         reason: shown(detail),
         command: command === undefined ? null : orderLine(command, words),

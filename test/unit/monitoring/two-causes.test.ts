@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import { headlineOf } from '../../../src/monitoring/headline.js';
 import { assess } from '../../../src/monitoring/model/assess.js';
+import { onlyCopyTitle } from '../../../src/monitoring/model/only-copy.js';
 import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { readingsAt, statusAt } from '../../simulation/verdict/served-experiment.js';
@@ -179,6 +180,14 @@ test('sentinels that all hang do not hide that the group has a master', async ()
   const status = await statusAt(world, 'a');
   expect(headlineOf(status, 0).join(' ')).toContain('The group has a master and serves');
   expect([status.health, ...status.served!.map(({ state }) => state)]).toEqual(['at-risk', 'up', 'up', 'up']);
+});
+
+test('sentinels that all hang do not hide that only one copy counts', async () => {
+  const world = after(formed({ members: ['a', 'b'], witnesses: ['c'] }), (each) => {
+    for (const host of THREE.members) each.virtualWorld.process(`${host}/sentinel`)!.pause();
+    each.kill('b');
+  });
+  expect(JSON.stringify((await statusAt(world, 'a')).causes)).toContain(onlyCopyTitle('a'));
 });
 
 test('a sentinel that hangs is not told as a shared host', async () => {

@@ -37,7 +37,7 @@ export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: Se
     : withAwaitedCopies(causes, scene, served);
   if (readings.mode === 'sentinel' && members.length < LEAST_MEMBERS)
     drafts = withSmallGroup(drafts, members.length);
-  const onlyCopies = onlyCopiesIn(scene, served);
+  const onlyCopies = served.servesWithoutSentinels ? ofKind('only-copy') : onlyCopiesIn(scene, served);
   const [onlyCopy] = onlyCopies;
   const absence = drafts.find(({ isAbsence }) => isAbsence);
   if (onlyCopy !== undefined && absence !== undefined)
@@ -55,7 +55,7 @@ function onlyCopiesIn({ groups }: Scene, served: ServedMembers): MemberNote[] {
   return groups.flatMap(serversOf).flatMap(({ address, answer }) => {
     if (answer?.info.get('durable_state') !== 'leading' || !isOnlyCopy(answer.info)) return [];
     const title = onlyCopyTitle(served.nameOf(address));
-    return { kind: 'other', title, reason: ONLY_COPY_RISK, command: null };
+    return { kind: 'only-copy', title, reason: ONLY_COPY_RISK, command: null };
   });
 }
 
