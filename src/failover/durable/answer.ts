@@ -60,6 +60,8 @@ export interface GroupAnswer {
   readonly cannotSave?: boolean;
   /** The server has the role of master, and campaigns by itself while it does not lead. */
   readonly isIncumbent?: boolean;
+  /** The server has the role of master, and cannot acknowledge writes or has stepped down for that. No candidate waits for it. */
+  readonly isUnable?: boolean;
   /** The server is a cluster node that has lost its nodes.conf, and does not campaign. */
   readonly isStray?: boolean;
   /** The server was ordered to lead a moment ago, and has refused because another member has more of the data. */
@@ -143,6 +145,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     isLeaving: fields.isLeaving === true || undefined,
     isEmpty: fields.isEmpty === true || undefined,
     isIncumbent: fields.isIncumbent === true || undefined,
+    isUnable: fields.isUnable === true || undefined,
     isStray: fields.isStray === true || undefined,
     wasBehind: fields.wasBehind === true || undefined,
     cannotSave: fields.cannotSave === true,

@@ -107,6 +107,8 @@ export class GroupMachine {
   #campaignAtMs = Infinity;
   /** The last campaign of this master lacked answers, so a replica that arrives may be the missing one. */
   #lacksAnswers = false;
+  /** This master has stepped down, and has neither led nor followed since. */
+  #hasSteppedDown = false;
   readonly #encounters = new Encounters();
   /** When this replica last refused an order to lead because of a longer history; null if that is long ago. */
   #behindAtMs: number | null = null;
@@ -152,6 +154,7 @@ export class GroupMachine {
     return {
       isMaster: this.leader !== null,
       hasLostMaster: facts.isClusterNode ? facts.hasLostMaster : this.#hasLostMaster(step),
+      isUnable: (this.leader?.isUnable ?? this.#hasSteppedDown) || undefined,
       isEmpty: facts.isEmpty || undefined,
       wasBehind: this.#behindAtMs !== null,
       masterId: this.follower.masterId,
@@ -259,6 +262,7 @@ export class GroupMachine {
     if (this.leader?.mustStepDown === true) {
       step.actions.push(STEPS_DOWN);
       this.#becomeDeposed(step);
+      this.#hasSteppedDown = true;
     }
     const role = this.#role;
     const record = role.kind === 'saving' ? role.record : this.leader?.record;
@@ -500,6 +504,7 @@ export class GroupMachine {
     this.member.proposal = null;
     this.#campaignAtMs = Infinity;
     this.#lacksAnswers = false;
+    this.#hasSteppedDown &&= role.kind === 'deposed';
     this.#role = role;
   }
 

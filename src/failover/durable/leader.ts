@@ -207,6 +207,7 @@ export class Leader {
       ...[...this.#absentSinceMs.values()].map((sinceMs) => sinceMs + SHORT_ABSENCE_MS),
       ...this.reconnecting(nowMs).map(([, sinceMs]) => sinceMs + RECONNECTION_MS),
       this.#gatheringSinceMs + GATHERING_MS,
+      this.#unableSinceMs + facts.electionTimeoutMs,
     ];
     this.#lookAtMs = deadlines.filter((atMs) => atMs > nowMs).reduce((a, b) => Math.min(a, b), Infinity);
   }
@@ -223,12 +224,20 @@ export class Leader {
     return this.isEstablished && this.requirements.every(({ needed }) => needed === 0);
   }
 
+  /** When the latest of the absent members was last heard. Its own timeout has run since then. Null if none was present in this term. */
+  get #lastLossMs(): number | null {
+    return this.#seen
+      .flatMap((id) => this.#absentSinceMs.get(id) ?? [])
+      .reduce<number | null>((a, b) => Math.max(a ?? b, b), null);
+  }
+
   #watchHealth({ nowMs, facts }: Step): void {
     const { saves, claims } = this.member;
     const needsFile = this.needsNewMembers || !this.isEstablished || !claims.isSettled;
     const hasDiskProblem = facts.isLogStalled || facts.log.isFailing || (saves.isFailing && needsFile);
     const isUnable = facts.electionTimeoutMs > 0 && this.isReplaceable && (this.isIsolated || hasDiskProblem);
-    this.#unableSinceMs = isUnable ? Math.min(this.#unableSinceMs, nowMs) : Infinity;
+    const sinceMs = this.isIsolated ? (this.#lastLossMs ?? nowMs) : nowMs;
+    this.#unableSinceMs = isUnable ? Math.min(this.#unableSinceMs, sinceMs) : Infinity;
     const hasSuccessor = facts.replicas.some(({ introduction }) => introduction.cannotSave !== true);
     this.mustStepDown = hasSuccessor && nowMs >= this.#unableSinceMs + facts.electionTimeoutMs;
   }

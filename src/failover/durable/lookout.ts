@@ -152,8 +152,8 @@ function lacksChoice(own: GroupAnswer, peers: readonly GroupAnswer[]): boolean {
   return isBack(own) || (peers.some(isBack) && peers.every((peer) => isBack(peer) || peer.record === null));
 }
 
-function mayLead({ record, isWitness, priority, cannotSave }: GroupAnswer): boolean {
-  return record !== null && isWitness !== true && priority !== 0 && cannotSave !== true;
+function mayLead({ record, isWitness, priority, cannotSave, isUnable }: GroupAnswer): boolean {
+  return record !== null && isWitness !== true && priority !== 0 && cannotSave !== true && isUnable !== true;
 }
 
 /** Positive if `a` is better placed. Clients look for the master where it was, so that server comes first among equals. */

@@ -123,9 +123,11 @@ export class MasterLink {
     return this.lastIoMs;
   }
 
-  /** When bytes of the stream or of a snapshot last arrived; -Infinity if none have. */
+  /** When bytes of the master's stream or snapshot last arrived; -Infinity if none have. A catch-up is no sign of a master. */
   get lastStreamMs(): number {
-    return this.isUp || this.state.kind === 'transfer' ? this.lastIoMs : this.lastDataMs;
+    const { kind } = this.state;
+    const isReceiving = (kind === 'connected' || kind === 'transfer') && !this.isCatchingUp;
+    return isReceiving ? this.lastIoMs : this.lastDataMs;
   }
 
   /** Since when the stream has been down; 0 while it is up, and if it never was. */

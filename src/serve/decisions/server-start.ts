@@ -6,12 +6,15 @@
  */
 import { compareHistories, type HistoryPosition } from '../../failover/durable/history.js';
 import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
-import { dataMembers, votingWitness, type MemberName } from '../member-list.js';
+import { dataMembers, majorityOf, votingWitness, type MemberName } from '../member-list.js';
 import { waiting, type Note } from '../note-kinds.js';
 import type { Report, ServerView } from '../report.js';
 import type { Outlook } from './outlook.js';
 
-/** A former master waits this long for its successor. If it came back during the election, it would only delay that. */
+/**
+ * A former master waits this long for its successor, because it would only delay the election. The others may need its vote after
+ * all, so it waits no longer than half of the timeout.
+ */
 const SUCCESSOR_MS = 1500;
 /** An empty server waits this long for a master. Then it starts, because the election may need an answer from its address. */
 const MASTER_MS = 3000;
@@ -29,6 +32,7 @@ export interface StartFacts {
   /** The server has ended by itself, while this member ran. */
   readonly hasCrashed: boolean;
   readonly waitedMs: number;
+  readonly downAfterMs: number;
   /** The operator has given up the writes of a master that is away. */
   readonly isLossAccepted: boolean;
 }
@@ -39,8 +43,10 @@ export function decideServerStart(outlook: Outlook, facts: StartFacts): ServerSt
   if (leader !== null && leader.name !== own.name) return { kind: 'start', master: leader.name };
   if (facts.isFounding || (dataMembers(list).length === 1 && group.size.acknowledgements === 0))
     return { kind: 'start', master: null };
-  const isSuccessorLikely = facts.hasCrashed && facts.savedMaster === null && facts.waitedMs < SUCCESSOR_MS;
-  if (isSuccessorLikely) return { kind: 'wait', note: null };
+  const isReplaceable = outlook.others.length >= majorityOf(list.names.length);
+  const isSuccessorLikely = facts.hasCrashed && facts.savedMaster === null && isReplaceable;
+  if (isSuccessorLikely && facts.waitedMs < Math.min(SUCCESSOR_MS, facts.downAfterMs / 2))
+    return { kind: 'wait', note: null };
   const isDurable = group.size.acknowledgements > 0;
   // A server with data finds its master by itself.
   if (isDurable && facts.hasFiles && facts.savedMaster !== undefined)
