@@ -14,7 +14,7 @@ import type { MemberName } from './member-list.js';
 import type { Report } from './report.js';
 
 /** A hand-over leaves the group without a master for less than this time. */
-const LEADERLESS_MS = 1000;
+export const LEADERLESS_MS = 1000;
 
 type Step =
   /** The member runs its parts, or may start them. */

@@ -3,6 +3,7 @@
  */
 import { dirname, join } from 'node:path';
 import { formatAnswer } from '../failover/durable/answer.js';
+import type { GroupRecord } from '../failover/durable/group-record.js';
 import type { PersistentState } from '../failover/durable/persistent-state.js';
 import type { MemberId } from '../failover/durable/term.js';
 import { parseVoteRequest } from '../failover/durable/voter.js';
@@ -36,6 +37,11 @@ export class Witness {
   ) {
     this.file = new GroupFile(context.machine.platform.disk, pathOf(context));
     this.state = this.read() ?? newWitness(this.newId());
+  }
+
+  /** The latest record that a master has sent. */
+  get record(): GroupRecord | null {
+    return this.state.record;
   }
 
   /** Whether the master has still to record this witness as a voter. */

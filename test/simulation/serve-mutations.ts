@@ -16,6 +16,7 @@ import { Admitter } from '../../src/serve/copies/admitter.js';
 import { Departure } from '../../src/serve/departure.js';
 import { Outlook } from '../../src/serve/decisions/outlook.js';
 import { ClusterKeeper } from '../../src/serve/keepers/cluster-keeper.js';
+import { FormerCopy } from '../../src/serve/keepers/former-copy.js';
 import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
 import { Peers, type Contacts } from '../../src/serve/peers/peers.js';
@@ -369,6 +370,13 @@ export const serveMutations: readonly Mutation[] = [
       ),
     plan: witnessChange,
     seeds: 12,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a copy gives up its vote as soon as it is started as the witness',
+    apply: () => patch(FormerCopy, 'look', () => () => undefined),
+    plan: (seed) => witnessChange(seed, 'three'),
+    seeds: 4,
     rules: ['majority-serves'],
   },
   {

@@ -27,9 +27,16 @@ import {
 } from '../parts/configuration.js';
 import type { Part } from '../parts/part.js';
 import { startGroupProxy } from '../parts/proxy.js';
-import { sentinelPart, serverPart, type OwnSentinel, type OwnServer } from '../parts/views.js';
+import {
+  sentinelPart,
+  serverPart,
+  type OwnSentinel,
+  type OwnServer,
+  type WatchedPart,
+} from '../parts/views.js';
 import type { Report } from '../report.js';
 import { Witness } from '../witness.js';
+import { FormerCopy } from './former-copy.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { Lasting } from './lasting.js';
 import { assumeSentinelLogins, keepLogins, sentinelLogins } from './logins.js';
@@ -49,6 +56,7 @@ export class GroupKeeper implements Keeper {
   readonly server: Part<OwnServer> | null;
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;
+  private readonly formerCopy: FormerCopy | null;
   private readonly sentinel: Part<OwnSentinel>;
   private readonly lasting: Lasting<'leaderless' | 'refused' | 'ghosts' | 'leaving' | 'stale'>;
   private hasData = false;
@@ -64,6 +72,7 @@ export class GroupKeeper implements Keeper {
     // This may throw, so nothing is started before it.
     this.readFolder();
     this.witness = Witness.of(context);
+    this.formerCopy = isWitness && this.witness !== null ? new FormerCopy(context, this.witness) : null;
     this.sentinel = sentinelPart(context, settings, users);
     this.proxy = isWitness
       ? null
@@ -97,12 +106,15 @@ export class GroupKeeper implements Keeper {
     const sentinel = this.sentinel.view?.shared ?? null;
     this.hasData ||= server !== null && (server.counts || server.term > 0);
     // The link to a machine without power stays up for a minute. Nothing is known of a master that is followed under another address.
-    const watched = [...this.context.settings.list.names, ...(this.sentinel.view?.down ?? [])];
+    const watched = [
+      ...this.context.settings.list.names,
+      ...(this.sentinel.view?.down ?? []).map(({ name }) => name),
+    ];
     const master = watched.find((name) => name === server?.master);
     const isLinkDead =
       server !== null && master !== undefined && sentinel?.servers.includes(master) === false;
     return {
-      hasData: this.hasData && !this.hasLostOnlyCopy,
+      hasData: (this.hasData && !this.hasLostOnlyCopy) || this.formerCopy?.isLoading === true,
       server: isLinkDead ? { ...server, counts: false } : server,
       sentinel,
     };
@@ -114,6 +126,7 @@ export class GroupKeeper implements Keeper {
     if (this.sentinel.view !== null) this.answeredRun = this.sentinel.run;
     this.keepSentinel(outlook, leader);
     const notes = [...this.startServer(outlook), ...this.keepServer(outlook, leader)];
+    this.formerCopy?.look(outlook);
     this.saveProgress(outlook);
     const hasLogins = [
       keepLogins(this.sentinel, 'sentinel', this.context),
@@ -173,9 +186,10 @@ export class GroupKeeper implements Keeper {
   }
 
   stop(callback: () => void): void {
-    const { server, proxy, sentinel } = this;
+    const { server, proxy, sentinel, formerCopy } = this;
     const stopSentinel = (): void => sentinel.stop(callback);
-    if (server === null || proxy === null) stopSentinel();
+    if (formerCopy !== null) formerCopy.stop(stopSentinel);
+    else if (server === null || proxy === null) stopSentinel();
     else server.stop(() => proxy.stop(stopSentinel));
   }
 
@@ -195,6 +209,7 @@ export class GroupKeeper implements Keeper {
     const saved = hasLog ? savedMaster(folder.savedConfig('server')) : undefined;
     const start = decideServerStart(outlook, {
       ...rest,
+      downAfterMs: context.settings.downAfterMs,
       isLossAccepted: this.isLossAccepted,
       isFounding: folder.state.isFounding,
       hasFiles: this.hasData || folder.hasLoggedWrites,
@@ -280,14 +295,13 @@ export class GroupKeeper implements Keeper {
       for (const command of sentinelLogins(context.users)) sentinel.order(command);
 
     // A sentinel that is gone raises the number of votes for a failover, so it is forgotten during one too.
-    const isGhost = (name: MemberName): boolean =>
-      outlook.all.every(({ list }) => !list.names.includes(name));
+    const isGhost = ({ name, kind }: WatchedPart): boolean =>
+      outlook.all.every(({ list }) => !(kind === 'server' ? dataMembers(list) : list.names).includes(name));
     const ghosts =
       outlook.hasMajority && outlook.hasAskedAll ? (sentinel.view?.down.filter(isGhost) ?? []) : [];
     if (!lasting.isDue('ghosts', ghosts.length > 0, GHOST_MS)) return;
-    for (const name of new Set(ghosts))
-      for (const { host, port } of [addressOf(name, 'sentinel'), addressOf(name, 'server')])
-        sentinel.order(['SENTINEL', 'FORGET', MASTER_NAME, host, String(port)]);
+    for (const { host, port } of ghosts.map(({ name, kind }) => addressOf(name, kind)))
+      sentinel.order(['SENTINEL', 'FORGET', MASTER_NAME, host, String(port)]);
   }
 
   private startSentinel(outlook: Outlook, leader: Report | null): void {

@@ -8,7 +8,7 @@ import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { localHostOf } from '../addresses/listening.js';
 import { addressOf, isMemberName, nameAt, type MemberName, type PortKind } from '../member-list.js';
 import type { SentinelView, ServerView } from '../report.js';
-import type { MemberSettings } from '../settings.js';
+import type { MemberSettings, PartKind } from '../settings.js';
 import type { Users } from '../users.js';
 import { MASTER_NAME } from './configuration.js';
 import { Part, type PartContext } from './part.js';
@@ -27,8 +27,15 @@ export interface OwnServer {
 
 export interface OwnSentinel {
   readonly shared: SentinelView;
-  /** The members whose server or sentinel the sentinel knows and holds to be down. */
-  readonly down: readonly MemberName[];
+  /** The replicas and sentinels that it knows and holds to be down. */
+  readonly down: readonly WatchedPart[];
+}
+
+/** The server or the sentinel of a member, as a sentinel sees it. */
+export interface WatchedPart {
+  readonly name: MemberName;
+  readonly kind: PartKind;
+  readonly isUp: boolean;
 }
 
 export function serverPart(context: PartContext, settings: MemberSettings, users: Users): Part<OwnServer> {
@@ -125,25 +132,20 @@ function readSentinel([masterReply, replicas, sentinels]: readonly Reply[]): Own
   if (master === undefined) return null;
   const servers = [master, ...instancesOf(replicas, 'server')];
   const peers = instancesOf(sentinels, 'sentinel');
-  const namesOf = (instances: readonly Instance[], isUp: boolean): MemberName[] =>
-    instances.flatMap((instance) => (instance.isUp === isUp ? [instance.name] : [])).sort();
+  const namesUp = (parts: readonly WatchedPart[]): MemberName[] =>
+    parts.flatMap(({ name, isUp }) => (isUp ? [name] : [])).sort();
   const epoch = Math.min(Number(fieldsOf(masterReply)?.get('config-epoch')) || 0, Number.MAX_SAFE_INTEGER);
   return {
-    shared: { master: master.name, epoch, servers: namesOf(servers, true), sentinels: namesOf(peers, true) },
-    down: namesOf([...servers.slice(1), ...peers], false),
+    shared: { master: master.name, epoch, servers: namesUp(servers), sentinels: namesUp(peers) },
+    down: [...servers.slice(1), ...peers].filter(({ isUp }) => !isUp),
   };
 }
 
-interface Instance {
-  readonly name: MemberName;
-  readonly isUp: boolean;
-}
-
-function instancesOf(reply: Reply, kind: PortKind): Instance[] {
+function instancesOf(reply: Reply, kind: PartKind): WatchedPart[] {
   return (Array.isArray(reply) ? reply : []).flatMap((each) => {
     const fields = fieldsOf(each);
     const name = nameAt({ host: fields?.get('ip') ?? '', port: Number(fields?.get('port')) }, kind);
     const isUp = !/s_down|disconnected/.test(fields?.get('flags') ?? '') && fields?.get('runid') !== '';
-    return isMemberName(name) ? [{ name, isUp }] : [];
+    return isMemberName(name) ? [{ name, kind, isUp }] : [];
   });
 }

@@ -136,8 +136,8 @@ export class Repair {
     this.isLogFailing = view?.info.get('aof_last_write_status') === 'err';
     this.isFsyncOverdue = view?.info.get('durable_fsync_overdue') === '1';
     this.check.look(!hasAllParts || this.isLogFailing);
-    if (server === null) return;
-    if (view !== null) {
+    if (server === null) this.setAside(outlook);
+    else if (view !== null) {
       this.damage = null;
       this.handOver(outlook, server);
     } else if (this.nowMs < this.retryAtMs) this.setAside(outlook);

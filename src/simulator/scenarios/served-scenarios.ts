@@ -158,9 +158,9 @@ export function namedScenario(name: ServedScenarioName, seed: string): ServedPla
   return servedScenario(seed, faults, members);
 }
 
-export function witnessChange(seed: string): ServedPlan {
+export function witnessChange(seed: string, shape: 'witness' | 'three' = 'witness'): ServedPlan {
   return {
-    ...servedScenario(seed, [], { shape: 'witness' }),
+    ...servedScenario(seed, [], { shape }),
     trials: [at(0, 0, { kind: 'procedure', name: 'a failure while the witness changes' })],
   };
 }

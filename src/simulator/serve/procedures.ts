@@ -262,8 +262,8 @@ export class Procedures {
   }
 
   /**
-   * `majority-serves`: a member dies between two restarts, or while a former witness starts its server. It does not die during
-   * the restart of a copy, because two copies may then have to wait.
+   * `majority-serves`: a member dies between two restarts, or while another one begins or ceases to be the witness. It does not
+   * die during the restart of a copy, because two copies may then have to wait.
    */
   private failWhileWitnessChanges(): boolean {
     const { world, roster, random } = this;
@@ -273,8 +273,9 @@ export class Procedures {
     const leaving = former.filter((host) => !roster.hosts.includes(host));
     const restarted = former.filter((host) => !leaving.includes(host) && random.chance(0.5));
     if (!this.restartOneByOne(restarted)) return false;
-    const promoted = formerWitnesses.filter((host) => members.includes(host) && !restarted.includes(host));
-    for (const host of promoted) {
+    const hasNewJob = (host: string): boolean => formerWitnesses.includes(host) !== witnesses.includes(host);
+    const pending = former.filter((host) => !leaving.includes(host) && !restarted.includes(host));
+    for (const host of pending.filter(hasNewJob)) {
       world.kill(host);
       roster.start(host);
     }

@@ -10,7 +10,11 @@ export function drawWitnessChange(
   const { members, witnesses } = roster;
   const [added] = roster.newMachines(1);
   const first = random.integer(members.length - 1);
-  if (witnesses.length === 0) return { members: members.slice(first, first + 2), witnesses: [added] };
+  if (witnesses.length === 0) {
+    const kept = members.slice(first, first + 2);
+    const others = members.filter((host) => !kept.includes(host));
+    return { members: kept, witnesses: [oneOf(random, [added, others[0]])] };
+  }
   return oneOf(random, [
     { members, witnesses: [added] },
     { members: [...members, added], witnesses: [] },

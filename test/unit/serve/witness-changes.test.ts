@@ -1,6 +1,7 @@
-/** A witness that is replaced, or becomes a copy, keeps its vote until the group can spare it. */
+/** A witness that is replaced or becomes a copy, and a copy that becomes the witness, keep their votes until the group can spare them. */
 import { expect, test } from 'vitest';
 import type { ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { call, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';
 
 const WITH_WITNESS = { members: ['a', 'b'], witnesses: ['c'] };
@@ -46,4 +47,42 @@ test('a machine has one vote when its witness becomes a copy, and a witness agai
     restart(world, host, WITH_WITNESS);
     expectVote(host === 'c' ? 9379 : 16379);
   }
+});
+
+function withCopyToBecomeWitness(): ServedWorld {
+  const world = formed();
+  for (const host of 'ab') restart(world, host, WITH_WITNESS);
+  return world;
+}
+
+test.each(['master', 'other copy'])('a copy becomes the witness while the %s is dead', (dead) => {
+  const world = withCopyToBecomeWitness();
+  if (world.masters[0] === 'c') restart(world, 'c', THREE);
+  const [gone, left] = (world.masters[0] === 'a') === (dead === 'master') ? 'ab' : 'ba';
+  world.kill(gone!);
+  expect(call(world, left!, 'INCR', 'n')).toBe(1);
+  world.kill('c');
+  world.start('c', WITH_WITNESS);
+  expect(call(world, left!, 'INCR', 'n')).toBe(2);
+  world.advance(3000);
+  expect(world.serverOf('c')).toBeNull();
+  expect(votersOf(world)).toEqual(['a:16379', 'b:16379', 'c:9379']);
+  expect(call(world, left!, 'INCR', 'n')).toBe(3);
+});
+
+test('a write that only the future witness has outlives the master', () => {
+  const world = formed();
+  world.virtualWorld.network.partition(['a'], ['b']);
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  for (const host of 'abc') world.kill(host);
+  for (const host of 'bc') world.start(host, WITH_WITNESS);
+  world.until(() => world.isReady('b'), LIMIT_MS);
+  expect(call(world, 'b', 'INCR', 'n')).toBe(2);
+});
+
+test('the sentinels forget the server of a copy that has become the witness', async () => {
+  const world = withCopyToBecomeWitness();
+  restart(world, 'c', WITH_WITNESS);
+  world.advance(5000);
+  expect((await statusAt(world, 'a')).causes).toEqual([]);
 });
