@@ -6,7 +6,7 @@
  */
 import { compareHistories, type HistoryPosition } from '../../failover/durable/history.js';
 import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
-import { dataMembers, majorityOf, votingWitness, type MemberName } from '../member-list.js';
+import { dataMembers, votingWitness, type MemberName } from '../member-list.js';
 import { waiting, type Note } from '../note-kinds.js';
 import type { Report, ServerView } from '../report.js';
 import type { Outlook } from './outlook.js';
@@ -43,8 +43,7 @@ export function decideServerStart(outlook: Outlook, facts: StartFacts): ServerSt
   if (leader !== null && leader.name !== own.name) return { kind: 'start', master: leader.name };
   if (facts.isFounding || (dataMembers(list).length === 1 && group.size.acknowledgements === 0))
     return { kind: 'start', master: null };
-  const isReplaceable = outlook.others.length >= majorityOf(list.names.length);
-  const isSuccessorLikely = facts.hasCrashed && facts.savedMaster === null && isReplaceable;
+  const isSuccessorLikely = facts.hasCrashed && facts.savedMaster === null;
   if (isSuccessorLikely && facts.waitedMs < Math.min(SUCCESSOR_MS, facts.downAfterMs / 2))
     return { kind: 'wait', note: null };
   const isDurable = group.size.acknowledgements > 0;

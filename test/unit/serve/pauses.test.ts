@@ -5,17 +5,17 @@ import { call, formed } from '../../support/served-calls.js';
 
 const TIMEOUT_MS = 3000;
 
-function withHungSentinels(names: string): ServedWorld {
+function withHungSentinels(names: string, downAfterMs = TIMEOUT_MS): ServedWorld {
   const members = names.split('');
-  const world = formed({ members, downAfterMs: TIMEOUT_MS });
+  const world = formed({ members, downAfterMs });
   for (const host of members) world.virtualWorld.process(`${host}/sentinel`)!.pause();
   return world;
 }
 
-function expectShortPause(world: ServedWorld, host: string): void {
+function expectShortPause(world: ServedWorld, host: string, timeoutMs = TIMEOUT_MS): void {
   const beganMs = world.nowMs;
   expect(call(world, host, 'SET', 'key', 'value')).toBe('OK');
-  expect(world.nowMs - beganMs).toBeLessThan(TIMEOUT_MS + 1000);
+  expect(world.nowMs - beganMs).toBeLessThan(timeoutMs + 1000);
 }
 
 test.each([false, true])(
@@ -38,12 +38,9 @@ test('a replaced master wakes up just as its successor dies', () => {
   expectShortPause(world, other!);
 });
 
-test('a master whose server dies waits for no successor while the others cannot elect one', () => {
-  const world = formed();
-  world.kill('c');
-  world.advance(3000);
+test('the server of the master dies while another member is frozen, with a short timeout', () => {
+  const world = withHungSentinels('abc', 1000);
+  world.freeze('c');
   world.killPart('a', 'server');
-  const beganMs = world.nowMs;
-  expect(call(world, 'b', 'SET', 'key', 'value')).toBe('OK');
-  expect(world.nowMs - beganMs).toBeLessThan(1000);
+  expectShortPause(world, 'b', 1000);
 });
