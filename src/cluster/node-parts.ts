@@ -177,6 +177,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     messenger,
     membership,
     ownership,
+    role,
     manualFailover,
     search,
     state,

@@ -82,6 +82,12 @@ export class OwnRole {
     this.parts.replication.role?.synchroniseAgain();
   }
 
+  /** A node has answered on the bus. A durable shard may need this replica, so it must not wait for `repl-timeout`. */
+  notePong(node: KnownNode): void {
+    const { context, replication, group } = this.parts;
+    if (node === context.view.myself.master && group.isEnabled) replication.role?.link.dropSilentAttempt();
+  }
+
   /** Makes replication follow this node's master at its present address. */
   connectReplication(): void {
     const { context, replication, lineage } = this.parts;

@@ -23,6 +23,7 @@ import { MessageCounter, type Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
 import type { NodeSearch } from './node-search.js';
 import type { NodeSuspicions } from './node-suspicions.js';
+import type { OwnRole } from './own-role.js';
 import type { SlotOwnership } from './ownership.js';
 import type { StateMonitor } from './state-monitor.js';
 import type { KnownNode } from './view/node.js';
@@ -40,6 +41,7 @@ export interface ReceiverParts {
   readonly messenger: Messenger;
   readonly membership: Membership;
   readonly ownership: SlotOwnership;
+  readonly role: OwnRole;
   readonly manualFailover: ManualFailover;
   readonly search: NodeSearch;
   readonly state: StateMonitor;
@@ -165,7 +167,7 @@ export class Receiver {
     header: MessageHeader,
     body: GossipMessage,
   ): KnownNode | null {
-    const { membership, detector, ownership, search, bus } = this.parts;
+    const { membership, detector, ownership, search, bus, role } = this.parts;
     const { node } = link;
     if (link.direction !== 'to' || node === null) return sender;
     const sought = search.soughtBy(link);
@@ -186,7 +188,9 @@ export class Receiver {
       membership.clearAddress(node);
       return null;
     }
-    if (body.type === 'pong') detector.pongReceived(node);
+    if (body.type !== 'pong') return identified;
+    detector.pongReceived(node);
+    role.notePong(node);
     return identified;
   }
 

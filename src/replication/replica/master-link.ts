@@ -176,9 +176,14 @@ export class MasterLink {
     this.leave(state);
   }
 
-  /** The master has called from its side, so it runs. An attempt that has gone silent began at its former process or address. */
-  onMasterAlive(): void {
+  /** The master is known to run. An attempt that has gone silent began at its former process or address. */
+  dropSilentAttempt(): void {
     if (this.isDead) this.disconnect('The master runs, but this connection to it is silent.');
+  }
+
+  /** The master has called from its side, so it runs. */
+  onMasterAlive(): void {
+    this.dropSilentAttempt();
     // The wait after a problem goes on.
     if (this.lastProblem === null) this.retryNow();
   }

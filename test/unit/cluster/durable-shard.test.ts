@@ -451,3 +451,14 @@ describe('a master that restarts with its data, and without its nodes.conf', () 
     cluster.untilHolds(() => hasWrite('m1'), 20_000);
   });
 });
+
+it('a replica gives up a handshake that has gone silent, while its master answers on the bus', () => {
+  const link = (): string => cluster.cluster('r1-1').replication.role!.link.stateName;
+  const { network } = cluster.virtualWorld;
+  cluster.pause('m1');
+  network.cut('r1-1', 'm1');
+  cluster.until(() => link() === 'handshake');
+  network.drop('r1-1', 'm1');
+  cluster.resume('m1');
+  expect(cluster.until(() => link() === 'connected', 10_000)).toBeLessThan(5000);
+});
