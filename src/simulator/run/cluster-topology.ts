@@ -49,7 +49,10 @@ export class SimulatedClusterTopology implements SimulatedTopology {
     this.lossAcceptances = new Map(
       topology.replicas.map((_, index) => [String(index + 1), new LossAcceptance(plan.durability)]),
     );
-    this.manager = new ClusterManager(this.world, () => this.scene?.losses?.isPromiseExceeded !== false);
+    this.manager = new ClusterManager(
+      this.world,
+      () => this.scene?.losses?.isPromiseExceeded !== false || !this.scene.mode.hasAlwaysPromised,
+    );
     this.recoveryLimitMs = SLACK_MS + 20 * topology.nodeTimeoutMs;
   }
 
