@@ -3,7 +3,7 @@
  */
 import { dirname, join } from 'node:path';
 import { formatAnswer } from '../failover/durable/answer.js';
-import type { GroupRecord } from '../failover/durable/group-record.js';
+import { hasMember, membershipsOf, type GroupRecord } from '../failover/durable/group-record.js';
 import type { PersistentState } from '../failover/durable/persistent-state.js';
 import type { MemberId } from '../failover/durable/term.js';
 import { parseVoteRequest } from '../failover/durable/voter.js';
@@ -44,9 +44,11 @@ export class Witness {
     return this.state.record;
   }
 
-  /** Whether the master has still to record this witness as a voter. */
+  /** Whether the master has still to record this witness as a voter, or to complete that change. */
   get isJoining(): boolean {
-    return !this.isLeaving && this.state.record?.witnesses.includes(this.state.id) !== true;
+    const { record, id } = this.state;
+    const isVoter = record !== null && membershipsOf(record).every((each) => hasMember(each, id));
+    return !this.isLeaving && !isVoter;
   }
 
   /** Whether these are the words of the servers' AUTH. */

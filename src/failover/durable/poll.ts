@@ -36,10 +36,12 @@ export class Poll {
     private readonly startMs: number,
     private readonly saving: readonly MemberAddress[],
     usualAnswerMs: number,
+    savingMs: number,
   ) {
     const deadlineMs = startMs + timeoutMsAfter(usualAnswerMs);
     this.#awaited = new Map(addresses.map((address) => [formatAddress(address), deadlineMs]));
-    for (const address of saving) this.#awaited.set(formatAddress(address), startMs + SAVING_TIMEOUT_MS);
+    for (const address of saving)
+      this.#awaited.set(formatAddress(address), Math.max(deadlineMs, startMs + savingMs));
   }
 
   /** For a poll that is of no use without an answer. It waits longer for the first one, and twice its time for the others. */
@@ -100,6 +102,7 @@ export class Poller {
    * Uses the connections of the poll before it.
    * @param saving the addresses that have answered the pre-vote, or that get a record to save
    * @param leading the record of a master that asks
+   * @param savingMs the time that `saving` gets
    */
   begin(
     { nowMs, actions }: Step,
@@ -107,9 +110,10 @@ export class Poller {
     term: Term,
     saving: readonly MemberAddress[] = [],
     leading: GroupRecord | null = null,
+    savingMs = SAVING_TIMEOUT_MS,
   ): Poll {
     this.#current?.expire();
-    const poll = new Poll(++this.#lastId, addresses, nowMs, saving, this.#usualAnswerMs);
+    const poll = new Poll(++this.#lastId, addresses, nowMs, saving, this.#usualAnswerMs, savingMs);
     this.#current = poll;
     const distinct = new Map(addresses.map((address) => [formatAddress(address), address]));
     for (const address of distinct.values())

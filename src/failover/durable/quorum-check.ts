@@ -92,7 +92,10 @@ export class QuorumCheck {
       this.#poll = this.#lastPoll = null;
       this.#nextPollMs = isShort ? nowMs + INTERVAL_MS : Infinity;
     } else if (isNews || (this.#poll === null && nowMs >= this.#nextPollMs)) {
-      this.#poll = this.poller.begin(step, addresses, NO_TERM, witnesses.responsiveAddresses, record);
+      // A witness with nothing to save must not hold up the next poll, which may find its successor.
+      const asked = witnesses.responsiveAddresses;
+      const savingMs = witnesses.informed(record).length === asked.length ? INTERVAL_MS : undefined;
+      this.#poll = this.poller.begin(step, addresses, NO_TERM, asked, record, savingMs);
       this.#nextPollMs = nowMs + INTERVAL_MS;
     } else if (this.#nextPollMs === Infinity) {
       this.#nextPollMs = nowMs + PATIENCE_MS;
