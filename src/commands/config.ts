@@ -1,4 +1,5 @@
 /** The CONFIG command: reads, changes and saves the configuration of the running server. */
+import { toLowerAscii } from '../resp/ascii.js';
 import type { Request } from '../resp/request.js';
 import { acknowledgeChange } from '../server/administration.js';
 import type { Client } from '../server/clients/client.js';
@@ -50,6 +51,11 @@ function set(client: Client, request: Request): void {
   config.set(pairs, permissions, (error) => {
     isSettled = true;
     if (error === null) {
+      if (
+        config.values.appendfsync === 'always' &&
+        names.some((name) => toLowerAscii(name) === 'appendfsync')
+      )
+        server.heldReplies.includeReplyOf(client);
       for (const sentence of config.ineffectiveDirectives(names)) server.log.warning(sentence);
     }
     if (client.closed) return;

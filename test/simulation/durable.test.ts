@@ -296,6 +296,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ['sentinel', '500070004', 'random', 'ACCEPT-LOSS at a sentinel passed over masters that do not lead'],
     ['cluster', '500080322', 'random', 'the simulator asked an old snapshot for a key that had moved away'],
     ['cluster', '500560356', 'random', 'the simulator took a shard with the mode off for a durable one'],
+    ['sentinel', '500670311', 'random', 'appendfsync always was confirmed before earlier writes were synced'],
     ['sentinel', '153000071', 'random', 'a stale name with a working link hid another replica'],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     [

@@ -89,6 +89,9 @@ export class Aof implements RewrittenLog {
     });
     server.shutdown.addParticipant({ finish: (options, done) => this.finish(options, done) });
     server.closeListeners.push(() => void this.turnOff());
+    config.follow(['appendfsync'], () => {
+      if (this.syncsEveryWrite) this.log?.awaitEarlierWrites();
+    });
     config.applyWith(['appendonly'], (_names, done) => {
       if (config.values.appendonly) done(this.turnOn() ? null : 'Unable to turn on AOF. Check server logs.');
       else done(this.turnOff());

@@ -126,6 +126,13 @@ export class AppendLog implements PropagationSink {
     this.server.scheduleTurnEnd();
   }
 
+  /** `appendfsync` has become `always`. As in Redis, the reply to that waits until the earlier writes are durable too. */
+  awaitEarlierWrites(): void {
+    if (this.isSynced) return;
+    this.server.heldReplies.waitFor(this.server.logPosition);
+    this.syncIfDue();
+  }
+
   /** A rewrite has replaced all files before the current one. */
   noteNewBase(): void {
     this.hasFailedToSync = this.hasCurrentFileFailed;

@@ -53,6 +53,9 @@ export class HeldReplies {
   /** The last held replies of the clients whose replies all date from before durable mode. */
   private readonly earlier = new Map<Client, Held>();
 
+  /** The clients whose next reply waits for the log, although it tells nothing of the data. */
+  private readonly logWaiters = new WeakSet<Client>();
+
   /** Whether replies wait for the append-only log. */
   get awaitsLog(): boolean {
     return this.reached < this.required;
@@ -71,6 +74,11 @@ export class HeldReplies {
   waitFor(position: number): void {
     this.required = position;
     this.isHolding = this.awaitsLog || this.replicas !== null;
+  }
+
+  /** The present reply of this client promises that the log is durable. */
+  includeReplyOf(client: Client): void {
+    if (this.awaitsLog && this.replicas !== null) this.logWaiters.add(client);
   }
 
   /** The log is durable up to this position. Writes the replies that waited for it. */
@@ -95,7 +103,7 @@ export class HeldReplies {
     const { replicas } = this;
     const { pendingBytes } = client.reply;
     if (replicas === null || client.heldBytes > 0) return pendingBytes + client.heldBytes > 0;
-    if (pendingBytes === client.plainReplyBytes) return false;
+    if (pendingBytes === client.plainReplyBytes) return this.awaitsLog && this.logWaiters.has(client);
     replicas.noteNeed();
     return this.awaitsLog || !replicas.isStillMaster || replicas.reachedOffset < replicas.requiredOffset;
   }
@@ -106,6 +114,7 @@ export class HeldReplies {
     if (bytes === 0) return;
     const { replicas } = this;
     const isPlain = bytes === client.plainReplyBytes;
+    const needsOnlyLog = isPlain && this.logWaiters.delete(client) && client.heldBytes === 0;
     client.heldBytes += bytes;
     client.plainReplyBytes = 0;
     if (this.earlier.size > 0 && this.joinsEarlier(client, isPlain)) return;
@@ -114,7 +123,7 @@ export class HeldReplies {
       pieces: client.reply.take(),
       bytes,
       position: this.required,
-      offset: replicas === null ? LOG_ALONE : replicas.requiredOffset,
+      offset: replicas === null || needsOnlyLog ? LOG_ALONE : replicas.requiredOffset,
       sinceMs: replicas === null ? 0 : replicas.nowMs,
     });
   }

@@ -1,6 +1,6 @@
 /**
  * A master that is killed restores every write that it had acknowledged from its log. With `appendfsync always` this
- * holds after a power failure, too.
+ * holds after a power failure, too, as soon as the server has confirmed that setting or a write under it.
  */
 import type { DataService } from '../../launch/data-server.js';
 import type { Write } from '../workload/write-ledger.js';
@@ -8,11 +8,13 @@ import type { Ending, Scene } from '../run/scene.js';
 
 export function checkRecovery(scene: Scene): void {
   const expected = new Map<string, readonly Write[]>();
+  const isSwitching = watchSwitches(scene);
   scene.on('ending', (member, how) => {
     const service = member.dataService;
     // A process that ended before it had loaded its data leaves the expectation as it is.
     if (service === null || service.server.persistenceStatus.loading !== null) return;
-    const isPromised = service.replication.role === null && logPromises(service, how);
+    const isEarly = how === 'power-loss' && isSwitching(member.name);
+    const isPromised = service.replication.role === null && logPromises(service, how) && !isEarly;
     expected.set(member.name, isPromised ? acknowledgedBy(scene, member.name, service) : []);
   });
   scene.on('files-lost', (name) => expected.delete(name));
@@ -28,6 +30,22 @@ export function checkRecovery(scene: Scene): void {
     const text = `${member.name} restarted without ${missing.length} of ${writes.length} acknowledged writes, first ${missing[0].key}`;
     scene.violate('recovery', text);
   });
+}
+
+/** Tells whether a server has had another `appendfsync`, and has confirmed nothing under `always` since. */
+function watchSwitches(scene: Scene): (server: string) => boolean {
+  const unsyncedUntilMs = new Map<string, number>();
+  scene.on('composed', ({ name }) => unsyncedUntilMs.delete(name));
+  scene.on('turn', ({ name }, { server }) => {
+    if (server.config.values.appendfsync !== 'always') unsyncedUntilMs.set(name, scene.nowMs);
+  });
+  scene.on('setting-changed', (server, { name, value }) => {
+    if (name === 'appendfsync' && value === 'always') unsyncedUntilMs.delete(server);
+  });
+  scene.on('acknowledged', ({ server, sentMs }) => {
+    if (sentMs > (unsyncedUntilMs.get(server) ?? Infinity)) unsyncedUntilMs.delete(server);
+  });
+  return (server) => unsyncedUntilMs.has(server);
 }
 
 /** Whether the log was complete at the end of the process and survives this kind of end. */

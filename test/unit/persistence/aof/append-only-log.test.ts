@@ -58,6 +58,14 @@ it('a signal between the load and the opening of the log makes the writes of a k
   expect([hasExited, restart(stopped).call('GET', 'a')]).toEqual([true, '1']);
 });
 
+it('the reply to appendfsync always waits until the earlier writes are durable', () => {
+  const server = start({ appendfsync: 'no' });
+  server.call('SET', 'a', '1');
+  server.disk.syncLatency = SYNC_MS;
+  expect(server.call('CONFIG', 'SET', 'appendfsync', 'always')).toBe('OK');
+  expect(restart(server).call('GET', 'a')).toBe('1');
+});
+
 describe('a fresh log', () => {
   it('a new log has an empty base, an increment, and a manifest that names both', () => {
     const server = start();
