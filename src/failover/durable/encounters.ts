@@ -1,4 +1,4 @@
-/** What a server remembers of the groups and replicas that it has met. That tells a new group from one that has lost its master's data. */
+/** A server remembers the groups and replicas that it has met, so that it can tell a new group from one whose master has lost its data. */
 import { MOST_VISITORS, type DissolvedGroup, type GroupAnswer } from './answer.js';
 import type { GroupRecord } from './group-record.js';
 import { hasFormed } from './quorum.js';
