@@ -141,6 +141,8 @@ export class Client implements ConnectionHandler {
   replay: ReplayWatch | null = null;
   /** The position of the append-only log after this client's last write. WAITAOF waits for it. */
   lastLogPosition = 0;
+  /** Even a reply that tells nothing of the dataset waits until the log is durable up to here. */
+  promisedLogPosition = 0;
   /** Bytes of replies that wait outside the reply buffer, for example in {@link HeldReplies}. */
   heldBytes = 0;
   /** The client has read or written data of a durable group on this server. */

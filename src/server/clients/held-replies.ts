@@ -53,9 +53,6 @@ export class HeldReplies {
   /** The last held replies of the clients whose replies all date from before durable mode. */
   private readonly earlier = new Map<Client, Held>();
 
-  /** The clients whose next reply waits for the log, although it tells nothing of the data. */
-  private readonly logWaiters = new WeakSet<Client>();
-
   /** Whether replies wait for the append-only log. */
   get awaitsLog(): boolean {
     return this.reached < this.required;
@@ -78,7 +75,7 @@ export class HeldReplies {
 
   /** The present reply of this client promises that the log is durable. */
   includeReplyOf(client: Client): void {
-    if (this.awaitsLog && this.replicas !== null) this.logWaiters.add(client);
+    client.promisedLogPosition = this.required;
   }
 
   /** The log is durable up to this position. Writes the replies that waited for it. */
@@ -103,7 +100,8 @@ export class HeldReplies {
     const { replicas } = this;
     const { pendingBytes } = client.reply;
     if (replicas === null || client.heldBytes > 0) return pendingBytes + client.heldBytes > 0;
-    if (pendingBytes === client.plainReplyBytes) return this.awaitsLog && this.logWaiters.has(client);
+    if (pendingBytes === client.plainReplyBytes)
+      return this.awaitsLog && client.promisedLogPosition > this.reached;
     replicas.noteNeed();
     return this.awaitsLog || !replicas.isStillMaster || replicas.reachedOffset < replicas.requiredOffset;
   }
@@ -114,7 +112,7 @@ export class HeldReplies {
     if (bytes === 0) return;
     const { replicas } = this;
     const isPlain = bytes === client.plainReplyBytes;
-    const needsOnlyLog = isPlain && this.logWaiters.delete(client) && client.heldBytes === 0;
+    const needsOnlyLog = isPlain && client.heldBytes === 0;
     client.heldBytes += bytes;
     client.plainReplyBytes = 0;
     if (this.earlier.size > 0 && this.joinsEarlier(client, isPlain)) return;

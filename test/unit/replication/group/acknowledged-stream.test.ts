@@ -460,6 +460,27 @@ describe('a replica of a durable group', () => {
 });
 
 describe('with appendfsync always', () => {
+  it('the reply to that setting waits for the log, and later replies without data do not', () => {
+    const syncLatency = 20;
+    const { world, master, client, other } = start({
+      directives: { appendfsync: 'no' },
+      world: { latency: LATENCY_MS, syncLatency },
+    });
+    master.configure('appendonly', 'yes');
+    world.advance(3000);
+    master.send(other, 'SET', 'a', '1');
+    world.advance(ROUND_TRIP_MS);
+    master.send(client, 'CONFIG', 'SET', 'appendfsync', 'always');
+    world.advance(syncLatency - 1);
+    expect(client.replies()).toEqual([]);
+    world.advance(2);
+    expect(client.replies()).toEqual(['OK']);
+
+    master.send(other, 'SET', 'b', '1');
+    master.send(client, 'ECHO', 'plain');
+    expect(client.replies()).toEqual(['plain']);
+  });
+
   it('a write is acknowledged when a replica has it on disk', () => {
     const syncLatency = 20;
     const durable = start({
