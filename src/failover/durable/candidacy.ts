@@ -221,7 +221,7 @@ export class Candidacy {
     );
     this.#phase = {
       kind: 'vote',
-      poll: this.poller.begin(step, [...recorded, ...confirmed], term, confirmed),
+      poll: this.poller.begin(step, [...recorded, ...confirmed], term, { addresses: confirmed }),
       term,
       revision,
       reachable: poll.isComplete ? confirmed : null,

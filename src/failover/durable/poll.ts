@@ -19,6 +19,12 @@ export interface AddressedAnswer {
   readonly peerHost?: string;
 }
 
+/** The members that may have to save something before they answer. */
+export interface Savers {
+  readonly addresses: readonly MemberAddress[];
+  readonly timeoutMs?: number;
+}
+
 export class Poll {
   readonly answers: AddressedAnswer[] = [];
   readonly refusing: MemberAddress[] = [];
@@ -34,14 +40,13 @@ export class Poll {
     readonly id: number,
     addresses: readonly MemberAddress[],
     private readonly startMs: number,
-    private readonly saving: readonly MemberAddress[],
+    private readonly savers: Savers,
     usualAnswerMs: number,
-    savingMs: number,
   ) {
     const deadlineMs = startMs + timeoutMsAfter(usualAnswerMs);
     this.#awaited = new Map(addresses.map((address) => [formatAddress(address), deadlineMs]));
-    for (const address of saving)
-      this.#awaited.set(formatAddress(address), Math.max(deadlineMs, startMs + savingMs));
+    const savedMs = Math.max(deadlineMs, startMs + (savers.timeoutMs ?? SAVING_TIMEOUT_MS));
+    for (const address of savers.addresses) this.#awaited.set(formatAddress(address), savedMs);
   }
 
   /** For a poll that is of no use without an answer. It waits longer for the first one, and twice its time for the others. */
@@ -73,7 +78,7 @@ export class Poll {
     else this.answers.push({ address, answer: result, peerHost });
     if (result === 'refused') this.refusing.push(address);
     if (typeof result === 'string' || this.answers.length > 1) return;
-    if (this.saving.length === 0) this.firstAnswerMs = nowMs - this.startMs;
+    if (this.savers.addresses.length === 0) this.firstAnswerMs = nowMs - this.startMs;
     if (this.#isPatient) this.#waitUpTo(timeoutMsAfter(nowMs - this.startMs));
   }
 
@@ -100,20 +105,17 @@ export class Poller {
 
   /**
    * Uses the connections of the poll before it.
-   * @param saving the addresses that have answered the pre-vote, or that get a record to save
    * @param leading the record of a master that asks
-   * @param savingMs the time that `saving` gets
    */
   begin(
     { nowMs, actions }: Step,
     addresses: readonly MemberAddress[],
     term: Term,
-    saving: readonly MemberAddress[] = [],
+    savers: Savers = { addresses: [] },
     leading: GroupRecord | null = null,
-    savingMs = SAVING_TIMEOUT_MS,
   ): Poll {
     this.#current?.expire();
-    const poll = new Poll(++this.#lastId, addresses, nowMs, saving, this.#usualAnswerMs, savingMs);
+    const poll = new Poll(++this.#lastId, addresses, nowMs, savers, this.#usualAnswerMs);
     this.#current = poll;
     const distinct = new Map(addresses.map((address) => [formatAddress(address), address]));
     for (const address of distinct.values())

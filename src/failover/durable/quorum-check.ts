@@ -94,8 +94,8 @@ export class QuorumCheck {
     } else if (isNews || (this.#poll === null && nowMs >= this.#nextPollMs)) {
       // A witness with nothing to save must not hold up the next poll, which may find its successor.
       const asked = witnesses.responsiveAddresses;
-      const savingMs = witnesses.informed(record).length === asked.length ? INTERVAL_MS : undefined;
-      this.#poll = this.poller.begin(step, addresses, NO_TERM, asked, record, savingMs);
+      const timeoutMs = witnesses.informed(record).length === asked.length ? INTERVAL_MS : undefined;
+      this.#poll = this.poller.begin(step, addresses, NO_TERM, { addresses: asked, timeoutMs }, record);
       this.#nextPollMs = nowMs + INTERVAL_MS;
     } else if (this.#nextPollMs === Infinity) {
       this.#nextPollMs = nowMs + PATIENCE_MS;
