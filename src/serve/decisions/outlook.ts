@@ -61,6 +61,11 @@ export class Outlook {
     return names.filter((name) => this.reportOf(name) !== undefined).length >= majorityOf(names.length);
   }
 
+  /** Whether all listed members have been asked, and no server counts. */
+  get isLeaderless(): boolean {
+    return this.hasAskedAll && this.all.every((report) => report.server?.counts !== true);
+  }
+
   /** Whether this member has lost a master that another one reaches. The master's own report may be that of a dead member. */
   get isApartFromMaster(): boolean {
     const { sentinel } = this.own;

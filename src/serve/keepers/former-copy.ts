@@ -36,8 +36,7 @@ export class FormerCopy {
 
   look(outlook: Outlook): void {
     const { server, context, witness } = this;
-    const isServed = outlook.all.some((report) => report.server?.counts === true);
-    const isNeeded = !isServed && outlook.hasAskedAll && this.mayHaveVote(witness.record);
+    const isNeeded = outlook.isLeaderless && this.mayHaveVote(witness.record);
     if (this.lasting.isDue('needed', isNeeded, LEADERLESS_MS)) this.start(outlook);
     if (!server.isRunning) return;
     keepLogins(server, 'server', context);

@@ -234,12 +234,7 @@ export class GroupKeeper implements Keeper {
     const { settings, ledger } = this.context;
     const { own, list } = outlook;
     const { acknowledgements } = outlook.group.size;
-    const isLeaderless = outlook.all.every((report) => report.server?.counts !== true);
-    const isStuck = lasting.hasHeld(
-      'leaderless',
-      isLeaderless && outlook.hasAskedAll,
-      settings.downAfterMs + PATIENCE_MS,
-    );
+    const isStuck = lasting.hasHeld('leaderless', outlook.isLeaderless, settings.downAfterMs + PATIENCE_MS);
     // An election that is possible has ended by now, and a witness would have helped. So no copy is spare.
     const spareCount =
       (leader === null || votingWitness(list) !== null) && acknowledgements > 0
