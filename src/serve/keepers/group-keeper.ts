@@ -16,7 +16,7 @@ import {
   namedMaster,
   newestConfiguration,
 } from '../decisions/server-start.js';
-import { addressOf, dataMembers, votingWitness, type MemberName } from '../member-list.js';
+import { addressOf, dataMembers, majorityOf, votingWitness, type MemberName } from '../member-list.js';
 import type { Note } from '../note-kinds.js';
 import {
   MASTER_NAME,
@@ -146,9 +146,12 @@ export class GroupKeeper implements Keeper {
         (other.sentinel.sentinels.includes(own.name) &&
           own.sentinel?.sentinels.includes(other.name) === true)) &&
         (this.server === null || other.sentinel.servers.includes(own.name)));
+    // The sentinels learn of an election among the servers by a vote of their own.
+    const canSentinelsVote =
+      outlook.all.filter(({ sentinel }) => sentinel !== null).length >= majorityOf(list.names.length);
     const isAcknowledged =
       leader?.server?.counts === true &&
-      !isLeaderUnknown &&
+      (!isLeaderUnknown || (this.canSpareSentinel && !canSentinelsVote)) &&
       outlook.all.every(isKnownTo) &&
       !isRaisingAcknowledgements(outlook);
     for (const part of [this.server, this.sentinel])

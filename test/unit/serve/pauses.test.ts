@@ -1,7 +1,7 @@
 /** Without the help of sentinels, a client waits for one timeout and at most a second more. The time is virtual. */
 import { expect, test } from 'vitest';
 import type { ServedWorld } from '../../../src/simulator/serve/served-world.js';
-import { call, formed } from '../../support/served-calls.js';
+import { call, formed, untilReady } from '../../support/served-calls.js';
 
 const TIMEOUT_MS = 3000;
 
@@ -43,4 +43,13 @@ test('the server of the master dies while another member is frozen, with a short
   world.freeze('c');
   world.killPart('a', 'server');
   expectShortPause(world, 'b', 1000);
+});
+
+test('a former master is ready again while the other sentinels hang', () => {
+  const world = withHungSentinels('abc');
+  world.kill('a');
+  expectShortPause(world, 'b');
+  world.start('a');
+  untilReady(world, ['a']);
+  expect(world.masters).not.toContain('a');
 });
