@@ -6,7 +6,7 @@ import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import { Bench, NAME, type Layout } from '../../simulation/verdict/bench.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { printed } from '../../support/printed-status.js';
-import { call, connect, formed, LIMIT_MS, untilReady } from '../../support/served-calls.js';
+import { call, connect, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';
 
 const flat = (status: Status): string => printed(status).replace(/\s+/g, ' ');
 
@@ -116,6 +116,23 @@ describe('vedette serve', () => {
     const status = await statusAt(world, 'c');
     expect(status.causes[0]!.title).toBe('A member has damaged files');
     expect(flat(status)).not.toMatch(/accept-loss|has taken over|(\\x00){5}/);
+  });
+
+  test('promises no take-over while the only copy is away, and the witness becomes a copy', async () => {
+    const world = formed();
+    for (const host of 'abc') restart(world, host, { members: ['a', 'b'], witnesses: ['c'] });
+    const [master] = world.masters;
+    const stale = master === 'a' ? 'b' : 'a';
+    world.kill(stale);
+    world.advance(3000);
+    call(world, master!, 'SET', 'key', 'late');
+    world.kill(master!);
+    world.terminate('c');
+    world.until(() => !world.isRunning('c'), LIMIT_MS);
+    for (const host of [stale, 'c']) world.start(host, THREE);
+    world.advance(6000);
+    for (const host of [stale, 'c'])
+      expect(flat(await statusAt(world, host))).toContain('The group takes no writes.');
   });
 
   test('offers no stale copy while the last master may come back', async () => {

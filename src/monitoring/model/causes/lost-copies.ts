@@ -45,13 +45,16 @@ export function withLostCopies(causes: readonly Draft[], scene: Scene, served: S
   return drafts;
 }
 
-/** The servers know for whom they wait some seconds before their members are sure that no election will succeed. */
-export function withAwaitedCopies(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
-  const addresses = scene.groups
-    .filter(({ verdict }) => verdict.outage !== null)
-    .flatMap(serversOf)
+/** The addresses whose answers the last elections in a group have lacked. */
+export function awaitedCopiesOf(group: Scene['groups'][number]): string[] {
+  return serversOf(group)
     .flatMap(({ answer }) => answer?.info.get('durable_awaited_copies')?.split(',') ?? [])
     .filter((address) => address !== '');
+}
+
+/** The servers know for whom they wait some seconds before their members are sure that no election will succeed. */
+export function withAwaitedCopies(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
+  const addresses = scene.groups.filter(({ verdict }) => verdict.outage !== null).flatMap(awaitedCopiesOf);
   const awaited = new Set(addresses.map((address) => served.nameOf(address)));
   return causes.map((cause) => {
     const names = [...new Set(cause.members.map((each) => served.nameOf(each)))].filter((name) =>

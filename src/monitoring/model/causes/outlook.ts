@@ -3,6 +3,7 @@ import { counted, enumerated } from '../../format.js';
 import { blameFaulty, type Scene } from '../findings/rule.js';
 import { viewOf } from '../sentinel-views.js';
 import type { Cause, Health } from '../status.js';
+import { awaitedCopiesOf } from './lost-copies.js';
 
 export function outlookOf(scene: Scene, health: Health, causes: readonly Cause[]): string {
   if (scene.served?.servesWithoutSentinels === true || (health !== 'down' && isMasterUnknown(scene)))
@@ -25,10 +26,11 @@ function outage({ groups, readings, topology }: Scene): string {
       ? 'Some slots take no writes.'
       : `Clients find no ${isCluster ? 'node' : 'master'}.`;
   }
-  const successors = stopped.flatMap(({ master, replicas, limits, verdict }) => {
+  const successors = stopped.flatMap((group) => {
+    const { master, replicas, limits, verdict } = group;
     // In durable mode a copy that is away, or the master's own, may have writes that the best replica lacks.
     const isReplaced = limits.membersOnly
-      ? !master.isAlive && replicas.every(({ isAlive }) => isAlive)
+      ? !master.isAlive && replicas.every(({ isAlive }) => isAlive) && awaitedCopiesOf(group).length === 0
       : !master.isAlive || master.isSuspected;
     return isReplaced ? (verdict.successor ?? []) : [];
   });
