@@ -75,10 +75,8 @@ export class GroupLog {
     if (mates === undefined) return;
     const subject = list.isCluster ? 'this shard' : 'the group';
     const nowMs = this.clock.monotonicMs();
-    const leading = all.filter(
-      ({ name, server }) => mates.includes(name) && server?.isLeading && server.counts,
-    );
-    const master = longestHistory(leading)?.name ?? null;
+    const leading = all.filter(({ name, server }) => mates.includes(name) && server?.isLeading);
+    const master = longestHistory(leading.filter(({ server }) => server?.counts))?.name ?? null;
     if (master !== null) {
       if (master !== this.master || this.hasWarnedOfOutage) {
         const former = this.master === null || this.master === master ? '' : `, in place of ${this.master}`;
@@ -90,9 +88,12 @@ export class GroupLog {
     const limitMs = this.master === null ? PATIENCE_MS : this.downAfterMs + FAILOVER_MARGIN_MS;
     if (this.hasWarnedOfOutage || nowMs - (this.masterSeenMs ??= nowMs) < limitMs) return;
     this.hasWarnedOfOutage = true;
-    const cause = hasMajority
-      ? ''
-      : `, because it reaches only ${all.length} of the ${list.names.length} members`;
+    const elected = longestHistory(leading);
+    const cause = !hasMajority
+      ? `, because it reaches only ${all.length} of the ${list.names.length} members`
+      : elected === null
+        ? ''
+        : `, because too few replicas have all data of ${elected.name}`;
     this.log.warning(
       `This member finds no master of ${subject} that takes writes${cause}. \`vedette status ${own.name}\` tells the next step.`,
     );

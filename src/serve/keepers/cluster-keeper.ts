@@ -97,6 +97,9 @@ export class ClusterKeeper implements Keeper {
     const notes = [
       ...(isStuck && note !== null ? [note] : []),
       ...this.rebalancingNotes(outlook, layout, shard),
+      ...(layout !== null && shard !== undefined && shouldTakeBack(outlook, layout, shard)
+        ? [unevenSpreadNote(own.name)]
+        : []),
       ...(isSpare && outlook.agreementOn(list) !== null
         ? [
             {
@@ -259,4 +262,12 @@ function isDrained(outlook: Outlook, shard: Shard, nodes: readonly NodeView[]): 
   const isInShard = (name: MemberName): boolean => shard.members.includes(name);
   const otherIds = outlook.all.flatMap(({ name, server }) => (isInShard(name) ? [] : [server?.node?.id]));
   return nodes.every(({ id, slots }) => slots.length === 0 || otherIds.includes(id));
+}
+
+function unevenSpreadNote(name: MemberName): Note {
+  return {
+    kind: 'information',
+    text: 'The masters are spread unevenly.',
+    detail: `The loss of one zone may stop the cluster until ${name} has taken its shard back.`,
+  };
 }

@@ -8,7 +8,7 @@ import { damageFiles } from '../../../src/simulator/serve/damage.js';
 import { ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { PLAIN_ORDERS, rosterOf } from '../../../src/tool/serve/roster.js';
 import { PartLines } from '../../../src/tool/serve/routine-lines.js';
-import { formed, THREE, untilReady } from '../../support/served-calls.js';
+import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 
 const RULES = { level: 'notice', format: 'redis', hasMember: true } as const;
 const warning = (text: string): string => `7:M 17 May 2031 10:29:01.788 # ${text}\n`;
@@ -90,4 +90,34 @@ test('a wait is one notice and one warning, although its reason changes', () => 
     expect.stringContaining('* Waiting for b'),
     expect.stringContaining('# For a minute now'),
   ]);
+});
+
+test('the log names the master that waits for a replica with all data', () => {
+  const directives = ['repl-diskless-sync-delay 20', 'repl-diskless-sync-max-replicas 0'];
+  const world = formed(THREE, new ServedWorld({}, 'notice'));
+  for (const line of directives) call(world, 'a', 'CONFIG', 'SET', ...line.split(' '));
+  world.loseDisk('b');
+  world.start('b');
+  world.advance(3000);
+  world.kill('c');
+  world.advance(12_000);
+  expect(logOf(world, 'a')).toContain('because too few replicas have all data of a:6379');
+});
+
+test('a member says that the masters are spread unevenly, until it has taken its shard back', () => {
+  const members = [...'abcdefghi'];
+  const world = new ServedWorld();
+  for (const [index, host] of members.entries())
+    world.start(host, { members, isCluster: true, zone: `zone-${index % 3}` });
+  untilReady(world, members);
+  const master = world.masters[0]!;
+  world.kill(master);
+  world.advance(5000);
+  world.start(master);
+  untilReady(world, members);
+  world.advance(2000);
+  expect(world.notesOf(master).join()).toContain('The loss of one zone may stop the cluster');
+  world.advance(15_000);
+  expect(world.masters).toContain(master);
+  expect(world.notesOf(master)).toEqual([]);
 });
