@@ -39,6 +39,8 @@ export class Saving {
   readonly idleListeners: (() => void)[] = [];
   private running: RunningSave | null = null;
   private isScheduled = false;
+  /** When the final work of a shutdown began. Redis does that work at once, so no command can take its snapshot away. */
+  private hadSavePoints = false;
   /** Both times are on the server's steady clock, because saving must go on when the wall clock is set back. */
   private lastAttemptAtMs = 0;
   private lastSuccessAtMs: number;
@@ -57,7 +59,10 @@ export class Saving {
     this.lastSuccessAtMs = server.steadyClock.nowMs();
     server.cronTasks.push(() => this.cron());
     server.flushAllListeners.push(() => this.dataFlushed());
-    server.shutdown.addParticipant({ finish: (options, done) => done(this.finish(options)) });
+    server.shutdown.addParticipant({
+      report: () => (this.hadSavePoints = server.config.values.save.length > 0),
+      finish: (options, done) => done(this.finish(options)),
+    });
   }
 
   /** The path of the snapshot file, from the current `dir` and `dbfilename`. */
@@ -253,7 +258,8 @@ export class Saving {
       server.log.warning('There is a child saving an .rdb. Killing it!');
       this.abort('the server is shutting down');
     }
-    const wanted = save === 'save' || (save === 'default' && server.config.values.save.length > 0);
+    const hasSavePoints = this.hadSavePoints || server.config.values.save.length > 0;
+    const wanted = save === 'save' || (save === 'default' && hasSavePoints);
     if (!wanted) return true;
     server.log.notice('Saving the final RDB snapshot before exiting.');
     this.snapshots.abort('the server is shutting down');

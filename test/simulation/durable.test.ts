@@ -121,6 +121,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,proxy',
       'the proxy had followed replicas, and never returned to the named master',
     ],
+    [
+      'sentinel',
+      '600170172',
+      'random,proxy',
+      'a setting took away the snapshot of a shutdown that had begun',
+    ],
     ['sentinel', '22501873', 'random,proxy', 'the proxy stayed at the server that a stale name had led to'],
     [
       'cluster',
