@@ -303,6 +303,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ['cluster', '500080322', 'random', 'the simulator asked an old snapshot for a key that had moved away'],
     ['cluster', '500560356', 'random', 'the simulator took a shard with the mode off for a durable one'],
     ['sentinel', '500670311', 'random', 'appendfsync always was confirmed before earlier writes were synced'],
+    ['sentinel', '600490323', 'random', 'a new server stayed at the replica that a stale name had led to'],
     ['sentinel', '153000071', 'random', 'a stale name with a working link hid another replica'],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     [

@@ -479,6 +479,9 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   everySecond(): void {
     this.look();
+    // A stale name may have led to another replica. Only a member is sent on from there, and no server becomes one there.
+    if (this.isEnabled && this.machine.follower.master?.isMaster === false && !this.isVoter)
+      this.context.link()?.checkName();
   }
 
   private look(): void {

@@ -7,6 +7,7 @@
  * bytes from a master can end the process, or damage the old dataset before the new one is complete.
  */
 import type { CatchUpSource } from '../../failover/durable/steps.js';
+import { isNumericAddress } from '../../platform/numeric-address.js';
 import type { Connection } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { encodeCommands } from '../../resp/command-writer.js';
@@ -179,6 +180,17 @@ export class MasterLink {
   /** The master is known to run. An attempt that has gone silent began at its former process or address. */
   dropSilentAttempt(): void {
     if (this.isDead) this.disconnect('The master runs, but this connection to it is silent.');
+  }
+
+  /** Connects again if the master's name no longer leads to the server that sends the stream. */
+  checkName(): void {
+    const { state, host, applier } = this;
+    if (state.kind !== 'connected' || this.isCatchingUp || isNumericAddress(host)) return;
+    const { remoteAddress } = state.connection;
+    this.server.platform.network.resolve(host, (error, _address, isLastKnown, addresses) => {
+      const hasMoved = error === null && !isLastKnown && !addresses.includes(remoteAddress);
+      if (hasMoved && this.applier === applier) this.disconnect(`${host} has another address now.`);
+    });
   }
 
   /** The master has called from its side, so it runs. */

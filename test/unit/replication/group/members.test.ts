@@ -204,6 +204,23 @@ it('a group of two takes its former master back empty under the name that it has
   group.untilWrites('b');
 });
 
+it('a new server leaves another replica when the name that has led there leads to the master', () => {
+  const group = new Group(['a', 'b']);
+  const { names } = group.virtualWorld.network;
+  names.set('master.example', group.address('b'));
+  group.addReplica('c', 'b');
+  group.call('c', 'REPLICAOF', 'master.example', 6379);
+  group.advance(3000);
+  const { link } = group.member('c').dataService!.replication.role!;
+  const { applier } = link;
+  group.advance(3000);
+  expect(link.isUp && link.applier === applier).toBe(true);
+  expect(group.info('c').durable_is_member).toBe('0');
+  names.set('master.example', group.address('a'));
+  group.untilSafe('a');
+  expect(group.info('a').durable_members).toBe('3');
+});
+
 it('a master with an announced name sees that it has taken the place of a member', () => {
   const group = new Group(['a']);
   group.call('a', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 2);
