@@ -127,6 +127,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'random,proxy',
       'a setting took away the snapshot of a shutdown that had begun',
     ],
+    ['sentinel', '600530088', 'random,proxy', 'sentinels took a group with a new id for another one'],
     ['sentinel', '22501873', 'random,proxy', 'the proxy stayed at the server that a stale name had led to'],
     [
       'cluster',

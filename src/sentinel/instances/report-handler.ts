@@ -348,8 +348,9 @@ function isStillInGroup(
   roleBefore: ServerInstance['reportedRole'],
 ): boolean {
   const group = master.durable?.group;
-  if (master.isDurable && master.ledGroup !== null) return group === master.ledGroup;
-  // This sentinel has started after the change. When it suspects the master, the replicas that run have told their group.
+  if (master.isDurable && group === master.ledGroup) return true;
+  // This sentinel has started after the change, or the group has a new id because the mode was off for a moment.
+  // When it suspects the master, the replicas that run have told their group.
   if (master.isDurable)
     return (
       master.suspected &&

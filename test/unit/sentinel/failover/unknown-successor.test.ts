@@ -69,3 +69,22 @@ it.each([
   group.advance(30_000);
   expect([group.masterAt('sentinel-1'), group.role('server-3')]).toEqual(['server-2', role]);
 });
+
+it('a sentinel leaves another durable group alone while its own has a member, even one that is down', () => {
+  const group = new SentinelWorld();
+  const durable = ['min-replicas-to-acknowledge 1'];
+  group.startServer('server-1', null, durable);
+  group.startServer('server-2', 'server-1', durable);
+  group.startServer('other-1', null, durable);
+  group.startServer('other-2', 'other-1', durable);
+  group.advance(2000);
+  group.startSentinel('sentinel-1', { quorum: 1 });
+  group.advance(12_000);
+  group.member('server-2').kill();
+  group.call('server-1', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 0);
+  group.call('server-1', 'REPLICAOF', group.member('other-1').address, 6379);
+  group.call('server-1', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 1);
+  group.advance(60_000);
+  expect(String(group.call('other-1', 'INFO', 'replication'))).toContain('durable_members:3');
+  expect(group.masterAt('sentinel-1')).toBe('server-1');
+});
