@@ -46,6 +46,8 @@ export interface ServerView {
   readonly counts: boolean;
   /** It has copied the data of a group that was formed without it, and is no voter yet. */
   readonly isNewcomer?: boolean;
+  /** It may lack writes that it has acknowledged, as after a power failure. */
+  readonly isRecovering?: boolean;
   /** It has `replica-priority 0`, so it never campaigns by itself. */
   readonly mustNotLead?: boolean;
   readonly acknowledgements: number;
@@ -242,6 +244,7 @@ export const reportShape: Shape<Report> = v.object({
       isLeading: v.boolean(),
       counts: v.boolean(),
       isNewcomer: v.optional(v.boolean()),
+      isRecovering: v.optional(v.boolean()),
       mustNotLead: v.optional(v.boolean()),
       voters: v.optional(count),
       acknowledgements: count,

@@ -53,6 +53,7 @@ test.each([
   ['7010000', 'a master was ready with a replica that could not become a voter'],
   ['500390035', 'a node waited a minute for an attempt to reach a master that had lost power'],
   ['500600095', 'a poll of a dead witness kept its successor waiting for a vote'],
+  ['600540063', 'one failed read cost a vote that the other member needed after a power failure'],
   ['7110138', 'a proxy opened a link to a master that had just become a replica, and read there'],
   ['7100003', 'a master with a failing disk did not tell the outcome of a session'],
   ['22001760', 'accept-loss did not wait for a member with more data, whose server was starting'],

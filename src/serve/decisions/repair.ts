@@ -5,12 +5,17 @@ import { shardOf } from './layout.js';
 import type { Outlook } from './outlook.js';
 import { leaderOf, longestHistory } from './server-start.js';
 
-/**
- * Whether other members have all that the damaged files may have.
- * @param promisedTerm the last term that this member's server has promised; null if that is lost too
- * @param keepsVote the file with the server's vote stays
- */
-export function isCopySpare(outlook: Outlook, promisedTerm: number | null, keepsVote: boolean): boolean {
+export interface DamagedCopy {
+  /** The last term that this member's server has promised; null if that is lost too. */
+  readonly promisedTerm: number | null;
+  /** The file with the server's vote stays. */
+  readonly keepsVote: boolean;
+  /** Several reads have failed, over some seconds. */
+  readonly isLasting: boolean;
+}
+
+/** Whether other members have all that the damaged files may have. */
+export function isCopySpare(outlook: Outlook, { promisedTerm, keepsVote, isLasting }: DamagedCopy): boolean {
   const { list, group } = outlook;
   const names = otherCopies(outlook);
   const holders = names
@@ -29,9 +34,12 @@ export function isCopySpare(outlook: Outlook, promisedTerm: number | null, keeps
     const isVoteSpare = voters > acknowledgements || (promisedTerm !== null && term > promisedTerm);
     if (isLatest && (keepsVote || isVoteSpare)) return true;
   }
-  // Each acknowledged write has two copies, so the others together have it.
   const isDurable = group.size.acknowledgements > 0 && list.witnesses.length === 0;
-  return isDurable && names.length > 0 && holders.length === names.length;
+  if (!isDurable || names.length === 0 || holders.length < names.length) return false;
+  // Each acknowledged write has two copies, so the others together have it.
+  if (holders.every(({ server }) => server?.isRecovering !== true)) return true;
+  // After a power failure they may lack the last writes. One copy alone is never elected then without this member's vote.
+  return isLasting && (keepsVote || names.length > 1);
 }
 
 /** The replica that is to take over from this master; null if its disk works, or no other one does. */

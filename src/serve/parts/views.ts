@@ -104,6 +104,7 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     isNewcomer:
       count('durable_is_joining') === 1 ||
       (term !== null && count('durable_members') !== 1 && count('durable_is_voter') === 0),
+    isRecovering: count('durable_recovering') === 1,
     mustNotLead: myself === undefined && info.get('durable_priority') === '0',
     acknowledgements,
     voters: count('durable_members') + count('durable_witnesses') + count('durable_members_changing'),

@@ -16,6 +16,8 @@ import { DiskCheck } from './disk-check.js';
 /** A read may fail only once, and an operator may repair a file. So the server tries again, after times that double. */
 const FIRST_RETRY_MS = 1000;
 const LONGEST_RETRY_MS = 30_000;
+/** The third read comes before this time. */
+const LASTING_MS = 4 * FIRST_RETRY_MS;
 /** Writes wait this long at most for a successor that lacks some. */
 const HAND_OVER_MS = 1000;
 const HAND_OVER_INTERVAL_MS = 3000;
@@ -34,6 +36,7 @@ export class Repair {
   private readonly files: DamagedFiles;
   private readonly check: DiskCheck;
   private damage: Damage | null = null;
+  private damagedSinceMs: number;
   private retryMs = FIRST_RETRY_MS;
   private retryAtMs = 0;
   private nextHandOverMs = -Infinity;
@@ -43,6 +46,7 @@ export class Repair {
   constructor(private readonly context: RepairContext) {
     const { machine, settings, folder } = context;
     this.hasOtherCopies = settings.list.names.length > 1;
+    this.damagedSinceMs = this.nowMs;
     this.files = new DamagedFiles(machine.platform, settings, folder);
     this.check = new DiskCheck(machine.platform, settings.directory, () => context.onChange());
     const { stateProblem: problem, statePath, voterPaths, nodesPath } = folder;
@@ -125,6 +129,7 @@ export class Repair {
     if (this.damage !== null && this.nowMs < this.retryAtMs) return false;
     const found = this.files.find();
     if (found === null) return true;
+    if (this.damage === null) this.damagedSinceMs = this.nowMs;
     this.retryMs = this.damage === null ? FIRST_RETRY_MS : Math.min(2 * this.retryMs, LONGEST_RETRY_MS);
     this.retryAtMs = this.nowMs + this.retryMs;
     this.damage = found;
@@ -151,8 +156,12 @@ export class Repair {
     const isWitness = settings.list.witnesses.includes(settings.self);
     this.hasOtherCopies = otherCopies(outlook).length > 0;
     const isSpareNode = settings.list.isCluster && !this.hasOtherCopies;
-    const keepsVote = !damage.paths.includes(folder.groupFilePath);
-    if (!isWitness && !isSpareNode && !isCopySpare(outlook, files.promisedTerm, keepsVote)) return false;
+    const copy = {
+      promisedTerm: files.promisedTerm,
+      keepsVote: !damage.paths.includes(folder.groupFilePath),
+      isLasting: this.nowMs - this.damagedSinceMs >= LASTING_MS,
+    };
+    if (!isWitness && !isSpareNode && !isCopySpare(outlook, copy)) return false;
     try {
       const target = files.setAside(damage);
       log.warning(

@@ -190,6 +190,40 @@ describe('a member with damaged files', () => {
     expect(call(world, 'b', 'INCR', 'n')).toBe(11);
   });
 
+  function unreadableAfterPowerFailure(members: string[]): { world: ServedWorld; mend: () => void } {
+    const world = withKey({ members });
+    for (const host of members) world.losePower(host);
+    const { faults } = world.virtualWorld.host('a').disk;
+    const mend = faults.add({ operation: 'open', code: 'EIO', path: 'durable-group' });
+    for (const host of members) world.start(host);
+    return { world, mend };
+  }
+
+  test.each([
+    [['a', 'b'], 12_000],
+    [['a', 'b', 'c'], 2000],
+  ])('of %j keeps files that it cannot read for %d ms after a power failure', (members, forMs) => {
+    const { world, mend } = unreadableAfterPowerFailure(members);
+    world.advance(forMs);
+    mend();
+    untilReady(world, members);
+    expect(filesAside(world, 'a')).toEqual([]);
+    expect(call(world, 'b', 'INCR', 'n')).toBe(11);
+  });
+
+  test.each([
+    [['a', 'b'], true],
+    [['a', 'b', 'c'], false],
+  ])('of %j gives them up if that lasts; with accept-loss: %s', (members, acceptsLoss) => {
+    const { world, mend } = unreadableAfterPowerFailure(members);
+    world.advance(8000);
+    if (acceptsLoss) expect(world.order('b', 'accept-loss')).toBeNull();
+    expect(world.until(() => filesAside(world, 'a').length > 0, LIMIT_MS)).toBe(true);
+    mend();
+    untilReady(world, members);
+    expect(call(world, 'b', 'INCR', 'n')).toBe(11);
+  });
+
   test('keeps a log whose manifest ends after the base, and goes on when that is whole again', () => {
     const world = withKey();
     const { disk } = world.virtualWorld.host('a');
