@@ -11,18 +11,21 @@ import { digestOfLasting } from './dataset-digest.js';
 
 export function checkRecoveryFromLog(scene: Scene): void {
   /** By member: the dataset of its last process. */
-  const expected = new Map<string, string>();
+  const expected = new Map<string, { readonly digest: string; readonly isSynced: boolean }>();
   scene.on('ending', ({ name, dataService }, how) => {
-    // A process that ended before it had loaded its data leaves the expectation as it is.
+    if (how === 'power-loss' && expected.get(name)?.isSynced === false) expected.delete(name);
+    // A process that ended before it had loaded its data has changed no file.
     if (dataService === null || dataService.server.persistenceStatus.loading !== null) return;
     expected.delete(name);
     if (how === 'kill' && isLogged(dataService)) {
-      expected.set(name, digestOfLasting(dataService.server.keyspace.databases));
+      const { keyspace, logPosition } = dataService.server;
+      const isSynced = dataService.persistence.aof.hasSynced(logPosition);
+      expected.set(name, { digest: digestOfLasting(keyspace.databases), isSynced });
     }
   });
   scene.on('files-lost', (name) => expected.delete(name));
   scene.on('started', ({ name, dataService }) => {
-    const digest = expected.get(name);
+    const digest = expected.get(name)?.digest;
     // The log may have been switched on without CONFIG REWRITE.
     if (!expected.delete(name) || dataService?.server.config.values.appendonly !== true) return;
     if (digestOfLasting(dataService.server.keyspace.databases) === digest) return;

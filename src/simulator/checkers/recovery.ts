@@ -8,11 +8,16 @@ import type { Ending, Scene } from '../run/scene.js';
 
 export function checkRecovery(scene: Scene): void {
   const expected = new Map<string, readonly Write[]>();
+  /** The members whose expected writes may be only in the system's cache. */
+  const unsynced = new Set<string>();
   const isSwitching = watchSwitches(scene);
   scene.on('ending', (member, how) => {
     const service = member.dataService;
-    // A process that ended before it had loaded its data leaves the expectation as it is.
+    if (how === 'power-loss' && unsynced.has(member.name)) expected.delete(member.name);
+    // A process that ended before it had loaded its data has changed no file.
     if (service === null || service.server.persistenceStatus.loading !== null) return;
+    if (logPromises(service, 'power-loss') && !isSwitching(member.name)) unsynced.delete(member.name);
+    else unsynced.add(member.name);
     const isEarly = how === 'power-loss' && isSwitching(member.name);
     const isPromised = service.replication.role === null && logPromises(service, how) && !isEarly;
     expected.set(member.name, isPromised ? acknowledgedBy(scene, member.name, service) : []);
