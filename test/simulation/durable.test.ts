@@ -305,6 +305,8 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ['cluster', '500560356', 'random', 'the simulator took a shard with the mode off for a durable one'],
     ['sentinel', '500670311', 'random', 'appendfsync always was confirmed before earlier writes were synced'],
     ['sentinel', '600490323', 'random', 'a new server stayed at the replica that a stale name had led to'],
+    ['sentinel', '600730082', 'random', 'a member and the empty successor of its master followed each other'],
+    ['replication', '600700054', 'random', 'the simulator missed a power failure during a load'],
     ['sentinel', '153000071', 'random', 'a stale name with a working link hid another replica'],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     [

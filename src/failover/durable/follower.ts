@@ -4,6 +4,7 @@
  * The master counts a replica by its introduction in the handshake. So the replica repeats the handshake whenever that
  * introduction is out of date, for example after durable mode was switched on or off.
  */
+import { isSameAddress } from './addresses.js';
 import type { GroupAnswer } from './answer.js';
 import {
   followingRefusal,
@@ -77,7 +78,12 @@ export class Follower {
     const master = isDissolved && introduction.record === null ? null : introduction;
     const self = { ...own, record: member.record, promised: member.promised };
     const isSuccessor = master?.id === this.#successorId;
-    this.refusal = followingRefusal(self, master, isSuccessor);
+    const { isClusterNode, master: followed } = step.facts;
+    const behind = master === null || isClusterNode ? null : masterBehind(self, master);
+    // A replica has the master's address. It may follow this server, and such a ring would never look for a master.
+    const isMasterGone =
+      !isSuccessor && behind !== null && followed !== null && isSameAddress(behind, followed);
+    this.refusal = followingRefusal(self, master, isSuccessor) ?? (isMasterGone ? 'not-leading' : null);
     this.#isSentToWorkingGroup =
       this.refusal === 'other-group' &&
       master?.isMaster === true &&
@@ -93,7 +99,6 @@ export class Follower {
     if (master === null) return;
     if (isOtherGroup(self, master)) member.forgetGroup();
     member.promise(master.promised);
-    const behind = step.facts.isClusterNode ? null : masterBehind(self, master);
     if (behind !== null) follow(step, behind);
   }
 

@@ -86,9 +86,14 @@ export class Lookout {
     const isMasterGone =
       wiped.includes(record.master) ||
       [own, ...peers].some((each) => answersFor(each, record.master) && each.hasLostMaster === true);
-    return step.facts.electionTimeoutMs > 0
-      ? isMasterGone || haveLostMaster(record, [own, ...peers])
-      : isPassedOver(own, peers, isMasterGone || (answersFor(own, record.master) && peers.length > 0));
+    if (step.facts.electionTimeoutMs > 0) return isMasterGone || haveLostMaster(record, [own, ...peers]);
+    // Sentinels that have sent all others here take this server for the master, so they never order it to become one.
+    const isTakenForMaster =
+      wiped.includes(record.master) && peers.length > 0 && peers.every(({ masterId }) => masterId === own.id);
+    return (
+      isTakenForMaster ||
+      isPassedOver(own, peers, isMasterGone || (answersFor(own, record.master) && peers.length > 0))
+    );
   }
 
   /** Why a server that would win an election does not campaign in a group that needs a master; null if it does. */

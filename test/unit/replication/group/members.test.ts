@@ -204,6 +204,17 @@ it('a group of two takes its former master back empty under the name that it has
   group.untilWrites('b');
 });
 
+it('a replica takes over when the empty successor of its master follows it', () => {
+  const group = new Group(['a', 'b']);
+  group.member('a').replaceMachine();
+  group
+    .member('a')
+    .appendConfiguration(['min-replicas-to-acknowledge 1', `replicaof ${group.address('b')} 6379`]);
+  group.restart('a');
+  group.untilWrites('b');
+  expect(group.info('a').role).toBe('slave');
+});
+
 it('a new server leaves another replica when the name that has led there leads to the master', () => {
   const group = new Group(['a', 'b']);
   const { names } = group.virtualWorld.network;
