@@ -14,7 +14,9 @@ export function keepLogins(part: Part<unknown>, kind: PartKind | 'node', context
       ? sentinelLogins(users)
       : [['CONFIG', 'SET', 'masterauth', users.loginOf('replica').password]]),
   ];
-  return commands.map((command) => part.ensure(subjectOf(command), command)).every(Boolean);
+  const hasLogins = commands.map((command) => part.ensure(subjectOf(command), command)).every(Boolean);
+  if (hasLogins) part.noteLogins();
+  return hasLogins;
 }
 
 /** A starting sentinel has its logins from its file. To set them again would cut its links, perhaps during an election. */

@@ -79,6 +79,8 @@ export class Part<View> {
   /** By subject: the command that the process has accepted last, or is being sent. */
   private readonly applied = new Map<string, { readonly text: string; isAccepted: boolean }>();
   private lastComplaint = '';
+  /** The member's last password that the process is known to accept. A member that was away skips the steps of a new secret. */
+  private acceptedPassword: string | undefined;
 
   constructor(
     private readonly context: PartContext,
@@ -104,7 +106,22 @@ export class Part<View> {
   connect(): KeptConnection {
     const { platform, network } = this.context.machine;
     const { address, credentials } = this.definition;
-    return new KeptConnection({ timers: platform.timers, network }, address, credentials, TIMEOUT_MS);
+    const accepted = (): string | undefined => this.acceptedPassword;
+    const login: Credentials = {
+      username: credentials.username,
+      get password() {
+        return credentials.password;
+      },
+      get formerPassword() {
+        return accepted() === credentials.password ? undefined : accepted();
+      },
+    };
+    return new KeptConnection({ timers: platform.timers, network }, address, login, TIMEOUT_MS);
+  }
+
+  /** The process has the present passwords, or starts with them. */
+  noteLogins(): void {
+    this.acceptedPassword = this.definition.credentials.password;
   }
 
   start(lines: readonly string[]): void {
@@ -112,6 +129,7 @@ export class Part<View> {
     const { kind } = this.definition;
     const stopCallbacks: (() => void)[] = [];
     this.state = { kind: 'writing', stopCallbacks };
+    this.noteLogins();
     folder.writeConfig(kind, lines, (error) => {
       if (stopCallbacks.length > 0) return this.onExit('');
       if (error !== null)

@@ -449,6 +449,28 @@ describe('the secret of the members', () => {
     expect(call(world, 'c', 'INCR', 'n')).toBe(1);
   });
 
+  test.each([0, 50, 100, 300])(
+    'reaches the parts of a member that has missed it, if another member starts %i ms later',
+    (laterMs) => {
+      const world = formed();
+      world.kill('c');
+      world.advance(3000);
+      expect(world.order('a', 'rotate-secret')).toBeNull();
+      world.advance(5000);
+      for (const host of ['a', 'b']) world.kill(host);
+      const started: string[] = [];
+      world.onSpawn = (_kind, { name }) => started.push(name);
+      world.start('c');
+      world.advance(laterMs);
+      world.start('b');
+      const beganMs = world.nowMs;
+      world.until(() => call(world, 'c', 'SET', 'key', 'value') === 'OK', LIMIT_MS);
+      expect(world.nowMs - beganMs).toBeLessThan(2000);
+      untilReady(world, ['b', 'c']);
+      expect(started.sort()).toEqual(['b/sentinel', 'b/server', 'c/sentinel', 'c/server']);
+    },
+  );
+
   test.each(['has left', 'was dead'])(
     'changes when a member %s, which then stays out until it is listed again',
     (how) => {
