@@ -421,11 +421,15 @@ export class Leader {
     const members = allMembers(this.#record);
     const isUnlisted = (member: GroupMember): boolean =>
       !hasAddress(listed, member) || this.#witnesses.isLeaving(member.id);
-    const isWanted = (member: GroupMember): boolean => lists.every((list) => hasAddress(list, member));
+    const witness = this.#witnesses.wanted(this.#record);
+    const replicas = this.#admitted(present).map(asMember);
+    const placed = [...members, ...replicas, ...(witness === null ? [] : [witness])];
+    const isWanted = (member: GroupMember): boolean =>
+      lists.every((list) => hasAddress(list, member) || this.#witnesses.isChangingJob(member, list, placed));
     return {
       self: this.#self(facts),
-      replicas: this.#admitted(present).map(asMember),
-      witness: this.#witnesses.wanted(this.#record),
+      replicas,
+      witness,
       expected: [...this.expected, ...this.reconnecting(nowMs).map(([id]) => id)],
       listedCount: facts.peers.length === 0 ? Infinity : listed.length + 1,
       unlisted: facts.peers.length === 0 ? [] : members.filter(isUnlisted).map(({ id }) => id),

@@ -51,6 +51,21 @@ export class WitnessTracker {
     return this.#answers.some(({ answer }) => answer.id === id && answer.isLeaving === true);
   }
 
+  /**
+   * Whether a list has this voter's machine at another port, as when a copy is to become the witness or the witness a copy. The
+   * machine keeps its vote until it gets the new one.
+   * @param placed the addresses that have a vote, or get it now
+   */
+  isChangingJob(
+    voter: GroupMember,
+    list: readonly MemberAddress[],
+    placed: readonly MemberAddress[],
+  ): boolean {
+    const isComing = (address: MemberAddress): boolean =>
+      address.host === voter.host && !hasAddress(placed, address);
+    return this.addresses.length > 0 && list.some(isComing);
+  }
+
   /** The witnesses that respond, and follow this master. */
   present(record: GroupRecord): MemberId[] {
     return this.#following(record).map(({ answer }) => answer.id);

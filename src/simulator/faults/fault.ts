@@ -42,6 +42,7 @@ type ExplicitProcedure =
   | 'two failures while growing'
   | 'a failure while the list changes'
   | 'a failure while the witness changes'
+  | 'a new job for a dead member'
   | 'growth without a dead member';
 export type Procedure = (typeof PROCEDURES)[number] | ExplicitProcedure | MistakeName | ClientMistakeName;
 

@@ -2,7 +2,7 @@
 import { ClientConnection } from '../../client/connection.js';
 import type { SeededRandom } from '../../platform/virtual/index.js';
 import type { Procedure } from '../faults/fault.js';
-import { between, oneOf } from '../plan/draw.js';
+import { between, oneOf, shuffled } from '../plan/draw.js';
 import { SHARD_SIZE } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
 import { CLIENT_MISTAKES, isClientMistake, type ClientMistakeName } from './client-mistakes.js';
@@ -59,6 +59,8 @@ export class Procedures {
         return this.failWhileListChanges();
       case 'a failure while the witness changes':
         return this.failWhileWitnessChanges();
+      case 'a new job for a dead member':
+        return this.swapJobsWithDeadMember();
       case 'growth without a dead member':
         return this.growWithoutDeadMember();
       case 'new password':
@@ -281,6 +283,27 @@ export class Procedures {
     }
     world.advance(oneOf(random, [0, 300, 5000]) * random.fraction());
     return this.servesWithout([this.killOneOf([...roster.hosts, ...leaving])], members, leaving);
+  }
+
+  /** `majority-serves`: the witness and a copy swap their jobs while one of them is dead. It returns when the other one has died. */
+  private swapJobsWithDeadMember(): boolean {
+    const { world, roster, random } = this;
+    const [kept, copy] = shuffled(random, roster.members);
+    const [witness] = roster.witnesses;
+    const [away, other] = shuffled(random, [copy, witness]);
+    this.scene.emit('noted', `${copy} and the witness ${witness} swap their jobs, and ${away} is dead`);
+    world.kill(away);
+    roster.members = [kept, witness];
+    roster.witnesses = [copy];
+    for (const host of shuffled(random, [kept, other])) {
+      world.advance(MISTAKE_MS);
+      world.kill(host);
+      roster.start(host);
+    }
+    world.advance(2 * MISTAKE_MS);
+    world.kill(other);
+    roster.start(away);
+    return this.servesWithout([other], roster.members);
   }
 
   /** Mostly that is the master. */

@@ -70,6 +70,33 @@ test.each(['master', 'other copy'])('a copy becomes the witness while the %s is 
   expect(call(world, left!, 'INCR', 'n')).toBe(3);
 });
 
+test.each([
+  ['b', 'ca', 'a'],
+  ['b', 'ca', 'c'],
+  ['b', 'ac', 'a'],
+  ['b', 'ac', 'c'],
+  ['c', 'ba', 'b'],
+  ['c', 'ab', 'b'],
+])(
+  'the copy b and the witness c swap their jobs while %s is dead; %s restart, and then %s dies',
+  (away, restarted, last) => {
+    const swapped = { members: ['a', 'c'], witnesses: ['b'] };
+    const world = formed(WITH_WITNESS);
+    world.kill(away);
+    expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+    for (const host of restarted) {
+      world.kill(host);
+      world.start(host, swapped);
+      world.advance(5000);
+    }
+    expect(call(world, 'a', 'INCR', 'n')).toBe(2);
+    expect(votersOf(world).map(([host]) => host)).toEqual(['a', 'b', 'c']);
+    world.kill(last);
+    world.start(away, swapped);
+    expect(call(world, last === 'a' ? 'c' : 'a', 'INCR', 'n')).toBe(3);
+  },
+);
+
 test('a write that only the future witness has outlives the master', () => {
   const world = formed();
   world.virtualWorld.network.partition(['a'], ['b']);
