@@ -16,7 +16,7 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
-import { haveLostMaster, type Lookout } from './lookout.js';
+import { haveLostMaster, intervalMs, type Lookout } from './lookout.js';
 import type { MemberState } from './member-state.js';
 import type { AddressedAnswer, Poll, Poller } from './poll.js';
 import { answersNeeded } from './quorum.js';
@@ -143,7 +143,8 @@ export class Candidacy {
     const poll = this.poller.begin(step, this.#preVoteAddresses(step), NO_TERM);
     // The clients of a master wait for the verdict, and so does a sentinel after its order.
     const isAwaited = this.cause === 'incumbent' || (this.cause === 'ordered' && !step.facts.isClusterNode);
-    if (!isAwaited && answersNeeded(this.record) > 1) poll.bePatient();
+    const repeatMs = step.facts.electionTimeoutMs > 0 ? intervalMs(step.facts) : Infinity;
+    if (!isAwaited && answersNeeded(this.record) > 1) poll.bePatient(repeatMs);
     this.#phase = { kind: 'pre-vote', poll };
   }
 

@@ -2,7 +2,7 @@
 import type { GroupAnswer } from './answer.js';
 import { formatAddress, type GroupRecord, type MemberAddress } from './group-record.js';
 import type { AskResult, Step } from './steps.js';
-import type { Term } from './term.js';
+import { NO_TERM, type Term } from './term.js';
 import { STALL_MS } from './save-progress.js';
 
 /** Members that have not answered after this time count as unreachable, unless the others are slow too. */
@@ -35,6 +35,10 @@ export class Poll {
   /** The deadlines by address. */
   readonly #awaited: Map<string, number>;
   #isPatient = false;
+  #repeatMs = Infinity;
+  /** The addresses that have failed, and when they are asked again. */
+  #repetition: { readonly addresses: MemberAddress[]; readonly atMs: number } | null = null;
+  readonly #repeatedAtMs = new Map<string, number>();
 
   constructor(
     readonly id: number,
@@ -49,14 +53,35 @@ export class Poll {
     for (const address of savers.addresses) this.#awaited.set(formatAddress(address), savedMs);
   }
 
-  /** For a poll that is of no use without an answer. It waits longer for the first one, and twice its time for the others. */
-  bePatient(): void {
+  /**
+   * For a pre-vote that is of no use without an answer. It waits longer for the first one, and twice its time for the others.
+   * @param repeatMs until then an address that has failed is asked again after this time, because its server may be starting
+   */
+  bePatient(repeatMs: number): void {
     this.#isPatient = true;
+    this.#repeatMs = repeatMs;
     this.#waitUpTo(PATIENT_TIMEOUT_MS);
   }
 
   #waitUpTo(timeoutMs: number): void {
-    for (const address of this.#awaited.keys()) this.#awaited.set(address, this.startMs + timeoutMs);
+    for (const address of this.#awaited.keys())
+      this.#awaited.set(address, this.#askedAtMs(address) + timeoutMs);
+  }
+
+  #askedAtMs(address: string): number {
+    return this.#repeatedAtMs.get(address) ?? this.startMs;
+  }
+
+  /** Returns the addresses to ask again now. */
+  repeat(nowMs: number): readonly MemberAddress[] {
+    const repetition = this.#repetition;
+    if (repetition === null || nowMs < repetition.atMs) return [];
+    this.#repetition = null;
+    for (const address of repetition.addresses.map(formatAddress)) {
+      this.#repeatedAtMs.set(address, nowMs);
+      this.#awaited.set(address, this.startMs + PATIENT_TIMEOUT_MS);
+    }
+    return repetition.addresses;
   }
 
   /** No more answers will come. */
@@ -69,7 +94,8 @@ export class Poll {
   }
 
   get wakeAtMs(): number {
-    return [...this.#awaited.values()].reduce((a, b) => Math.min(a, b), Infinity);
+    if (this.isComplete) return Infinity;
+    return [...this.#awaited.values()].reduce((a, b) => Math.min(a, b), this.#repetition?.atMs ?? Infinity);
   }
 
   take(nowMs: number, address: MemberAddress, result: AskResult, peerHost?: string): void {
@@ -77,9 +103,13 @@ export class Poll {
     if (typeof result === 'string') this.failures++;
     else this.answers.push({ address, answer: result, peerHost });
     if (result === 'refused') this.refusing.push(address);
+    if (this.answers.length === 0)
+      (this.#repetition ??= { addresses: [], atMs: nowMs + this.#repeatMs }).addresses.push(address);
     if (typeof result === 'string' || this.answers.length > 1) return;
-    if (this.savers.addresses.length === 0) this.firstAnswerMs = nowMs - this.startMs;
-    if (this.#isPatient) this.#waitUpTo(timeoutMsAfter(nowMs - this.startMs));
+    const answerMs = nowMs - this.#askedAtMs(formatAddress(address));
+    this.#repetition = null;
+    if (this.savers.addresses.length === 0) this.firstAnswerMs = answerMs;
+    if (this.#isPatient) this.#waitUpTo(timeoutMsAfter(answerMs));
   }
 
   /** Gives up the answers that are missing at this time. */
@@ -130,9 +160,12 @@ export class Poller {
   }
 
   advance(step: Step): void {
-    if (step.nowMs < this.wakeAtMs) return;
-    this.#current?.expire(step.nowMs);
-    if (this.#current?.isComplete === true) this.end(step);
+    const poll = this.#current;
+    if (poll === null || step.nowMs < poll.wakeAtMs) return;
+    poll.expire(step.nowMs);
+    if (poll.isComplete) return this.end(step);
+    for (const address of poll.repeat(step.nowMs))
+      step.actions.push({ do: 'ask', poll: poll.id, address, term: NO_TERM, leading: null });
   }
 
   /** Ends the poll, and closes the connections. */
