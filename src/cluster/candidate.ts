@@ -138,14 +138,14 @@ export class Candidate {
   }
 
   /**
-   * The election begins without a delay. Voters do not agree by themselves that a master has failed if it only cannot
-   * acknowledge anything. A replica without data gives the others time to make themselves known.
+   * The election begins without a delay, unless the master answers and may be about to recover. A replica without data gives
+   * the others time to make themselves known.
    */
   private isFast(master: KnownNode): boolean {
-    const { context, lineage } = this.parts;
+    const { context, lineage, fitness } = this.parts;
     if (context.values['cluster-election-delay'] !== 'fast' || this.parts.manualFailover.isReady)
       return false;
-    return this.parts.fitness.hasFailed(master) && lineage.offset > 0;
+    return (fitness.hasFailed(master) || fitness.isOutOfReach) && lineage.offset > 0;
   }
 
   /** Takes a step. Returns the next deadline; null: another step is due now. */
@@ -242,10 +242,12 @@ export class Candidate {
     // The news of the failure may still be on its way to some voters. On the same connection it arrives before the
     // request. An old failure is not repeated, because the voters may know better.
     const isFast = this.isFast(master);
-    if (isFast && nowMs - master.failedAtMs < context.nodeTimeoutMs) messenger.broadcastFail(master);
+    const isForced = this.isForced(master);
+    if (isFast && !isForced && nowMs - master.failedAtMs < context.nodeTimeoutMs)
+      messenger.broadcastFail(master);
     if (openEpoch !== null) {
       candidacy.asked(openEpoch, nowMs);
-      messenger.requestVotes(false, candidacy.voters);
+      messenger.requestVotes(isForced, candidacy.voters);
       return true;
     }
     // The replica uses up its own vote of that epoch, although replicas cannot vote. Otherwise it could vote as a
@@ -260,9 +262,9 @@ export class Candidate {
     log.notice(`Starting a failover election for epoch ${epoch}.`);
     // The request may leave before the epoch is on disk: after a crash this node is a replica, which has no vote, and the
     // masters that have voted for it vote for nobody else in this epoch.
-    if (isFast) messenger.requestVotes(false);
+    if (isFast) messenger.requestVotes(isForced);
     store.saveBinding();
-    if (!isFast) messenger.requestVotes(this.isForced(master));
+    if (!isFast) messenger.requestVotes(isForced);
     const others = [...master.replicas].filter((replica) => replica !== view.myself);
     const offsets = others.map(({ id, replicationOffset }) => `; ${id} has ${replicationOffset}`);
     const reasons = `its offset is ${this.parts.lineage.offset}${offsets.join('')}`;

@@ -108,7 +108,11 @@ export class FailureDetector {
 
   /** Gossip tells of a recent PONG from the node, so that this node need not ping it so soon. */
   pongReported(node: KnownNode, pongReceivedMs: number): void {
-    const { nowMs } = this.parts.context;
+    const { nowMs, view, values } = this.parts.context;
+    // Others may still reach a master that is cut off from its replicas, and so can acknowledge nothing.
+    const mustNoticeCut =
+      values['min-replicas-to-acknowledge'] > 0 && values['cluster-election-delay'] === 'fast';
+    if (mustNoticeCut && node === view.myself.master) return;
     const isHealthy = node.health === 'alive' && node.pingSentMs === 0;
     if (!isHealthy || this.recordOf(node).reports.count(nowMs) > 0) return;
     // The clocks of two nodes may differ a little.

@@ -14,6 +14,8 @@ import type { KnownNode } from './view/node.js';
 const NOT_LEADING_MS = 1000;
 /** A replica that suspects its master gives the other masters this time to agree on the failure. */
 const AGREEMENT_MS = 1000;
+/** The same with the fast election in a durable shard, whose members check the suspicion themselves. */
+const FAST_AGREEMENT_MS = 200;
 
 export class MasterFitness {
   /** Since when this replica has suspected its master. */
@@ -31,6 +33,11 @@ export class MasterFitness {
   get hasLostMaster(): boolean {
     const { master } = this.context.view.myself;
     return master !== null && (master.health !== 'alive' || master.unwritableSinceMs !== 0);
+  }
+
+  /** The master of this durable shard does not answer this replica, and the voters have had their time to agree. */
+  get isOutOfReach(): boolean {
+    return this.group.record !== null && this.isAgreementOverdue;
   }
 
   /** Notes the health of this node's master. Called before the other methods. */
@@ -66,7 +73,10 @@ export class MasterFitness {
   }
 
   private get isAgreementOverdue(): boolean {
-    return this.suspicion !== null && this.context.nowMs - this.suspicion.sinceMs >= AGREEMENT_MS;
+    const { values, nowMs } = this.context;
+    const isFast = this.group.record !== null && values['cluster-election-delay'] === 'fast';
+    const waitMs = isFast ? FAST_AGREEMENT_MS : AGREEMENT_MS;
+    return this.suspicion !== null && nowMs - this.suspicion.sinceMs >= waitMs;
   }
 
   /** The other masters may still reach the master of a durable shard, although it serves nobody without its replicas. */

@@ -27,6 +27,9 @@ const MOST_WATCHDOG_PERIOD_MS = 2000;
 const ELECTION_MS = 1000;
 /** A failover has ended this long after the timeout. */
 const FAILOVER_MARGIN_MS = 5000;
+/** The time between two PINGs to a node. It grows in a large cluster, because each node sends to all others. */
+const LEAST_PING_MS = 500;
+const PING_MS_PER_NODE = 25;
 
 export interface ConfigurationFacts {
   readonly settings: MemberSettings;
@@ -52,8 +55,7 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     ...stallLines(settings),
     // Replicas that are slow, but not slow enough for a failover, must be able to confirm.
     `min-replicas-acknowledge-timeout ${Math.max(settings.downAfterMs, ELECTION_MS) + ELECTION_MS}`,
-    // A shard without a master must not stop the others.
-    ...(role.kind === 'node' ? ['cluster-require-full-coverage no'] : []),
+    ...(role.kind === 'node' ? nodeDefaults(settings) : []),
     ...commonLines(settings),
     // The next start compares them with those of `--config`.
     `appenddirname ${word(dirname(config.manifestFile))}`,
@@ -66,6 +68,16 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     ...(role.kind === 'follower'
       ? followerLines(role.source)
       : [...memberLines(facts), ...roleLines(settings, role)]),
+  ];
+}
+
+function nodeDefaults({ downAfterMs, list }: MemberSettings): string[] {
+  const pingMs = Math.max(LEAST_PING_MS, PING_MS_PER_NODE * list.names.length);
+  return [
+    // A shard without a master must not stop the others.
+    'cluster-require-full-coverage no',
+    // The timeout begins with a PING, which Redis sends only after half a timeout.
+    ...(pingMs < downAfterMs / 2 ? [`cluster-ping-interval ${pingMs}`] : []),
   ];
 }
 

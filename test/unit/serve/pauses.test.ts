@@ -1,7 +1,7 @@
 /** Without the help of sentinels, a client waits for one timeout and at most a second more. The time is virtual. */
 import { expect, test } from 'vitest';
-import type { ServedWorld } from '../../../src/simulator/serve/served-world.js';
-import { call, formed, untilReady } from '../../support/served-calls.js';
+import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { call, connect, formed, untilReady } from '../../support/served-calls.js';
 
 const TIMEOUT_MS = 3000;
 
@@ -43,6 +43,35 @@ test('the server of the master dies while another member is frozen, with a short
   world.freeze('c');
   world.killPart('a', 'server');
   expectShortPause(world, 'b', 1000);
+});
+
+test.each([3000, 3500, 4000, 4500, 5000])(
+  'a member returns after %i ms to one that waits for the answer of a frozen master',
+  (awayMs) => {
+    const world = withHungSentinels('abc', 500);
+    world.kill('c');
+    expectShortPause(world, 'b', 500);
+    world.freeze('a');
+    world.advance(awayMs);
+    world.start('c');
+    expectShortPause(world, 'b', 500);
+  },
+);
+
+test.each(
+  ['frozen', 'cut off from its replicas'].flatMap((how) => [2000, 2700].map((ms) => [how, ms] as const)),
+)('the master of a shard is %s after %i ms', (how, afterMs) => {
+  const world = formed({ members: 'abcdefghi'.split(''), isCluster: true, downAfterMs: TIMEOUT_MS });
+  world.advance(afterMs);
+  const ask = connect(world, 'b', 7379);
+  ask('AUTH', PASSWORD);
+  expect(ask('SET', '{b}', 'before')).toBe('OK');
+  if (how === 'frozen') world.freeze('a');
+  else world.virtualWorld.network.partition(['a'], ['b', 'c']);
+  const beganMs = world.nowMs;
+  expect(ask('SET', '{b}', 'after')).toBe('OK');
+  expect(world.nowMs - beganMs).toBeGreaterThan(TIMEOUT_MS);
+  expect(world.nowMs - beganMs).toBeLessThan(TIMEOUT_MS + 1000);
 });
 
 test('a former master is ready again while the other sentinels hang', () => {
