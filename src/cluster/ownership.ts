@@ -149,15 +149,17 @@ export class SlotOwnership {
     messenger.broadcastPong();
   }
 
-  private reopenImports(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
+  /** Returns the number of slots that this node has given back. */
+  private reopenImports(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): number {
     const { store, log } = this.parts.context;
     const count = this.endedImports.reopenOutbid(claimant, epoch, bitmap);
-    if (count === 0) return;
+    if (count === 0) return 0;
     log.warning(
       `Node ${describeNode(claimant)} still claims ${count} imported slots, with a greater epoch. ` +
         'Keeping their keys, in importing state.',
     );
     store.save();
+    return count;
   }
 
   /** If another master has the same configuration epoch, one of the two takes a new one. */
@@ -191,13 +193,14 @@ export class SlotOwnership {
     const { context, events, role } = this.parts;
     const { view, store, log } = context;
     const former = view.myMaster;
-    this.reopenImports(claimant, epoch, bitmap);
+    const reopenedCount = this.reopenImports(claimant, epoch, bitmap);
     const outcome = applyClaims(view, claimant, epoch, bitmap);
     // The claimant tells it again after a crash. A new epoch of the claimant, which it tells first, is binding.
     if (outcome.rebound > 0) store.save('later');
     for (const displaced of outcome.displaced) events.publishSwitch(displaced, claimant);
-    const hasLostAll = outcome.lostByShard > 0 && former !== null && former.slots.size === 0;
-    const master = hasLostAll ? this.masterAfter(former, claimant, outcome.lostByShard, bitmap) : null;
+    const lostCount = outcome.lostByShard + reopenedCount;
+    const hasLostAll = lostCount > 0 && former !== null && former.slots.size === 0;
+    const master = hasLostAll ? this.masterAfter(former, claimant, lostCount, bitmap) : null;
     if (master !== null) {
       log.notice(
         `Configuration change detected. Reconfiguring myself as a replica of ${describeNode(master)}`,

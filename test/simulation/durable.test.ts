@@ -307,6 +307,12 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ['sentinel', '600490323', 'random', 'a new server stayed at the replica that a stale name had led to'],
     ['sentinel', '600730082', 'random', 'a member and the empty successor of its master followed each other'],
     ['replication', '600700054', 'random', 'the simulator missed a power failure during a load'],
+    [
+      'cluster',
+      '710000182',
+      'random',
+      'a replaced master reopened an old import, and stayed out of its shard',
+    ],
     ['sentinel', '153000071', 'random', 'a stale name with a working link hid another replica'],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     [
