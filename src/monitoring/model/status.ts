@@ -160,6 +160,7 @@ export const FINDING_CODES = [
   'even-voters',
   'one-host',
   'shared-machine',
+  'clocks-differ',
 ] as const;
 
 export type FindingCode = (typeof FINDING_CODES)[number];

@@ -1,7 +1,11 @@
-/** Findings about members of `vedette serve` whose containers share a machine. Their addresses do not show that. */
+/** Findings about the machines on which servers run. */
 import { listed } from '../../format.js';
-import type { Rule } from './rule.js';
+import { numberIn } from '../../reading/member-text.js';
+import { allServers, type Rule } from './rule.js';
 
+const MOST_CLOCK_DIFFERENCE_MS = 1000;
+
+/** Members of `vedette serve` whose containers share a machine. Their addresses do not show that. */
 const sharedMachine: Rule = function* ({ readings }) {
   for (const { size, members, silentCount } of readings.placements ?? []) {
     for (const machine of new Set(members.map((member) => member.machine))) {
@@ -27,4 +31,28 @@ const sharedMachine: Rule = function* ({ readings }) {
   }
 };
 
-export const MACHINE_RULES: readonly Rule[] = [sharedMachine];
+const differentClocks: Rule = function* ({ readings, topology }) {
+  // A server has read its clock between the question and now, so a slow answer is not taken for a wrong clock.
+  const clocks = allServers(topology).flatMap(({ address, answer }) => {
+    const microseconds = numberIn(answer?.info, 'server_time_usec');
+    if (answer === null || microseconds === null) return [];
+    const leastAheadMs = microseconds / 1000 - readings.timeMs;
+    const mostAheadMs = microseconds / 1000 - (answer.atMs + readings.clockShiftMs);
+    return { address, leastAheadMs, mostAheadMs };
+  });
+  if (clocks.length < 2) return;
+  const fastest = clocks.reduce((a, b) => (b.leastAheadMs > a.leastAheadMs ? b : a));
+  const slowest = clocks.reduce((a, b) => (b.mostAheadMs < a.mostAheadMs ? b : a));
+  if (fastest.leastAheadMs - slowest.mostAheadMs <= MOST_CLOCK_DIFFERENCE_MS) return;
+  yield {
+    code: 'clocks-differ',
+    severity: 'advice',
+    title: 'Clocks differ by more than a second',
+    members: [fastest.address, slowest.address],
+    reason:
+      'After a failover keys may expire too early or too late. Synchronise the clocks, for example with NTP.',
+    commands: [],
+  };
+};
+
+export const MACHINE_RULES: readonly Rule[] = [sharedMachine, differentClocks];
