@@ -40,7 +40,7 @@ export class Readiness {
     );
     const isApart = this.lasting.hasHeld('apart', !works && outlook.isApartFromMaster, APART_MS);
     const isWell = this.isReady ? !isLate && !isCutOff && !isApart : works && isAcknowledged && !isInDoubt;
-    this.set(hasAllParts && isWell);
+    this.set(hasAllParts && isWell && !outlook.isLeftOut);
   }
 
   set(isReady: boolean): void {

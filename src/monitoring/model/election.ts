@@ -138,7 +138,7 @@ function isRecoveringVoter({ info, address }: Candidate, candidate: Candidate): 
 }
 
 /** Null if the member would answer the candidate's question. */
-function whyUnanswered(candidate: Candidate, member: Candidate): string | null {
+export function whyUnanswered(candidate: Candidate, member: Candidate): string | null {
   if (member === candidate) return null;
   const code = linkCheck(candidate, member)?.code ?? 'ok';
   if (!reaches(candidate, member) || code === 'no-answer') return `it does not reach ${member.address}`;

@@ -112,3 +112,12 @@ export function commonest<Value>(values: readonly Value[]): Value | undefined {
 
 /** Sorts addresses as people do: port 999 before port 1000. */
 export const compareAddresses = new Intl.Collator('en', { numeric: true }).compare;
+
+/** Whether the server is in a durable group that needs no sentinel to find its master. */
+export function electsByItself(server: Server): boolean {
+  return (
+    server.answer?.cluster === null &&
+    server.info.has('durable_state') &&
+    (numberSetting(server, 'durable-election-timeout') ?? 0) > 0
+  );
+}

@@ -13,7 +13,7 @@ import { lagOf } from './replica-facts.js';
 import { doubtsAboutSuccessor, expiredCertificates, risksOf, type Risk } from './risks.js';
 import { sentinelElection } from './sentinel-election.js';
 import type { Verdict } from './status.js';
-import { LOOPBACK, machineOf, settingOf, type Candidate, type Group, type Peer } from './topology.js';
+import { electsByItself, LOOPBACK, machineOf, type Candidate, type Group, type Peer } from './topology.js';
 import { doubtAboutWrites, outageOf } from './writes.js';
 
 /** A verdict, with the parts from which findings are made. */
@@ -85,13 +85,8 @@ function voteObstacleIn({ votes: { working, needed } }: Election, mode: Mode): s
 
 /** The result of an obstacle. Servers that elect by themselves need the sentinels only to announce the winner. */
 function resultOf({ winners }: Election, isDown = false): string {
-  const isSelfElected = winners.some(
-    (winner) =>
-      winner.answer?.cluster === null &&
-      winner.facts.durable !== null &&
-      Number(settingOf(winner, 'durable-election-timeout')) > 0,
-  );
-  if (!isSelfElected) return isDown ? 'No replica can take over' : 'no replica would take over';
+  if (!winners.some(electsByItself))
+    return isDown ? 'No replica can take over' : 'no replica would take over';
   return `${isDown ? 'The' : 'the'} servers would elect a master, but clients that ask the sentinels would not find it`;
 }
 

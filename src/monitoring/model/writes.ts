@@ -3,7 +3,7 @@ import { formatBytes } from '../format.js';
 import { fieldsOfValue } from '../../client/info.js';
 import { numberIn } from '../reading/member-text.js';
 import type { Doubt } from './election.js';
-import { numberSetting, settingOf, type Group, type Server } from './topology.js';
+import { electsByItself, numberSetting, settingOf, type Group, type Server } from './topology.js';
 
 const TOO_FEW_REPLICAS = 'it has too few replicas to accept writes';
 const DISK_FAILS = 'it refuses writes, because its disk fails';
@@ -30,7 +30,9 @@ export function outageOf({ master, replicas, outage, suspicion }: Group): string
   if (replicas.some((replica) => replica.info.get('empty_master') === 'refused'))
     return 'it has come back empty';
   if (hasFailedDisk(master)) return DISK_FAILS;
-  if (master.isSuspected && !refusesPing(master)) return suspicion;
+  // With its own timer a group decides who leads, whatever the sentinels think.
+  const needsVoters = !electsByItself(master);
+  if (needsVoters && master.isSuspected && !refusesPing(master)) return suspicion;
   if (demandsTooManyReplicas(master, replicas))
     return `${TOO_FEW_REPLICAS}: min-replicas-to-write is ${replicasToWrite(master)}, and the group has ${replicas.length}`;
   if (lacksReplicas(master)) return TOO_FEW_REPLICAS;
@@ -42,6 +44,7 @@ export function outageOf({ master, replicas, outage, suspicion }: Group): string
   if (write === null && isFull(master) && !canEvict(master)) return memoryOutage(master);
   if (write === null && answer?.checks.rights?.hasWriter === false) return 'none of its users may write';
   if (!takesClients(master)) return 'it takes no more clients, because it has maxclients of them';
+  if (!needsVoters) return null;
   return master.isSuspected ? suspicion : outage;
 }
 

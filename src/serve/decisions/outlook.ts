@@ -77,6 +77,16 @@ export class Outlook {
     );
   }
 
+  /** Whether another member writes as the only copy, so that this member's copy is stale. */
+  get isLeftOut(): boolean {
+    const { server } = this.own;
+    return this.others.some(
+      (other) =>
+        other.typedNotes?.some(({ kind }) => kind === 'only-copy') === true &&
+        (other.server?.term ?? 0) >= (server?.term ?? Infinity),
+    );
+  }
+
   /** Whether most of the other listed members belong to another group. */
   get isStranger(): boolean {
     const { names } = this.list;

@@ -113,6 +113,28 @@ test('the master says that only its copy counts before its member does', async (
   expect(await earlyCauses(world, 'b')).toContain('Only the copy of b counts.');
 });
 
+test('the only copy serves although no other machine reaches its server, and the stale one is not ready', async () => {
+  const world = formed({ ...WITH_WITNESS, downAfterMs: 3000 });
+  world.virtualWorld.network.partition(['a/server'], ['b', 'c/sentinel']);
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  world.advance(1000);
+  expect([world.isReady('a'), world.isReady('b')]).toEqual([true, false]);
+  world.advance(15_000);
+  const { health, causes } = await statusAt(world, 'c');
+  expect(health).toBe('at-risk');
+  expect(JSON.stringify(causes)).toContain('Only the copy of a counts');
+});
+
+test('no step gives up writes if the remaining servers only fail to reach each other', async () => {
+  const world = formed();
+  world.virtualWorld.network.reject(['b/server', 'c/server'], ['b/server', 'c/server']);
+  world.kill('a');
+  world.advance(10_000);
+  const causes = JSON.stringify((await statusAt(world, 'b')).causes);
+  expect(causes).toContain('b gets no vote from c');
+  expect(causes).not.toMatch(/empty folder|accept-loss/);
+});
+
 test('no firewall is blamed for the server of an empty member that waits', async () => {
   const world = formed(WITH_WITNESS);
   world.kill('b');

@@ -1,5 +1,7 @@
 /** The cause when members of `vedette serve` answer this program, but not each other. Pure. */
 import { enumerated } from '../../format.js';
+import { whyUnanswered } from '../election.js';
+import type { Scene } from '../findings/rule.js';
 import { advice } from '../findings/shell.js';
 import type { ServedMembers } from '../served-members.js';
 import { draftOfNote, type Draft } from './draft.js';
@@ -30,4 +32,29 @@ export function brokenLinksIn({ roster, all }: ServedMembers): Draft | null {
     members: names,
     commands: [advice('Check the network, the firewalls, and the addresses to which their names lead.')],
   };
+}
+
+/** Old connections between the members may still work while the new ones of an election fail, as with a wrong certificate. */
+export function brokenVotesIn({ groups }: Scene, served: ServedMembers): Draft | null {
+  for (const { master, replicas, verdict } of groups) {
+    if (master.isAlive || verdict.successor !== null) continue;
+    const voters = replicas.filter(
+      ({ answer }) => answer?.info.get('durable_is_voter') === '1' && answer.info.get('loading') !== '1',
+    );
+    for (const candidate of voters) {
+      const silent = voters.find((voter) => whyUnanswered(candidate, voter) !== null);
+      if (silent === undefined) continue;
+      const refusal = verdict.refused.find(({ replica }) => replica === candidate.address);
+      return {
+        ...draftOfNote({
+          title: `${candidate.address} gets no vote from ${silent.address}`,
+          reason: `Both run, but ${refusal?.reason ?? whyUnanswered(candidate, silent)}.`,
+          command: null,
+        }),
+        members: [candidate, silent].map(({ address }) => served.nameOf(address)),
+        commands: [advice('Check their certificates, and the firewalls between their servers.')],
+      };
+    }
+  }
+  return null;
 }

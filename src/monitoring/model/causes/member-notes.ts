@@ -7,7 +7,7 @@ import { serversOf, type Scene } from '../findings/rule.js';
 import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../only-copy.js';
 import type { ServedMembers } from '../served-members.js';
 import type { FindingCode } from '../status.js';
-import { brokenLinksIn } from './broken-links.js';
+import { brokenLinksIn, brokenVotesIn } from './broken-links.js';
 import { withChangedSettings } from './changed-settings.js';
 import { absorbing, draftOfNote, stepsOf, type Draft } from './draft.js';
 import { OF_OUTAGE, withAwaitedCopies, withLostCopies } from './lost-copies.js';
@@ -86,7 +86,7 @@ function withTroubles(causes: readonly Draft[], scene: Scene, served: ServedMemb
 }
 
 function withBrokenLinks(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
-  const cause = brokenLinksIn(served);
+  const cause = brokenLinksIn(served) ?? brokenVotesIn(scene, served);
   if (cause === null) return [...causes];
   const names = scene.groups
     .map((group) => namesIn(group, scene, served))
