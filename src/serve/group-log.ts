@@ -70,7 +70,8 @@ export class GroupLog {
     }
   }
 
-  private followMaster({ all, own, group, list, hasMajority }: Outlook): void {
+  private followMaster(outlook: Outlook): void {
+    const { all, own, group, list } = outlook;
     const mates = list.isCluster ? shardOf(group.layout, own.name)?.members : all.map(({ name }) => name);
     if (mates === undefined) return;
     const subject = list.isCluster ? 'this shard' : 'the group';
@@ -88,14 +89,14 @@ export class GroupLog {
     const limitMs = this.master === null ? PATIENCE_MS : this.downAfterMs + FAILOVER_MARGIN_MS;
     if (this.hasWarnedOfOutage || nowMs - (this.masterSeenMs ??= nowMs) < limitMs) return;
     this.hasWarnedOfOutage = true;
-    const elected = longestHistory(leading);
-    const cause = !hasMajority
-      ? `, because it reaches only ${all.length} of the ${list.names.length} members`
-      : elected === null
-        ? ''
-        : `, because too few replicas have all data of ${elected.name}`;
+    const cause = causeOfOutage(outlook, longestHistory(leading)?.name);
     this.log.warning(
       `This member finds no master of ${subject} that takes writes${cause}. \`vedette status ${own.name}\` tells the next step.`,
     );
   }
+}
+
+function causeOfOutage({ hasMajority, all, list }: Outlook, elected: MemberName | undefined): string {
+  if (!hasMajority) return `, because it reaches only ${all.length} of the ${list.names.length} members`;
+  return elected === undefined ? '' : `, because too few replicas have all data of ${elected}`;
 }

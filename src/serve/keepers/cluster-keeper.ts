@@ -77,10 +77,12 @@ export class ClusterKeeper implements Keeper {
       this.readFolder();
       server.start(serverLines(context.configurationFacts(), { kind: 'node' }, false));
     }
+    const isUneven = layout !== null && shard !== undefined && shouldTakeBack(outlook, layout, shard);
     if (view !== null) {
       this.meet(outlook, view.nodes);
       this.forgetGhosts(outlook, view);
       if (layout !== null && shard !== undefined) this.takePlace(outlook, layout, shard, view);
+      if (lasting.isDue('uneven', isUneven, SETTLED_MS)) this.takeShardBack();
     }
 
     const isSpare = shard === undefined;
@@ -97,9 +99,7 @@ export class ClusterKeeper implements Keeper {
     const notes = [
       ...(isStuck && note !== null ? [note] : []),
       ...this.rebalancingNotes(outlook, layout, shard),
-      ...(layout !== null && shard !== undefined && shouldTakeBack(outlook, layout, shard)
-        ? [unevenSpreadNote(own.name)]
-        : []),
+      ...(isUneven ? [unevenSpreadNote(own.name)] : []),
       ...(isSpare && outlook.agreementOn(list) !== null
         ? [
             {
@@ -211,10 +211,11 @@ export class ClusterKeeper implements Keeper {
       const isKnown = nodes.some(({ id, masterId }) => id === headId && masterId === null);
       if (isKnown && this.isDue('replicate')) server.order(['CLUSTER', 'REPLICATE', headId]);
     }
-    if (this.lasting.isDue('uneven', shouldTakeBack(outlook, layout, shard), SETTLED_MS)) {
-      context.log.notice('Taking the shard back, so that the masters are spread evenly over the zones.');
-      server.order(['CLUSTER', 'FAILOVER']);
-    }
+  }
+
+  private takeShardBack(): void {
+    this.context.log.notice('Taking the shard back, so that the masters are spread evenly over the zones.');
+    this.server.order(['CLUSTER', 'FAILOVER']);
   }
 
   private rebalancingNotes(outlook: Outlook, layout: Layout | null, shard: Shard | undefined): Note[] {

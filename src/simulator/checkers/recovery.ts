@@ -7,24 +7,22 @@ import type { Write } from '../workload/write-ledger.js';
 import type { Ending, Scene } from '../run/scene.js';
 
 export function checkRecovery(scene: Scene): void {
-  const expected = new Map<string, readonly Write[]>();
-  /** The members whose expected writes may be only in the system's cache. */
-  const unsynced = new Set<string>();
+  const expected = new Map<string, { readonly writes: readonly Write[]; readonly isSynced: boolean }>();
   const isSwitching = watchSwitches(scene);
   scene.on('ending', (member, how) => {
     const service = member.dataService;
-    if (how === 'power-loss' && unsynced.has(member.name)) expected.delete(member.name);
+    if (how === 'power-loss' && expected.get(member.name)?.isSynced === false) expected.delete(member.name);
     // A process that ended before it had loaded its data has changed no file.
     if (service === null || service.server.persistenceStatus.loading !== null) return;
-    if (logPromises(service, 'power-loss') && !isSwitching(member.name)) unsynced.delete(member.name);
-    else unsynced.add(member.name);
+    const isSynced = logPromises(service, 'power-loss') && !isSwitching(member.name);
     const isEarly = how === 'power-loss' && isSwitching(member.name);
     const isPromised = service.replication.role === null && logPromises(service, how) && !isEarly;
-    expected.set(member.name, isPromised ? acknowledgedBy(scene, member.name, service) : []);
+    const writes = isPromised ? acknowledgedBy(scene, member.name, service) : [];
+    expected.set(member.name, { writes, isSynced });
   });
   scene.on('files-lost', (name) => expected.delete(name));
   scene.on('started', (member) => {
-    const writes = expected.get(member.name) ?? [];
+    const writes = expected.get(member.name)?.writes ?? [];
     expected.delete(member.name);
     const server = member.dataService?.server;
     // The log may have been switched on without CONFIG REWRITE.
