@@ -15,6 +15,7 @@ const BATCHES = [
   ]),
   ['--kind', 'serve'],
   ['--kind', 'serve', '--operator', 'list-failures'],
+  ['--kind', 'serve', '--operator', 'random,pauses'],
   ['--kind', 'sentinel', '--durable', 'promised', '--operator', 'random,proxy'],
   ['--kind', 'cluster', '--fast-moves'],
   ...['sentinel', 'cluster'].map((kind) => ['--kind', kind, '--operator', 'random,down-when-refused']),

@@ -6,6 +6,7 @@ import { CatchUp } from '../../src/failover/durable/catch-up.js';
 import { Leader } from '../../src/failover/durable/leader.js';
 import { LogClaims } from '../../src/failover/durable/log-claim.js';
 import { Lookout } from '../../src/failover/durable/lookout.js';
+import { Poll } from '../../src/failover/durable/poll.js';
 import { MemberState } from '../../src/failover/durable/member-state.js';
 import { Poller } from '../../src/failover/durable/poll.js';
 import { WitnessTracker } from '../../src/failover/durable/witness-tracker.js';
@@ -380,6 +381,16 @@ export const serveMutations: readonly Mutation[] = [
     rules: ['majority-serves'],
   },
   {
+    name: 'a dead member loses its vote because it is to get another job',
+    apply: () => patch(WitnessTracker, 'isChangingJob', () => () => false),
+    plan: (seed) => ({
+      ...witnessChange(seed),
+      trials: [at(0, 0, { kind: 'procedure', name: 'a new job for a dead member' })],
+    }),
+    seeds: 4,
+    rules: ['majority-serves'],
+  },
+  {
     name: 'a member of a cluster leaves while its successor copies the data',
     apply: () =>
       patch(
@@ -411,6 +422,29 @@ export const serveMutations: readonly Mutation[] = [
     }),
     seeds: 1,
     rules: ['majority-serves'],
+  },
+  {
+    name: 'a candidate asks no returning member while it waits for a silent one',
+    apply: () =>
+      patch(
+        Poll,
+        'bePatient',
+        (original) =>
+          function (this: Poll) {
+            original.call(this, Infinity);
+          },
+      ),
+    plan: (seed) =>
+      withServedOperator(
+        servedScenario(seed, [
+          at(0, FOR_GOOD, { kind: 'sentinels-hang' }),
+          at(100, 3200, { kind: 'kill', target: 'node-3' }),
+          at(500, FOR_GOOD, { kind: 'pause', target: 'node-1' }),
+        ]),
+        ['pauses'],
+      ),
+    seeds: 1,
+    rules: ['short-pauses'],
   },
   {
     name: 'a replica has no election timer',

@@ -36,6 +36,7 @@ import { checkRecoveryFromLog } from './recovery-from-log.js';
 import { checkRecoveryFromSnapshot } from './recovery-from-snapshot.js';
 import { checkSeparateElections } from './separate-elections.js';
 import { checkShardData } from './shard-data.js';
+import { checkShortPauses } from './short-pauses.js';
 import { checkSlotOwners } from './slot-owners.js';
 import { checkStandstill } from './standstill.js';
 import { checkStreamPrefix } from './stream-prefix.js';
@@ -87,6 +88,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkEachCommandOnce(scene);
   checkAvailability(scene);
   checkMajorityServes(scene);
+  checkShortPauses(scene);
   checkOneGroup(scene);
   checkLastingChanges(scene);
 }

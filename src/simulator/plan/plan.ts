@@ -147,6 +147,8 @@ export type ServedPlan = Conditions & {
   readonly proxyClients?: number;
   /** The mean pause of a further client, which changes users and settings; absent: there is none. */
   readonly changeEveryMs?: number;
+  /** Each member's machine has a further client, whose pauses are checked. */
+  readonly hasLocalClients?: boolean;
 };
 /** A plan of single programs. */
 export type Plan = SentinelPlan | ReplicationPlan | ClusterPlan;

@@ -5,6 +5,7 @@
 import type { PlannedMembers } from '../plan/plan.js';
 import { groupMachinesOf, machinesOf, witnessesOf } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
+import type { LocalClient } from '../workload/local-client.js';
 import type { Write } from '../workload/write-ledger.js';
 import { ExcusedLosses } from './excused-losses.js';
 import { mustServe, mustServeApart } from './majority-table.js';
@@ -31,6 +32,7 @@ export class ServedGroup {
   nameOutages = 0;
   /** The clients that write. */
   writers: readonly string[] = [];
+  localClients: readonly LocalClient[] = [];
   private group: readonly WatchedMachine[] = [];
   /** The other shards of a cluster, which have to vote. */
   private bystanders: readonly WatchedMachine[] = [];
@@ -139,6 +141,15 @@ export class ServedGroup {
     const apart = mustServeApart(this.group) && this.group.every(isWithWitness) ? this.group : undefined;
     const majority = cliques.find((present) => mustServe(this.group, present)) ?? apart;
     return majority?.map(({ name }) => name) ?? null;
+  }
+
+  /** The members of that majority that reach the master, whichever member it is. */
+  findCore(): string[] {
+    const majority = this.findMajority() ?? [];
+    const reached = this.group.filter(
+      ({ name, isUp }) => isUp && majority.some((each) => this.areLinked(each, name)),
+    );
+    return majority.filter((each) => reached.every(({ name }) => this.areLinked(each, name)));
   }
 
   /** Whether enough members are there to go on after `accept-loss`, one of them with data. */

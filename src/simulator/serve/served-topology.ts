@@ -12,6 +12,7 @@ import type { RunSteps, SimulatedTopology } from '../run/topology.js';
 import { AdministeringClient } from '../workload/administering-client.js';
 import type { RunClient } from '../workload/client.js';
 import { ClusterClient } from '../workload/cluster-client.js';
+import { LocalClient } from '../workload/local-client.js';
 import { MemberClient } from '../workload/member-client.js';
 import { ProxyClients } from '../workload/proxy-clients.js';
 import type { SimulatedWorld } from '../world/simulated-world.js';
@@ -92,7 +93,8 @@ export class ServedTopology implements SimulatedTopology {
       if (roster.isCluster) return new ClusterClient(scene, process, roster.members, FIRST_SHARD_TAGS);
       return new MemberClient(scene, process, () => roster.members);
     });
-    const { proxyClients, changeEveryMs } = this.plan;
+    const { proxyClients, changeEveryMs, hasLocalClients } = this.plan;
+    if (hasLocalClients === true) this.startLocalClients(scene);
     if (changeEveryMs !== undefined) {
       const process = this.world.virtualWorld.createProcess('administrator');
       direct.push(new AdministeringClient(scene, process, () => roster.members, changeEveryMs));
@@ -193,6 +195,16 @@ export class ServedTopology implements SimulatedTopology {
     const group = this.scene?.served ?? null;
     if (group === null) throw new Error('the run has not begun');
     return group;
+  }
+
+  private startLocalClients(scene: Scene): void {
+    const { group, served } = this;
+    // A witness has no proxy.
+    const copies = group.machines.filter(({ isWitness }) => !isWitness);
+    group.localClients = copies.map(({ name }) => new LocalClient(served, name));
+    group.onLook.push(() => {
+      if (!scene.isHealed) for (const client of group.localClients) client.write();
+    });
   }
 
   private findReplicationProblem(hosts: readonly string[]): string | null {

@@ -235,6 +235,13 @@ const administration: Family<ServedPlan> = {
   add: (plan, random) => ({ ...plan, changeEveryMs: oneOf(random, [30, 100, 400]) }),
 };
 
+/** Only on request, because the run must go on until the pause after its last fault has ended. */
+const pauses: Family<ServedPlan> = {
+  name: 'pauses',
+  share: 0,
+  add: (plan) => ({ ...plan, hasLocalClients: true, chaosMs: plan.chaosMs + 6000, trials: [] }),
+};
+
 export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   sequences,
   lastingFaults,
@@ -250,4 +257,5 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   carelessClients,
   administration,
   damagedFiles,
+  pauses,
 ];
