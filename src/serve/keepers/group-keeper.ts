@@ -284,12 +284,12 @@ export class GroupKeeper implements Keeper {
     // After a pause of its machine a sentinel would not fail over for 30 s, although one timeout renews all its measurements.
     sentinel.ensure('tilt', ['SENTINEL', 'DEBUG', 'TILT-PERIOD', String(context.settings.downAfterMs)]);
 
-    // A sentinel keeps a link whose login has failed, as at a member that got the new secret late.
+    // A sentinel keeps a link whose login has failed, as at a part that got the new secret later than itself.
     const isRefused = ({ name, server, sentinel: other, access }: Report): boolean =>
       access?.appliedKeyring === own.access?.keyring &&
       ((server !== null && own.sentinel?.servers.includes(name) === false) ||
-        (other !== null && own.sentinel?.sentinels.includes(name) === false));
-    if (lasting.isDue('refused', context.folder.hasRotated && outlook.others.some(isRefused), REFUSED_MS))
+        (other !== null && name !== own.name && own.sentinel?.sentinels.includes(name) === false));
+    if (lasting.isDue('refused', context.folder.hasRotated && outlook.all.some(isRefused), REFUSED_MS))
       for (const command of sentinelLogins(context.users)) sentinel.order(command);
 
     // A sentinel that is gone raises the number of votes for a failover, so it is forgotten during one too.

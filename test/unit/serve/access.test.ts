@@ -449,15 +449,30 @@ describe('the secret of the members', () => {
     expect(call(world, 'c', 'INCR', 'n')).toBe(1);
   });
 
+  /** No member runs, and c has the former secret. */
+  function afterMissedChange(): ServedWorld {
+    const world = formed();
+    world.kill('c');
+    world.advance(3000);
+    expect(world.order('a', 'rotate-secret')).toBeNull();
+    world.advance(5000);
+    for (const host of ['a', 'b']) world.kill(host);
+    return world;
+  }
+
+  test('reaches the sentinel of a member before its server, which is still starting', () => {
+    const world = afterMissedChange();
+    world.start('c');
+    world.virtualWorld.runUntil(() => world.serverOf('c') !== null, LIMIT_MS);
+    world.virtualWorld.process('c/server')!.stall(400);
+    world.start('b');
+    untilReady(world, ['b', 'c']);
+  });
+
   test.each([0, 50, 100, 300])(
     'reaches the parts of a member that has missed it, if another member starts %i ms later',
     (laterMs) => {
-      const world = formed();
-      world.kill('c');
-      world.advance(3000);
-      expect(world.order('a', 'rotate-secret')).toBeNull();
-      world.advance(5000);
-      for (const host of ['a', 'b']) world.kill(host);
+      const world = afterMissedChange();
       const started: string[] = [];
       world.onSpawn = (_kind, { name }) => started.push(name);
       world.start('c');
