@@ -274,10 +274,7 @@ export class Server {
       name: this.mode === 'sentinel' ? 'Sentinel' : 'Redis',
     });
     this.shutdown.addParticipant({
-      finish: (_options, done) => {
-        if (this.configWriter.isWriting) this.pause.begin('shutdown', Infinity, true);
-        this.configWriter.whenIdle(() => done(true));
-      },
+      finish: (_options, done) => this.configWriter.whenIdle(() => done(true)),
     });
     this.clients = new Clients(this);
     this.dispatcher = new Dispatcher(this);

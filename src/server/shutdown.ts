@@ -190,7 +190,8 @@ export class Shutdown {
   private finish(): void {
     const { running } = this;
     if (running === null) return;
-    if (running.timer !== null) this.pauseWrites();
+    // The final work may wait for the disk. A write that is executed meanwhile would miss the files.
+    this.pauseWrites();
     running.phase = 'finishing';
     running.timer?.cancel();
     const { log, name } = this.context;

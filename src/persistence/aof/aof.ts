@@ -467,8 +467,6 @@ export class Aof implements RewrittenLog {
     if (this.rewrites.abort()) server.log.warning('There is a child rewriting the AOF. Killing it!');
     if (log === null) return done(true);
     server.log.notice('Calling fsync() on the AOF file.');
-    // Writes that are executed during the fsync would get their replies and miss the log.
-    server.pause.begin('shutdown', Infinity, true);
     log.flushAndSync((error) => {
       if (error !== null) server.log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}.`);
       done(true);

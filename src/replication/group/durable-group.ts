@@ -65,8 +65,6 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   readonly shutdown: ShutdownParticipant = {
     report: () => this.look(),
     finish: (_options, done) => {
-      // Writes that are executed meanwhile would miss the final snapshot.
-      this.context.server.pause.begin('shutdown', Infinity, true);
       this.onSettled = () => done(true);
       this.noteStep();
     },

@@ -44,7 +44,7 @@ export class Pause {
   /** Whether a replica must keep the bytes of its master's stream until the end of the pause. */
   get holdsStream(): boolean {
     if (this.idle) return false;
-    if (this.active.get('failover')?.passesStream !== true) return true;
+    if (this.active.get('failover')?.passesStream !== true || this.server.shutdown.isFinishing) return true;
     return this.purposes.some((purpose) => purpose !== 'failover' && purpose !== 'shutdown');
   }
 

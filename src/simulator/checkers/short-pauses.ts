@@ -10,7 +10,7 @@ import type { WatchedMachine } from '../serve/watched-machine.js';
 const MARGIN_MS = 1000;
 /** As in Redis, a master of a cluster takes no writes for this time after its start. */
 const RESTARTED_MASTER_MS = 2000;
-/** An election and the first write take this many messages and syncs in a row. */
+/** Estimates of the messages and syncs that an election and the first write need in a row. */
 const MESSAGES = 40;
 const SYNCS = 16;
 

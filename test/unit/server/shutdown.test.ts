@@ -78,7 +78,7 @@ describe('a shutdown', () => {
   it('ends the server at once if no part needs time', () => {
     const scene = new Scene();
     scene.begin();
-    expect(scene.events).toEqual(['exit']);
+    expect(scene.events).toEqual(['pause shutdown', 'exit']);
     expect(scene.log).toEqual(['User requested shutdown...', 'Redis is now ready to exit, bye bye...']);
   });
 
@@ -114,7 +114,7 @@ describe('a shutdown', () => {
       const scene = new Scene({ isReady: () => false });
       scene.timeoutMs = timeoutMs;
       scene.begin(options);
-      expect(scene.events).toEqual(['exit']);
+      expect(scene.events).toEqual(['pause shutdown', 'exit']);
     },
   );
 
@@ -124,13 +124,13 @@ describe('a shutdown', () => {
       { finish: (_options, done) => (scene.events.push('second'), done(true)) },
     );
     scene.begin();
-    expect(scene.events).toEqual(['first', 'second', 'exit']);
+    expect(scene.events).toEqual(['pause shutdown', 'first', 'second', 'exit']);
   });
 
   it('is cancelled if the final work fails, and can be tried again', () => {
     const scene = new Scene(saver([false, true]));
     scene.begin();
-    expect(scene.events).toEqual(['resume shutdown', 'failed']);
+    expect(scene.events).toEqual(['pause shutdown', 'resume shutdown', 'failed']);
     expect(scene.log).toContain(
       'Errors trying to shut down the server. Check the logs for more information.',
     );
@@ -142,7 +142,7 @@ describe('a shutdown', () => {
   it('ends the server in spite of a failure if forced', () => {
     const scene = new Scene(saver([false]));
     scene.begin({ force: true });
-    expect(scene.events).toEqual(['exit']);
+    expect(scene.events).toEqual(['pause shutdown', 'exit']);
   });
 
   it('can be aborted while it waits, and each caller is notified', () => {
@@ -163,13 +163,13 @@ describe('a shutdown', () => {
     scene.begin();
     expect(scene.shutdown.abort()).toBe(false);
     finish(true);
-    expect(scene.events).toEqual(['exit']);
+    expect(scene.events).toEqual(['pause shutdown', 'exit']);
   });
 
   it('begins at once after a signal, unless it must wait', () => {
     const scene = new Scene();
     scene.shutdown.schedule(PLAIN);
-    expect(scene.events).toEqual(['exit']);
+    expect(scene.events).toEqual(['pause shutdown', 'exit']);
     const other = new Scene();
     other.heldUp = true;
     other.shutdown.schedule(PLAIN);
@@ -178,7 +178,7 @@ describe('a shutdown', () => {
     expect(other.shutdown.isInProgress).toBe(true);
     other.heldUp = false;
     other.shutdown.runScheduled();
-    expect(other.events).toEqual(['exit']);
+    expect(other.events).toEqual(['pause shutdown', 'exit']);
   });
 
   it('can be aborted before it begins', () => {
