@@ -48,6 +48,7 @@ test('entries that cannot be used stop no start, and only a deleted authority le
 
   writeFileSync(path('second.pem'), ca.slice(0, 200));
   await logs(/the old ones stay in use\. \S+00000002\.0: the CERTIFICATE that begins at line 1 has no end/);
+  expect(await server.call('INFO', 'tls')).toMatch(/^tls_files_refused:\S+00000002\.0: .* has no end/m);
   expect(await trusted()).toBe('2 3');
 
   rmSync(path('trusted'), { recursive: true });

@@ -26,6 +26,8 @@ export function tlsSection(server: Server): InfoSection {
         ];
         info.field(`certificate${index}`, bytesFromText(fields.join(',')));
       });
+      const { refusal } = server.tls;
+      if (refusal !== null) info.field('tls_files_refused', bytesFromText(refusal.replaceAll(/\s+/g, ' ')));
     },
   };
 }

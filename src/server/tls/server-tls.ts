@@ -114,6 +114,11 @@ export class ServerTls {
     return this.inUse?.settings.certificates ?? [];
   }
 
+  /** Why the files on disk are not those in use; null if they are. */
+  get refusal(): string | null {
+    return this.problem;
+  }
+
   /** For a connection of a client. */
   readonly forClients = (): TlsServerSettings => this.settings.accepting;
 

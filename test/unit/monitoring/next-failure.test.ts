@@ -150,6 +150,16 @@ test('a certificate near its end needs no restart of a member', async () => {
   ]);
 });
 
+test('TLS files that the next start would fail with are one cause', async () => {
+  const reason = 'The key does not belong to the certificate.';
+  const readings = withAnswers(await readingsAt(formed(), 'a'), ({ info }) => ({
+    info: new Map(info).set('tls_files_refused', reason),
+  }));
+  expect(assessed(readings).causes).toMatchObject([
+    { codes: ['certificate'], members: ['a', 'b', 'c'], reason: expect.stringContaining(reason) },
+  ]);
+});
+
 test('a dead member has one series that is down, under its name', async () => {
   const world = formed();
   world.kill('c');

@@ -1,6 +1,7 @@
 /** Applies all rules, joins findings that differ only in their members, and sorts them. Pure. */
 import { FINDING_CODES, SEVERITIES, type Finding } from '../status.js';
 import { BACKUP_RULES } from './backup-rules.js';
+import { CERTIFICATE_RULES } from './certificate-rules.js';
 import { CLIENT_RULES } from './client-rules.js';
 import { differentFiles } from './different-files.js';
 import { EVIDENCE_RULES } from './evidence-rules.js';
@@ -19,6 +20,7 @@ const RULES = [
   ...CLIENT_RULES,
   ...MACHINE_RULES,
   ...MEMBER_RULES,
+  ...CERTIFICATE_RULES,
   ...SETTING_RULES,
   differentFiles,
   ...BACKUP_RULES,

@@ -1,8 +1,7 @@
-/** Findings about single members: down, not reachable, of another opinion, with a certificate near its end. */
+/** Findings about single members: down, not reachable, of another opinion. */
 import { fieldsOfValue } from '../../../client/info.js';
-import { enumerated, formatDuration } from '../../format.js';
+import { enumerated } from '../../format.js';
 import { addressIn, numberIn, partsOf } from '../../reading/member-text.js';
-import { certificateEnds } from '../certificates.js';
 import { isPingRefused, SUSPECTS_MASTER, viewOf } from '../sentinel-views.js';
 import type { Peer } from '../topology.js';
 import { isOverloaded } from './client-rules.js';
@@ -16,12 +15,9 @@ export const MEMBER_RULES: readonly Rule[] = [
   otherLists,
   disagreements,
   brokenReplication,
-  certificates,
 ];
 
 export const LIST_SETTING = '--members';
-
-const CERTIFICATE_NOTICE_MS = 14 * 24 * 60 * 60 * 1000;
 
 function* absentMembers({ readings, topology, groups, shell, served }: Scene): Iterable<Observation> {
   // Other findings tell of these.
@@ -251,28 +247,6 @@ function* brokenReplication({ groups, shell }: Scene): Iterable<Observation> {
         reason: `It gets no new writes. ${cause === undefined ? 'Its log or that of the master tells the cause.' : `The cause: ${cause}`}`,
         commands: [shell.at(replica, 'INFO', 'replication')],
         causedBy: [{ address: replica.address, codes: ['passwords-differ'], setting: 'masterauth' }],
-      };
-    }
-  }
-}
-
-function* certificates({ readings, topology, shell }: Scene): Iterable<Observation> {
-  for (const member of [...allServers(topology), ...topology.sentinels]) {
-    if (member.answer === null) continue;
-    for (const { use, leftMs } of certificateEnds(member.answer.info, readings.timeMs)) {
-      if (leftMs > CERTIFICATE_NOTICE_MS) continue;
-      const directive = use === 'server' ? 'tls-cert-file' : `tls-${use}-cert-file`;
-      const isSentinel = member.answer.info.has('sentinel_masters');
-      yield {
-        code: 'certificate',
-        severity: 'advice',
-        title:
-          leftMs > 0 ? `A certificate expires in ${formatDuration(leftMs)}` : 'A certificate has expired',
-        members: [member.address],
-        reason: `New connections fail without a valid ${directive}, also those of a failover. Renew the file.`,
-        commands: [
-          isSentinel && !shell.isServed ? shell.at(member, 'INFO', 'tls') : shell.renew(member, directive),
-        ],
       };
     }
   }

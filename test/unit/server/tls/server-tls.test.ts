@@ -114,8 +114,10 @@ describe('files that change', () => {
     expect(serialOf(server)).toBe(before);
     const warnings = server.logLines.filter((line) => line.includes('the old ones stay in use'));
     expect(warnings).toEqual([expect.stringContaining('the private key does not belong to the certificate')]);
+    expect(server.server.tls.refusal).toContain('the private key does not belong');
     disk.put('/tls/server.key', renewed.server.key);
     server.advance(1000);
+    expect(server.server.tls.refusal).toBeNull();
     expect(serialOf(server)).not.toBe(before);
   });
 

@@ -1,0 +1,46 @@
+/** Findings about TLS files that work now, and will fail later. */
+import { formatDuration } from '../../format.js';
+import { certificateEnds } from '../certificates.js';
+import { allServers, type Observation, type Rule, type Scene } from './rule.js';
+import { advice } from './shell.js';
+
+export const CERTIFICATE_RULES: readonly Rule[] = [endingCertificates, refusedTlsFiles];
+
+const CERTIFICATE_NOTICE_MS = 14 * 24 * 60 * 60 * 1000;
+
+function* endingCertificates({ readings, topology, shell }: Scene): Iterable<Observation> {
+  for (const member of [...allServers(topology), ...topology.sentinels]) {
+    if (member.answer === null) continue;
+    for (const { use, leftMs } of certificateEnds(member.answer.info, readings.timeMs)) {
+      if (leftMs > CERTIFICATE_NOTICE_MS) continue;
+      const directive = use === 'server' ? 'tls-cert-file' : `tls-${use}-cert-file`;
+      const isSentinel = member.answer.info.has('sentinel_masters');
+      yield {
+        code: 'certificate',
+        severity: 'advice',
+        title:
+          leftMs > 0 ? `A certificate expires in ${formatDuration(leftMs)}` : 'A certificate has expired',
+        members: [member.address],
+        reason: `New connections fail without a valid ${directive}, also those of a failover. Renew the file.`,
+        commands: [
+          isSentinel && !shell.isServed ? shell.at(member, 'INFO', 'tls') : shell.renew(member, directive),
+        ],
+      };
+    }
+  }
+}
+
+function* refusedTlsFiles({ topology }: Scene): Iterable<Observation> {
+  for (const { address, answer } of [...allServers(topology), ...topology.sentinels]) {
+    const refusal = answer?.info.get('tls_files_refused');
+    if (refusal === undefined) continue;
+    yield {
+      code: 'certificate',
+      severity: 'advice',
+      title: 'Changed TLS files cannot be used',
+      members: [address],
+      reason: `The former ones stay in use, but only until a restart. ${refusal}`,
+      commands: [advice('Correct the files before anything restarts.')],
+    };
+  }
+}
