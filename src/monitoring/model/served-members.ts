@@ -142,8 +142,9 @@ export class ServedMembers {
     return this.roster.nameAt(formatAddress({ host: part.hostname ?? host, port }), 'clients');
   }
 
-  private roleOf({ isWitness }: ServedMember, server?: MemberStatus): ServedMemberStatus['role'] {
-    if (isWitness) return 'witness';
+  private roleOf(member: ServedMember, server?: MemberStatus): ServedMemberStatus['role'] {
+    if (member.isWitness) return 'witness';
+    if (this.servesWithoutSentinels) return member.server?.role ?? null;
     if (server === undefined || server.role === 'sentinel') return null;
     if (server.group !== null) return server.role;
     return server.state === 'down' ? null : 'spare';
@@ -161,9 +162,11 @@ export class ServedMembers {
     if (this.servesWithoutSentinels) return state === 'ready' ? 'up' : state;
     // A durable group does not need the sentinel of a member.
     if (state === 'ready' && mainPart?.state === 'up') return 'up';
+    const isSuspectedMaster = mainPart?.state === 'suspected' && mainPart.role === 'master';
+    if (isSuspectedMaster && state === 'ready' && member.server?.counts === true) return 'suspected';
     if (partsDiffer || mainPart === undefined || mainPart.state === 'down') return 'not ready';
     // The sentinels also suspect a sound master that waits for its replicas.
-    if (mainPart.state === 'suspected' && mainPart.role === 'master') return 'not ready';
+    if (isSuspectedMaster) return 'not ready';
     return mainPart.state === 'up' && state === 'not ready' ? state : mainPart.state;
   }
 }

@@ -185,6 +185,8 @@ export interface ListedMember {
   /** The addresses under which its reports and its parts know it. */
   readonly addresses: readonly string[];
   readonly isWitness: boolean;
+  /** Its own word on its server, if that leads or follows a member. */
+  readonly server?: { readonly role: 'master' | 'replica'; readonly counts: boolean };
   /** The port at which it gives reports. */
   readonly reportPort?: number;
   /** `silent`: it gives this program no report. `idle`: it runs no parts, because it has left or is not admitted. */

@@ -45,7 +45,9 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
       name: shortName(name),
       addresses: [...new Set([name, ...partAddresses(name, list)])],
       reportPort: addressOf(name, 'peers').port,
-      isWitness: list.witnesses.includes(name),
+      // While the list changes, each member does the job that its own list gives it.
+      isWitness: (reportOf(name)?.list ?? usual).witnesses.includes(name),
+      server: serverOf(reportOf(name)),
       state: stateOf(reportOf(name)),
       refuses: absent.find((each) => each.name === name)?.refuses,
       serverWait: serverWaitOf(reportOf(name)),
@@ -147,6 +149,12 @@ function stateOf(report: Report | undefined): ListedMember['state'] {
   if (report.hasDamagedFiles === true) return 'load fails';
   if (report.phase !== 'running') return report.phase === 'retired' ? 'idle' : 'stopping';
   return report.isReady ? 'ready' : 'not ready';
+}
+
+function serverOf(report: Report | undefined): ListedMember['server'] {
+  const server = report?.server ?? null;
+  if (server === null || (!server.isLeading && server.master === null)) return undefined;
+  return { role: server.isLeading ? 'master' : 'replica', counts: server.counts };
 }
 
 function serverWaitOf(report: Report | undefined): string | undefined {

@@ -180,6 +180,29 @@ test('sentinels that all hang do not hide that the group has a master', async ()
   const status = await statusAt(world, 'a');
   expect(headlineOf(status, 0).join(' ')).toContain('The group has a master and serves');
   expect([status.health, ...status.served!.map(({ state }) => state)]).toEqual(['at-risk', 'up', 'up', 'up']);
+  expect(status.served!.map(({ role }) => role)).toEqual(['master', 'replica', 'replica']);
+});
+
+test('sentinels that all hang hide neither a failover nor the risk of a dead member', async () => {
+  const world = after(formed(), (each) => {
+    for (const host of THREE.members) each.virtualWorld.process(`${host}/sentinel`)!.pause();
+    each.kill('a');
+  });
+  const { served, causes } = await statusAt(world, 'b');
+  expect(served!.map(({ role }) => role).sort()).toEqual(['master', null, 'replica']);
+  expect(causes[0]).toMatchObject({ title: 'a is down', severity: 'at-risk' });
+});
+
+test('while a copy and the witness swap their jobs, each member is shown with the job that it does', async () => {
+  const world = after(formed({ members: ['a', 'b'], witnesses: ['c'] }), (each) => {
+    each.kill('c');
+    each.start('c', { members: ['a', 'c'], witnesses: ['b'] });
+  });
+  for (const host of THREE.members) {
+    const { served } = await statusAt(world, host);
+    const rows = served!.map(({ name, role }) => `${name} ${role}`);
+    expect(rows.sort()).toEqual(['a master', 'b replica', 'c replica']);
+  }
 });
 
 test('sentinels that all hang do not hide that only one copy counts', async () => {

@@ -120,8 +120,9 @@ test('the only copy serves although no other machine reaches its server, and the
   world.advance(1000);
   expect([world.isReady('a'), world.isReady('b')]).toEqual([true, false]);
   world.advance(15_000);
-  const { health, causes } = await statusAt(world, 'c');
+  const { health, causes, served } = await statusAt(world, 'c');
   expect(health).toBe('at-risk');
+  expect(served![0]).toMatchObject({ role: 'master', state: 'suspected' });
   expect(JSON.stringify(causes)).toContain('Only the copy of a counts');
 });
 

@@ -48,7 +48,8 @@ export function absencesIn(scene: Scene, observations: readonly Observation[]): 
     return {
       code: 'member-down',
       codes: ['member-down'],
-      severity: 'advice',
+      // An absence gets the severity of its effects. Without sentinels those cannot be checked.
+      severity: scene.served?.servesWithoutSentinels === true ? 'at-risk' : 'advice',
       title: `${names} ${alike.length === 1 ? 'is' : 'are'} down`.replace(/^the /, 'The '),
       isAbsence: true,
       sinceMs: alike[0].sinceMs,

@@ -42,13 +42,15 @@ export function brokenVotesIn({ groups }: Scene, served: ServedMembers): Draft |
       ({ answer }) => answer?.info.get('durable_is_voter') === '1' && answer.info.get('loading') !== '1',
     );
     for (const candidate of voters) {
-      const silent = voters.find((voter) => whyUnanswered(candidate, voter) !== null);
+      const silent = voters
+        .map((voter) => ({ address: voter.address, reason: whyUnanswered(candidate, voter) }))
+        .find(({ reason }) => reason !== null);
       if (silent === undefined) continue;
       const refusal = verdict.refused.find(({ replica }) => replica === candidate.address);
       return {
         ...draftOfNote({
           title: `${candidate.address} gets no vote from ${silent.address}`,
-          reason: `Both run, but ${refusal?.reason ?? whyUnanswered(candidate, silent)}.`,
+          reason: `Both run, but ${refusal?.reason ?? silent.reason}.`,
           command: null,
         }),
         members: [candidate, silent].map(({ address }) => served.nameOf(address)),
