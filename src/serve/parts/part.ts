@@ -261,14 +261,16 @@ export class Part<View> {
     if (state.kind === 'ending') for (const timer of state.timers) timer.cancel();
     // A client that repeats a fatal command must not end the member.
     const isClientsFault = this.watch?.onExit() === true;
+    // Nor must damaged files, which are tried again until they are repaired or can be spared.
+    const { kind } = this.definition;
+    const isUnexplained = hasCrashed && !isClientsFault && this.context.mayStart(kind);
     this.exitsAtMs = [
       ...this.exitsAtMs.filter((atMs) => atMs > nowMs - EXITS_PERIOD_MS),
-      ...(hasCrashed && !isClientsFault ? [nowMs] : []),
+      ...(isUnexplained ? [nowMs] : []),
     ];
     const notBeforeMs = hasCrashed ? nowMs + RESTART_STEP_MS * this.exitsAtMs.length : nowMs;
     this.state = { kind: 'stopped', sinceMs: nowMs, notBeforeMs, hasCrashed };
     this.forget();
-    const { kind } = this.definition;
     if (hasCrashed) this.context.log.warning(`The ${kind} has ended: ${how}.`);
     if (hasCrashed && this.exitsAtMs.length >= MOST_EXITS) {
       const text = `the ${kind} has ended ${MOST_EXITS} times within a minute. Its lines in the log give the reason.`;

@@ -117,6 +117,8 @@ describe('a member with damaged files', () => {
     restartDamaged(world, 'a', LOG);
     world.advance(5000);
     expect(world.notesOf('a')).toEqual([expect.stringMatching(/only copy.*vedette-check-aof --fix/)]);
+    world.advance(70_000);
+    expect(world.isRunning('a')).toBe(true);
     disk.put(path, text);
     untilReady(world, ['a']);
     expect(call(world, 'a', 'GET', 'n')).toBe('10');
