@@ -26,6 +26,8 @@ export interface Loss {
   readonly empty: readonly MemberName[];
   /** They have copied the data, and have no vote yet. */
   readonly newcomers: readonly MemberName[];
+  /** They have come back with older files than they had. */
+  readonly outdated?: readonly MemberName[];
   readonly silent: readonly MemberName[];
   /** The copy to go on with. */
   readonly best: MemberName | null;
@@ -70,6 +72,7 @@ export const noteShape: Shape<Note> = v.object({
     v.object({
       empty: names,
       newcomers: names,
+      outdated: v.optional(names),
       silent: names,
       best: v.nullable(memberName),
       lacksMasters: v.optional(v.boolean()),

@@ -48,6 +48,8 @@ export interface ServerView {
   readonly isNewcomer?: boolean;
   /** It may lack writes that it has acknowledged, as after a power failure. */
   readonly isRecovering?: boolean;
+  /** Its copy is the only one that counts, and its files are older than what it has acknowledged. */
+  readonly isOutdated?: boolean;
   /** It has `replica-priority 0`, so it never campaigns by itself. */
   readonly mustNotLead?: boolean;
   readonly acknowledgements: number;
@@ -245,6 +247,7 @@ export const reportShape: Shape<Report> = v.object({
       counts: v.boolean(),
       isNewcomer: v.optional(v.boolean()),
       isRecovering: v.optional(v.boolean()),
+      isOutdated: v.optional(v.boolean()),
       mustNotLead: v.optional(v.boolean()),
       voters: v.optional(count),
       acknowledgements: count,

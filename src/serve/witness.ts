@@ -3,10 +3,15 @@
  */
 import { dirname, join } from 'node:path';
 import { formatAnswer } from '../failover/durable/answer.js';
-import { hasMember, membershipsOf, type GroupRecord } from '../failover/durable/group-record.js';
+import {
+  compareRecords,
+  hasMember,
+  membershipsOf,
+  type GroupRecord,
+} from '../failover/durable/group-record.js';
 import type { PersistentState } from '../failover/durable/persistent-state.js';
 import type { MemberId } from '../failover/durable/term.js';
-import { parseVoteRequest } from '../failover/durable/voter.js';
+import { parseVoteRequest, type VoteRequest } from '../failover/durable/voter.js';
 import { newWitness, witnessAfter, witnessAnswer } from '../failover/durable/witness.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import { GroupFile, GroupFileError } from '../replication/group/group-file.js';
@@ -23,6 +28,8 @@ export class Witness {
   /** The first request waits for a write, and the others for their turn. */
   private readonly requests: { readonly words: readonly string[]; readonly reply: Reply }[] = [];
   private hasWarned = false;
+  /** Only in memory, because it changes each second. */
+  private masterSyncedOffset: number | undefined;
 
   /** A former witness goes on voting, because its server has no vote before it has copied the data. Null for other members. */
   static of(context: KeeperContext): Witness | null {
@@ -70,12 +77,10 @@ export class Witness {
       reply(line);
       this.answerNext();
     };
-    const answer = (): void =>
-      finish(`+${formatAnswer({ isLeaving: this.isLeaving || undefined, ...witnessAnswer(this.state) })}`);
     const request = words[1] === 'PREPARE' ? parseVoteRequest(words.slice(2)) : null;
     if (request === null) return finish('-ERR A witness only votes');
     const next = witnessAfter(this.state, request.term, request.leading, () => this.newId());
-    if (next === this.state) return answer();
+    if (next === this.state) return finish(this.answer(request));
     this.file.write(next, (error) => {
       if (error !== null && !this.hasWarned)
         this.context.log.warning(`${error}. Until it can, this witness does not vote.`);
@@ -83,8 +88,16 @@ export class Witness {
       if (error !== null) return finish('-MISCONF This witness cannot write its file');
       this.state = next;
       this.context.onChange();
-      answer();
+      finish(this.answer(request));
     });
+  }
+
+  private answer({ leading, syncedOffset }: VoteRequest): string {
+    const { state, record } = this;
+    if (leading !== null && record !== null && compareRecords(leading, record) === 0)
+      this.masterSyncedOffset = syncedOffset;
+    const { isLeaving, masterSyncedOffset } = this;
+    return `+${formatAnswer({ isLeaving: isLeaving || undefined, masterSyncedOffset, ...witnessAnswer(state) })}`;
   }
 
   /** An old copy of the file could let a stale server lead. Without a file the witness gets a new id, which the master has to admit. */

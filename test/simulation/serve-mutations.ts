@@ -223,6 +223,23 @@ export const serveMutations: readonly Mutation[] = [
     rules: ['durable-writes'],
   },
   {
+    name: 'the witness does not tell how much the only copy had on disk',
+    apply: () =>
+      patch(
+        Poller,
+        'take',
+        (original) =>
+          function (this: Poller, step, id, address, result, peerHost) {
+            const answer = typeof result === 'string' ? result : { ...result, masterSyncedOffset: undefined };
+            original.call(this, step, id, address, answer, peerHost);
+          },
+      ),
+    plan: (seed) =>
+      namedScenario('beside a witness the only copy that counts comes back with an older log', seed),
+    seeds: 3,
+    rules: ['durable-writes'],
+  },
+  {
     name: 'an older content of a vote is taken for the present one',
     apply: () =>
       patch(

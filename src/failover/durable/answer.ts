@@ -52,6 +52,8 @@ export interface GroupAnswer {
   /** The server has discarded its dataset, and loads a snapshot. */
   readonly isLoading?: boolean;
   readonly isWitness?: boolean;
+  /** The last `syncedOffset` that the master of the record has told this witness (voter.ts). */
+  readonly masterSyncedOffset?: number;
   /** The witness has got another job, and votes only until the group can spare it. */
   readonly isLeaving?: boolean;
   /** The server has no keys. */
@@ -133,11 +135,12 @@ export function parseAnswer(text: string): GroupAnswer | null {
 }
 
 function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
-  const { dissolved, visitors, listed, leaseMs, priority } = fields;
+  const { dissolved, visitors, listed, leaseMs, priority, masterSyncedOffset } = fields;
   return {
     rules: fields.rules === 2 ? 2 : undefined,
     leaseMs: isAmount(leaseMs) ? leaseMs : undefined,
     priority: isAmount(priority) ? priority : undefined,
+    masterSyncedOffset: isAmount(masterSyncedOffset) ? masterSyncedOffset : undefined,
     isRestored: fields.isRestored === true,
     isRecovering: fields.isRecovering === true,
     isLoading: fields.isLoading === true,

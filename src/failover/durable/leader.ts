@@ -18,7 +18,7 @@ import {
 } from './membership-change.js';
 import type { Poller } from './poll.js';
 import {
-  countedCopies,
+  onlyCopyOf,
   hasQuorum,
   isCommitted,
   membersNeeded,
@@ -215,9 +215,7 @@ export class Leader {
   /** The voters know that no other copy counts, so they elect no master without this one. It needs none of them to replace them. */
   get #isOnlyCopy(): boolean {
     const record = this.#committed;
-    return (
-      record?.former === null && record.witnesses.length > 0 && countedCopies(record, record).length === 1
-    );
+    return record?.former === null && onlyCopyOf(record) !== null;
   }
 
   get #writesAlone(): boolean {

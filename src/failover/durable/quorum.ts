@@ -76,6 +76,12 @@ export function hasWitness({ witnesses }: GroupRecord, membership: Membership): 
   return witnesses.some((id) => hasMember(membership, id));
 }
 
+/** The copy that alone counts beside a witness; null in any other group. */
+export function onlyCopyOf(record: GroupRecord): GroupMember | null {
+  const copies = countedCopies(record, record);
+  return hasWitness(record, record) && copies.length === 1 ? copies[0] : null;
+}
+
 /** With a witness the master needs no more replicas than count, because no other copy can be elected without it. */
 export function requirementsOf(record: GroupRecord, formerIds: readonly MemberId[]): Requirement[] {
   return membershipsOf(record).map((membership) => {

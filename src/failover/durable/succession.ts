@@ -20,8 +20,8 @@ import {
   type Membership,
 } from './group-record.js';
 import { compareHistories } from './history.js';
-import { answersNeeded, countedCopies, hasWitness, writeSets, type WriteSets } from './quorum.js';
-import { compareTerms, type MemberId, type Term } from './term.js';
+import { answersNeeded, onlyCopyOf, writeSets, type WriteSets } from './quorum.js';
+import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
 
 export type SuccessionRefusal =
   /** Another candidate or master has a later term. */
@@ -164,10 +164,10 @@ function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
   );
   const trustsLogs = isComplete && (haveRivalsFailed || isLongest(own, rivals));
   const whole = answers.filter(
-    ({ history, isRecovering, isRestored }) =>
-      isRecovering !== true &&
-      (trustsLogs || isRestored !== true) &&
-      compareHistories(history, own.history) <= 0,
+    (each) =>
+      each.isRecovering !== true &&
+      (each.isRestored !== true || (trustsLogs && !hasLostOnlyCopy(each, ballot))) &&
+      compareHistories(each.history, own.history) <= 0,
   );
   // The master is in every set of its term, and was elected with all earlier writes.
   const master = whole.find(({ id }) => id === record.master);
@@ -213,13 +213,19 @@ function silent(members: readonly GroupMember[], ballot: Ballot): GroupMember[] 
 }
 
 /**
- * Whether the only copy that counts beside a witness has come back without its log, or with a restored folder that is behind another
- * copy. That is more than a power failure costs, and an operator may still have the files.
+ * Whether the only copy that counts beside a witness has come back with less than a power failure would have left. An operator may
+ * still have the files. The witness knows that until it restarts. Another copy shows it only for a lost log or a restored folder.
  */
 function hasLostOnlyCopy(server: GroupAnswer, { record, answers }: Ballot): boolean {
-  const copies = countedCopies(record, record);
-  if (!hasWitness(record, record) || copies.length !== 1 || !answersFor(server, copies[0].id)) return false;
-  return (server.history.offset === 0 || server.id !== copies[0].id) && !isLongest(server, answers);
+  const copy = onlyCopyOf(record);
+  if (copy === null || !answersFor(server, copy.id)) return false;
+  const { term } = record;
+  const knowsOfMore = ({ record: known, masterSyncedOffset: offset }: GroupAnswer): boolean =>
+    offset !== undefined &&
+    compareTerms(known?.term ?? NO_TERM, term) === 0 &&
+    compareHistories(server.history, { term, offset }) < 0;
+  if (answers.some(knowsOfMore)) return true;
+  return (server.history.offset === 0 || server.id !== copy.id) && !isLongest(server, answers);
 }
 
 /**

@@ -13,20 +13,23 @@ export interface VoteRequest {
   readonly term: Term;
   /** The record of a master that asks. */
   readonly leading: GroupRecord | null;
+  /** From a master whose copy is the only one: the offset in its term up to which no power failure can take its log away. */
+  readonly syncedOffset?: number;
   /** The port of any other server that asks. */
   readonly port: number | null;
   /** The server that asks runs an older release. */
   readonly isOlder: boolean;
 }
 
-/** The words after REPLCONF PREPARE: `term [RULES 2 [LEADING record | PORT port]]`. Null for an invalid term. */
-export function parseVoteRequest([text, , rules, option, value = '']: readonly (
+/** The words after REPLCONF PREPARE: `term [RULES 2 [LEADING record [SYNCED offset] | PORT port]]`. Null for an invalid term. */
+export function parseVoteRequest([text, , rules, option, value = '', detail, offset = '']: readonly (
   string | undefined
 )[]): VoteRequest | null {
   const term = parseTerm(text);
   const leading = option === 'LEADING' ? parseRecord(value) : null;
   const port = option === 'PORT' ? (parseAddress(`host:${value}`)?.port ?? null) : null;
-  return term && { term, leading, port, isOlder: rules === undefined };
+  const syncedOffset = detail === 'SYNCED' && /^\d{1,15}$/.test(offset) ? Number(offset) : undefined;
+  return term && { term, leading, syncedOffset, port, isOlder: rules === undefined };
 }
 
 export class Voter {

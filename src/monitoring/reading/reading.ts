@@ -210,6 +210,8 @@ export interface LostCopies {
   readonly author: string;
   /** The members that have lost their data or their vote. */
   readonly emptied: readonly string[];
+  /** Those that have come back with older files than they had. */
+  readonly outdated: readonly string[];
   readonly silent: readonly string[];
   /** The copy to go on with. */
   readonly best: string | null;

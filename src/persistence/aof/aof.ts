@@ -147,6 +147,11 @@ export class Aof implements RewrittenLog {
     return this.state === 'on' && this.problem === null && this.log?.hasFailedToSync === false;
   }
 
+  /** A start after a power failure would load at least this position; null if that is not certain. */
+  get syncedMark(): StreamPosition | null {
+    return this.isSound ? (this.log?.syncedMark ?? null) : null;
+  }
+
   /** The folder of the files. */
   get path(): string {
     return this.directory.path;

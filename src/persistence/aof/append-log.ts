@@ -56,6 +56,9 @@ export class AppendLog implements PropagationSink {
   /** The replication offsets of these two positions. */
   private writtenOffset: number;
   private durableOffset: number;
+  /** The marks at these two positions. */
+  private writtenMark: StreamPosition | null = null;
+  syncedMark: StreamPosition | null = null;
   private syncsRunning = 0;
   private lastSyncMs: number;
   private postponedSinceMs = -1;
@@ -277,6 +280,7 @@ export class AppendLog implements PropagationSink {
     this.fileBytes += buffer.length;
     this.written += buffer.length;
     this.writtenOffset = server.replicationOffset;
+    this.writtenMark = buffer.lastMark;
     buffer.clear();
     if (this.writeProblem !== null) {
       server.log.warning('AOF write error looks solved. The server can write again.');
@@ -349,12 +353,12 @@ export class AppendLog implements PropagationSink {
     done: (error: Error | null) => void,
     files: readonly FileHandle[] = [...this.earlierFiles, this.handle],
   ): void {
-    const { server, written, writtenOffset } = this;
+    const { server, written, writtenOffset, writtenMark } = this;
     this.lastSyncMs = server.platform.clock.nowMs();
     this.syncsRunning++;
     this.syncInOrder(files, (error) => {
       this.syncsRunning--;
-      if (error === null) this.becameDurable(written, writtenOffset);
+      if (error === null) this.becameDurable(written, writtenOffset, writtenMark);
       else this.syncFailed(error);
       server.logStall.noteProgress();
       done(error);
@@ -381,7 +385,8 @@ export class AppendLog implements PropagationSink {
     });
   }
 
-  private becameDurable(position: number, offset: number): void {
+  private becameDurable(position: number, offset: number, mark: StreamPosition | null): void {
+    if (position >= this.durable) this.syncedMark = mark;
     this.durable = Math.max(this.durable, position);
     this.durableOffset = Math.max(this.durableOffset, offset);
     if (this.syncProblem !== null) {

@@ -24,7 +24,7 @@ export class CommandBuffer {
   private selected = NO_DATABASE;
   private lastTimestamp = 0;
   /** The position of the last mark in the present file. */
-  private lastMark: StreamPosition | null = null;
+  lastMark: StreamPosition | null = null;
   private endsWithMark = false;
 
   /** Whether the log has a mark with a position that no `none` follows. */

@@ -56,7 +56,7 @@ export class GroupDriver {
     const { disk, random } = server.platform;
     this.machine = new GroupMachine(random);
     this.file = new GroupFile(disk, disk.absolutePath(server.config.values['durable-group-file']));
-    this.links = new MemberLinks(server);
+    this.links = new MemberLinks(server, effects.aof);
   }
 
   send(event: GroupEvent): void {

@@ -8,8 +8,11 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from '../../failover/durable/group-record.js';
+import { storedTerm } from '../../failover/durable/history.js';
+import { onlyCopyOf } from '../../failover/durable/quorum.js';
 import type { AskResult } from '../../failover/durable/steps.js';
 import { formatTerm, type Term } from '../../failover/durable/term.js';
+import type { Aof } from '../../persistence/aof/aof.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Server } from '../../server/server.js';
 import { openPeerLink } from '../peer-link.js';
@@ -29,13 +32,16 @@ interface MemberLink {
 export class MemberLinks {
   private readonly links = new Map<string, MemberLink>();
 
-  constructor(private readonly server: Server) {}
+  constructor(
+    private readonly server: Server,
+    private readonly aof: Aof | null = null,
+  ) {}
 
   ask(address: MemberAddress, term: Term, leading: GroupRecord | null, done: AnswerCallback): void {
     const { link, waiting } = this.links.get(formatAddress(address)) ?? this.connect(address);
     waiting.push(done);
     const port = announcedReplicationPort(this.server.config.values);
-    const sender = leading === null ? ['PORT', String(port)] : ['LEADING', formatRecord(leading)];
+    const sender = leading === null ? ['PORT', String(port)] : this.wordsOfMaster(leading);
     link.send(['REPLCONF', 'PREPARE', formatTerm(term), 'RULES', '2', ...sender], (reply) => {
       waiting.shift()?.(
         (typeof reply === 'string' ? parseAnswer(reply) : null) ?? 'refused',
@@ -59,6 +65,12 @@ export class MemberLinks {
   /** The callbacks of open questions are not called. */
   close(): void {
     for (const name of this.links.keys()) this.drop(name);
+  }
+
+  private wordsOfMaster(record: GroupRecord): string[] {
+    const mark = onlyCopyOf(record) === null ? null : this.aof?.syncedMark;
+    const synced = mark?.term === storedTerm(record) ? ['SYNCED', String(mark.offset)] : [];
+    return ['LEADING', formatRecord(record), ...synced];
   }
 
   private lose(name: string): void {

@@ -1,4 +1,5 @@
 /** Recognises a group or a shard that has lost more copies than it can spare, and names the way on. Pure. */
+import { OUTDATED_ADVICE, outdatedTitle } from '../../monitoring/model/only-copy.js';
 import type { MemberName } from '../member-list.js';
 import type { Loss, Note } from '../note-kinds.js';
 import type { Report } from '../report.js';
@@ -53,6 +54,7 @@ export function lostCopiesNote(
   const holders = reports.filter(({ hasData }) => hasData);
   const empty = reports.filter(({ hasData }) => !hasData).map(({ name }) => name);
   const newcomers = holders.filter(({ server }) => server?.isNewcomer === true).map(({ name }) => name);
+  const outdated = holders.filter(({ server }) => server?.isOutdated === true).map(({ name }) => name);
   const silent = copies.filter((name) => outlook.reportOf(name) === undefined);
   // A server that is still starting may turn out to be the master.
   const isStarting = holders.some(({ server }) => server === null);
@@ -61,9 +63,10 @@ export function lostCopiesNote(
     reports.some(({ hasData, server }) => !hasData && (server?.offset ?? 0) === 0);
   if (holders.length > 0 && holders.every(({ server }) => server?.mustNotLead === true && !server.isLeading))
     return withoutCandidate(holders);
-  if (empty.length + newcomers.length + silent.length <= spareCount || isStarting || isCopying) return null;
+  if ([empty, newcomers, outdated, silent].flat().length <= spareCount || isStarting || isCopying)
+    return null;
   const best = bestCopy(holders)?.name ?? null;
-  const loss = { empty, newcomers, silent, best, lacksMasters };
+  const loss = { empty, newcomers, outdated, silent, best, lacksMasters };
   const note = { kind: 'lost-copies', text: factsOf(loss), loss } as const;
   if (best === null && silent.length > 0)
     return { ...note, detail: 'The group waits for a member with its data.' };
@@ -88,8 +91,9 @@ function withoutCandidate(holders: readonly Report[]): Note {
   };
 }
 
-function factsOf({ empty, newcomers, silent }: Loss): string {
+function factsOf({ empty, newcomers, outdated = [], silent }: Loss): string {
   return [
+    ...outdated.map((name) => `${outdatedTitle(name)}. ${OUTDATED_ADVICE}`),
     ...(empty.length === 0 ? [] : [`No data at ${empty.join(', ')}.`]),
     ...(newcomers.length === 0
       ? []

@@ -113,9 +113,15 @@ export class GroupKeeper implements Keeper {
     const master = watched.find((name) => name === server?.master);
     const isLinkDead =
       server !== null && master !== undefined && sentinel?.servers.includes(master) === false;
+    const isOutdated = this.hasLostOnlyCopy;
+    const isEmptied = isOutdated && server?.offset === 0;
     return {
-      hasData: (this.hasData && !this.hasLostOnlyCopy) || this.formerCopy?.isLoading === true,
-      server: isLinkDead ? { ...server, counts: false } : server,
+      hasData: (this.hasData && !isEmptied) || this.formerCopy?.isLoading === true,
+      server: server && {
+        ...server,
+        counts: server.counts && !isLinkDead,
+        isOutdated: isOutdated || undefined,
+      },
       sentinel,
     };
   }

@@ -133,6 +133,12 @@ export const SERVED_SCENARIOS = {
   'beside a witness the only copy that counts stops, and the stale one starts': withWitness(
     waits(at(FIRST_MS, LATER_MS, stop(A)), gone(stop(M), LATER_MS)),
   ),
+  'beside a witness the only copy that counts comes back with an older log': withWitness(
+    waits(
+      gone(kill(A)),
+      at(2 * FIRST_MS, LATER_MS, { kind: 'damage', target: M, file: 'log', harm: 'older' }),
+    ),
+  ),
   'the witness gets its file from before the stale copy left, while the master is away': withWitness(
     waits(
       at(FIRST_MS, LATER_MS, stop(A)),

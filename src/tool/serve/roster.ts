@@ -203,6 +203,7 @@ function lossesIn(report: Report, words: OrderWords): LostCopies[] {
       : {
           author: shortName(report.name),
           emptied: [...loss.empty, ...loss.newcomers].map(shortName),
+          outdated: (loss.outdated ?? []).map(shortName),
           silent: loss.silent.map(shortName),
           best: loss.best === null ? null : shortName(loss.best),
           lacksMasters: loss.lacksMasters === true,

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { damageFiles, readFiles, writeFiles } from '../../../src/simulator/serve/damage.js';
 import type { ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 
 const ALL = /./;
@@ -69,3 +70,49 @@ describe.each(['without its log', 'with an old folder'])(
     });
   },
 );
+
+describe.each([
+  { how: 'a folder that is later than the stale copy', started: 'ab', best: 'a', left: '3' },
+  { how: 'that folder while the stale copy is away', started: 'a', best: 'a', left: '3' },
+  { how: 'a log that ends with an earlier write', started: 'ab', best: 'a', left: '3' },
+  { how: 'a log that is shorter than the stale copy', started: 'ab', best: 'b', left: '2' },
+])('if the witness finds that the only copy has returned with $how', ({ how, started, best, left }) => {
+  function waitingGroup(): { world: ServedWorld; latest: Map<string, string> } {
+    const world = formed({ members: ['a', 'b'], witnesses: ['c'] });
+    const isFolder = how.includes('folder');
+    const write = (): Map<string, string> => {
+      call(world, 'a', 'INCR', 'n');
+      return readFiles(world, 'a', isFolder ? ALL : LOG);
+    };
+    const [first] = [write(), write()];
+    world.kill('b');
+    const [third] = [write(), write()];
+    world.advance(2500);
+    world.kill('a');
+    const latest = readFiles(world, 'a', ALL);
+    (isFolder ? restore : writeFiles)(world, 'a', best === 'a' ? third : first);
+    for (const host of started) world.start(host);
+    world.advance(12_000);
+    expect(world.masters).toEqual([]);
+    return { world, latest };
+  }
+
+  test('the longest copy leads after accept-loss', async () => {
+    const { world } = waitingGroup();
+    expect(world.notesOf('a')).toContainEqual(expect.stringContaining('The files of a:6379 are old or cut'));
+    const causes = JSON.stringify((await statusAt(world, 'c')).causes);
+    expect(causes).toContain('The files of a are old or cut');
+    expect(causes).toContain(`accept-loss ${best}`);
+    expect(world.order(best, 'accept-loss')).toBeNull();
+    untilReady(world, [...started, 'c']);
+    expect(call(world, 'a', 'GET', 'n')).toBe(left);
+  });
+
+  test('nothing is lost when its files are put back', () => {
+    const { world, latest } = waitingGroup();
+    restore(world, 'a', latest);
+    for (const host of 'ab') if (!world.isRunning(host)) world.start(host);
+    untilReady(world, ['a', 'b', 'c']);
+    expect(call(world, 'a', 'INCR', 'n')).toBe(5);
+  });
+});

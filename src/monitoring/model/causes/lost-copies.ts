@@ -3,6 +3,7 @@ import { enumerated } from '../../format.js';
 import type { LostCopies } from '../../reading/reading.js';
 import { addressesOf, serversOf, type Scene } from '../findings/rule.js';
 import { advice, type Step } from '../findings/shell.js';
+import { OUTDATED_ADVICE, outdatedTitle } from '../only-copy.js';
 import type { ServedMembers } from '../served-members.js';
 import type { FindingCode } from '../status.js';
 import { REPLACE } from './absences.js';
@@ -109,7 +110,7 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
   // When one shard has a master again, the others may be able to elect theirs.
   const ofOtherShard = causes.find(({ title }) => loss.lacksMasters && title === LOST_MASTERS);
   if (loss.silent.length === 0 && roots.length === 0) roots.push(ofOtherShard ?? tooFewCopies(loss));
-  else if (emptied.length > 0) roots.push(withoutData(emptied));
+  else roots.push(...(emptied.length > 0 ? [withoutData(emptied)] : []), ...loss.outdated.map(withOldFiles));
   if (roots.length === 0) return [...causes];
   // The server of an empty member waits for a master, and nothing listens at its port meanwhile.
   const isOfEmptied = (cause: Draft): boolean =>
@@ -162,4 +163,11 @@ function withoutData(names: readonly string[]): Draft {
   const title = `${enumerated(names)} ${names.length === 1 ? 'has lost its' : 'have lost their'} data`;
   const reason = 'Such a member counts again when enough of the others work, and needs no step of its own.';
   return { ...draftOfNote({ title, reason, command: null }), members: names };
+}
+
+function withOldFiles(name: string): Draft {
+  return {
+    ...draftOfNote({ title: outdatedTitle(name), reason: OUTDATED_ADVICE, command: null }),
+    members: [name],
+  };
 }
