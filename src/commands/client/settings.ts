@@ -113,11 +113,12 @@ export function pauseClients(client: Client, request: Request): void {
   reply.ok();
 }
 
-/** A group with its own elections goes on without a paused server. If it has none to spare, the pause must end instead. */
+/** A group that must serve without an operator may be unable to spare a paused server, so the pause has to end. */
 function longestPauseMs({ server }: Client): number {
   const { values } = server.config;
-  const timeoutMs = values['min-replicas-to-acknowledge'] > 0 ? values['durable-election-timeout'] : 0;
-  return timeoutMs > 0 ? 2 * timeoutMs : Infinity;
+  const isServedNode = server.mode === 'cluster' && server.administration !== null;
+  const timeoutMs = values[isServedNode ? 'cluster-node-timeout' : 'durable-election-timeout'];
+  return values['min-replicas-to-acknowledge'] > 0 && timeoutMs > 0 ? 2 * timeoutMs : Infinity;
 }
 
 export function unpauseClients(client: Client): void {

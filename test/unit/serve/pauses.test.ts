@@ -82,3 +82,20 @@ test('a former master is ready again while the other sentinels hang', () => {
   untilReady(world, ['a']);
   expect(world.masters).not.toContain('a');
 });
+
+test.each([
+  { dead: 'c', paused: 'a', mode: 'ALL' },
+  { dead: 'a', paused: 'bc', mode: 'WRITE' },
+])(
+  'a shard serves although $dead is dead and $paused got a long CLIENT PAUSE $mode',
+  ({ dead, paused, mode }) => {
+    const world = formed({ members: [...'abcdefghi'], isCluster: true });
+    // The key `b` belongs to the first shard.
+    expect(call(world, 'a', 'INCR', 'b')).toBe(1);
+    for (const host of paused) expect(call(world, host, 'CLIENT', 'PAUSE', '600000', mode)).toBe('OK');
+    world.kill(dead);
+    world.advance(5000);
+    const left = [...'abc'].filter((host) => host !== dead);
+    expect(left.map((host) => call(world, host, 'INCR', 'b')).sort()).toEqual([2, 'MOVED']);
+  },
+);
