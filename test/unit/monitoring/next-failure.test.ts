@@ -139,6 +139,17 @@ test('a trial that is older than a member does not ask for rights', async () => 
   expect(assessed(readings).causes).toMatchObject([{ codes: ['unchecked'], advice: ['Ask again.'] }]);
 });
 
+test('a group whose master has a hanging disk is at risk', async () => {
+  const world = formed({ members: ['a', 'b'], witnesses: ['c'] });
+  world.advance(2000);
+  world.virtualWorld.host('a').disk.faults.hang('.aof');
+  world.advance(20_000);
+  expect(await statusAt(world, 'b')).toMatchObject({
+    health: 'at-risk',
+    outlook: 'The group serves, but a further failure may stop it.',
+  });
+});
+
 test('a certificate near its end needs no restart of a member', async () => {
   const readings = await readingsAt(formed(), 'a');
   const line = `use=server,valid_until=${new Date(readings.timeMs + 86_400_000).toISOString()}`;

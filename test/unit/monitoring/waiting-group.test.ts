@@ -150,7 +150,9 @@ test('no firewall is blamed for the server of an empty member that waits', async
 test('a silent name server is named, and no restart is advised', async () => {
   const world = formed();
   world.virtualWorld.network.names.addFault({ names: null, delayMs: 60_000, fails: true });
-  const causes = JSON.stringify((await statusAt(world, 'a')).causes);
+  const status = await statusAt(world, 'a');
+  expect(status.outlook).toContain('cannot check whether clients are served');
+  const causes = JSON.stringify(status.causes);
   expect(causes).toContain('the name server does not answer this machine');
   expect(causes).not.toContain('Restart');
 });

@@ -110,7 +110,10 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
   // When one shard has a master again, the others may be able to elect theirs.
   const ofOtherShard = causes.find(({ title }) => loss.lacksMasters && title === LOST_MASTERS);
   if (loss.silent.length === 0 && roots.length === 0) roots.push(ofOtherShard ?? tooFewCopies(loss));
-  else roots.push(...(emptied.length > 0 ? [withoutData(emptied)] : []), ...loss.outdated.map(withOldFiles));
+  else {
+    if (emptied.length > 0) roots.push(withoutData(emptied));
+    for (const name of loss.outdated) roots.push(withOldFiles(name));
+  }
   if (roots.length === 0) return [...causes];
   // The server of an empty member waits for a master, and nothing listens at its port meanwhile.
   const isOfEmptied = (cause: Draft): boolean =>

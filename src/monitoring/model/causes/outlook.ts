@@ -6,6 +6,9 @@ import type { Cause, Health } from '../status.js';
 import { awaitedCopiesOf } from './lost-copies.js';
 
 export function outlookOf(scene: Scene, health: Health, causes: readonly Cause[]): string {
+  const readings = [...scene.readings.byAddress.values()];
+  if (readings.length > 0 && readings.every(({ problem }) => problem?.isUnresolved === true))
+    return 'Without a name server this machine cannot check whether clients are served.';
   if (scene.served?.servesWithoutSentinels === true || (health !== 'down' && isMasterUnknown(scene)))
     return "The group has a master and serves at the members' ports, but clients that ask the sentinels do not find it.";
   const sentence = health === 'down' ? outage(scene) : service(scene, causes);
@@ -50,6 +53,8 @@ function service({ groups, readings, served }: Scene, causes: readonly Cause[]):
     if (served.hanging.length > 1)
       return 'The servers work, but it could not be checked whether clients reach them.';
     if (served.hanging.length > 0) return `${serves} at its other members.`;
+    if (causes.some(({ codes, severity }) => codes.includes('member-trouble') && severity === 'at-risk'))
+      return `${serves}, but a further failure may stop it.`;
     return `${serves}, and ${served.absent.length > 0 ? 'one more member' : 'any one member'} may fail.`;
   }
   const where = isOne ? '' : ` for ${namesOf(endangered, isCluster)}`;

@@ -12,7 +12,7 @@ const GUESSES: readonly FindingCode[] = [
 
 export function withMemberTroubles(
   findings: readonly Observation[],
-  { readings, served }: Scene,
+  { readings, served, groups }: Scene,
 ): Observation[] {
   const troubles = readings.served?.troubles?.() ?? [];
   // The nodes of a cluster know each other by numeric addresses.
@@ -22,7 +22,10 @@ export function withMemberTroubles(
   const isReplaced = ({ code, members }: Observation): boolean =>
     GUESSES.includes(code) && members.some(isTroubled);
   const isDown = findings.some(({ severity }) => severity === 'down');
-  const isAtRisk = findings.some(({ severity }) => severity === 'at-risk');
+  // The verdict is about the end of a master. A troubled master may also be unable to go on without a replica.
+  const isAtRisk =
+    findings.some(({ severity }) => severity === 'at-risk') ||
+    groups.some(({ master }) => isTroubled(master.address));
   const told = troubles.map(({ addresses: [address], title, text, command }): Observation => ({
     code: 'member-trouble',
     severity: isDown ? 'down' : isAtRisk ? 'at-risk' : 'advice',
