@@ -36,6 +36,8 @@ interface FailureRecord {
   isEarly: boolean;
   /** The masters that have taken their mark of the failure back, while this node still does not reach the failed one. */
   readonly deniers: Set<KnownNode>;
+  /** Since when most voters have reported this replica's master, although it answers here. */
+  reportedSinceMs: number;
 }
 
 export interface FailureDetectorParts {
@@ -62,6 +64,7 @@ export class FailureDetector {
       agreement: new Agreement('sticks'),
       isEarly: false,
       deniers: new Set(),
+      reportedSinceMs: Infinity,
     };
     if (node.health === 'failed') record.agreement.adopt(this.parts.context.nowMs);
     this.records.set(node, record);
@@ -129,12 +132,39 @@ export class FailureDetector {
     }
     reports.report(reporter.id, nowMs);
     this.countReports(node);
+    this.joinVoters(reporter, node);
+  }
+
+  /**
+   * A master that is cut off from the voters serves nobody, although its replicas reach it. FAIL is sent only once, so the replicas of a
+   * durable shard also go by the reports. They wait as long as the voters keep the mark of a master that is back.
+   */
+  private joinVoters(reporter: KnownNode, node: KnownNode): void {
+    const { nowMs, view, values, log } = this.parts.context;
+    if (node !== view.myself.master || node.health !== 'alive' || values['min-replicas-to-acknowledge'] === 0)
+      return;
+    if (!this.isReportedByVoters(node)) return;
+    const record = this.recordOf(node);
+    record.reportedSinceMs = Math.min(record.reportedSinceMs, nowMs);
+    if (nowMs - record.reportedSinceMs <= 2 * this.timeoutMs + this.pingIntervalMs) return;
+    log.notice(`Marking node ${node.id} as failing, because most masters do not reach it.`);
+    this.adoptFailure(reporter, node);
+  }
+
+  private isReportedByVoters(node: KnownNode): boolean {
+    const { nowMs, view } = this.parts.context;
+    const { reports } = this.recordOf(node);
+    const voters = [...view.nodes].filter(({ id, slots }) => slots.size > 0 && reports.has(id, nowMs));
+    return voters.length >= majorityOf(view.size);
   }
 
   /** A master reports that a node is reachable. */
   failureWithdrawn(reporter: KnownNode, node: KnownNode): void {
     const { nowMs, log } = this.parts.context;
-    const { reports, deniers } = this.recordOf(node);
+    const record = this.recordOf(node);
+    const { reports, deniers } = record;
+    if (record.reportedSinceMs !== Infinity && !this.isReportedByVoters(node))
+      record.reportedSinceMs = Infinity;
     // Earlier gossip may be from before the failure.
     if (node.health === 'failed' && nowMs - node.failedAtMs > this.timeoutMs) deniers.add(reporter);
     if (!reports.has(reporter.id, nowMs)) return;
@@ -154,10 +184,14 @@ export class FailureDetector {
 
   /** A FAIL message: a majority of the masters has agreed that a node has failed. */
   handleFail(sender: KnownNode, node: KnownNode): void {
-    const { view, nowMs, log } = this.parts.context;
+    const { view, log } = this.parts.context;
     if (node === view.myself || node.health === 'failed') return;
     log.notice(`FAIL message received from ${describeNode(sender)} about ${describeNode(node)}`);
-    this.recordOf(node).agreement.adopt(nowMs);
+    this.adoptFailure(sender, node);
+  }
+
+  private adoptFailure(sender: KnownNode, node: KnownNode): void {
+    this.recordOf(node).agreement.adopt(this.parts.context.nowMs);
     this.markFailed(node);
     this.parts.events.publishReport(node, sender);
   }

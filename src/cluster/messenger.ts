@@ -262,7 +262,8 @@ export class Messenger {
 
   private gossip(type: 'ping' | 'pong' | 'meet'): MessageBody {
     const { context, forgottenNodes, random } = this.parts;
-    const chosen = chooseGossip(context.view, (bound) => random.integer(bound));
+    const tellsFailures = this.parts.group.isEnabled && context.view.myself.isMaster;
+    const chosen = chooseGossip(context.view, (bound) => random.integer(bound), tellsFailures);
     const { hostname, humanName, shardId } = context.view.myself;
     const extensions = { hostname, humanName, shardId, forgotten: forgottenNodes.list() };
     return { type, gossip: chosen.map(entryOf), extensions };

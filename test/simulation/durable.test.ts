@@ -314,6 +314,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'a replaced master reopened an old import, and stayed out of its shard',
     ],
     ['sentinel', '800000073', 'random', 'a former master applied the stream after its final snapshot'],
+    ['cluster', '814000135', 'random', 'replicas forgot the failure of a master that only they reached'],
     ['sentinel', '153000071', 'random', 'a stale name with a working link hid another replica'],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     [

@@ -58,6 +58,16 @@ function masterBackForVotersOnly(seed: string): ServedPlan {
   return servedScenario(seed, faults, { shape: 'cluster' });
 }
 
+/** The master of the first shard fails for the voters while its replicas are stopped. */
+function masterForReplicasOnly(seed: string): ServedPlan {
+  const others = [4, 5, 6, 7, 8, 9].map((number) => `node-${number}`);
+  const faults = [
+    ...['node-2', 'node-3'].map((target) => at(200, 2000, { kind: 'kill', target })),
+    at(300, FOR_GOOD, { kind: 'partition', left: ['node-1'], right: others }),
+  ];
+  return servedScenario(seed, faults, { shape: 'cluster' });
+}
+
 /** The replica has connected again, but with slow disks a record that left it out would still hold when the master is cut off. */
 function resetAndLostMaster(seed: string): ServedPlan {
   const faults = [
@@ -100,6 +110,13 @@ export const serveMutations: readonly Mutation[] = [
         patch(CatchUp, 'noteDefeat', () => () => undefined),
       ),
     plan: () => ({ ...withServedOperator(drawServedPlan('107400234')), seed: 'mutation-1' }),
+    seeds: 1,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'replicas that reach their master ignore the reports of the voters',
+    apply: () => patch(FailureDetector, 'joinVoters' as never, (() => () => undefined) as never),
+    plan: masterForReplicasOnly,
     seeds: 1,
     rules: ['majority-serves'],
   },

@@ -9,7 +9,11 @@ const MIN_NODES = 3;
  * A random choice and all suspected nodes, so that each message carries every suspicion of this node.
  * @param draw a uniformly distributed integer in [0, bound)
  */
-export function chooseGossip(view: ClusterView, draw: (bound: number) => number): KnownNode[] {
+export function chooseGossip(
+  view: ClusterView,
+  draw: (bound: number) => number,
+  tellsFailures = false,
+): KnownNode[] {
   const nodes = [...view.nodes];
   // The message need not describe its sender and its receiver.
   let wanted = Math.min(Math.max(MIN_NODES, Math.floor(nodes.length / 10)), nodes.length - 2);
@@ -22,6 +26,8 @@ export function chooseGossip(view: ClusterView, draw: (bound: number) => number)
   }
   for (const node of nodes) {
     if (node.health === 'suspected' && node.membership === 'member') chosen.add(node);
+    // The replicas of a failed master may still reach it. Reports that come only by chance would expire there.
+    if (tellsFailures && node.health === 'failed' && node.slots.size > 0) chosen.add(node);
   }
   return [...chosen];
 }

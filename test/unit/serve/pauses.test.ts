@@ -99,3 +99,14 @@ test.each([
     expect(left.map((host) => call(world, host, 'INCR', 'b')).sort()).toEqual([2, 'MOVED']);
   },
 );
+
+test('a master that only its replicas reach is replaced, although they have missed the news of its failure', () => {
+  const world = formed({ members: [...'abcdefghi'], isCluster: true });
+  expect(call(world, 'a', 'INCR', 'b')).toBe(1);
+  for (const host of 'bc') world.kill(host);
+  world.virtualWorld.network.partition(['a'], [...'defghi']);
+  world.advance(3000);
+  for (const host of 'bc') world.start(host);
+  world.advance(6000);
+  expect([...'bc'].map((host) => call(world, host, 'INCR', 'b')).sort()).toEqual([2, 'MOVED']);
+});
