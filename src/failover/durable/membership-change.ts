@@ -121,12 +121,8 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
   // A retired id stays while the group is too small without it. That must not be one whose successor becomes a member,
   // because a later master can learn only from a newcomer at its address that the id is retired.
   const rank = (member: GroupMember): number =>
-    retired.has(member.id)
-      ? 2 +
-        connected
-          .map((server) => countSameAddresses(server, member))
-          .reduce((a, b) => Math.max(a, b), -Infinity)
-      : Number(isVacated(member));
+    (retired.has(member.id) ? 3 : 0) +
+    connected.reduce((most, server) => Math.max(most, countSameAddresses(server, member)), 0);
   const absent = present.members
     .filter(({ id }) => !connected.some((server) => server.id === id))
     .sort((a, b) => rank(b) - rank(a) || absentMs(b) - absentMs(a));
