@@ -100,6 +100,7 @@ export const LINES = {
   fields: {
     vedette_version: "Vedette's version; `redis_version` names the compatible Redis",
     'certificate*': '`INFO tls`: use, expiry, file and subject of each certificate',
+    tls_files_refused: '`INFO tls`: why changed files are not in use; absent if they are',
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
     application_commands: 'the commands that such clients have sent',
     durable_survives_failure: '1 at a master: any one server may fail, and the others go on',

@@ -35,7 +35,7 @@ test('entries that cannot be used stop no start, and only a deleted authority le
     `tls-ca-cert-dir ${path('trusted')}`,
   ]);
   const trusted = async (): Promise<string> =>
-    (String(await server.call('INFO', 'tls')).match(/(?<=trusted\/0+)[1-9]/g) ?? []).join(' ');
+    (String(await server.call('INFO', 'tls')).match(/(?<=,file=\S*trusted\/0+)[1-9]/g) ?? []).join(' ');
   const logs = (pattern: RegExp): Promise<void> =>
     until(() => Promise.resolve(pattern.test(server.readLog())), server);
   expect(await trusted()).toBe('1 2');
