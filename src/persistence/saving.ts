@@ -88,7 +88,7 @@ export class Saving {
   }
 
   /** Saves synchronously, and returns the error or null. The caller makes sure that no snapshot is running. */
-  save(position: StreamPosition | null = this.snapshots.streamPosition()): Error | null {
+  save(position: StreamPosition | null = this.snapshots.filePosition()): Error | null {
     const { server, snapshots } = this;
     const { processes } = server.platform;
     if (server.persistenceStatus.isDatasetLost) return new Error(DATASET_LOST);
@@ -117,7 +117,7 @@ export class Saving {
    */
   begin(
     listener: BackgroundSaveListener = () => undefined,
-    position: StreamPosition | null = this.snapshots.streamPosition(),
+    position: StreamPosition | null = this.snapshots.filePosition(),
     forReplicas: SnapshotFormat | null = null,
   ): SnapshotWalk {
     const { server, snapshots } = this;

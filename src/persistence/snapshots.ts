@@ -26,6 +26,8 @@ export class Snapshots {
   private keptFunctions: readonly string[] = [];
   /** Returns the current position of the replication stream. Replication sets this function. */
   streamPosition: () => StreamPosition | null = () => null;
+  /** The same for a snapshot that replaces this server's own files. That can have a position while the stream has none. */
+  filePosition: () => StreamPosition | null = () => null;
   /** By name: functions that return the fields of states that travel with the dataset. An empty field is left out. */
   readonly ownFields = new Map<string, () => string>();
   /** Returns the commands that stand for such fields in a base of commands. */

@@ -143,7 +143,7 @@ export class History {
     this.stream.restartAt(offset);
   }
 
-  private freshId(): ReplicationId {
+  freshId(): ReplicationId {
     return randomReplicationId(this.randomHex);
   }
 }

@@ -169,6 +169,7 @@ export class Replication {
     this.acknowledged.group = this.group;
     server.memberTrials = () => memberTrials(server, this.group);
     persistence.snapshots.streamPosition = () => this.streamPosition;
+    persistence.snapshots.filePosition = () => this.streamPosition ?? this.ownRole.divergedPosition();
     this.register();
     // The role must be known before the dataset is loaded, because a replica does not delete expired keys.
     if (server.config.values.replicaof !== null) this.ownRole.effects.beginReplica();

@@ -2,6 +2,7 @@
  * The role of this server as master or replica, and the changes of it: what happens to the stream, to the clients, to the
  * replicas of this server and to the durable group, and in which order.
  */
+import { storedTerm } from '../failover/durable/history.js';
 import type { SnapshotFacts } from '../persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../persistence/persistence.js';
 import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
@@ -114,6 +115,19 @@ export class ServerRole {
     const streamDatabase = replicaRole.streamDatabase;
     if (streamDatabase === null || group.hasDivergedAt(offset)) return null;
     return { replid, offset, streamDatabase, term };
+  }
+
+  /**
+   * The position of a dataset that has a durable group's history up to a place, and perhaps further writes. Files without it would
+   * count as the shortest history. Its id is new, so no server resumes from it. Null for any other dataset.
+   */
+  divergedPosition(): StreamPosition | null {
+    const group = this.context.group();
+    if (!group.mayHaveDiverged || group.record === null) return null;
+    const { term, offset } = group.history;
+    if (term.number === 0) return null;
+    const replid = this.context.history.freshId();
+    return { replid, offset, streamDatabase: 0, term: storedTerm({ group: group.record.group, term }) };
   }
 
   /** The offset up to which this server has applied the stream; 0 for a replica without a dataset of its master. */

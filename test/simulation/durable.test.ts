@@ -316,6 +316,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ['sentinel', '800000073', 'random', 'a former master applied the stream after its final snapshot'],
     ['cluster', '814000135', 'random', 'replicas forgot the failure of a master that only they reached'],
     ['sentinel', '816000414', 'random', 'a living member was removed in place of the one that was replaced'],
+    ['sentinel', '820000465', 'random,proxy', 'the rewrite of a log that was cut lost its place'],
     ['sentinel', '153000071', 'random', 'a stale name with a working link hid another replica'],
     ['replication', '144100203', 'random', 'a raised setting relied on a replica that had just died'],
     [

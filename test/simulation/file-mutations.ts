@@ -3,8 +3,11 @@ import { Eligibility } from '../../src/cluster/eligibility.js';
 import { DatasetLoss } from '../../src/persistence/dataset-loss.js';
 import { TemporaryFile, TemporaryFiles, type TemporaryKind } from '../../src/persistence/temporary-files.js';
 import type { Disk } from '../../src/platform/platform.js';
+import { ServerRole } from '../../src/replication/server-role.js';
 import type { Server } from '../../src/server/server.js';
 import { SNAPSHOTTING } from '../../src/simulator/faults/fault.js';
+import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
+import { withOperator } from '../../src/simulator/plan/families/index.js';
 import type { Plan } from '../../src/simulator/plan/plan.js';
 import {
   at,
@@ -66,6 +69,13 @@ export const fileMutations: readonly Mutation[] = [
     plan: stoppedDuringSave,
     seeds: 1,
     rules: ['one-writer'],
+  },
+  {
+    name: 'a snapshot with writes beyond its place in a durable group has no place',
+    apply: () => patch(ServerRole, 'divergedPosition', () => () => null),
+    plan: () => withOperator(drawDurablePlan('sentinel', '820000465', 'promised'), ['random', 'proxy']),
+    seeds: 1,
+    rules: ['durable-writes'],
   },
   {
     name: 'a replica does not say that it has lost its dataset',

@@ -279,9 +279,9 @@ export class Aof implements RewrittenLog {
   }
 
   switchTo(handle: FileHandle, mode: RewriteMode): boolean {
-    if (mode === 'begin')
-      this.attach(handle, 0, { ...EMPTY_LOG, isMarked: this.snapshots.streamPosition() !== null });
-    else if (this.log?.switchTo(handle) !== true) return false;
+    const isMarked = this.snapshots.filePosition() !== null;
+    if (mode === 'begin') this.attach(handle, 0, { ...EMPTY_LOG, isMarked });
+    else if (this.log?.switchTo(handle, isMarked) !== true) return false;
     this.measure();
     return true;
   }

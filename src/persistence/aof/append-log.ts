@@ -182,13 +182,13 @@ export class AppendLog implements PropagationSink {
    * Continues the log in another file. The old file becomes durable before the new one.
    * @returns false when the old file could not take the bytes that belong in it; then nothing has changed
    */
-  switchTo(handle: FileHandle): boolean {
+  switchTo(handle: FileHandle, isBaseMarked: boolean): boolean {
     if (this.isHeldBack || !this.write()) return false;
     this.earlierFiles.push(this.handle);
     this.handle = handle;
     this.fileBytes = 0;
     this.hasCurrentFileFailed = false;
-    this.buffer.beginFile();
+    this.buffer.beginFile(isBaseMarked);
     this.startSync(() => undefined, [...this.earlierFiles]);
     return true;
   }

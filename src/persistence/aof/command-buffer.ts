@@ -84,8 +84,12 @@ export class CommandBuffer {
     this.endsWithMark = true;
   }
 
-  /** Called when another file begins, because no database is selected in it and it has no mark. */
-  beginFile(): void {
+  /**
+   * Called when another file begins, because no database is selected in it and it has no mark.
+   * @param isBaseMarked the base that will precede this file names a position
+   */
+  beginFile(isBaseMarked: boolean): void {
+    this.namesPosition ||= isBaseMarked;
     this.selected = NO_DATABASE;
     this.lastMark = null;
     this.checksum = EMPTY_CHECKSUM;

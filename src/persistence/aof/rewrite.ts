@@ -161,7 +161,7 @@ export class Rewrite {
       values['aof-use-rdb-preamble'] ? 'rdb' : 'aof',
     );
     const timestamp = values['aof-timestamp-enabled'] ? Math.floor(server.nowMs / 1000) : null;
-    const position = snapshots.streamPosition();
+    const position = snapshots.filePosition();
     const frame = values['aof-use-rdb-preamble']
       ? snapshots.newBaseFrame(version, position)
       : new CommandFrame(snapshots.functions, timestamp, position, snapshots.baseCommands());
