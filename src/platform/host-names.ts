@@ -45,6 +45,8 @@ interface Question {
 interface KnownName {
   addresses: readonly string[];
   readonly answeredAtMs: number;
+  /** The entry of the address book at that time. Only a later entry can be better than this process's own answer. */
+  bookEntry: string | undefined;
   /** The last look-up failed or was late, so callers do not wait for the next one. */
   isUnreliable: boolean;
 }
@@ -81,9 +83,7 @@ export class HostNames {
     } else {
       caller.timer = this.timers.after(known.isUnreliable ? 0 : FRESH_ANSWER_MS, () => {
         caller.timer = null;
-        known.isUnreliable = true;
-        known.addresses = this.book?.lastAddresses(name) ?? known.addresses;
-        callback(null, known.addresses, true);
+        callback(null, this.fallBack(name, known).addresses, true);
       });
     }
     return {
@@ -103,8 +103,28 @@ export class HostNames {
 
   private lastAnswer(name: string): KnownName | undefined {
     const addresses = this.known.has(name) ? null : (this.book?.lastAddresses(name) ?? null);
-    if (addresses !== null) this.remember(name, { addresses, answeredAtMs: -Infinity, isUnreliable: false });
+    if (addresses !== null) this.remember(name, this.newAnswer(name, addresses, -Infinity));
     return this.known.get(name);
+  }
+
+  private newAnswer(name: string, addresses: readonly string[], answeredAtMs: number): KnownName {
+    return {
+      addresses,
+      answeredAtMs,
+      bookEntry: this.book?.lastAddresses(name)?.join(),
+      isUnreliable: false,
+    };
+  }
+
+  /** A look-up has failed or is late. */
+  private fallBack(name: string, known: KnownName): KnownName {
+    const entry = this.book?.lastAddresses(name) ?? null;
+    if (entry !== null && entry.join() !== known.bookEntry) {
+      known.addresses = entry;
+      known.bookEntry = entry.join();
+    }
+    known.isUnreliable = true;
+    return known;
   }
 
   private ask(name: string): Set<Caller> {
@@ -128,12 +148,8 @@ export class HostNames {
       const hasMoved = error === null && last !== undefined && !addresses.includes(last.addresses[0]);
       const known =
         error === null
-          ? { addresses, answeredAtMs: this.clock.monotonicMs(), isUnreliable: false }
-          : last && {
-              ...last,
-              addresses: this.book?.lastAddresses(name) ?? last.addresses,
-              isUnreliable: true,
-            };
+          ? this.newAnswer(name, addresses, this.clock.monotonicMs())
+          : last && this.fallBack(name, last);
       if (known !== undefined) this.remember(name, known);
       for (const caller of callers) {
         if (caller.timer === null) {

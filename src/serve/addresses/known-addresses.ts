@@ -55,8 +55,9 @@ export class KnownAddresses {
     for (const host of new Set([this.settings.self, ...contacts.keys(), ...visitors].map(hostOf))) {
       if (isNumericAddress(host)) continue;
       network.resolve(host, (error, _first, isLastKnown, found) => {
-        if (error !== null) this.borrow(host, contacts);
-        if (error !== null || isLastKnown) return this.retryLater();
+        if (error !== null || isLastKnown) this.retryLater();
+        if (error !== null) return this.borrow(host, contacts);
+        // A slow name server is always late, so its answers arrive only as the last known ones.
         const last = this.addresses.lastAddresses(host) ?? [];
         if (last.toSorted().join() !== found.toSorted().join()) this.addresses.byName.set(host, found);
         this.pointAtThisMachine();

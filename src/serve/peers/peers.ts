@@ -167,8 +167,9 @@ class PeerLink {
   private take(answer: PeerAnswer | Error, round: number): void {
     if (this.state === 'closed') return;
     const { contact: before, answeredStamp } = this;
-    if (isError(answer)) this.connection.close();
-    else this.seenStamp = this.answeredStamp = answer.stamp;
+    // A new connection looks the name up again.
+    if (isError(answer) || answer.report.name !== this.name) this.connection.close();
+    if (!isError(answer)) this.seenStamp = this.answeredStamp = answer.stamp;
     const contact = (this.contact = { round, ...this.newsIn(answer) });
     const isNewRun = contact.kind === 'answered' && runOf(contact) !== runOf(before);
     const delayMs =

@@ -22,6 +22,8 @@ import { Notes } from '../../serve/notes.js';
 import type { ServeFlags } from './serve-command.js';
 
 const RETRY_MS = 250;
+/** After this time a member starts without the name server. */
+const OWN_NAME_MS = 2000;
 
 export interface OwnPlace {
   readonly self: MemberName;
@@ -38,6 +40,7 @@ export async function findPlace(
 ): Promise<OwnPlace> {
   const notes = new Notes(platform.clock, log);
   const known = Addresses.read(platform.disk, join(flags.dir, MEMBER_DIRECTORY));
+  await refreshOwnName(platform, flags, known);
   platform.network.useAddressBook?.({
     lastAddresses: (name) => known.lastAddresses(name),
     localHostFor: () => null,
@@ -54,6 +57,23 @@ export async function findPlace(
     notes.replace([waiting(place)]);
     await delay(platform.timers, RETRY_MS);
   }
+}
+
+/** A member keeps its listeners until it ends. So it waits longer for its own name than a connection does before it takes the last address. */
+async function refreshOwnName(
+  { disk, network, timers }: Platform,
+  flags: ServeFlags,
+  known: Addresses,
+): Promise<void> {
+  const self = savedName(disk, flags.dir);
+  if (self === null || known.lastAddresses(hostOf(self)) === null) return;
+  const answered = new AbortController();
+  const resolution = network.resolve(hostOf(self), (error, _first, _isLastKnown, all) => {
+    if (error === null) known.byName.set(hostOf(self), all);
+    answered.abort();
+  });
+  await delay(timers, OWN_NAME_MS, answered.signal);
+  resolution.cancel();
 }
 
 /** Returns the place, or a sentence about the name that it waits for. */

@@ -122,3 +122,20 @@ test('a link-local address is not the first one of a name', () => {
   lookUps[0](null, ['fe80::1', '10.0.0.1']);
   expect(answers).toEqual(['10.0.0.1']);
 });
+
+test('a late answer counts until the address book has a later entry', () => {
+  const { world, lookUps, answers, ask, names } = fixture();
+  let entry = '10.0.0.1';
+  names.book = { lastAddresses: () => [entry], localHostFor: () => null };
+  const askInVain = () => {
+    world.advance(REUSE_MS);
+    ask();
+    world.advance(FRESH_ANSWER_MS);
+  };
+  askInVain();
+  lookUps[0](null, ['10.0.0.2']);
+  askInVain();
+  entry = '10.0.0.3';
+  askInVain();
+  expect(answers).toEqual(['10.0.0.1 (last)', '10.0.0.2 (last)', '10.0.0.3 (last)']);
+});

@@ -112,3 +112,26 @@ describe('a new member that the others do not list yet', () => {
     expect(world.nowMs - killedAtMs).toBeLessThan(5000);
   });
 });
+
+test.each([300, 700, 3000])(
+  'two members swap addresses without the third, and a look-up takes %i ms',
+  (delayMs) => {
+    const world = formed();
+    const { virtualWorld } = world;
+    expect(call(world, 'a', 'INCR', 'count')).toBe(1);
+    const [a, b] = ['a', 'b'].map((host) => virtualWorld.host(host).address);
+    world.kill('c');
+    world.advance(5000);
+    for (const host of ['a', 'b']) world.losePower(host);
+    virtualWorld.changeAddress('a', b);
+    virtualWorld.changeAddress('b', a);
+    virtualWorld.network.names.addFault({ names: null, delayMs, fails: false });
+    for (const host of ['a', 'b']) world.start(host);
+    untilReady(world, ['a', 'b']);
+    expect(call(world, 'b', 'INCR', 'count')).toBe(2);
+
+    const { disk } = virtualWorld.process('a')!;
+    const isSaved = () => Addresses.read(disk, `${DIRECTORY}/member`).lastAddresses('b')?.[0] === a;
+    expect(world.until(isSaved, 10_000)).toBe(true);
+  },
+);
