@@ -49,7 +49,10 @@ export interface MessengerParts {
   readonly bus: Bus;
   readonly suspicions: NodeSuspicions;
   readonly lineage: Lineage;
-  readonly group: Pick<DurableGroup, 'asksToBeReplaced' | 'isBlockedByDisk' | 'isEnabled'>;
+  readonly group: Pick<
+    DurableGroup,
+    'asksToBeReplaced' | 'isBlockedByDisk' | 'isEnabled' | 'isFsyncOverdue' | 'survivesFailure'
+  >;
   readonly logStall: LogStall;
   readonly persistence: Pick<Persistence, 'refusesWrites'>;
   readonly forgottenNodes: ForgottenNodes;
@@ -230,8 +233,11 @@ export class Messenger {
 
   private get cannotWrite(): boolean {
     const { context, group, persistence } = this.parts;
-    if (group.isEnabled) return group.asksToBeReplaced || group.isBlockedByDisk || persistence.refusesWrites;
-    return context.values['cluster-replace-unwritable-master'] && persistence.refusesWrites;
+    if (!group.isEnabled)
+      return context.values['cluster-replace-unwritable-master'] && persistence.refusesWrites;
+    // Such a master still takes writes, but it could not save its vote when another shard needs it.
+    if (group.isFsyncOverdue && group.survivesFailure) return true;
+    return group.asksToBeReplaced || group.isBlockedByDisk || persistence.refusesWrites;
   }
 
   private header(body: MessageBody, isForced: boolean): MessageHeader {

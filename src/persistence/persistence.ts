@@ -73,7 +73,8 @@ export class Persistence {
 
   /** Whether the disk has taken the data so far. A log that could not be begun again refuses no writes. */
   get worksOnDisk(): boolean {
-    return !this.refusesWrites && (!this.server.config.values.appendonly || this.aof.isComplete);
+    const { config, logStall } = this.server;
+    return !this.refusesWrites && !logStall.isOverdue && (!config.values.appendonly || this.aof.isComplete);
   }
 
   /** A member of a durable group always needs its position, to show which acknowledged writes it has. */

@@ -3,6 +3,7 @@
  */
 import { dirname, join } from 'node:path';
 import { formatAnswer } from '../failover/durable/answer.js';
+import { DiskPace } from '../failover/durable/disk-pace.js';
 import {
   compareRecords,
   hasMember,
@@ -23,6 +24,7 @@ type Reply = (line: string) => void;
 
 export class Witness {
   private readonly file: GroupFile;
+  private readonly pace = new DiskPace();
   /** The state on disk. */
   private state: PersistentState;
   /** The first request waits for a write, and the others for their turn. */
@@ -81,7 +83,10 @@ export class Witness {
     if (request === null) return finish('-ERR A witness only votes');
     const next = witnessAfter(this.state, request.term, request.leading, () => this.newId());
     if (next === this.state) return finish(this.answer(request));
+    const { clock } = this.context.machine.platform;
+    const beganMs = clock.monotonicMs();
     this.file.write(next, (error) => {
+      this.pace.noteWrite(clock.monotonicMs() - beganMs);
       if (error !== null && !this.hasWarned)
         this.context.log.warning(`${error}. Until it can, this witness does not vote.`);
       this.hasWarned = error !== null;
@@ -96,8 +101,9 @@ export class Witness {
     const { state, record } = this;
     if (leading !== null && record !== null && compareRecords(leading, record) === 0)
       this.masterSyncedOffset = syncedOffset;
-    const { isLeaving, masterSyncedOffset } = this;
-    return `+${formatAnswer({ isLeaving: isLeaving || undefined, masterSyncedOffset, ...witnessAnswer(state) })}`;
+    const { isLeaving, masterSyncedOffset, pace } = this;
+    const unsaved = { isLeaving: isLeaving || undefined, masterSyncedOffset, slowSaveMs: pace.slowSaveMs };
+    return `+${formatAnswer({ ...unsaved, ...witnessAnswer(state) })}`;
   }
 
   /** An old copy of the file could let a stale server lead. Without a file the witness gets a new id, which the master has to admit. */

@@ -37,6 +37,7 @@ const FACTS: ServerFacts = {
     syncedPosition: 0,
   },
   isLogStalled: false,
+  isFsyncOverdue: false,
   priority: 100,
   address: { host: 'self', port: 6379 },
   replicas: [],

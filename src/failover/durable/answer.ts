@@ -60,6 +60,8 @@ export interface GroupAnswer {
   readonly isEmpty?: boolean;
   /** The server cannot write its file or its log, so it cannot vote. */
   readonly cannotSave?: boolean;
+  /** The time that the server usually needs to write its file, if its disk is slow. */
+  readonly slowSaveMs?: number;
   /** The server has the role of master, and campaigns by itself while it does not lead. */
   readonly isIncumbent?: boolean;
   /** The server has the role of master, and cannot acknowledge writes or has stepped down for that. No candidate waits for it. */
@@ -135,12 +137,13 @@ export function parseAnswer(text: string): GroupAnswer | null {
 }
 
 function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
-  const { dissolved, visitors, listed, leaseMs, priority, masterSyncedOffset } = fields;
+  const { dissolved, visitors, listed, leaseMs, priority, masterSyncedOffset, slowSaveMs } = fields;
   return {
     rules: fields.rules === 2 ? 2 : undefined,
     leaseMs: isAmount(leaseMs) ? leaseMs : undefined,
     priority: isAmount(priority) ? priority : undefined,
     masterSyncedOffset: isAmount(masterSyncedOffset) ? masterSyncedOffset : undefined,
+    slowSaveMs: isAmount(slowSaveMs) ? slowSaveMs : undefined,
     isRestored: fields.isRestored === true,
     isRecovering: fields.isRecovering === true,
     isLoading: fields.isLoading === true,

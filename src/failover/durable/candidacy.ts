@@ -6,6 +6,7 @@
  */
 import { addressesOf, bestAddress, hasAddress, isSameAddress, localAddressesOf } from './addresses.js';
 import { answersFor, type GroupAnswer } from './answer.js';
+import { savingDelayMs } from './disk-pace.js';
 import { hasLedAlone, isOtherGroup } from './following.js';
 import {
   allMembers,
@@ -18,12 +19,13 @@ import {
 } from './group-record.js';
 import { haveLostMaster, intervalMs, type Lookout } from './lookout.js';
 import type { MemberState } from './member-state.js';
-import type { AddressedAnswer, Poll, Poller } from './poll.js';
+import { SAVING_TIMEOUT_MS, type AddressedAnswer, type Poll, type Poller } from './poll.js';
 import { answersNeeded } from './quorum.js';
 import type { CampaignCause, GroupRandom, Step } from './steps.js';
 import {
   decideSuccession,
   lacksAnswers,
+  lacksWorkingDisks,
   latestRecord,
   type Circumstances,
   type SuccessionManner,
@@ -210,6 +212,15 @@ export class Candidacy {
       const objection = this.lookout.objection(step, own, peers);
       if (objection !== null) return defeat(objection, poll);
     }
+    // Promises that too few can save elect nobody, and would stop a master that may still take writes.
+    if (this.#yieldsToRivals && lacksWorkingDisks(decision.record, [own, ...peers])) {
+      if (!poll.isComplete) return null;
+      if (peers.some(({ isMaster }) => isMaster)) return defeat({ kind: 'too-few-disks' }, poll);
+    }
+    // On slow disks the candidate that has this server's promise needs longer than the callers wait for it.
+    const delayMs = savingDelayMs([own, ...peers]);
+    if (delayMs > 0 && this.#yieldsToRivals && this.lookout.awaitsCandidate(step.nowMs, delayMs))
+      return defeat({ kind: 'outbid', by: own.promised, isMaster: false });
 
     const revision = this.member.promise(term);
     const confirmed = poll.answers
@@ -220,9 +231,10 @@ export class Candidacy {
       (address) =>
         !poll.answers.some((each) => isSameAddress(each.address, address) && isOtherGroup(own, each.answer)),
     );
+    const savers = { addresses: confirmed, timeoutMs: SAVING_TIMEOUT_MS + delayMs };
     this.#phase = {
       kind: 'vote',
-      poll: this.poller.begin(step, [...recorded, ...confirmed], term, { addresses: confirmed }),
+      poll: this.poller.begin(step, [...recorded, ...confirmed], term, savers),
       term,
       revision,
       reachable: poll.isComplete ? confirmed : null,
@@ -254,8 +266,7 @@ export class Candidacy {
     }
     const { why } = decision;
     if (why.kind !== 'outbid') return poll.isComplete ? defeat(why, poll) : null;
-    const yields = this.cause !== 'ordered' && this.cause !== 'incumbent';
-    if (why.isMaster || yields || this.#retriesLeft-- === 0) return defeat(why, poll);
+    if (why.isMaster || this.#yieldsToRivals || this.#retriesLeft-- === 0) return defeat(why, poll);
     this.poller.end(step);
     this.#phase = { kind: 'backoff', untilMs: step.nowMs + this.random.integer(LONGEST_BACKOFF_MS) };
     return null;
@@ -267,6 +278,10 @@ export class Candidacy {
     const { promised } = this.member;
     if (compareTerms(promised, victory.term) === 0) return victory;
     return defeat({ kind: 'outbid', by: promised, isMaster: false });
+  }
+
+  get #yieldsToRivals(): boolean {
+    return this.cause !== 'ordered' && this.cause !== 'incumbent';
   }
 
   /** A replica yields only to a master whose term it has no record of, because the group has just elected that one. */

@@ -33,8 +33,8 @@ export class Lookout {
   #contactAtMs = -Infinity;
   #deferredSinceMs = Infinity;
 
-  awaitsCandidate(nowMs: number): boolean {
-    return nowMs - this.promisedAtMs < CANDIDATE_MS;
+  awaitsCandidate(nowMs: number, savingDelayMs = 0): boolean {
+    return nowMs - this.promisedAtMs < CANDIDATE_MS + savingDelayMs;
   }
 
   /** Whether this replica, or master that does not lead, knows of no working master and of no candidate. */

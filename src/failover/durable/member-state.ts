@@ -141,7 +141,8 @@ export class MemberState {
       isLoading: this.#isDiscarded && facts.isSynchronising,
       isIncumbent: facts.master === null,
       isStray: this.isStray(facts) || undefined,
-      cannotSave: this.cannotSave(facts),
+      cannotSave: this.cannotSave(facts) || facts.isFsyncOverdue,
+      slowSaveMs: this.saves.pace.slowSaveMs,
       visitors: this.visitors.length === 0 ? undefined : this.visitors,
     };
   }

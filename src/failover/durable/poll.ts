@@ -8,7 +8,7 @@ import { STALL_MS } from './save-progress.js';
 /** Members that have not answered after this time count as unreachable, unless the others are slow too. */
 const TIMEOUT_MS = 500;
 /** A member that has just answered gets this time to save its promise, because its disk may be slow. */
-const SAVING_TIMEOUT_MS = STALL_MS;
+export const SAVING_TIMEOUT_MS = STALL_MS;
 /** On a busy machine or over a long distance all members are slow, and a new poll would be no faster. */
 const PATIENT_TIMEOUT_MS = 2000;
 

@@ -2,12 +2,14 @@
  * Which changes of the persistent state are on disk. Each change has a revision. One write is under way at a time, and
  * covers all changes before it. A failed write is repeated until one succeeds.
  */
+import { DiskPace, savingDelayMs } from './disk-pace.js';
 
 const RETRY_MS = 1000;
-/** A write that takes longer counts as failed until it ends. */
+/** On a quick disk a write that takes longer counts as failed until it ends. */
 export const STALL_MS = 2000;
 
 export class SaveProgress {
+  readonly pace = new DiskPace();
   #revision = 0;
   #savedRevision = 0;
   #writingRevision: number | null = null;
@@ -42,7 +44,7 @@ export class SaveProgress {
   /** Returns true when the present write begins to count as failed. */
   noteTime(nowMs: number): boolean {
     if (this.#isStalled || this.#writingRevision === null) return false;
-    this.#isStalled = nowMs - this.#writingSinceMs >= STALL_MS;
+    this.#isStalled = nowMs - this.#writingSinceMs >= STALL_MS + savingDelayMs([this.pace]);
     return this.#isStalled;
   }
 
@@ -65,6 +67,7 @@ export class SaveProgress {
     if (revision === null) throw new Error('durable group: a write has ended that had not begun');
     this.#writingRevision = null;
     this.#isStalled = false;
+    this.pace.noteWrite(nowMs - this.#writingSinceMs);
     if (hasSucceeded) this.#savedRevision = revision;
     this.#failure = hasSucceeded ? null : { revision, retryAtMs: nowMs + RETRY_MS };
   }

@@ -110,6 +110,8 @@ export interface ServerFacts {
   readonly log: LogFacts;
   /** Replies wait for an fsync of the log that does not end. */
   readonly isLogStalled: boolean;
+  /** An fsync of the log has not ended for long, whether or not a reply waits for it. */
+  readonly isFsyncOverdue: boolean;
   /** As in {@link GroupAnswer}. */
   readonly priority: number;
   readonly boundForMs: number;

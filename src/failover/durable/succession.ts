@@ -47,6 +47,8 @@ export type SuccessionRefusal =
   | { readonly kind: 'master-in-contact' }
   /** The candidate cannot write its promise to disk. */
   | { readonly kind: 'cannot-save' }
+  /** Too few voters can write theirs. */
+  | { readonly kind: 'too-few-disks' }
   /** The server's role or its setting has changed during the election. */
   | { readonly kind: 'cancelled' };
 
@@ -251,6 +253,12 @@ function hasPromises(membership: Membership, answers: readonly GroupAnswer[]): b
   return votersOf(membership, answers).size >= answersNeeded(membership);
 }
 
+/** Whether these voters are enough only with some that cannot save a promise. */
+export function lacksWorkingDisks(record: GroupRecord, answers: readonly GroupAnswer[]): boolean {
+  const working = answers.filter(({ cannotSave }) => cannotSave !== true);
+  return membershipsOf(record).some((each) => hasPromises(each, answers) && !hasPromises(each, working));
+}
+
 /** A voter that was reached at two addresses counts once. */
 function votersOf(membership: Membership, answers: readonly GroupAnswer[]): ReadonlySet<MemberId> {
   return new Set(answers.flatMap((answer) => voterOf(answer, membership) ?? []));
@@ -308,6 +316,8 @@ export function describeSuccessionRefusal(why: SuccessionRefusal): string {
       return 'too few other members have lost the master';
     case 'cannot-save':
       return 'this server cannot write its durable-group-file or its log';
+    case 'too-few-disks':
+      return 'too few members can write their durable-group-file and their log';
     case 'cancelled':
       return 'the role or the settings of this server have changed meanwhile';
   }

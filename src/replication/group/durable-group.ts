@@ -156,6 +156,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.context.server.logStall.isStalled || this.machine.member.saves.isFailing;
   }
 
+  get isDiskSlow(): boolean {
+    return this.machine.member.saves.pace.slowSaveMs !== undefined;
+  }
+
   get isFsyncOverdue(): boolean {
     return this.context.server.logStall.isOverdue;
   }

@@ -51,6 +51,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   if (isMaster && !group.isLeading) info.field('durable_replicas_waiting', group.waitingReplicas.join(','));
   info.field('durable_disk_problem', group.hasDiskProblem);
   info.field('durable_fsync_overdue', group.isFsyncOverdue);
+  info.field('durable_disk_slow', group.isDiskSlow);
   if (isMaster) info.field('durable_survives_failure', group.survivesFailure);
   info.field('durable_priority', group.configuredPriority);
   info.field('durable_refusal', group.refusal);

@@ -48,6 +48,7 @@ export function readFacts(
     isClusterNode: server.mode === 'cluster',
     mayAppend: sources.mayAppend(),
     isLogStalled: server.logStall.isStalled,
+    isFsyncOverdue: server.logStall.isOverdue,
     // A server that hands over, or whose log fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
     priority: own.log.isFailing || !sources.mayAppend() ? 0 : priorityOf(sources),
     electionTimeoutMs: server.mode === 'cluster' ? 0 : values['durable-election-timeout'],

@@ -139,6 +139,16 @@ test('a trial that is older than a member does not ask for rights', async () => 
   expect(assessed(readings).causes).toMatchObject([{ codes: ['unchecked'], advice: ['Ask again.'] }]);
 });
 
+test('an election that waits for a slow disk is no reason to give up writes', async () => {
+  const world = formed();
+  world.virtualWorld.host('b').disk.syncLatency = 4000;
+  world.kill('a');
+  world.advance(20_000);
+  const text = flat(await statusAt(world, 'c'));
+  expect(text).toContain('The election waits for a slow disk at b.');
+  expect(text).not.toMatch(/may lack|empty folder|accept-loss/);
+});
+
 test('a group whose master has a hanging disk is at risk', async () => {
   const world = formed({ members: ['a', 'b'], witnesses: ['c'] });
   world.advance(2000);

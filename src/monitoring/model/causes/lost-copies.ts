@@ -41,7 +41,8 @@ export function withLostCopies(causes: readonly Draft[], scene: Scene, served: S
           ];
     for (const name of mates) told.add(name);
     const master = group === undefined ? null : served.nameOf(group.master.address);
-    drafts = withLoss(drafts, { ...loss, mates, master }, served);
+    const slow = group === undefined ? [] : slowVotersOf(group).map((each) => served.nameOf(each));
+    drafts = withLoss(drafts, { ...loss, mates, master, slow }, served);
   }
   return drafts;
 }
@@ -51,6 +52,15 @@ export function awaitedCopiesOf(group: Scene['groups'][number]): string[] {
   return serversOf(group)
     .flatMap(({ answer }) => answer?.info.get('durable_awaited_copies')?.split(',') ?? [])
     .filter((address) => address !== '');
+}
+
+/** The addresses of the servers for whose disks an election waits, if it lacks no copy. */
+function slowVotersOf(group: Scene['groups'][number]): string[] {
+  if (awaitedCopiesOf(group).length > 0) return [];
+  const fields = ['durable_disk_slow', 'durable_disk_problem'];
+  return addressesOf(
+    serversOf(group).filter(({ answer }) => fields.some((field) => answer?.info.get(field) === '1')),
+  );
 }
 
 /** The servers know for whom they wait some seconds before their members are sure that no election will succeed. */
@@ -70,6 +80,7 @@ export function withAwaitedCopies(causes: readonly Draft[], scene: Scene, served
 interface ShardLoss extends LostCopies {
   readonly mates: readonly string[];
   readonly master: string | null;
+  readonly slow: readonly string[];
 }
 
 function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembers): Draft[] {
@@ -128,6 +139,9 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
 /** While the last master is away, the remaining copy may be stale. A member that hangs still has its data. Then no command is offered. */
 function lastResortOf(loss: ShardLoss, served: ServedMembers, unknown: readonly string[]): Step[] {
   const absent = served.absent.filter(({ name }) => loss.mates.includes(name));
+  const lostCount = absent.length + unknown.length + loss.emptied.length + loss.outdated.length;
+  if (loss.slow.length > 0 && !loss.lacksMasters && 2 * lostCount < new Set(loss.mates).size)
+    return [advice(`The election waits for a slow disk at ${enumerated(loss.slow)}.`)];
   const isRash = absent.some(
     ({ name, parts, refuses }) =>
       (name === loss.master && !loss.lacksMasters) ||

@@ -1,0 +1,29 @@
+/**
+ * Whether a voter's disk is slow. An election waits for writes of the candidate's and the voters' files. With fixed limits it would begin
+ * again for ever on disks that exceed them, so each limit grows by the time that these writes usually take.
+ */
+import type { GroupAnswer } from './answer.js';
+
+/** The fixed limits have room for writes up to this time. */
+const QUICK_MS = 500;
+/** A write has two fsyncs, and no disk that works needs ten seconds for one. */
+const LONGEST_MS = 20_000;
+
+export class DiskPace {
+  /** The usual time of a write; undefined on a quick disk. */
+  slowSaveMs: number | undefined = undefined;
+  #lastMs = 0;
+
+  /** One long write may have hung, so the shorter of the last two counts. */
+  noteWrite(durationMs: number): void {
+    const usualMs = Math.min(durationMs, this.#lastMs, LONGEST_MS);
+    this.slowSaveMs = usualMs > QUICK_MS ? Math.ceil(usualMs) : undefined;
+    this.#lastMs = durationMs;
+  }
+}
+
+/** The further time that these voters need for a promise. It may have to wait for the write before it. */
+export function savingDelayMs(voters: readonly Pick<GroupAnswer, 'slowSaveMs'>[]): number {
+  const slowestMs = voters.reduce((ms, { slowSaveMs = 0 }) => Math.max(ms, slowSaveMs), 0);
+  return 2 * Math.min(slowestMs, LONGEST_MS);
+}
