@@ -131,6 +131,8 @@ export const LINES = {
     durable_disk_problem: '1: an fsync of the AOF hangs, or the group file cannot be written',
     durable_priority: '`replica-priority` as it is set, also at a master',
     durable_refusal: 'why the last promotion was refused',
+    durable_recorded_acknowledgements:
+      'the `min-replicas-to-acknowledge` that the group has recorded; absent if this server has the same',
     durable_disk_slow: '1: each of the last two writes of the group file took over half a second',
     durable_fsync_overdue: '1 while an fsync of the AOF has run for ten seconds',
     durable_silent_members: 'the members with data whose answers the last election lacked',

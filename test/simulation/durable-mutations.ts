@@ -1,7 +1,6 @@
 /** Deliberate faults in durable groups. Each one breaks a rule that keeps acknowledged writes and reads correct. */
 import { MasterFitness } from '../../src/cluster/master-fitness.js';
 import { isSameAddress } from '../../src/failover/durable/addresses.js';
-import { Follower } from '../../src/failover/durable/follower.js';
 import { CatchUp } from '../../src/failover/durable/catch-up.js';
 import { Encounters } from '../../src/failover/durable/encounters.js';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
@@ -43,7 +42,7 @@ import {
   shardMasterCutFromReplicas,
   unwritableGroupFile,
 } from '../../src/simulator/scenarios/operator-scenarios.js';
-import { all, patch, patchGetter, wrapGetter, type Mutation } from './mutation.js';
+import { all, patch, wrapGetter, type Mutation } from './mutation.js';
 
 const RULES = ['durable-writes', 'linearizable'];
 
@@ -116,7 +115,10 @@ export const durableMutations: readonly Mutation[] = [
   {
     name: 'no replica takes over when the others are empty or have just restarted',
     apply: () => patchAnswer((answer) => ({ ...answer, isRestored: false })),
-    plan: () => withOperator(drawDurablePlan('sentinel', '143300118', 'promised'), ['random', 'proxy']),
+    plan: () => ({
+      ...withOperator(drawDurablePlan('sentinel', '143300118', 'promised'), ['random', 'proxy']),
+      seed: 'mutation-26',
+    }),
     seeds: 1,
     rules: ['availability', 'liveness'],
   },
@@ -131,26 +133,11 @@ export const durableMutations: readonly Mutation[] = [
     rules: ['liveness'],
   },
   {
-    name: 'a member of a second group takes over although it was sent to the first one',
-    apply: () => patchGetter(Follower, 'isSentToWorkingGroup', () => false),
-    plan: () => withOperator(drawDurablePlan('sentinel', '22002929', 'promised')),
-    seeds: 1,
-    rules: ['liveness'],
-  },
-  {
     name: 'a member loses its vote when durable mode is switched off and on there',
     apply: () => patch(MemberState, 'resumeVote', () => () => undefined),
     plan: () => withOperator(drawDurablePlan('sentinel', '9500042', 'promised'), ['random', 'proxy']),
     seeds: 1,
     rules: ['liveness'],
-  },
-  {
-    name: 'sentinels promote a member of a second group',
-    apply: () => patch(MonitoredMaster, 'isOfSecondGroup', () => () => false),
-    // Durable mode is switched on in the middle of a failover, with five servers and one acknowledgement.
-    plan: () => withOperator(drawDurablePlan('sentinel', '7110001', 'promised')),
-    seeds: 1,
-    rules: ['chosen-group'],
   },
   {
     name: 'a member of a durable group answers a candidate and goes on acknowledging',

@@ -16,6 +16,7 @@ import { outageMutations } from './outage-mutations.js';
 import { refusalMutations } from './refusal-mutations.js';
 import { reshardingMutations } from './resharding-mutations.js';
 import { routerMutations } from './router-mutations.js';
+import { secondGroupMutations } from './second-group-mutations.js';
 import { serveMutations } from './serve-mutations.js';
 import { sessionMutations } from './session-mutations.js';
 
@@ -39,6 +40,7 @@ function named(list: readonly Mutation[]): [string, Mutation][] {
 const chosen = [
   ...mutations,
   ...durableMutations,
+  ...secondGroupMutations,
   ...outageMutations,
   ...electionMutations,
   ...guardMutations,

@@ -21,6 +21,7 @@ import {
   onlyCopyOf,
   hasQuorum,
   isCommitted,
+  isFormed,
   membersNeeded,
   requirementsOf,
   type Confirmations,
@@ -257,11 +258,23 @@ export class Leader {
     const { member } = this;
     if (!member.saves.hasSaved(this.#revision)) return;
     if (member.proposal !== null) return this.#appendProposal(step, member.proposal);
-    const next = this.#nextRecord(step, present);
+    const facts = this.#membershipFacts(step, present);
+    const wanted = this.#nextRecord(step, present, facts);
+    const next = this.isTooSmallFor(wanted)
+      ? this.#nextRecord(step, present, { ...facts, acknowledgements: this.#record.acknowledgements })
+      : wanted;
     const confirmed = this.#confirmedFor(step, next, present);
-    if (next === null || !this.#mayPropose(next, confirmed)) return this.#holdBack(next);
+    if (next === null || !this.#mayPropose(next, confirmed)) return this.#holdBack(wanted);
     this.#revision = member.propose(next, step.facts.offset);
     this.#setRequirements();
+  }
+
+  /** With a setting beyond its size in its record, the group would count as one without acknowledged writes, and yield to any other. */
+  isTooSmallFor(next: GroupRecord | null): boolean {
+    const record = this.#record;
+    return (
+      next !== null && next.acknowledgements > record.acknowledgements && isFormed(record) && !isFormed(next)
+    );
   }
 
   /** A replica that has just died is still present. So a higher setting relies only on those that have responded after it. */
@@ -280,12 +293,18 @@ export class Leader {
   }
 
   #appendProposal(step: Step, proposal: GroupRecord): void {
+    if (this.formsWith(proposal)) step.actions.push({ do: 'announce' });
     this.#unrecordedAcknowledgements = 0;
     this.#record = this.member.record = proposal;
     this.member.proposal = null;
     this.#recordOffset = Infinity;
     this.#append(step);
     this.#setRequirements();
+  }
+
+  /** Sentinels must learn of that at once, because they leave a group that is too small for any other. */
+  formsWith(next: GroupRecord): boolean {
+    return !isFormed(this.#record) && isFormed(next);
   }
 
   #holdBack(wanted: GroupRecord | null): void {
@@ -308,9 +327,8 @@ export class Leader {
     );
   }
 
-  #nextRecord(step: Step, present: readonly ReplicaLink[]): GroupRecord | null {
+  #nextRecord(step: Step, present: readonly ReplicaLink[], facts: MembershipFacts): GroupRecord | null {
     const record = this.#record;
-    const facts = this.#membershipFacts(step, present);
     const confirmations = this.#confirmations(this.#withWitness(present));
     const couldCommit = hasQuorum(record, record, confirmations) || (this.#isCommitted && this.#isOnlyCopy);
     if (!this.#isCommitted)

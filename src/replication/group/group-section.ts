@@ -32,6 +32,8 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
     'durable_members',
     record?.members.filter(({ id }) => !record.witnesses.includes(id)).length ?? 0,
   );
+  if (record !== null && record.acknowledgements !== group.acknowledgements)
+    info.field('durable_recorded_acknowledgements', record.acknowledgements);
   info.field('durable_witnesses', witnesses);
   info.field('durable_copies', record === null ? 0 : countedCopies(record, record).length);
   // A master can die before it has told the sentinels of its newest replicas.

@@ -22,6 +22,8 @@ export interface DurableReport extends DurableData {
   readonly group: string;
   /** How many replicas must have a write before it is acknowledged. */
   readonly acknowledgements: number;
+  /** The number in the group's record, while the server's setting is another one. */
+  readonly recordedAcknowledgements?: number;
   /** The number of the latest term in which it follows a master or leads. */
   readonly term: number;
   /** How many members the group has; 0 if the server does not know. */
@@ -42,15 +44,14 @@ export function parseDurableReport(fields: ReadonlyMap<string, string>): Durable
     state,
     group: fields.get('durable_group') ?? '',
     acknowledgements: count(fields.get('min_replicas_to_acknowledge')),
+    recordedAcknowledgements: optionalCount(fields.get('durable_recorded_acknowledgements')),
     term: count(fields.get('durable_term')),
     isMember: fields.get('durable_is_member') === '1',
     hasDiskProblem: fields.get('durable_disk_problem') === '1',
     // No election counts the data of a server that is in no group.
     historyTerm:
       fields.get('durable_group') === '' ? null : parseTerm(fields.get('durable_history_term') ?? ''),
-    historyOffset: fields.has('durable_history_offset')
-      ? count(fields.get('durable_history_offset'))
-      : undefined,
+    historyOffset: optionalCount(fields.get('durable_history_offset')),
     members: count(fields.get('durable_members')),
     replicas: ['durable_replicas', 'durable_replicas_waiting']
       .flatMap((name) => fields.get(name)?.split(',') ?? [])
@@ -65,7 +66,7 @@ export function parseDurableReport(fields: ReadonlyMap<string, string>): Durable
  * It stays smaller than that, unless more of them have lost their data than the first group survives.
  */
 export function isFormed(report: DurableReport | null): boolean {
-  return report !== null && report.members > report.acknowledgements;
+  return report !== null && report.members > (report.recordedAcknowledgements ?? report.acknowledgements);
 }
 
 /** Whether a server has none of the writes that the group of another one has acknowledged, and no such writes of its own. */
@@ -83,6 +84,10 @@ function parseMember(text: string): ListedReplica[] {
   const host = text.slice(0, Math.max(colon, 0));
   const port = parsePort(text.slice(colon + 1));
   return host === '' || port === null ? [] : [{ host, port }];
+}
+
+function optionalCount(text: string | undefined): number | undefined {
+  return text === undefined ? undefined : count(text);
 }
 
 function count(text: string | undefined): number {

@@ -200,10 +200,16 @@ export class MonitoredMaster extends ServerInstance {
       if (term === null || term <= latestTerm || replica.suspected) continue;
       if (!this.isReplacedIn(term) && !isStrangerTo(this.durable, replica.durable)) continue;
       if (this.isStranger(replica) || this.hasRivalGroup(replica)) continue;
+      if (replica.durable?.group !== this.durable?.group && this.mayHaveNews) continue;
       latest = replica;
       latestTerm = term;
     }
     return latest;
+  }
+
+  /** This sentinel lacks the master's answer, and the others may reach it. Its group may have formed since its last report. */
+  get mayHaveNews(): boolean {
+    return (this.infoAsked > 0 || !this.link.isUp) && !this.agreement.holds;
   }
 
   /** Whether a server has come back empty and is outside the group that has the data, even if that group is out of reach. */

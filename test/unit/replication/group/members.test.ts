@@ -327,6 +327,21 @@ describe('the setting is raised above the number of replicas', () => {
     group.restart(name);
   };
 
+  it('keeps the data when the master comes back empty', () => {
+    const group = new Group(['a', 'b', 'c']);
+    expect(group.call('a', 'SET', 'key', 'value')).toBe('OK');
+    group.call('a', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 3);
+    group.advance(3000);
+    expect(group.info('a').durable_recorded_acknowledgements).toBe('1');
+    expect(String(group.call('a', 'SET', 'key', 'later'))).toContain('NOREPLICAS');
+    replace(group, 'a');
+    group.advance(5000);
+    expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
+    for (const name of ['a', 'c']) group.point(name, 'b');
+    group.untilWrites('b');
+    expect(group.call('b', 'GET', 'key')).toBe('value');
+  });
+
   it.each([
     ['one replica', 1, ['b']],
     ['both replicas', 2, ['b', 'c']],

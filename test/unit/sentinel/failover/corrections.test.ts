@@ -71,6 +71,19 @@ describe('the standing of a server in a durable group', () => {
   });
   const master = { leadingTerm: 7, ...server('leading', 7) };
 
+  it('a master whose setting exceeds the size of its group is not behind another group', () => {
+    const durable = parseDurableReport(
+      new Map([
+        ['min_replicas_to_acknowledge', '3'],
+        ['durable_recorded_acknowledgements', '1'],
+        ['durable_state', 'leading'],
+        ['durable_group', 'ours'],
+        ['durable_members', '3'],
+      ]),
+    );
+    expect(durableStanding({ leadingTerm: 7, durable }, server('leading', 1, 'other'))).toBe('behind');
+  });
+
   it.each([
     ['leading', 8, 'ahead'],
     ['leading', 6, 'behind'],

@@ -1,0 +1,76 @@
+/** Deliberate faults in the choice between two durable groups, which a switch-on in the middle of a failover can leave. */
+import { Follower } from '../../src/failover/durable/follower.js';
+import { Leader } from '../../src/failover/durable/leader.js';
+import { MonitoredMaster } from '../../src/sentinel/instances/master.js';
+import type { Fault, FaultDetail } from '../../src/simulator/faults/fault.js';
+import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
+import { withOperator } from '../../src/simulator/plan/families/index.js';
+import type { Plan } from '../../src/simulator/plan/plan.js';
+import { at, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
+import { patch, patchGetter, type Mutation } from './mutation.js';
+
+const SERVERS = ['server-1', 'server-2', 'server-3', 'server-4', 'server-5'];
+const SENTINELS = ['sentinel-1', 'sentinel-2', 'sentinel-3'];
+
+function acknowledge(value: string): FaultDetail {
+  return { kind: 'setting', name: 'min-replicas-to-acknowledge', value, targets: SERVERS, gapMs: 10 };
+}
+
+/** The first master and server-2 are cut off when the mode comes on. The sentinels stay with the group of the other three. */
+function twoGroups(seed: string, ...later: Fault[]): Plan {
+  const faults = [
+    at(500, 3000, {
+      kind: 'partition',
+      left: SERVERS.slice(0, 2),
+      right: [...SERVERS.slice(2), ...SENTINELS],
+    }),
+    at(2000, 0, acknowledge('1')),
+    ...later,
+  ];
+  const plan = sentinelScenario(seed, faults, {
+    replicas: 4,
+    upstreams: SERVERS.slice(1).map(() => 'server-1'),
+    persistence: 'none',
+    downAfterMs: 200,
+    failoverTimeoutMs: 2000,
+  });
+  return { ...plan, durability: { acknowledgements: 1, exceedsPromise: false, isOffAtFirst: true } };
+}
+
+export const secondGroupMutations: readonly Mutation[] = [
+  {
+    name: 'a member of a second group takes over although it was sent to the first one',
+    apply: () => patchGetter(Follower, 'isSentToWorkingGroup', () => false),
+    plan: (seed) => twoGroups(seed, at(5500, 100, { kind: 'kill', target: 'server-1' })),
+    seeds: 1,
+    rules: ['durable-writes', 'liveness'],
+  },
+  {
+    name: 'sentinels promote a member of a second group',
+    apply: () => patch(MonitoredMaster, 'isOfSecondGroup', () => () => false),
+    plan: (seed) => twoGroups(seed, at(6000, 1000, { kind: 'kill', target: '@master' })),
+    seeds: 6,
+    rules: ['chosen-group', 'durable-writes'],
+  },
+  {
+    name: 'a master records a setting for which its group is too small',
+    apply: () => patch(Leader, 'isTooSmallFor', () => () => false),
+    plan: (seed) => twoGroups(seed, at(6000, 0, acknowledge('3'))),
+    seeds: 1,
+    rules: ['chosen-group', 'durable-writes'],
+  },
+  {
+    name: 'a master does not tell the sentinels that its group has formed',
+    apply: () => patch(Leader, 'formsWith', () => () => false),
+    plan: () => withOperator(drawDurablePlan('sentinel', '823000493', 'promised')),
+    seeds: 1,
+    rules: ['chosen-group'],
+  },
+  {
+    name: 'one sentinel that lacks the answer of its master leaves it for a second group',
+    apply: () => patchGetter(MonitoredMaster, 'mayHaveNews', () => false),
+    plan: () => ({ ...withOperator(drawDurablePlan('sentinel', '7110001', 'promised')), seed: 'mutation-6' }),
+    seeds: 1,
+    rules: ['chosen-group'],
+  },
+];
