@@ -19,12 +19,17 @@ it('a sentinel follows a durable hand-over to a member that has joined a moment 
   group.startServer('server-1', null, durable);
   group.startSentinel('sentinel-1', { quorum: 1 });
   group.advance(1000);
-  group.startServer('server-2', 'server-1', durable);
+  // The master tells of the member that completes its group, and of no later one.
+  group.startServer('server-2', 'server-1', [...durable, 'replica-priority 0']);
+  group.advance(1000);
+  group.startServer('server-3', 'server-1', durable);
   group.advance(2000);
-  expect(group.maps('sentinel-1', 'REPLICAS', MASTER_NAME)).toEqual([]);
+  expect(group.maps('sentinel-1', 'REPLICAS', MASTER_NAME)).toMatchObject([
+    { ip: group.address('server-2') },
+  ]);
   group.send('server-1', ['SHUTDOWN', 'FAILOVER'], () => undefined);
   group.advance(500);
-  expect(group.masterAt('sentinel-1')).toBe('server-2');
+  expect(group.masterAt('sentinel-1')).toBe('server-3');
 });
 
 it('a sentinel leaves the master of another group alone', () => {
