@@ -67,12 +67,16 @@ describe('a master of a durable group that is lost', () => {
 
   it('it is not replaced by a member of a second group, whose history is longer', () => {
     const group = SentinelWorld.of(5, 3);
+    // Sentinels would send both back as soon as the first group has formed.
+    const sentinels = ['sentinel-1', 'sentinel-2', 'sentinel-3'];
+    const heal = group.virtualWorld.network.partition(['server-4', 'server-5'], sentinels);
     group.call('server-4', 'REPLICAOF', 'NO', 'ONE');
     group.call('server-5', 'REPLICAOF', group.address('server-4'), 6379);
     for (let i = 5; i >= 1; i--) group.call(`server-${i}`, 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 1);
     group.until(() => group.call('server-4', 'SET', 'key', 'other') === 'OK');
     group.call('server-4', 'FAILOVER');
     group.until(() => group.call('server-5', 'SET', 'key', 'other') === 'OK');
+    heal();
     group.advance(30_000);
     expect(group.masterAt('sentinel-1')).toBe('server-1');
     expect(group.call('server-1', 'SET', 'key', 'value')).toBe('OK');
