@@ -3,12 +3,12 @@ import { NO_CHANGES } from '../../src/administration/changes.js';
 import { ReplicaInquiry } from '../../src/administration/replica-inquiry.js';
 import { FailureDetector } from '../../src/cluster/failure-detector.js';
 import { CatchUp } from '../../src/failover/durable/catch-up.js';
+import { DiskPace } from '../../src/failover/durable/disk-pace.js';
 import { Leader } from '../../src/failover/durable/leader.js';
 import { LogClaims } from '../../src/failover/durable/log-claim.js';
 import { Lookout } from '../../src/failover/durable/lookout.js';
-import { Poll } from '../../src/failover/durable/poll.js';
 import { MemberState } from '../../src/failover/durable/member-state.js';
-import { Poller } from '../../src/failover/durable/poll.js';
+import { Poll, Poller } from '../../src/failover/durable/poll.js';
 import { WitnessTracker } from '../../src/failover/durable/witness-tracker.js';
 import { GroupFile } from '../../src/replication/group/group-file.js';
 import { Commit } from '../../src/serve/access/commit.js';
@@ -22,7 +22,7 @@ import { GroupKeeper } from '../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../src/serve/keepers/keeper.js';
 import { Peers, type Contacts } from '../../src/serve/peers/peers.js';
 import { StallWatch } from '../../src/server/dispatch/stall-watch.js';
-import { FOR_GOOD, type Fault } from '../../src/simulator/faults/fault.js';
+import { FOR_GOOD, type Fault, type Procedure } from '../../src/simulator/faults/fault.js';
 import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
 import { withServedOperator } from '../../src/simulator/plan/families/index.js';
 import type { ServedPlan } from '../../src/simulator/plan/plan.js';
@@ -41,6 +41,10 @@ function twoLostDisks(seed: string): ServedPlan {
     seed,
     ['node-1', 'node-2'].map((target) => at(1000, 100, { kind: 'replacement', target })),
   );
+}
+
+function withProcedure(name: Procedure): (seed: string) => ServedPlan {
+  return (seed) => ({ ...servedScenario(seed, []), trials: [at(0, 0, { kind: 'procedure', name })] });
 }
 
 function withChanges(seed: string, ...faults: Fault[]): ServedPlan {
@@ -184,30 +188,21 @@ export const serveMutations: readonly Mutation[] = [
             original.call(this, isInformed);
           },
       ),
-    plan: (seed) => ({
-      ...servedScenario(seed, []),
-      trials: [at(0, 0, { kind: 'procedure', name: 'failover to a hung member' })],
-    }),
+    plan: withProcedure('failover to a hung member'),
     seeds: 1,
     rules: ['lasting-changes'],
   },
   {
     name: 'a member starts its parts without asking for its original',
     apply: () => patch(Admitter, 'admits', () => () => true),
-    plan: (seed) => ({
-      ...servedScenario(seed, []),
-      trials: [at(0, 0, { kind: 'procedure', name: 'copied folders' })],
-    }),
+    plan: withProcedure('copied folders'),
     seeds: 1,
     rules: ['copies-apart'],
   },
   {
     name: 'a server does not name a script that takes much memory',
     apply: () => patch(StallWatch, 'noteScriptMemory', () => () => undefined),
-    plan: (seed) => ({
-      ...servedScenario(seed, []),
-      trials: [at(0, 0, { kind: 'procedure', name: 'script that takes all memory' })],
-    }),
+    plan: withProcedure('script that takes all memory'),
     seeds: 1,
     rules: ['own-client'],
   },
@@ -357,42 +352,36 @@ export const serveMutations: readonly Mutation[] = [
             original.call(this, new Outlook({ ...own, sentinel }, group, contacts));
           },
       ),
-    plan: (seed) => ({
-      ...servedScenario(seed, []),
-      trials: [at(0, 0, { kind: 'procedure', name: 'one member and back' })],
-    }),
+    plan: withProcedure('one member and back'),
     seeds: 1,
     rules: ['durable-writes'],
   },
   {
     name: 'five voters acknowledge as three do, because their master knows no list',
     apply: () => patchFacts((facts) => (facts.replicas.length > 2 ? { ...facts, peers: [] } : facts)),
-    plan: (seed) => ({
-      ...servedScenario(seed, []),
-      trials: [at(0, 0, { kind: 'procedure', name: 'two failures while growing' })],
-    }),
+    plan: withProcedure('two failures while growing'),
     seeds: 1,
     rules: ['majority-serves'],
   },
   {
     name: 'a member that leaves stays away although the others need its vote',
     apply: () =>
-      all(
-        // The master must die in a short window, which this seed hits only without that message. Alone this breaks no rule here.
-        patch(Leader, 'formsWith', () => () => false),
-        patch(
-          Departure,
-          'holdsBack',
-          (original) =>
-            function (this: Departure, outlook) {
-              return original.call(this, outlook) || this.successors.length > 0;
-            },
-        ),
+      patch(
+        Departure,
+        'holdsBack',
+        (original) =>
+          function (this: Departure, outlook) {
+            return original.call(this, outlook) || this.successors.length > 0;
+          },
       ),
-    plan: () => ({
-      ...servedScenario('mutation-5', []),
-      trials: [at(0, 0, { kind: 'procedure', name: 'a failure while the list changes' })],
-    }),
+    plan: withProcedure('a failure as a member leaves'),
+    seeds: 1,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'the limits of an election do not follow slow disks',
+    apply: () => patch(DiskPace, 'noteWrite', () => () => undefined),
+    plan: withProcedure('failover on slow disks'),
     seeds: 1,
     rules: ['majority-serves'],
   },
@@ -454,10 +443,7 @@ export const serveMutations: readonly Mutation[] = [
           introduction: { ...each.introduction, listed: [] },
         })),
       })),
-    plan: (seed) => ({
-      ...servedScenario(seed, []),
-      trials: [at(0, 0, { kind: 'procedure', name: 'growth without a dead member' })],
-    }),
+    plan: withProcedure('growth without a dead member'),
     seeds: 1,
     rules: ['majority-serves'],
   },

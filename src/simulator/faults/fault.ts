@@ -39,7 +39,9 @@ export const PROCEDURES = ['rolling restart', 'replacement', 'other size', 'new 
 type ExplicitProcedure =
   | 'one member and back'
   | 'failover to a hung member'
+  | 'failover on slow disks'
   | 'two failures while growing'
+  | 'a failure as a member leaves'
   | 'a failure while the list changes'
   | 'a failure while the witness changes'
   | 'a new job for a dead member'

@@ -19,6 +19,8 @@ const SERVER_PORT = 16379;
 const LIMIT_MS = 60_000;
 /** How long a mistake lasts at least. */
 const MISTAKE_MS = 4000;
+/** An fsync that is too long for the fixed limits of an election. */
+const SLOW_SYNC_MS = 1100;
 
 export class Procedures {
   private readonly world: ServedWorld;
@@ -53,8 +55,12 @@ export class Procedures {
         return this.shrinkToOneAndBack();
       case 'failover to a hung member':
         return this.failOverToHungMember();
+      case 'failover on slow disks':
+        return this.failOverOnSlowDisks();
       case 'two failures while growing':
         return this.failWhileGrowing();
+      case 'a failure as a member leaves':
+        return this.failAsMemberLeaves();
       case 'a failure while the list changes':
         return this.failWhileListChanges();
       case 'a failure while the witness changes':
@@ -198,6 +204,33 @@ export class Procedures {
     return scene.violations.length === 0;
   }
 
+  /** `majority-serves`: the master dies just as all disks become slow. */
+  private failOverOnSlowDisks(): boolean {
+    const { world, roster } = this;
+    const disks = roster.hosts.map((host) => world.virtualWorld.host(host).disk);
+    const latencies = disks.map(({ syncLatency }) => syncLatency);
+    const [master] = world.masters;
+    for (const disk of disks) disk.syncLatency = SLOW_SYNC_MS;
+    world.kill(master);
+    const serves = this.takesWriteAt(roster.members.filter((host) => host !== master));
+    for (const [index, disk] of disks.entries()) disk.syncLatency = latencies[index];
+    roster.start(master);
+    return serves;
+  }
+
+  /** `majority-serves`: the master dies when a replaced member has stopped its server, and still has its vote. */
+  private failAsMemberLeaves(): boolean {
+    const { world, roster } = this;
+    const [leaving, ...staying] = roster.members;
+    const members = [...staying, ...roster.newMachines(1)];
+    if (!this.startComing(members) || !this.restartOneByOne(staying)) return false;
+    const hasStopped = (): boolean => world.serverOf(leaving) === null && world.masters.length > 0;
+    if (!this.expect('liveness', hasStopped, `${leaving} does not leave`)) return false;
+    const [master] = world.masters;
+    world.kill(master);
+    return this.servesWithout([master], members, [leaving]);
+  }
+
   /** `majority-serves`: the master and one of two new members die before the other members have the longer list. */
   private failWhileGrowing(): boolean {
     const { world, roster } = this;
@@ -328,7 +361,17 @@ export class Procedures {
   ): boolean {
     const { world, roster } = this;
     const areReady = (): boolean => roster.members.every((host) => world.isReady(host));
-    const alive = entries.filter((host) => !dead.includes(host));
+    const serves = this.takesWriteAt(entries.filter((host) => !dead.includes(host)));
+    for (const host of dead) if (!leaving.includes(host)) roster.start(host);
+    return (
+      serves &&
+      this.expect('liveness', areReady, 'a member does not return') &&
+      this.completeChange(roster.hosts, leaving)
+    );
+  }
+
+  private takesWriteAt(alive: readonly string[]): boolean {
+    const { world, roster } = this;
     const client = new ServedClient(world, `beside the dead at ${world.nowMs}`, () => alive);
     client.password = roster.password;
     const serves = this.expect(
@@ -337,12 +380,7 @@ export class Procedures {
       'a majority takes no write',
     );
     client.stop();
-    for (const host of dead) if (!leaving.includes(host)) roster.start(host);
-    return (
-      serves &&
-      this.expect('liveness', areReady, 'a member does not return') &&
-      this.completeChange(roster.hosts, leaving)
-    );
+    return serves;
   }
 
   private changeList(members: readonly string[]): boolean {
