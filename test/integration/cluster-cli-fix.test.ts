@@ -1,4 +1,5 @@
 /** The subcommand `fix`: open slots, slots without an owner, and slots with two owners. */
+import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Member } from '../../src/topologies/member.js';
 import { waitUntil } from '../../src/topologies/wait.js';
@@ -16,6 +17,7 @@ needs('redis');
 const SLOT = { case1: 100, case2: 200, case3: 300, case3Closed: 400, case4: 500, stray: 600, both: 700 };
 const UNCOVERED = { nowhere: 800, inOnePlace: 900, inSeveral: 1000 };
 const TWO_OWNERS = 1100;
+const IMPORTED_BY_OWNER = 1200;
 
 const platform = createNodePlatform();
 let cluster: RealCluster;
@@ -149,6 +151,22 @@ describe('an open slot', () => {
     await setSlot(first, SLOT.case4, 'MIGRATING', ids[1]!);
     expect(await fix()).toContain(`>>> Case 4: Closing slot ${SLOT.case4} on ${entry}`);
     expect(await first.call('GET', keys.get(SLOT.case4)!)).toBe('value');
+  });
+
+  test('a slot that its owner is importing is closed there', async () => {
+    // Earlier releases saved this state if a slot was opened while it arrived as a whole.
+    const path = `${first.directory}/nodes.conf`;
+    await first.call('CLUSTER', 'SAVECONFIG');
+    await first.kill();
+    writeFileSync(
+      path,
+      readFileSync(path, 'utf8').replace(/myself.*/, `$& [${IMPORTED_BY_OWNER}-<-${ids[1]}]`),
+    );
+    await first.restart();
+    await cluster.untilUp();
+    expect(await fix()).toContain(`Set as importing in: ${entry}`);
+    expect(await first.call('CLUSTER', 'NODES')).not.toContain('-<-');
+    expect(await owns(first, IMPORTED_BY_OWNER)).toBe(true);
   });
 
   test('a node without the slot gives its keys to the owner', async () => {

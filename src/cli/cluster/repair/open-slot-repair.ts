@@ -125,6 +125,7 @@ async function closeSlot(
         report.info(`>>> Setting ${slot} as STABLE in ${source.address}`);
         await source.closeSlot(slot);
       }
+      if (importing.includes(owner)) await owner.closeSlot(slot);
       for (const node of cluster.masters) if (node !== owner) await node.setSlot(slot, 'NODE', owner);
       return true;
     case 'finish-move-and-close': {
