@@ -3,6 +3,7 @@ import { OpenSlots } from '../../src/cluster/open-slots/open-slots.js';
 import { SlotTargetCopies } from '../../src/cluster/open-slots/target-copies.js';
 import { ForeignKeys } from '../../src/cluster/slot-migration/foreign-keys.js';
 import { RecordedGrant } from '../../src/cluster/slot-migration/recorded-grant.js';
+import { SlotImports } from '../../src/cluster/slot-migration/slot-imports.js';
 import type { Slot } from '../../src/cluster/view/slots.js';
 import { AcknowledgedStream } from '../../src/replication/group/acknowledged-stream.js';
 import type { Fault } from '../../src/simulator/faults/fault.js';
@@ -138,6 +139,17 @@ export const reshardingMutations: readonly Mutation[] = [
       ),
     seeds: 2,
     rules: ['moved-keys'],
+  },
+  {
+    name: 'a target opens a slot that is arriving as a whole',
+    apply: () => patch(SlotImports, 'isReceiving', () => () => false),
+    plan: durable([
+      SLOW_LINK,
+      WHOLE_MOVE,
+      at(850, 0, { kind: 'slot-move', slot: MOVED_SLOT, target: 'm2', steps: 1 }),
+    ]),
+    seeds: 1,
+    rules: ['liveness'],
   },
   {
     name: 'a successor serves slots that its master has granted to another one',

@@ -21,6 +21,7 @@ import {
 
 const NOT_A_MASTER = 'ERR Target node is not a master';
 const FAILING_OVER = 'TRYAGAIN A replica is taking over from this node';
+const RECEIVING = 'TRYAGAIN This node is receiving the whole slot from another one';
 const OTHER_PROTOCOL = 'ERR This node moves whole slots only with Vedette. Move the slots key by key.';
 const INVALID = 'ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP';
 
@@ -110,6 +111,13 @@ function mayChange({ reply }: Client, { actions }: SubcommandContext, slot: Slot
   return false;
 }
 
+/** The keys that have arrived may be incomplete or outdated, so only their own move may show them. Returns false after an error. */
+function mayAcquire({ reply }: Client, { actions }: SubcommandContext, slot: Slot): boolean {
+  const isReceiving = actions.slotMigrations.imports.isReceiving(slot);
+  if (isReceiving) reply.error(RECEIVING);
+  return !isReceiving;
+}
+
 function setMigrating(client: Client, context: SubcommandContext, slot: Slot, id: string): void {
   const { view } = context.actions;
   if (view.ownerOf(slot) !== view.myself) {
@@ -129,7 +137,7 @@ function setImporting(client: Client, context: SubcommandContext, slot: Slot, id
     return;
   }
   const source = masterArgument(client, context, id, `ERR I don't know about node ${id}`);
-  if (source === null) return;
+  if (source === null || !mayAcquire(client, context, slot)) return;
   context.server.slotDeletion.complete(slot);
   context.actions.setImporting(slot, source);
   whenConfirmed(client, context, () => client.reply.ok());
@@ -138,7 +146,7 @@ function setImporting(client: Client, context: SubcommandContext, slot: Slot, id
 function settle(client: Client, context: SubcommandContext, slot: Slot, id: string): void {
   const { view } = context.actions;
   const owner = masterArgument(client, context, id, `ERR Unknown node ${id}`);
-  if (owner === null) return;
+  if (owner === null || (owner === view.myself && !mayAcquire(client, context, slot))) return;
   if (view.ownerOf(slot) === view.myself && owner !== view.myself && context.slotIndex.countIn(slot) > 0) {
     client.reply.error(
       `ERR Can't assign hashslot ${slot} to a different node while I still hold keys for this hash slot.`,

@@ -7,7 +7,7 @@
 import type { Epoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/identity.js';
 import type { Client } from '../../server/clients/client.js';
-import type { SlotSet } from '../view/slots.js';
+import type { Slot, SlotSet } from '../view/slots.js';
 import { ForeignKeys } from './foreign-keys.js';
 import { ImportInput } from './import-input.js';
 import type { ImportMark } from './import-marks.js';
@@ -46,6 +46,11 @@ export class SlotImports {
       const closed = client.isImportingSlots ? this.of(client) : undefined;
       if (closed !== undefined) this.abort(closed, 'the connection to the source was lost');
     });
+  }
+
+  /** Whether a slot is on its way to this node. */
+  isReceiving(slot: Slot): boolean {
+    return [...this.imports.values()].some(({ state, mark }) => state !== 'success' && mark.slots.has(slot));
   }
 
   /** Why these slots cannot be imported; null: they can. Completes the deletion of former keys. */

@@ -130,6 +130,38 @@ describe('whole slots', () => {
     expect(settle()).toBe('OK');
   });
 
+  describe.each([
+    ['IMPORTING', 'm1'],
+    ['NODE', 'm2'],
+  ])('get SETSLOT %s refused at the target', (action, node) => {
+    /** The target has keys, and the source is paused. */
+    function refused(): ClusterWorld {
+      const cluster = filled();
+      migrate(cluster, 'm1', 'm2');
+      cluster.until(() => cluster.service('m2').server.keyspace.slotIndex!.countIn(SLOT) > 0, 2000);
+      cluster.pause('m1');
+      const reply = cluster.call('m2', 'CLUSTER', 'SETSLOT', SLOT, action, cluster.id(node));
+      expect(String(reply)).toContain('TRYAGAIN This node is receiving the whole slot');
+      return cluster;
+    }
+
+    it('and are not open when they have moved', () => {
+      const cluster = refused();
+      cluster.resume('m1');
+      cluster.advance(1000);
+      expectWhole(cluster, 'm2');
+      expect(cluster.cluster('m2').view.importingFrom.size).toBe(0);
+    });
+
+    it('and leave no key there when the move fails', () => {
+      const cluster = refused();
+      cluster.until(() => stateOf(cluster, 'm2') === 'failed', 60_000);
+      cluster.advance(1000);
+      expect(cluster.service('m2').server.keyspace.slotIndex!.countIn(SLOT)).toBe(0);
+      expect(cluster.call('m2', 'CLUSTER', 'SETSLOT', SLOT, action, cluster.id(node))).toBe('OK');
+    });
+  });
+
   it('are served by the source until they are served by the target, with a single MOVED between', () => {
     const cluster = filled();
     migrate(cluster, 'm1', 'm2');
