@@ -88,6 +88,7 @@ test.each([
   ['125400396', 'accept-loss rested on reports from before the return of a member with more data'],
   ['203400946', 'a checker expected the votes of a sentinel whose member had got an empty folder'],
   ['210290010', 'the table demanded a stale copy, because the one that had served alone was cut off'],
+  ['870001112', 'the table demanded a former master, because the election without it ended after its pause'],
   ['153400110', 'a log that was cut inside a transaction tied with one that had all of it'],
   ['126400696', 'after a power failure of all, a write whose mark was lost did not count'],
 ])('seed %s: %s', (seed) =>

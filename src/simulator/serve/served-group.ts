@@ -207,12 +207,14 @@ export class ServedGroup {
     if (nowMs === this.followedMs) return;
     this.followedMs = nowMs;
     const copies = this.group.filter(({ isWitness }) => !isWitness);
+    const hasWitness = copies.length < this.group.length;
     for (const machine of copies) {
       const works = machine.isUp && machine.hasServer;
       const others = copies.filter((other) => other !== machine && this.mayGoOn(other));
-      const isHeard =
-        works && this.slowLinks === 0 && others.every(({ name }) => this.areLinked(name, machine.name));
-      if (!isHeard && others.length > 0) machine.surelyCounts = false;
+      const isHeardBy = ({ name }: WatchedMachine): boolean =>
+        works && this.slowLinks === 0 && this.areLinked(name, machine.name);
+      if (hasWitness && this.isMaster(machine) && !copies.every(isHeardBy)) machine.mayBeReplaced = true;
+      if (others.some((other) => machine.mayBeReplaced || !isHeardBy(other))) machine.surelyCounts = false;
       if (!this.isAway(machine)) machine.isLeftOut = false;
       machine.syncingSinceMs = works ? (machine.syncingSinceMs ?? nowMs) : null;
       if (nowMs - (machine.syncingSinceMs ?? nowMs) >= UNSYNCED_MS)
@@ -224,8 +226,11 @@ export class ServedGroup {
   private mayGoOn(copy: WatchedMachine): boolean {
     const isAsked = ({ name }: WatchedMachine): boolean =>
       name !== copy.name && this.world.isRunning(name) && this.reaches(copy.name, name);
-    const isMaster = copy.hasServer && this.world.serverOf(copy.name)?.replication.role === null;
-    return isMaster && !this.world.parts.member(copy.name).isPaused && this.group.some(isAsked);
+    return this.isMaster(copy) && !this.world.parts.member(copy.name).isPaused && this.group.some(isAsked);
+  }
+
+  private isMaster({ name, hasServer }: WatchedMachine): boolean {
+    return hasServer && this.world.serverOf(name)?.replication.role === null;
   }
 
   private isAway(machine: WatchedMachine): boolean {
@@ -264,6 +269,7 @@ export class ServedGroup {
       if (nowMs - machine.keepingUpSinceMs < KEEPING_UP_MS) continue;
       machine.state = 'whole';
       machine.surelyCounts = true;
+      machine.mayBeReplaced = false;
       machine.knowsAddresses ||= this.nameOutages === 0 && this.group.every(({ isUp }) => isUp);
     }
   }

@@ -7,6 +7,11 @@ export class WatchedMachine implements MemberFacts {
   state: MemberFacts['state'] = 'whole';
   isLeftOut = false;
   surelyCounts = true;
+  /**
+   * Beside a witness: it was silent as the master, and has not kept up since. An election without it can end after its return, and
+   * the winner goes on alone at once.
+   */
+  mayBeReplaced = false;
   /** The faults of its disk, and those that make it stop or stand still. */
   diskFaults = 0;
   standstills = 0;
