@@ -9,6 +9,7 @@ import { LogClaims } from '../../src/failover/durable/log-claim.js';
 import { Lookout } from '../../src/failover/durable/lookout.js';
 import { MemberState } from '../../src/failover/durable/member-state.js';
 import { Poll, Poller } from '../../src/failover/durable/poll.js';
+import { SaveProgress } from '../../src/failover/durable/save-progress.js';
 import { WitnessTracker } from '../../src/failover/durable/witness-tracker.js';
 import { GroupFile } from '../../src/replication/group/group-file.js';
 import { Commit } from '../../src/serve/access/commit.js';
@@ -375,6 +376,21 @@ export const serveMutations: readonly Mutation[] = [
           },
       ),
     plan: withProcedure('a failure as a member leaves'),
+    seeds: 1,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a server ends without the claim of its stop, because its disk has hung before',
+    apply: () =>
+      patch(
+        SaveProgress,
+        'isWorthWaiting',
+        () =>
+          function (this: SaveProgress) {
+            return !this.isFailing;
+          },
+      ),
+    plan: () => withServedOperator(drawServedPlan('890001104')),
     seeds: 1,
     rules: ['majority-serves'],
   },

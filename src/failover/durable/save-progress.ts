@@ -41,10 +41,19 @@ export class SaveProgress {
     return this.#failure !== null && this.#failure.revision >= revision && !this.hasSaved(revision);
   }
 
+  /** Whether a wait of this length should go on. A write that has hung, or that follows a failed one, gets its full time again. */
+  isWorthWaiting(waitedMs: number): boolean {
+    return !this.isFailing || (this.#writingRevision !== null && waitedMs < this.#limitMs);
+  }
+
+  get #limitMs(): number {
+    return STALL_MS + savingDelayMs([this.pace]);
+  }
+
   /** Returns true when the present write begins to count as failed. */
   noteTime(nowMs: number): boolean {
     if (this.#isStalled || this.#writingRevision === null) return false;
-    this.#isStalled = nowMs - this.#writingSinceMs >= STALL_MS + savingDelayMs([this.pace]);
+    this.#isStalled = nowMs - this.#writingSinceMs >= this.#limitMs;
     return this.#isStalled;
   }
 

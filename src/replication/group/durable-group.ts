@@ -61,17 +61,17 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   expectsReplicas = false;
   private readonly driver: GroupDriver;
   private readonly machine: GroupMachine;
-  /** The file says where the server has stopped. That is written beside the last fsync of the log. */
+  /** The file says where the server has stopped. That is written beside the last fsync of the log, which may hold it up. */
   readonly shutdown: ShutdownParticipant = {
     report: () => this.look(),
     finish: (_options, done) => {
-      this.onSettled = () => done(true);
+      this.finalWait = { sinceMs: this.nowMs, end: () => done(true) };
       this.noteStep();
     },
   };
   private readonly files: CopyFiles;
   private readonly waiting = new WaitingReplicas();
-  private onSettled: (() => void) | null = null;
+  private finalWait: { readonly sinceMs: number; readonly end: () => void } | null = null;
   private lastKeeps: LogFacts['keeps'] = 'nothing';
   private readonly createdAtMs: number;
   private boundUntilMs = 0;
@@ -480,7 +480,9 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   everySecond(): void {
-    this.look();
+    // The machine takes no steps after the mode was switched off, and its last write may still hang.
+    if (this.isEnabled) this.look();
+    else this.checkFinalWait();
     // A stale name may have led to another replica. Only a member is sent on from there, and no server becomes one there.
     if (this.isEnabled && this.machine.follower.master?.isMaster === false && !this.isVoter)
       this.context.link()?.checkName();
@@ -499,11 +501,16 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   private noteStep(): void {
     if (!this.isReportingProgress && this.isEnabled) this.context.onChange();
-    const { onSettled } = this;
+    this.checkFinalWait();
+  }
+
+  private checkFinalWait(): void {
+    const { finalWait } = this;
+    if (finalWait === null) return;
     const { claims, saves } = this.machine.member;
-    if (onSettled === null || !(claims.isSettled || saves.isFailing)) return;
-    this.onSettled = null;
-    onSettled();
+    if (!claims.isSettled && saves.isWorthWaiting(this.nowMs - finalWait.sinceMs)) return;
+    this.finalWait = null;
+    finalWait.end();
   }
 
   private onSettingChanged(): void {

@@ -51,6 +51,33 @@ test.each<[number, string, string, ServedOptions, (world: ServedWorld) => void]>
   expect(world.nowMs - failedMs).toBeLessThan(TIMEOUT_MS + SYNCS * syncMs);
 });
 
+test.each([2500, 3500, 6000])(
+  'a stop during an fsync of %i ms leaves a copy that is whole after a reboot',
+  (hangMs) => {
+    const world = formed({ ...three, downAfterMs: TIMEOUT_MS });
+    const ask = clientAt(world, 'b', three);
+    const { disk } = world.virtualWorld.host('c');
+    disk.syncLatency = 50;
+    const release = disk.faults.hang();
+    expect(ask('INCR', '{b}')).toBe(1);
+    world.kill('a');
+    world.terminate('c');
+    world.advance(hangMs);
+    release();
+    expect(world.until(() => !world.isRunning('c'), TIMEOUT_MS)).toBe(true);
+    world.losePower('c', false);
+    world.start('c');
+    expect(ask('INCR', '{b}')).toBe(2);
+  },
+);
+
+test('a stop does not wait for ever for the file of the group', () => {
+  const world = formed({ ...three, downAfterMs: TIMEOUT_MS });
+  world.virtualWorld.host('c').disk.faults.hang('durable-group');
+  world.terminate('c');
+  expect(world.until(() => !world.isRunning('c'), 4000)).toBe(true);
+});
+
 /** A client writes to the shard of a, b and c, until an fsync that hangs at these members is long overdue. */
 function clusterWithHangingDisks(hanging: string, dead = ''): ServedWorld {
   const world = formed({ ...cluster, downAfterMs: TIMEOUT_MS });
