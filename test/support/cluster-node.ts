@@ -43,7 +43,10 @@ class RecordedActions implements ClusterActions {
   constructor(readonly view: ClusterView) {}
 
   /** Whole slots are only moved between nodes with a bus; see ClusterWorld. */
-  readonly slotMigrations = { hasGranted: false } as ClusterActions['slotMigrations'];
+  readonly slotMigrations = {
+    hasGranted: false,
+    imports: { isReceiving: (_slot) => false },
+  } as ClusterActions['slotMigrations'];
 
   readonly openSlots = {
     record: () => undefined,
