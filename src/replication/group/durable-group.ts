@@ -480,16 +480,15 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   everySecond(): void {
-    // The machine takes no steps after the mode was switched off, and its last write may still hang.
-    if (this.isEnabled) this.look();
-    else this.checkFinalWait();
+    this.look();
     // A stale name may have led to another replica. Only a member is sent on from there, and no server becomes one there.
     if (this.isEnabled && this.machine.follower.master?.isMaster === false && !this.isVoter)
       this.context.link()?.checkName();
   }
 
   private look(): void {
-    if (this.hasStarted && this.isEnabled) this.driver.send({ kind: 'look' });
+    // A write of the file may still hang after the mode was switched off, and only a step notices that.
+    if (this.hasStarted && (this.isEnabled || this.finalWait !== null)) this.driver.send({ kind: 'look' });
   }
 
   /** The replies are looked at next in this turn, so no further turn is needed. */

@@ -365,6 +365,15 @@ describe('a disk that hangs', () => {
     expect(group.call('b', 'REPLICAOF', 'NO', 'ONE')).toBe('OK');
   });
 
+  it('does not keep a server from ending after durable mode was switched off', () => {
+    const group = safeGroup(['appendonly yes']);
+    hang(group, 'c', 'durable-group');
+    expect(group.call('c', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', '0')).toBe('OK');
+    group.processOf('c').signal('SIGTERM');
+    group.advance(4000);
+    expect(group.member('c').isRunning).toBe(false);
+  });
+
   it('in the last fsync of a shutdown makes a plain server refuse PING', () => {
     const group = new Group(NAMES, ['appendonly yes'], false);
     hang(group, 'a');
