@@ -154,7 +154,7 @@ describe('an open slot', () => {
   });
 
   test('a slot that its owner is importing is closed there', async () => {
-    // Earlier releases saved this state if a slot was opened while it arrived as a whole.
+    // An owner refuses SETSLOT IMPORTING, so the state comes from its file.
     const path = `${first.directory}/nodes.conf`;
     await first.call('CLUSTER', 'SAVECONFIG');
     await first.kill();
