@@ -11,6 +11,7 @@ import { MemberState } from '../../src/failover/durable/member-state.js';
 import { Poll, Poller } from '../../src/failover/durable/poll.js';
 import { SaveProgress } from '../../src/failover/durable/save-progress.js';
 import { WitnessTracker } from '../../src/failover/durable/witness-tracker.js';
+import { DurableGroup } from '../../src/replication/group/durable-group.js';
 import { GroupFile } from '../../src/replication/group/group-file.js';
 import { Commit } from '../../src/serve/access/commit.js';
 import { Ledger } from '../../src/serve/access/ledger.js';
@@ -26,7 +27,7 @@ import { StallWatch } from '../../src/server/dispatch/stall-watch.js';
 import { FOR_GOOD, type Fault, type Procedure } from '../../src/simulator/faults/fault.js';
 import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
 import { withServedOperator } from '../../src/simulator/plan/families/index.js';
-import type { ServedPlan } from '../../src/simulator/plan/plan.js';
+import type { PlannedMembers, ServedPlan } from '../../src/simulator/plan/plan.js';
 import { at } from '../../src/simulator/scenarios/scenarios.js';
 import {
   namedScenario,
@@ -35,7 +36,7 @@ import {
   witnessChange,
 } from '../../src/simulator/scenarios/served-scenarios.js';
 import { patchFacts, takeRecoveringForWhole } from './durable-mutations.js';
-import { all, patch, type Mutation } from './mutation.js';
+import { all, patch, patchGetter, type Mutation } from './mutation.js';
 
 function twoLostDisks(seed: string): ServedPlan {
   return servedScenario(
@@ -44,8 +45,11 @@ function twoLostDisks(seed: string): ServedPlan {
   );
 }
 
-function withProcedure(name: Procedure): (seed: string) => ServedPlan {
-  return (seed) => ({ ...servedScenario(seed, []), trials: [at(0, 0, { kind: 'procedure', name })] });
+function withProcedure(name: Procedure, members?: Partial<PlannedMembers>): (seed: string) => ServedPlan {
+  return (seed) => ({
+    ...servedScenario(seed, [], members),
+    trials: [at(0, 0, { kind: 'procedure', name })],
+  });
 }
 
 function withChanges(seed: string, ...faults: Fault[]): ServedPlan {
@@ -390,7 +394,7 @@ export const serveMutations: readonly Mutation[] = [
             return !this.isFailing;
           },
       ),
-    plan: () => withServedOperator(drawServedPlan('890001104')),
+    plan: withProcedure('failover during a reboot'),
     seeds: 1,
     rules: ['majority-serves'],
   },
@@ -398,6 +402,13 @@ export const serveMutations: readonly Mutation[] = [
     name: 'the limits of an election do not follow slow disks',
     apply: () => patch(DiskPace, 'noteWrite', () => () => undefined),
     plan: withProcedure('failover on slow disks'),
+    seeds: 1,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'the master of a shard stays although its disk cannot save a vote',
+    apply: () => patchGetter(DurableGroup, 'isFsyncOverdue', () => false),
+    plan: withProcedure('failover beside a hung voter', { shape: 'cluster' }),
     seeds: 1,
     rules: ['majority-serves'],
   },

@@ -40,6 +40,8 @@ type ExplicitProcedure =
   | 'one member and back'
   | 'failover to a hung member'
   | 'failover on slow disks'
+  | 'failover during a reboot'
+  | 'failover beside a hung voter'
   | 'two failures while growing'
   | 'a failure as a member leaves'
   | 'a failure while the list changes'

@@ -17,7 +17,8 @@ import { MemberClient } from '../workload/member-client.js';
 import { ProxyClients } from '../workload/proxy-clients.js';
 import type { SimulatedWorld } from '../world/simulated-world.js';
 import { MemberRoster } from './member-roster.js';
-import { Procedures } from './procedures.js';
+import { perform } from './procedures/perform.js';
+import { Steps } from './procedures/steps.js';
 import type { ServedGroup } from './served-group.js';
 import { ServedInjection } from './served-injection.js';
 import { ServedWorld } from './served-world.js';
@@ -137,7 +138,7 @@ export class ServedTopology implements SimulatedTopology {
   }
 
   perform(procedure: Procedure, scene: Scene): boolean {
-    return new Procedures(scene, this.group, this.roster).perform(procedure);
+    return perform(new Steps(scene, this.group, this.roster), procedure);
   }
 
   /** Within the promise the operator does nothing, so a group that needs one breaks `liveness`. */

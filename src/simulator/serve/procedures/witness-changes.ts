@@ -1,7 +1,7 @@
 /** The changes of the list that give a group a witness, take it away, or happen beside it. */
-import type { SeededRandom } from '../../platform/virtual/index.js';
-import { oneOf } from '../plan/draw.js';
-import type { MemberRoster } from './member-roster.js';
+import type { SeededRandom } from '../../../platform/virtual/index.js';
+import { oneOf } from '../../plan/draw.js';
+import type { MemberRoster } from '../member-roster.js';
 
 export function drawWitnessChange(
   random: SeededRandom,

@@ -1,0 +1,64 @@
+/** A mistake of an operator or of a client is made, checked and mended while another client writes. */
+import { between, oneOf } from '../../plan/draw.js';
+import { CLIENT_MISTAKES, type ClientMistakeName } from '../client-mistakes.js';
+import { MISTAKES, type MistakeName } from '../mistakes.js';
+import { MISTAKE_MS, type Steps } from './steps.js';
+
+/** `copies-apart`: a copy starts no part. `no-errors`: clients of the other members notice nothing. `names-cause`: the hurt member says why. */
+export function makeMistake(steps: Steps, name: MistakeName): boolean {
+  const { world, random, roster, scene } = steps;
+  const victim = oneOf(random, random.chance(0.5) ? world.masters : roster.members);
+  const client = steps.client(`beside ${victim}`, () => roster.members.filter((host) => host !== victim));
+  world.advance(between(random, 100, 1000));
+  scene.troubledMachines.add(victim);
+  const { trouble, outsiders, mend } = MISTAKES[name](world, victim);
+  if (trouble === null) scene.emit('files-lost', victim, 'all');
+  const hasParts = (host: string): boolean => (world.machine(host).member?.proxy ?? null) !== null;
+  if (world.until(() => outsiders.some(hasParts), MISTAKE_MS)) {
+    scene.violate('copies-apart', `${outsiders.find(hasParts)} serves beside its original`);
+    return false;
+  }
+  const namesCause = (host: string): boolean =>
+    world.machine(host).member?.report.trouble?.title === trouble?.title;
+  if (
+    !steps.expect(
+      'names-cause',
+      () => (trouble?.hosts ?? []).every(namesCause),
+      `no member tells of the ${name}`,
+    )
+  )
+    return false;
+  mend();
+  if (!steps.expect('liveness', () => world.isReady(victim), `${victim} is not ready after the ${name}`))
+    return false;
+  scene.troubledMachines.delete(victim);
+  client.stop();
+  const error = client.errors.at(0);
+  if (error !== undefined) scene.violate('no-errors', `after the ${name} at ${victim}: ${error}`);
+  return error === undefined;
+}
+
+/** `own-client`: the careless client gets an error after few failovers. `no-errors`: the other clients get their replies. */
+export function makeClientMistake(steps: Steps, name: ClientMistakeName): boolean {
+  const { world, random, roster, scene } = steps;
+  const host = oneOf(random, random.chance(0.5) ? world.masters : roster.members);
+  const client = steps.client(`beside the ${name}`, () => roster.members);
+  if (!steps.expect('liveness', () => client.acknowledged.size > 0, 'a new client cannot write'))
+    return false;
+  world.advance(between(random, 0, 1000));
+  const { isOver, findBreach, mend } = CLIENT_MISTAKES[name](world, host);
+  if (!steps.expect('own-client', isOver, `the ${name} at ${host} has no end`)) return false;
+  const breach = findBreach();
+  if (breach !== null) scene.violate('own-client', `the ${name} at ${host}: ${breach}`);
+  mend();
+  const written = client.acknowledged.size;
+  const isInOrder = (each: string): boolean =>
+    world.isReady(each) && world.machine(each).member?.report.stall?.outcome !== 'running';
+  world.advance(MISTAKE_MS);
+  const hasRecovered = (): boolean => roster.members.every(isInOrder) && client.acknowledged.size > written;
+  if (!steps.expect('liveness', hasRecovered, `a member is not ready after the ${name}`)) return false;
+  client.stop();
+  const error = client.errors.at(0);
+  if (error !== undefined) scene.violate('no-errors', `beside the ${name} at ${host}: ${error}`);
+  return error === undefined;
+}
