@@ -3,7 +3,7 @@ import { isWord } from '../../resp/ascii.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { beginningOf, ReplyType } from '../framing/reply-scanner.js';
 import type { RoleReport } from '../servers/role-report.js';
-import { Kind } from './kinds.js';
+import { Effect, effectOf, Kind } from './kinds.js';
 
 /**
  * - `demoted`: the server is a replica, so it has not executed any later write of the connection either.
@@ -27,6 +27,11 @@ export function refusalOf(reply: Buffer): Refusal | null {
   const reason = text.slice(prefix[0].length);
   if (DEMOTED.test(reason)) return 'demoted';
   return NOT_YET.test(reason) ? 'not yet' : null;
+}
+
+/** A blocked pop waits before its effect. An administrative command or MIGRATE waits after it, so this refusal proves nothing. */
+export function mayFollowEffect(kind: Kind, refusal: Buffer): boolean {
+  return effectOf(kind) === Effect.Outside && beginningOf(refusal).startsWith('-UNBLOCKED ');
 }
 
 /** Whether the master's disk fails, and it has no replica that could take over. Then nothing is worth waiting for. */

@@ -1,6 +1,12 @@
 /** Collects the facts about the commands in flight from a link and from a session, and puts their fates (fates.ts) into the queue. */
 import { Effect, effectOf, endsTransaction, Kind } from '../commands/kinds.js';
-import { asSimpleError, isScriptCall, refusalOf, type RefusalJudge } from '../commands/refusals.js';
+import {
+  asSimpleError,
+  isScriptCall,
+  mayFollowEffect,
+  refusalOf,
+  type RefusalJudge,
+} from '../commands/refusals.js';
 import { beginningOf } from '../framing/reply-scanner.js';
 import { NOT_KEPT, NOT_REPEATED, OK, OUTCOME_UNKNOWN, TRANSACTION_NOT_REPEATED } from '../own-replies.js';
 import type { Term } from '../servers/watched-server.js';
@@ -111,6 +117,7 @@ function commandsInFlight({ queue, state, refusals }: Conversation, evidence: Ev
   /** The server has said that it is a replica, so it has not executed any later write of the link. */
   let isDemoted = false;
   let hasFailedTransaction = state.transaction?.hasFailed === true;
+  let queuedEffect = state.transaction?.effect ?? null;
   for (let number = queue.head; number < end; number++) {
     const kind = queue.kindOf(number);
     const command = queue.bytesOf(number);
@@ -118,7 +125,9 @@ function commandsInFlight({ queue, state, refusals }: Conversation, evidence: Ev
     let effect = effectOf(kind);
     if (isDemoted && effect === Effect.Data)
       effect = isScript && refusals.mayPublish(command) ? Effect.Message : Effect.None;
-    const sent = { number, index: number - queue.head, kind, command, isScript };
+    const isReplicated = (kind === Kind.Exec ? queuedEffect : effect) !== Effect.Outside;
+    queuedEffect = queuedEffectAfter(queuedEffect, kind);
+    const sent = { number, index: number - queue.head, kind, command, isScript, isReplicated };
     let fact: Fact;
     if (queue.settled.has(number)) fact = { is: 'settled' };
     else if (link?.discarded.has(number) === true) fact = { is: 'repeatable' };
@@ -129,6 +138,12 @@ function commandsInFlight({ queue, state, refusals }: Conversation, evidence: Ev
     commands.push({ kind, effect, fact, isBlamed: isBlamed(blame, number, command, mayBeSlow(kind)) });
   }
   return commands;
+}
+
+/** The effect of the open transaction; null without one. */
+function queuedEffectAfter(before: Effect | null, kind: Kind): Effect | null {
+  if (before === null) return kind === Kind.Multi ? Effect.None : null;
+  return endsTransaction(kind) ? null : Math.max(before, effectOf(kind));
 }
 
 function mayBeSlow(kind: Kind): boolean {
@@ -142,6 +157,8 @@ interface SentCommand {
   readonly kind: Kind;
   readonly command: Buffer;
   readonly isScript: boolean;
+  /** All its effects are replicated. Those of an EXEC are the effects of its transaction. */
+  readonly isReplicated: boolean;
 }
 
 function factOf(sent: SentCommand, { link, session, nextTerm }: Evidence, refusals: RefusalJudge): Fact {
@@ -150,6 +167,7 @@ function factOf(sent: SentCommand, { link, session, nextTerm }: Evidence, refusa
     // DISCARD was sent in the place of this EXEC.
     if (kind === Kind.Exec && reply.equals(OK)) return { is: 'repeatable' };
     const refusal = refusals.refusalTo(kind, sent.command, reply, source.marksRefusals);
+    if (refusal !== null && mayFollowEffect(kind, reply)) return { is: 'unknown' };
     // A server that was master all the time has not refused anything. The script has made this error itself.
     const isOwnError = sent.isScript && refusal === 'demoted' && nextTerm === source.term;
     const isInterrupted = kind === Kind.BlockingWrite && beginningOf(reply).startsWith('-UNBLOCKED ');
@@ -163,7 +181,7 @@ function factOf(sent: SentCommand, { link, session, nextTerm }: Evidence, refusa
   if (recorded === 'repeatable') return { is: 'repeatable' };
   if (session !== null && recorded !== null && recorded !== 'missing') return judge(recorded, session);
   // A session knows only the effects that are replicated.
-  if (number >= executedEnd && effectOf(kind) !== Effect.Outside) return { is: 'not run' };
+  if (number >= executedEnd && sent.isReplicated) return { is: 'not run' };
   const reply = link?.replies.get(number);
   if (link !== null && reply !== undefined) return judge(reply, link);
   return { is: isRecorded ? 'executed' : 'unknown' };

@@ -239,6 +239,23 @@ describe('a change by command', () => {
     expect(THREE.members.map((host) => setting(world, host, 'timeout'))).toEqual(['0', '0', '0']);
   });
 
+  test.each<[string, string[][], (world: ServedWorld) => void]>([
+    ['hands over', [APP], (world) => world.terminate('a')],
+    [
+      'dies in its transaction',
+      [['INCR', 'n'], ['MULTI'], APP, ['EXEC']],
+      (world) => world.killPart('a', 'server'),
+    ],
+  ])('is not sent twice if the master %s', (_how, commands, fail) => {
+    const world = formed();
+    world.machine('c').process?.pause();
+    const replies = send(world, 'b', ...commands);
+    expect(world.until(() => world.serverOf('a')?.server.acl.find('app') !== undefined, LIMIT_MS)).toBe(true);
+    fail(world);
+    world.until(() => replies.length === commands.length, LIMIT_MS);
+    expect(replies.at(-1)).toMatch(/^UNCONFIRMED/);
+  });
+
   test('is in no file of the data, and no password is in any file', () => {
     const world = formed();
     call(world, 'a', 'ACL', 'SETUSER', 'hidden-name', 'on', '>hidden-word');

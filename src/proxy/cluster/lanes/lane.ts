@@ -4,7 +4,7 @@
  */
 import { encodeCommand } from '../../../resp/command-writer.js';
 import { Kind } from '../../commands/kinds.js';
-import { isScriptCall, refusalOf, RefusalJudge } from '../../commands/refusals.js';
+import { isScriptCall, mayFollowEffect, refusalOf, RefusalJudge } from '../../commands/refusals.js';
 import type { ProxyContext } from '../../context.js';
 import { argumentsOf } from '../../framing/command-scanner.js';
 import { errorTextOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
@@ -125,7 +125,8 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     for (let number = queue.head; number < (lost?.sentEnd ?? 0); number++) {
       const reply = lost?.replies.get(number);
       if (reply === undefined || refusalOf(reply) === null) return false;
-      if (isScriptCall(queue.kindOf(number), queue.bytesOf(number))) return false;
+      const kind = queue.kindOf(number);
+      if (mayFollowEffect(kind, reply) || isScriptCall(kind, queue.bytesOf(number))) return false;
     }
     return queue.sent === queue.head && !queue.hasSettled;
   }
