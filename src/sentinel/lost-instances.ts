@@ -10,10 +10,8 @@ import type { WatchedInstance } from './instances/instance.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';
 import type { Replica } from './instances/replica.js';
+import { STALE_NAME_MS } from './instances/resolver.js';
 import type { Sentinel } from './sentinel.js';
-
-/** For this time a name server may give the former address of a machine. */
-const STALE_NAME_MS = 300_000;
 
 export type LostInstancesContext = Pick<
   Sentinel,
@@ -54,7 +52,7 @@ export class LostInstances {
   forgetAliases(master: MonitoredMaster): void {
     if (master.failoverInProgress) return;
     this.checkAliases(master);
-    // A link that was made with a stale answer may work, and lead to another server.
+    // Another look-up has shown already that these names have moved.
     for (const { address, link } of [master, ...master.replicas.values()])
       if (this.sentinel.resolver.known(address.host, address.port).ip !== address.ip) link.lookUpName();
     for (const replica of master.replicas.values()) {

@@ -20,6 +20,7 @@ import { joinHostPort, type InstanceAddress } from './address.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
 import { HELLO_CHANNEL } from '../../server/hello-channel.js';
 import { PING_GAP_PER_MASTER_MS, pingGapMs, serverHelloGapMs, type Periods } from '../periods.js';
+import { STALE_NAME_MS } from './resolver.js';
 
 /** An instance that uses the link. */
 export interface InstanceLinkOwner {
@@ -53,6 +54,7 @@ export interface LinkParts {
   readonly log: Logger;
   /** Resolves the host of an address. Calls back with null if that fails. */
   readonly resolve: (address: InstanceAddress, callback: (resolved: InstanceAddress | null) => void) => void;
+  readonly checkName: (address: InstanceAddress, onMoved: () => void) => void;
   readonly hostToConnect: (address: InstanceAddress) => string;
   readonly sourceAddress: () => string | undefined;
   /** The arguments of AUTH; null without a password. */
@@ -83,6 +85,9 @@ const LONGEST_RETRY_MS = 5000;
 const RETURN_WINDOW_MS = 60_000;
 /** A subscription without messages for this many publish periods is dead, because this sentinel's own hellos arrive on it. */
 const SILENT_PUBLISH_PERIODS = 3;
+/** The time between two checks of a server's name, and what each monitored master adds to it. */
+const NAME_CHECK_GAP_MS = 5000;
+const NAME_CHECK_GAP_PER_MASTER_MS = 100;
 
 /** The state of one of the two connections. */
 interface Channel {
@@ -127,6 +132,7 @@ export class InstanceLink {
   /** The last logged connection failure. Repetitions are not logged. */
   #loggedFailure = '';
   #expectedBackUntilMs = -Infinity;
+  #nameCheckedMs = -Infinity;
 
   constructor(address: InstanceAddress, parts: LinkParts) {
     const nowMs = parts.clock.monotonicMs();
@@ -398,6 +404,16 @@ export class InstanceLink {
     this.#parts.resolve(address, (resolved) => this.takeAddress(resolved));
   }
 
+  /** A connection that was made with a stale answer may work, and lead to another server. Nothing in its replies shows that. */
+  #checkName(nowMs: number): void {
+    const { sinceMs } = this.#command;
+    const gapMs = NAME_CHECK_GAP_MS + this.#parts.masterCount() * NAME_CHECK_GAP_PER_MASTER_MS;
+    const lastMs = Math.max(sinceMs, this.#nameCheckedMs);
+    if (nowMs < lastMs + gapMs || lastMs > sinceMs + STALE_NAME_MS) return;
+    this.#nameCheckedMs = nowMs;
+    this.#parts.checkName(this.#address, () => this.lookUpName());
+  }
+
   private takeAddress(resolved: InstanceAddress | null): void {
     this.#lookUp = 'none';
     if (this.#closed) return;
@@ -479,6 +495,7 @@ export class InstanceLink {
     this.#loggedFailure = '';
     this.#expectedBackUntilMs = -Infinity;
     this.refusals.answered();
+    if (this.#parts.subscribes) this.#checkName(nowMs);
     const answer = pingAnswer(reply);
     this.#isPingAccepted = answer.kind !== 'unacceptable';
     if (this.#isPingAccepted) this.suspicion.alive(nowMs);

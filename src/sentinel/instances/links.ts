@@ -71,6 +71,7 @@ export class Links {
       log,
       whenOnDisk: (discloses, send) => store.whenOnDisk(discloses, send),
       resolve: (wanted, callback) => resolver.resolve(wanted, callback),
+      checkName: (used, onMoved) => resolver.checkName(used, onMoved),
       hostToConnect: (wanted) => resolver.hostToConnect(wanted),
       sourceAddress: () => config.values['bind-source-addr'] || undefined,
       commandName: (name) => settings.renamedCommands.get(toLowerAscii(name)) ?? name,

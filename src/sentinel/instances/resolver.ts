@@ -8,6 +8,8 @@ import type { SentinelOptions } from '../configuration/configuration.js';
 /** Peers can send any number of names. Beyond this number the oldest one is forgotten. */
 const MAX_NAMES = 10_000;
 const MOST_CHECKED_NAMES = 30;
+/** For this time a name server may give the former address of a machine. */
+export const STALE_NAME_MS = 300_000;
 
 interface LastLookUp {
   /** Empty if the name has never resolved. */
@@ -60,12 +62,20 @@ export class Resolver {
     });
   }
 
+  /** Calls back if the name no longer has this IP address. A failure is not noted, because the address still works. */
+  checkName({ host, ip }: InstanceAddress, onMoved: () => void): void {
+    if (isNumericAddress(host) || !this.options.resolveHostnames) return;
+    this.network.resolve(host, (error, _first, _isLastKnown, ips) => {
+      if (error === null && !ips.includes(ip)) onMoved();
+    });
+  }
+
   /** Whether other processes are told the name. One that does not resolve is of no use to those that never knew it. */
   announcesName({ host }: InstanceAddress): boolean {
     return this.options.announceHostnames && !this.isFailing(host);
   }
 
-  /** The links to healthy servers make no look-ups. But a failover must know whether their names resolve too. */
+  /** The links to healthy servers note no failed look-ups. But a failover must know whether their names resolve too. */
   #checkOthers(failing: string): void {
     const others = [...this.#last].filter(([host, { hasFailed }]) => host !== failing && !hasFailed);
     for (const [host] of others.slice(-MOST_CHECKED_NAMES)) {

@@ -77,6 +77,26 @@ it.each(['server-1', 'server-2'])(
   },
 );
 
+it.each([1000, 100_000])(
+  'a sentinel corrects working links after two names were swapped for %i ms',
+  (staleMs) => {
+    const group = namedGroup(3, 1);
+    const { names } = group.virtualWorld.network;
+    const replicas = ['server-2', 'server-3'];
+    const runIds = () => group.maps('sentinel-1', 'REPLICAS', MASTER_NAME).map((map) => map.runid);
+    const before = runIds();
+    group.kill('sentinel-1');
+    for (const [index, name] of replicas.entries())
+      names.set(name, group.member(replicas[1 - index]).address);
+    group.restart('sentinel-1');
+    group.advance(staleMs);
+    expect(runIds()).toEqual(before.toReversed());
+    for (const name of replicas) names.set(name, group.member(name).address);
+    group.advance(6000);
+    expect(runIds()).toEqual(before);
+  },
+);
+
 it('a sentinel announces a failover to a replica whose stale name has the address of the master', () => {
   const group = namedGroup(2, 3);
   group.virtualWorld.network.names.set('server-2', group.member('server-1').address);

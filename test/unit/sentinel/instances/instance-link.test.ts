@@ -38,6 +38,7 @@ function partsOf(
     periods: defaultPeriods(),
     log: SILENT,
     resolve: (address, callback) => callback(address),
+    checkName: ignore,
     hostToConnect: ({ ip }) => ip,
     sourceAddress: () => undefined,
     credentials: () => null,
