@@ -4,6 +4,7 @@ import type { Logger } from '../../log/logger.js';
 const TOLERATED_FAILURES = 3;
 const LONGEST_DELAY_MINUTES = 60;
 const MINUTE_MS = 60_000;
+const URGENT_DELAY_MS = 5000;
 
 export class RewriteLimit {
   private delayMinutes = 0;
@@ -14,13 +15,15 @@ export class RewriteLimit {
   /**
    * Whether an automatic rewrite has to wait.
    * @param nowMs on a monotonic clock
+   * @param isUrgent the delay does not grow
    */
-  holds(failuresInARow: number, nowMs: number): boolean {
+  holds(failuresInARow: number, nowMs: number, isUrgent = false): boolean {
     if (failuresInARow < TOLERATED_FAILURES) {
       this.delayMinutes = 0;
       this.notBeforeMs = null;
       return false;
     }
+    if (isUrgent) this.notBeforeMs = Math.min(this.notBeforeMs ?? Infinity, nowMs + URGENT_DELAY_MS);
     if (this.notBeforeMs !== null) {
       if (nowMs < this.notBeforeMs) return true;
       this.notBeforeMs = null;

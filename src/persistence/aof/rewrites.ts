@@ -100,7 +100,9 @@ export class Rewrites {
     if (this.isRunning || this.isBusyElsewhere || status.loading !== null || status.isDatasetLost) return;
     const failures = status.aofRewriteFailuresInARow;
     if (this.isScheduled) {
-      if (!this.limit.holds(failures, nowMs)) this.begin();
+      // A copy does not count in its durable group until it has a log.
+      const isUrgent = this.log.rewriteMode === 'begin' && config.values['min-replicas-to-acknowledge'] > 0;
+      if (!this.limit.holds(failures, nowMs, isUrgent)) this.begin();
       return;
     }
     const { rewriteMode, sizeBytes, baseBytes } = this.log;

@@ -408,3 +408,19 @@ describe('a member that was away during a hand-over', () => {
     expect(group.call('c', 'INFO', 'replication')).toContain('master_port:1\r');
   });
 });
+
+it('a copy whose new log has failed for minutes counts seconds after the repair of its disk', () => {
+  const group = safeGroup(['appendonly yes']);
+  group.call('c', 'CONFIG', 'SET', 'appendonly', 'no');
+  const repair = group.virtualWorld
+    .host('c')
+    .disk.faults.add({ operation: 'sync', code: 'EIO', path: 'aof' });
+  group.call('c', 'CONFIG', 'SET', 'appendonly', 'yes');
+  group.advance(130_000);
+  expect(group.call('c', 'INFO', 'persistence')).toContain('aof_last_bgrewrite_status:err');
+  repair();
+  group.advance(6000);
+  expect(group.call('c', 'INFO', 'persistence')).toContain('aof_last_bgrewrite_status:ok');
+  group.kill('b');
+  expect(group.call('a', 'SET', 'key', 'later')).toBe('OK');
+});
