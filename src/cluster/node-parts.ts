@@ -14,6 +14,7 @@ import { GroupConsent } from './group-consent.js';
 import { GroupConfirmation } from './group-confirmation.js';
 import { HandOver } from './hand-over.js';
 import { ForgottenNodes } from './forgotten-nodes.js';
+import { LeftOverSlots } from './left-over-slots.js';
 import { Lineage } from './lineage.js';
 import { LostNodes } from './lost-nodes.js';
 import { ManualFailover } from './manual-failover.js';
@@ -134,6 +135,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     events,
     role,
     recalledSlots,
+    leftOverSlots: new LeftOverSlots(context, messenger, group),
     slotDeletion,
     state,
     endedImports,

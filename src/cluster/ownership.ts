@@ -6,6 +6,7 @@ import { nextEpoch, type Epoch } from '../failover/epoch.js';
 import type { SlotDeletion } from '../server/memory/slot-deletion.js';
 import type { MessageBody, MessageHeader } from './bus/message.js';
 import { describeNode, type FailoverEventPublisher } from './events.js';
+import type { LeftOverSlots } from './left-over-slots.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
 import type { OpenSlots } from './open-slots/open-slots.js';
@@ -31,6 +32,7 @@ export interface SlotOwnershipParts {
   readonly events: FailoverEventPublisher;
   readonly role: OwnRole;
   readonly recalledSlots: RecalledSlots;
+  readonly leftOverSlots: LeftOverSlots;
   readonly slotDeletion: SlotDeletion;
   readonly state: StateMonitor;
   readonly endedImports: EndedImports;
@@ -112,6 +114,7 @@ export class SlotOwnership {
   /** Applies the claims of a master, and corrects outdated claims with an UPDATE. */
   handleClaims(sender: KnownNode, header: MessageHeader): void {
     this.applyHeaderClaims(sender, header);
+    this.parts.leftOverSlots.handle(sender, header);
     // A new epoch comes after the sender's claims, because it would outrank them.
     this.endReopenedImports(sender, header);
   }

@@ -1,4 +1,5 @@
 /** Deliberate faults in slot moves that show when one end of the move fails. */
+import { LeftOverSlots } from '../../src/cluster/left-over-slots.js';
 import { OpenSlots } from '../../src/cluster/open-slots/open-slots.js';
 import { SlotTargetCopies } from '../../src/cluster/open-slots/target-copies.js';
 import { ForeignKeys } from '../../src/cluster/slot-migration/foreign-keys.js';
@@ -65,6 +66,26 @@ export const reshardingMutations: readonly Mutation[] = [
     ]),
     seeds: 1,
     rules: RULES,
+  },
+  {
+    name: 'a successor leaves the latest slot with its former master',
+    apply: () => patch(LeftOverSlots, 'handle', () => NOTHING),
+    plan: (seed) => {
+      const faults = [
+        at(100, 0, { kind: 'command', target: 'm2', args: ['CLUSTER', 'BUMPEPOCH'] }),
+        at(100, 0, {
+          kind: 'command',
+          target: 'r2-2',
+          args: ['CONFIG', 'SET', 'cluster-replica-no-failover', 'yes'],
+        }),
+        at(450, 1000, { kind: 'partition', left: ['r2-1'], right: null }),
+        at(600, 0, { kind: 'slot-move', slot: MOVED_SLOT, target: 'm2', steps: ALL_STEPS }),
+        at(1400, 6000, { kind: 'partition', left: ['m2'], right: null }),
+      ];
+      return asDurable({ ...planOf(seed, [2, 2, 0], faults), chaosMs: 7500 }, 1);
+    },
+    seeds: 1,
+    rules: ['availability'],
   },
   {
     name: 'the successor of a source does not know that its slot is open',

@@ -1,0 +1,94 @@
+/**
+ * Slots that stay with a replaced master of this durable shard. A replica that was away can have all data and win before the bus
+ * has told it of its master's latest slots. The shard then has two masters, of which only one can lead the group.
+ *
+ * So the successor takes those slots too. A node with an old view may name slots that the shard has given away, so it first asks
+ * all other masters, and leaves the slots that one of them claims.
+ */
+import { hasAddress, localAddressesOf } from '../failover/durable/addresses.js';
+import type { DurableGroup } from '../replication/group/durable-group.js';
+import type { MessageHeader } from './bus/message.js';
+import type { Messenger } from './messenger.js';
+import type { NodeContext } from './node-context.js';
+import type { KnownNode } from './view/node.js';
+import { replicationPortOf } from './view/ports.js';
+import { formatRanges } from './view/slot-ranges.js';
+import { SlotSet } from './view/slots.js';
+
+interface Inquiry {
+  readonly slots: SlotSet;
+  /** The nodes that have told their claims since it began. */
+  readonly heard: Set<KnownNode>;
+}
+
+export class LeftOverSlots {
+  /** By the node that has named the slots. */
+  private readonly inquiries = new Map<KnownNode, Inquiry>();
+
+  constructor(
+    private readonly context: NodeContext,
+    private readonly messenger: Messenger,
+    private readonly group: DurableGroup,
+  ) {}
+
+  /** Called after the claims of the header were applied. */
+  handle(sender: KnownNode, header: MessageHeader): void {
+    const { inquiries } = this;
+    for (const { heard } of inquiries.values()) heard.add(sender);
+    const slots = this.followsReplacedMaster(sender, header)
+      ? this.freeAmong(new SlotSet(header.slots))
+      : null;
+    const inquiry = inquiries.get(sender);
+    if (slots === null || slots.size === 0) {
+      inquiries.delete(sender);
+    } else if (inquiry === undefined || !slots.isSubsetOf(inquiry.slots)) {
+      inquiries.set(sender, { slots, heard: new Set() });
+      for (const master of this.otherMasters) this.messenger.ping(master);
+    } else if (this.otherMasters.every((master) => inquiry.heard.has(master))) {
+      inquiries.clear();
+      this.take(slots);
+    }
+  }
+
+  /** Whether the sender is a replaced master of this node's group, or still its replica. */
+  private followsReplacedMaster(sender: KnownNode, { configEpoch }: MessageHeader): boolean {
+    const { view } = this.context;
+    const { myself } = view;
+    const master = sender.isMaster ? sender : sender.master;
+    if (!myself.isMaster || master === myself || master?.shardId !== myself.shardId) return false;
+    if (!this.group.isEnabled || configEpoch >= myself.configEpoch) return false;
+    // Masters that have run without durable mode can share a shard id and have different data.
+    const members = this.group.record?.members ?? [];
+    const addresses = [...members, ...localAddressesOf(members)];
+    const port = replicationPortOf(sender, view);
+    return [sender.host, sender.hostname].some((host) => hasAddress(addresses, { host, port }));
+  }
+
+  /** Those of the slots that neither this node nor another shard claims. */
+  private freeAmong(slots: SlotSet): SlotSet {
+    const { view } = this.context;
+    const { myself } = view;
+    const free = new SlotSet();
+    for (const [owner, share] of view.byOwner(slots.difference(myself.slots).difference(view.givenAway)))
+      free.addAll(
+        owner === null || owner.shardId === myself.shardId ? share : share.intersection(view.unclaimed),
+      );
+    return free;
+  }
+
+  private get otherMasters(): KnownNode[] {
+    const { nodes, myself } = this.context.view;
+    return [...nodes].filter(
+      (node) => node.isMaster && node.shardId !== myself.shardId && (node.slots.size > 0 || node.isUsable),
+    );
+  }
+
+  private take(slots: SlotSet): void {
+    const { view, store, log } = this.context;
+    log.notice(`Taking slots ${formatRanges(slots)}, which the former master of this shard had too.`);
+    for (const slot of slots) view.importingFrom.delete(slot);
+    view.setOwnerOfAll(slots, view.myself);
+    store.saveBinding();
+    this.messenger.broadcastPong();
+  }
+}
