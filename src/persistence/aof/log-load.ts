@@ -102,6 +102,12 @@ export class LogLoad {
     }
     const startedAtMs = server.platform.clock.monotonicMs();
     const isBase = file === this.parts.manifest.base;
+    // No snapshot is empty. Redis goes on, but the later files would give this copy a position whose data it lacks.
+    const isEmptied = isBase && file.name.endsWith('.rdb') && directory.sizeOf(file.name) === 0;
+    if (isEmptied && server.config.values['min-replicas-to-acknowledge'] > 0)
+      return this.fail(
+        `The base file ${file.name} is empty, so the append only log lacks its earlier writes`,
+      );
     new LogFileLoad(
       {
         server,

@@ -50,3 +50,14 @@ test('a log whose earlier file is cut does not load at the second start either',
   const problem = expect.stringContaining('the truncated file is not the last file');
   expect(problems).toEqual([problem, problem]);
 });
+
+test('a log whose snapshot was emptied does not load', () => {
+  const group = beforeSlowRewrite();
+  group.kill('a');
+  group.virtualWorld.host('a').disk.put('/a/appendonlydir/appendonly.aof.1.base.rdb', '');
+  const problems: string[] = [];
+  group.onStartFailure = (_, problem) => problems.push(problem);
+  group.restart('a');
+  group.advance(500);
+  expect(problems).toEqual([expect.stringContaining('appendonly.aof.1.base.rdb is empty')]);
+});
