@@ -302,13 +302,15 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     const { server, sessions } = this.context;
     const heardSinceMs = server.steadyClock.nowMs() - SILENCE_MS;
     const memberships = this.record === null ? [] : membershipsOf(this.record);
-    return sessions().filter(
+    const connected = sessions().filter(
       ({ isOnline, memberId, lastHeardMs }) =>
         isOnline &&
         memberId !== null &&
         lastHeardMs > heardSinceMs &&
         memberships.some((membership) => hasMember(membership, memberId)),
-    ).length;
+    );
+    // The end of a replica's former connection may be unnoticed.
+    return new Set(connected.map(({ memberId }) => memberId)).size;
   }
 
   /** Replicas that are not in durable mode, for example stock Redis. They do not count. */

@@ -424,3 +424,11 @@ it('a copy whose new log has failed for minutes counts seconds after the repair 
   group.kill('b');
   expect(group.call('a', 'SET', 'key', 'later')).toBe('OK');
 });
+
+it('a replica that is back before the end of its former connection is reported once', () => {
+  const group = safeGroup(['appendonly yes']);
+  group.virtualWorld.network.drop('a', 'c');
+  expect(group.call('c', 'CLIENT', 'KILL', 'TYPE', 'master')).toBe(1);
+  group.advance(200);
+  expect(group.info('a')).toMatchObject({ connected_slaves: '3', durable_members_connected: '2' });
+});
