@@ -61,7 +61,9 @@ export class LeftOverSlots {
     const members = this.group.record?.members ?? [];
     const addresses = [...members, ...localAddressesOf(members)];
     const port = replicationPortOf(sender, view);
-    return [sender.host, sender.hostname].some((host) => hasAddress(addresses, { host, port }));
+    return [sender.host, sender.hostname].some(
+      (host) => host !== '' && hasAddress(addresses, { host, port }),
+    );
   }
 
   /** Those of the slots that neither this node nor another shard claims. */
