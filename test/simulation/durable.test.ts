@@ -351,6 +351,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
       'a sentinel took an epoch for its own master, whose name had the same stale address',
     ],
     ['sentinel', '121300183', 'random,proxy', 'only the lost master knew the new address of a voter'],
+    ['replication', '980005813', 'random', 'a former master stayed recovering after a late hand-over'],
   ])('%s %s, with %s: %s', (kind, seed, families) =>
     expectNothingBroken(
       withOperator(drawDurablePlan(kind, seed, 'promised'), families.split(',')),

@@ -117,11 +117,14 @@ export class Follower {
     this.member.adopt(record, step.facts.offset);
     // Durable mode was switched on at the master after the handshake.
     if (this.master === null) return this.#reconnect(step);
-    // The other server has been elected since its introduction. Only a leading master's tells when this copy is whole.
-    const isElected =
-      record.master === this.master.id && compareTerms(record.term, this.master.promised) >= 0;
-    if (isElected && !this.master.isMaster && this.master.isFollowing && !this.member.isWhole)
-      this.#reconnect(step);
+    // Only the introduction of a leading master tells when this copy is whole.
+    if (!this.member.isWhole && this.#wasElectedSince(this.master, record)) this.#reconnect(step);
+  }
+
+  /** Whether the server at the other end has begun the term of this record after the introduction. */
+  #wasElectedSince({ id, isMaster, promised }: GroupAnswer, record: GroupRecord): boolean {
+    const order = compareTerms(record.term, promised);
+    return record.master === (this.#successorId ?? id) && (isMaster ? order > 0 : order >= 0);
   }
 
   noteSynchronised(step: Step): void {

@@ -144,12 +144,18 @@ class RunSequence implements RunSteps {
   private agree(): boolean {
     const { topology, scene } = this;
     const startMs = scene.nowMs;
+    const checks = [
+      () => topology.findProblem(),
+      () => this.injection.findProblem(),
+      () => findMissingMember(scene),
+    ];
     let repairedMs = -Infinity;
     for (;;) {
-      const problem = topology.findProblem() ?? this.injection.findProblem() ?? findMissingMember(scene);
-      if (problem === null) return true;
+      if (checks.every((findProblem) => findProblem() === null)) return true;
       const passedMs = scene.nowMs - startMs;
       if (passedMs > topology.recoveryLimitMs) {
+        // The first problem may be a write on its way, and would hide the one that has lasted.
+        const problem = checks.flatMap((findProblem) => findProblem() ?? []).join('; ');
         scene.violate(
           'liveness',
           `${Math.round(passedMs / 1000)} s after everything was healed: ${problem}${scene.served?.describe() ?? ''}`,

@@ -1,10 +1,10 @@
 /** Failovers with a second trouble at a moment that drawn faults seldom hit. */
 import { ClientConnection } from '../../../client/connection.js';
+import { CLIENT_PORT } from '../../../serve/member-list.js';
 import { SHARD_SIZE } from '../../plan/server-names.js';
 import type { Steps } from './steps.js';
 
 const SERVER_PORT = 16379;
-const NODE_PORT = 6379;
 /** An fsync that is too long for the fixed limits of an election. */
 const SLOW_SYNC_MS = 1100;
 const USUAL_SYNC_MS = 50;
@@ -103,7 +103,7 @@ function operatorOf(steps: Steps): (host: string, ...words: string[]) => boolean
   return (host, ...words) => {
     let isDone = false;
     const connection = new ClientConnection(operator, {
-      address: { host, port: roster.isCluster ? NODE_PORT : SERVER_PORT },
+      address: { host, port: roster.isCluster ? CLIENT_PORT : SERVER_PORT },
       password: roster.password,
     });
     connection.ask(words, (_error, reply) => (isDone = reply === 'OK'));
