@@ -40,6 +40,8 @@ const LONGEST_BACKOFF_MS = 100;
 
 /** A replica finds its master in the first round, and learns of the other replicas from it. */
 const HINT_ROUNDS = 2;
+/** After a power failure of all machines a member needs a moment to listen, and to make its new address known. */
+const SEARCH_MS = 500;
 
 export interface Victory {
   readonly kind: 'won';
@@ -91,6 +93,7 @@ export class Candidacy {
   /** Further places at which members may be that have changed their addresses. */
   #hints: readonly MemberAddress[] = [];
   #hintRoundsLeft = HINT_ROUNDS;
+  #searchEndMs = Infinity;
 
   constructor(
     private readonly member: MemberState,
@@ -142,6 +145,7 @@ export class Candidacy {
   }
 
   #beginPreVote(step: Step): void {
+    this.#searchEndMs = Math.min(this.#searchEndMs, step.nowMs + SEARCH_MS);
     const poll = this.poller.begin(step, this.#preVoteAddresses(step), NO_TERM);
     // The clients of a master wait for the verdict, and so does a sentinel after its order.
     const isAwaited = this.cause === 'incumbent' || (this.cause === 'ordered' && !step.facts.isClusterNode);
@@ -221,6 +225,10 @@ export class Candidacy {
     const delayMs = savingDelayMs([own, ...peers]);
     if (delayMs > 0 && this.#yieldsToRivals && this.lookout.awaitsCandidate(step.nowMs, delayMs))
       return defeat({ kind: 'outbid', by: own.promised, isMaster: false });
+    if (mayFindMore && this.awaitsCopy(step, answers)) {
+      this.#hintRoundsLeft = HINT_ROUNDS;
+      return this.#backOff(step, this.#searchEndMs);
+    }
 
     const revision = this.member.promise(term);
     const confirmed = poll.answers
@@ -267,9 +275,21 @@ export class Candidacy {
     const { why } = decision;
     if (why.kind !== 'outbid') return poll.isComplete ? defeat(why, poll) : null;
     if (why.isMaster || this.#yieldsToRivals || this.#retriesLeft-- === 0) return defeat(why, poll);
+    return this.#backOff(step, step.nowMs + this.random.integer(LONGEST_BACKOFF_MS));
+  }
+
+  #backOff(step: Step, untilMs: number): null {
     this.poller.end(step);
-    this.#phase = { kind: 'backoff', untilMs: step.nowMs + this.random.integer(LONGEST_BACKOFF_MS) };
+    this.#phase = { kind: 'backoff', untilMs };
     return null;
+  }
+
+  /** A copy that does not count may have just synchronised. It would lose to the new master what the others have lost. */
+  awaitsCopy({ nowMs }: Step, answers: readonly GroupAnswer[]): boolean {
+    return (
+      nowMs < this.#searchEndMs &&
+      this.record.away.some((id) => !answers.some((each) => answersFor(each, id)))
+    );
   }
 
   #awaitLease({ nowMs }: Step, { poll, victory, untilMs }: LeaseWait): Outcome | null {

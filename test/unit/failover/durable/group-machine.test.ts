@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { formatAnswer, type GroupAnswer } from '../../../../src/failover/durable/answer.js';
 import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
 import { storedTerm } from '../../../../src/failover/durable/history.js';
-import type { ReplicaLink, Start } from '../../../../src/failover/durable/steps.js';
+import type { AskResult, ReplicaLink, Start } from '../../../../src/failover/durable/steps.js';
 import { NO_TERM } from '../../../../src/failover/durable/term.js';
 import { DrivenMachine } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';
@@ -116,6 +116,41 @@ describe('a candidate', () => {
     expect(replica.machine.wakeAtMs).toBe(startMs + 1600);
   });
 
+  describe('whose peer is recovering too', () => {
+    function answerPreVote(server: DrivenMachine, peer: GroupAnswer, away: AskResult): void {
+      for (const { poll, address } of server.actions('ask'))
+        server.send({ kind: 'answered', poll, address, result: address.host === 'master' ? peer : away });
+    }
+
+    function askTwice(secondResult: (record: GroupRecord) => AskResult): DrivenMachine {
+      const before = startReplica();
+      const record = { ...before.record, version: before.record.version + 1, away: [memberId(2)] };
+      before.send({ kind: 'record-received', record });
+      const server = new DrivenMachine({ master: { host: 'master', port: 1 } });
+      server.start({ saved: before.machine.member.persistent });
+      const { history } = server.machine.answer(server);
+      const peer = { ...answerOf(0, record), isRecovering: true, history };
+      server.send({ kind: 'campaign', request: 1, cause: 'ordered' });
+      answerPreVote(server, peer, 'refused');
+      expect(server.actions('fence')).toEqual([]);
+      server.nowMs += 500;
+      server.send({ kind: 'look' });
+      answerPreVote(server, peer, secondResult(record));
+      return server;
+    }
+
+    it('yields to a longer copy that does not count, and starts a moment later', () => {
+      const server = askTwice((record) => ({ ...answerOf(2, record), isRecovering: true }));
+      expect(server.actions('campaign-ended')).toMatchObject([
+        { refusal: 'another member (22222222) has more of the data' },
+      ]);
+    });
+
+    it('goes on if that copy stays away', () => {
+      expect(askTwice(() => 'refused').actions('fence')).toHaveLength(1);
+    });
+  });
+
   it('answers each caller, also when its role changes meanwhile', () => {
     const replica = startReplica();
     for (const request of [1, 2]) replica.send({ kind: 'campaign', request, cause: 'ordered' });
@@ -149,6 +184,25 @@ describe('a server that has given its promise during a handshake', () => {
     expect(synchronise('master', LATER_TERM).actions('reconnect')).toHaveLength(1);
   });
 });
+
+it.each([
+  [true, 1],
+  [false, 0],
+])(
+  'a former master that has needed a snapshot (%s) greets its successor %i more times',
+  (hasSnapshot, count) => {
+    const server = startReplica();
+    server.send({ kind: 'handshake-begun' });
+    server.send({ kind: 'successor-introduced', successor: answerOf(2, server.record) });
+    if (hasSnapshot) server.send({ kind: 'dataset-discarded' });
+    server.send({ kind: 'synchronised' });
+    server.send({
+      kind: 'record-received',
+      record: { ...server.record, term: LATER_TERM, master: memberId(2) },
+    });
+    expect(server.actions('reconnect')).toHaveLength(count);
+  },
+);
 
 it('a master appends a change of members only when the change is on disk', () => {
   const master = new DrivenMachine();
