@@ -253,7 +253,7 @@ export class Hellos {
     // With an outdated IP address, this sentinel's own name may be that of another server than the epoch has.
     if (!isNumericAddress(master.address.host) && !isNumericAddress(address.host)) {
       master.address = address;
-      master.link.rename(address.host);
+      master.link.target.rename(address.host);
     }
     if (leadership !== null && leadership.epoch < hello.configEpoch) {
       this.sentinel.failovers.drop(master);

@@ -54,7 +54,7 @@ export class LostInstances {
     this.checkAliases(master);
     // Another look-up has shown already that these names have moved.
     for (const { address, link } of [master, ...master.replicas.values()])
-      if (this.sentinel.resolver.known(address.host, address.port).ip !== address.ip) link.lookUpName();
+      if (this.sentinel.resolver.known(address.host, address.port).ip !== address.ip) link.target.lookUp();
     for (const replica of master.replicas.values()) {
       if (master.listsByName(replica.address) || this.sentinel.resolver.isFailing(replica.address.host))
         continue;
@@ -96,7 +96,7 @@ export class LostInstances {
         aliases.delete(name);
         continue;
       }
-      for (const { link } of [master, ...master.replicas.values()]) link.lookUpName();
+      for (const { link } of [master, ...master.replicas.values()]) link.target.lookUp();
       sentinel.resolver.resolve(address, (found) => {
         if (found === null || sentinel.resolver.isFailing(address.host) || !sentinel.isWatched(master))
           return;

@@ -1,7 +1,7 @@
 /** Deliberate faults in the use of host names. */
 import { HostNames } from '../../src/platform/host-names.js';
 import { withIp, type InstanceAddress } from '../../src/sentinel/instances/address.js';
-import { InstanceLink } from '../../src/sentinel/instances/instance-link.js';
+import { FollowedAddress } from '../../src/sentinel/instances/followed-address.js';
 import { MonitoredMaster } from '../../src/sentinel/instances/master.js';
 import type { Fault } from '../../src/simulator/faults/fault.js';
 import {
@@ -23,7 +23,7 @@ function forgetAddresses(): () => void {
 }
 
 function dropAddress(original: (resolved: InstanceAddress | null) => void) {
-  return function (this: InstanceLink, resolved: InstanceAddress | null): void {
+  return function (this: FollowedAddress, resolved: InstanceAddress | null): void {
     original.call(this, resolved ?? withIp(this.address, ''));
   };
 }
@@ -34,7 +34,7 @@ export const nameMutations: readonly Mutation[] = [
     apply: () =>
       all(
         forgetAddresses(),
-        patch(InstanceLink, 'takeAddress' as never, dropAddress as never),
+        patch(FollowedAddress, 'takeAddress' as never, dropAddress as never),
         patchGetter(MonitoredMaster, 'isOnlyUnresolved', () => false),
       ),
     plan: (seed) => {

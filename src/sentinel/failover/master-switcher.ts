@@ -91,7 +91,7 @@ export class MasterSwitcher {
       master.durable = null;
     } else {
       master.useLink(promoted.link);
-      master.link.rename(address.host);
+      master.link.target.rename(address.host);
       sentinel.forget(promoted);
       master.runId = promoted.runId;
       master.infoText = promoted.infoText;

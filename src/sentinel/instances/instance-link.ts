@@ -14,13 +14,12 @@ import { RefusedConnections } from '../../failover/refused-connections.js';
 import { Suspicion } from '../../failover/suspicion.js';
 import type { Logger } from '../../log/logger.js';
 import type { Network, Timers } from '../../platform/platform.js';
-import { isNumericAddress } from '../../platform/numeric-address.js';
 import { isConnectionRefused } from '../../platform/system-errors.js';
 import { joinHostPort, type InstanceAddress } from './address.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
 import { HELLO_CHANNEL } from '../../server/hello-channel.js';
 import { PING_GAP_PER_MASTER_MS, pingGapMs, serverHelloGapMs, type Periods } from '../periods.js';
-import { STALE_NAME_MS } from './resolver.js';
+import { FollowedAddress, type NameParts } from './followed-address.js';
 
 /** An instance that uses the link. */
 export interface InstanceLinkOwner {
@@ -46,15 +45,12 @@ export type PingAnswer =
   | { readonly kind: 'alive' }
   | { readonly kind: 'unacceptable'; readonly text: string };
 
-export interface LinkParts {
+export interface LinkParts extends NameParts {
   readonly network: Network;
   readonly clock: { monotonicMs(): number };
   readonly timers: Timers;
   readonly periods: Periods;
   readonly log: Logger;
-  /** Resolves the host of an address. Calls back with null if that fails. */
-  readonly resolve: (address: InstanceAddress, callback: (resolved: InstanceAddress | null) => void) => void;
-  readonly checkName: (address: InstanceAddress, onMoved: () => void) => void;
   readonly hostToConnect: (address: InstanceAddress) => string;
   readonly sourceAddress: () => string | undefined;
   /** The arguments of AUTH; null without a password. */
@@ -68,8 +64,6 @@ export interface LinkParts {
   readonly subscribes: boolean;
   /** Each connection costs the instance milliseconds of its time. */
   readonly usesTls: () => boolean;
-  /** The number of monitored masters. */
-  readonly masterCount: () => number;
 }
 
 /** The limit of commands without a reply, for each owner. */
@@ -85,9 +79,6 @@ const LONGEST_RETRY_MS = 5000;
 const RETURN_WINDOW_MS = 60_000;
 /** A subscription without messages for this many publish periods is dead, because this sentinel's own hellos arrive on it. */
 const SILENT_PUBLISH_PERIODS = 3;
-/** The time between two checks of a server's name, and what each monitored master adds to it. */
-const NAME_CHECK_GAP_MS = 5000;
-const NAME_CHECK_GAP_PER_MASTER_MS = 100;
 
 /** The state of one of the two connections. */
 interface Channel {
@@ -111,13 +102,11 @@ export class InstanceLink {
   readonly owners = new Set<InstanceLinkOwner>();
   readonly suspicion: Suspicion;
   readonly refusals = new RefusedConnections();
-  #address: InstanceAddress;
+  readonly target: FollowedAddress;
   readonly #parts: LinkParts;
   readonly #command = newChannel();
   readonly #subscription = newChannel();
   #closed = false;
-  /** `fresh`: the address comes from a look-up after the last attempt, so the next attempt needs none. */
-  #lookUp: 'none' | 'under way' | 'fresh' = 'none';
   /** The instance has confirmed the subscription. */
   #subscribed = false;
   #corked: CommandLink | null = null;
@@ -132,11 +121,13 @@ export class InstanceLink {
   /** The last logged connection failure. Repetitions are not logged. */
   #loggedFailure = '';
   #expectedBackUntilMs = -Infinity;
-  #nameCheckedMs = -Infinity;
 
   constructor(address: InstanceAddress, parts: LinkParts) {
     const nowMs = parts.clock.monotonicMs();
-    this.#address = address;
+    this.target = new FollowedAddress(address, parts, {
+      moved: (resolved) => this.#move(resolved),
+      unresolved: () => this.#retryLookUp(),
+    });
     this.#parts = parts;
     this.suspicion = new Suspicion(nowMs);
     this.#lastPingMs = nowMs;
@@ -145,7 +136,7 @@ export class InstanceLink {
   }
 
   get address(): InstanceAddress {
-    return this.#address;
+    return this.target.address;
   }
 
   /** Whether this owner runs the work of the link. One does it for all, because there can be hundreds. */
@@ -295,6 +286,7 @@ export class InstanceLink {
   /** Closes the link for good. */
   close(): void {
     this.#closed = true;
+    this.target.close();
     this.#command.link?.close();
     this.#subscription.link?.close();
     this.owners.clear();
@@ -305,16 +297,16 @@ export class InstanceLink {
    * @param readMs the time up to which replies have been read
    */
   runDue(nowMs: number, readMs = nowMs): void {
-    if (this.#closed || this.#address.port === 0) return;
+    if (this.#closed || this.address.port === 0) return;
     this.#giveUpDeadConnections(readMs);
-    if (isAttemptDue(this.#command, nowMs) && this.#findAddress()) this.#openCommandLink();
+    if (isAttemptDue(this.#command, nowMs) && this.target.prepareAttempt()) this.#openCommandLink();
     if (this.#needsSubscription && isAttemptDue(this.#subscription, nowMs)) this.#openSubscription();
     if (this.isUp && this.#pingsPending === 0 && nowMs >= this.#lastPingMs + this.#pingGapMs()) this.#ping();
   }
 
   /** When {@link runDue} has something to do if nothing happens before; null for never. */
   nextDueMs(): number | null {
-    if (this.#closed || this.#address.port === 0) return null;
+    if (this.#closed || this.address.port === 0) return null;
     let dueMs = this.#channelDueMs(this.#command, this.#commandDeadMs());
     if (this.#needsSubscription) {
       dueMs = Math.min(dueMs, this.#channelDueMs(this.#subscription, this.#subscriptionDeadMs()));
@@ -331,7 +323,7 @@ export class InstanceLink {
 
   /** While connections to a server fail, attempts for one of the two are enough. */
   get #needsSubscription(): boolean {
-    if (!this.#parts.subscribes || this.#address.ip === '') return false;
+    if (!this.#parts.subscribes || this.address.ip === '') return false;
     if (this.#subscription.link !== null || this.isUp) return true;
     // The first attempt after a loss is for both, unless many masters may be lost at once.
     return this.#command.failures <= (this.#parts.masterCount() > 1 ? 0 : 1);
@@ -345,7 +337,7 @@ export class InstanceLink {
 
   /** When a connection needs an action. `deadMs` is when an established one counts as dead. */
   #channelDueMs(channel: Channel, deadMs: number): number {
-    if (this.#address.ip === '' && this.#lookUp === 'under way') return Infinity;
+    if (this.target.isAwaited) return Infinity;
     if (channel.link === null) return channel.nextAttemptMs;
     if (channel.link.connected) return deadMs;
     // A busy instance is slow to shake hands, and each new attempt would give it more work.
@@ -384,51 +376,16 @@ export class InstanceLink {
     this.#lost(channel, null);
   }
 
-  /** Begins a look-up of the name for a connection attempt. Returns whether there is an IP address to connect to. */
-  #findAddress(): boolean {
-    if (this.#lookUp === 'fresh') this.#lookUp = 'none';
-    else this.lookUpName();
-    return this.#address.ip !== '';
+  #move(address: InstanceAddress): void {
+    this.refusals.restart();
+    this.#disconnect(0);
+    for (const owner of [...this.owners]) owner.resolved(address);
   }
 
-  /** Follows this name from now on. The former one may have led here only because a name server is behind. */
-  rename(host: string): void {
-    if (!isNumericAddress(host)) this.#address = { ...this.#address, host };
-  }
-
-  /** Begins a look-up of the name. The link connects again if the name has moved. */
-  lookUpName(): void {
-    const address = this.#address;
-    if (this.#lookUp !== 'none' || isNumericAddress(address.host)) return;
-    this.#lookUp = 'under way';
-    this.#parts.resolve(address, (resolved) => this.takeAddress(resolved));
-  }
-
-  /** A connection that was made with a stale answer may work, and lead to another server. Nothing in its replies shows that. */
-  #checkName(nowMs: number): void {
-    const { sinceMs } = this.#command;
-    const gapMs = NAME_CHECK_GAP_MS + this.#parts.masterCount() * NAME_CHECK_GAP_PER_MASTER_MS;
-    const lastMs = Math.max(sinceMs, this.#nameCheckedMs);
-    if (nowMs < lastMs + gapMs || lastMs > sinceMs + STALE_NAME_MS) return;
-    this.#nameCheckedMs = nowMs;
-    this.#parts.checkName(this.#address, () => this.lookUpName());
-  }
-
-  private takeAddress(resolved: InstanceAddress | null): void {
-    this.#lookUp = 'none';
-    if (this.#closed) return;
-    if (resolved !== null && resolved.host !== this.#address.host) return this.lookUpName();
-    if (resolved !== null && resolved.ip !== this.#address.ip) {
-      this.#lookUp = 'fresh';
-      this.#address = resolved;
-      this.refusals.restart();
-      this.#disconnect(0);
-      for (const owner of [...this.owners]) owner.resolved(resolved);
-    } else if (this.#address.ip === '') {
-      this.#command.sinceMs = this.#parts.clock.monotonicMs();
-      this.#planAttempt(this.#command);
-      this.#notifyOwners();
-    }
+  #retryLookUp(): void {
+    this.#command.sinceMs = this.#parts.clock.monotonicMs();
+    this.#planAttempt(this.#command);
+    this.#notifyOwners();
   }
 
   #openCommandLink(): void {
@@ -460,8 +417,8 @@ export class InstanceLink {
   }
 
   #open(channel: Channel, owner: ConstructorParameters<typeof CommandLink>[3]): CommandLink {
-    const { port } = this.#address;
-    const host = this.#parts.hostToConnect(this.#address);
+    const { port } = this.address;
+    const host = this.#parts.hostToConnect(this.address);
     const sourceAddress = this.#parts.sourceAddress();
     const options = sourceAddress === undefined ? {} : { sourceAddress };
     const link = new CommandLink(this.#parts.network, { host, port }, options, owner);
@@ -495,7 +452,7 @@ export class InstanceLink {
     this.#loggedFailure = '';
     this.#expectedBackUntilMs = -Infinity;
     this.refusals.answered();
-    if (this.#parts.subscribes) this.#checkName(nowMs);
+    if (this.#parts.subscribes) this.target.check(nowMs, this.#command.sinceMs);
     const answer = pingAnswer(reply);
     this.#isPingAccepted = answer.kind !== 'unacceptable';
     if (this.#isPingAccepted) this.suspicion.alive(nowMs);
@@ -588,7 +545,7 @@ export class InstanceLink {
   #logFailure(what: string): void {
     if (what === this.#loggedFailure) return;
     this.#loggedFailure = what;
-    this.#parts.log.verbose(`${joinHostPort(this.#address.host, this.#address.port)} ${what}`);
+    this.#parts.log.verbose(`${joinHostPort(this.address.host, this.address.port)} ${what}`);
   }
 
   #notifyOwners(): void {

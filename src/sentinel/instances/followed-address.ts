@@ -1,0 +1,91 @@
+/** The address of an instance, whose host name may come to mean another IP address. */
+import { isNumericAddress } from '../../platform/numeric-address.js';
+import type { InstanceAddress } from './address.js';
+import { STALE_NAME_MS } from './resolver.js';
+
+export interface NameParts {
+  /** Resolves the host of an address. Calls back with null if that fails. */
+  readonly resolve: (address: InstanceAddress, callback: (resolved: InstanceAddress | null) => void) => void;
+  readonly checkName: (address: InstanceAddress, onMoved: () => void) => void;
+  /** The number of monitored masters. */
+  readonly masterCount: () => number;
+}
+
+interface AddressListener {
+  moved(address: InstanceAddress): void;
+  /** A look-up has ended, and there is still no IP address. */
+  unresolved(): void;
+}
+
+/** The time between two checks of a server's name, and what each monitored master adds to it. */
+const CHECK_GAP_MS = 5000;
+const CHECK_GAP_PER_MASTER_MS = 100;
+
+export class FollowedAddress {
+  #address: InstanceAddress;
+  /** `fresh`: the address comes from a look-up after the last attempt, so the next attempt needs none. */
+  #lookUp: 'none' | 'under way' | 'fresh' = 'none';
+  #checkedMs = -Infinity;
+  #isClosed = false;
+
+  constructor(
+    address: InstanceAddress,
+    private readonly parts: NameParts,
+    private readonly listener: AddressListener,
+  ) {
+    this.#address = address;
+  }
+
+  get address(): InstanceAddress {
+    return this.#address;
+  }
+
+  /** There is no IP address before the present look-up ends. */
+  get isAwaited(): boolean {
+    return this.#address.ip === '' && this.#lookUp === 'under way';
+  }
+
+  /** Begins a look-up for a connection attempt. Returns whether there is an IP address to connect to. */
+  prepareAttempt(): boolean {
+    if (this.#lookUp === 'fresh') this.#lookUp = 'none';
+    else this.lookUp();
+    return this.#address.ip !== '';
+  }
+
+  /** Follows this name from now on. The former one may have led here only because a name server is behind. */
+  rename(host: string): void {
+    if (!isNumericAddress(host)) this.#address = { ...this.#address, host };
+  }
+
+  lookUp(): void {
+    const address = this.#address;
+    if (this.#lookUp !== 'none' || isNumericAddress(address.host)) return;
+    this.#lookUp = 'under way';
+    this.parts.resolve(address, (resolved) => this.takeAddress(resolved));
+  }
+
+  /** A connection that was made with a stale answer may work, and lead to another server. Nothing in its replies shows that. */
+  check(nowMs: number, connectedMs: number): void {
+    const gapMs = CHECK_GAP_MS + this.parts.masterCount() * CHECK_GAP_PER_MASTER_MS;
+    const lastMs = Math.max(connectedMs, this.#checkedMs);
+    if (nowMs < lastMs + gapMs || lastMs > connectedMs + STALE_NAME_MS) return;
+    this.#checkedMs = nowMs;
+    this.parts.checkName(this.#address, () => this.lookUp());
+  }
+
+  /** Later answers are ignored. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  private takeAddress(resolved: InstanceAddress | null): void {
+    this.#lookUp = 'none';
+    if (this.#isClosed) return;
+    if (resolved !== null && resolved.host !== this.#address.host) return this.lookUp();
+    if (resolved !== null && resolved.ip !== this.#address.ip) {
+      this.#lookUp = 'fresh';
+      this.#address = resolved;
+      this.listener.moved(resolved);
+    } else if (this.#address.ip === '') this.listener.unresolved();
+  }
+}
