@@ -318,6 +318,21 @@ export const serveMutations: readonly Mutation[] = [
     rules: ['durable-writes'],
   },
   {
+    name: 'the claim of a stop is saved before the log',
+    apply: () =>
+      patch(
+        LogClaims,
+        'follow',
+        (original) =>
+          function (this: LogClaims, log, stop) {
+            original.call(this, log, stop && { ...stop, isSaved: true });
+          },
+      ),
+    plan: () => withServedOperator(drawServedPlan('1060002800')),
+    seeds: 1,
+    rules: ['majority-serves'],
+  },
+  {
     name: 'a master goes on alone without asking the witness',
     apply: () =>
       all(

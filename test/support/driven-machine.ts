@@ -23,7 +23,7 @@ const FACTS: ServerFacts = {
   leaseMs: 50,
   peers: [],
   witness: null,
-  isStopping: false,
+  stop: null,
   localAddress: { host: 'self', port: 6379 },
   log: {
     keeps: 'nothing',

@@ -23,6 +23,13 @@ export interface LogOffsets {
   readonly syncedOffset: number | null;
 }
 
+export interface OrderlyStop {
+  /** The place of the dataset. */
+  readonly history: HistoryPosition;
+  /** The last fsync of the log and the last snapshot have ended. */
+  readonly isSaved: boolean;
+}
+
 export function isClaimTrue(
   claim: LogClaim | null,
   log: LogFacts,
@@ -49,7 +56,8 @@ export class LogClaims {
   #revision = 0;
   /** The position of the log since which this server has acknowledged only synced writes; null if it does not. */
   #syncedFromPosition: number | null = null;
-  #isStopping = false;
+  /** The place at which the present stop has begun. */
+  #stoppedAt: HistoryPosition | null = null;
   /** A stronger claim is possible as soon as the log has got further. */
   awaitsLog = false;
 
@@ -62,29 +70,26 @@ export class LogClaims {
   /** The offset up to which this server may acknowledge. It runs in every turn. */
   limitOffset(log: LogOffsets): number {
     let limit = this.#syncedFromPosition === null ? Infinity : (log.syncedOffset ?? 0);
+    if (this.#stoppedAt !== null) limit = Math.min(limit, this.#stoppedAt.offset);
     if (this.current !== null) limit = Math.min(limit, this.#limitBy(this.current, log));
     for (const claim of this.#earlier) limit = Math.min(limit, this.#limitBy(claim, log));
     return limit;
   }
 
-  /**
-   * Makes the strongest claim that the log can keep.
-   * @param stoppedAt the place of the dataset in an orderly stop; null at other times
-   */
-  follow(log: LogFacts | null, stoppedAt: HistoryPosition | null): void {
+  /** Makes the strongest claim that the log can keep. */
+  follow(log: LogFacts | null, stop: OrderlyStop | null): void {
     if (this.isSettled) this.#earlier = [];
-    const wasStopping = this.#isStopping;
-    this.#isStopping = stoppedAt !== null;
-    if (wasStopping && this.#isStopping) return;
+    this.#stoppedAt = stop && (this.#stoppedAt ?? stop.history);
     if (log?.keeps !== 'synced') this.#syncedFromPosition = null;
     else if (!log.awaitsMark) this.#syncedFromPosition ??= log.position;
-    const next: LogClaim | null =
-      stoppedAt === null ? this.#claimOf(log) : { kind: 'stopped', history: stoppedAt };
+    const stopped: LogClaim | null = this.#stoppedAt && { kind: 'stopped', history: this.#stoppedAt };
+    // A stop can be cut short, so its claim does not replace a true one before the files have reached that place.
+    const next = stop?.isSaved === true ? stopped : (this.#claimOf(log) ?? stopped);
     const isPossible =
       log !== null &&
       log.id !== null &&
       (log.keeps === 'synced' || (log.keeps === 'written' && log.cacheId !== null));
-    this.awaitsLog = isPossible && stoppedAt === null && next?.kind !== log.keeps;
+    this.awaitsLog = isPossible && stop === null && next?.kind !== log.keeps;
     if (JSON.stringify(next) === JSON.stringify(this.current)) return;
     const { current } = this;
     if (current !== null)
@@ -103,7 +108,7 @@ export class LogClaims {
 
   #limitBy(claim: LogClaim, log: LogOffsets): number {
     if (claim.kind === 'stopped')
-      return this.#isStopping && claim === this.current ? claim.history.offset : 0;
+      return this.#stoppedAt !== null && claim === this.current ? claim.history.offset : 0;
     return claim.kind === 'written' ? log.writtenOffset : (log.syncedOffset ?? 0);
   }
 }

@@ -218,7 +218,9 @@ export class MemberState {
     const mayClaim = this.isWhole && this.promised.number > 0;
     this.claims.follow(
       mayClaim ? facts.log : null,
-      mayClaim && facts.isStopping ? this.history(facts) : null,
+      mayClaim && facts.stop !== null
+        ? { history: this.history(facts), isSaved: facts.stop === 'saved' }
+        : null,
     );
   }
 

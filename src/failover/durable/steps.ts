@@ -103,8 +103,8 @@ export interface ServerFacts {
   readonly leaseMs: number;
   readonly peers: readonly MemberAddress[];
   readonly witness: MemberAddress | null;
-  /** The server does the final work of a shutdown. */
-  readonly isStopping: boolean;
+  /** How far the final work of a shutdown has got with the data files; null at other times. */
+  readonly stop: 'saving' | 'saved' | null;
   /** False during a hand-over, in which the new master must reach the end of the stream. */
   readonly mayAppend: boolean;
   readonly log: LogFacts;

@@ -61,10 +61,15 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   expectsReplicas = false;
   private readonly driver: GroupDriver;
   private readonly machine: GroupMachine;
-  /** The file says where the server has stopped. That is written beside the last fsync of the log, which may hold it up. */
+  /** The file says where the server has stopped. This part must finish after those that save the data. */
   readonly shutdown: ShutdownParticipant = {
-    report: () => this.look(),
+    report: () => {
+      this.stop = 'saving';
+      this.look();
+    },
     finish: (_options, done) => {
+      this.stop = 'saved';
+      this.look();
       this.finalWait = { sinceMs: this.nowMs, end: () => done(true) };
       this.noteStep();
     },
@@ -72,6 +77,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   private readonly files: CopyFiles;
   private readonly waiting = new WaitingReplicas();
   private finalWait: { readonly sinceMs: number; readonly end: () => void } | null = null;
+  private stop: ServerFacts['stop'] = null;
   private lastKeeps: LogFacts['keeps'] = 'nothing';
   private readonly createdAtMs: number;
   private boundUntilMs = 0;
@@ -539,6 +545,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return readFacts(this.context, {
       boundForMs,
       log: this.files.facts,
+      stop: this.context.server.shutdown.isFinishing ? this.stop : null,
       hasLostMaster: this.hasLostMaster(),
       shardAddresses: this.shardAddresses(),
       isOnlyClusterNode: this.isOnlyClusterNode(),

@@ -21,7 +21,10 @@ export interface FactSources {
 
 export function readFacts(
   sources: FactSources,
-  own: Pick<ServerFacts, 'boundForMs' | 'hasLostMaster' | 'shardAddresses' | 'isOnlyClusterNode' | 'log'>,
+  own: Pick<
+    ServerFacts,
+    'boundForMs' | 'hasLostMaster' | 'shardAddresses' | 'isOnlyClusterNode' | 'log' | 'stop'
+  >,
 ): ServerFacts {
   const { server } = sources;
   const { values } = server.config;
@@ -55,7 +58,6 @@ export function readFacts(
     leaseMs: values['durable-lease'],
     peers: values['durable-peers'],
     witness: values['durable-witness'],
-    isStopping: server.shutdown.isFinishing,
     ...own,
   };
 }

@@ -66,6 +66,9 @@ test.each([
 
 test('a server that stops acknowledges nothing beyond the place that it has noted first', () => {
   const { claims } = newClaims();
-  for (const offset of [70, 80]) claims.follow(LOG, { term: NO_TERM, offset });
+  claims.follow(LOG, { history: { term: NO_TERM, offset: 70 }, isSaved: false });
+  expect([claims.current?.kind, claims.limitOffset(OFFSETS)]).toEqual(['written', 70]);
+  claims.follow(LOG, { history: { term: NO_TERM, offset: 80 }, isSaved: true });
+  expect(claims.current).toMatchObject({ kind: 'stopped', history: { offset: 70 } });
   expect(claims.limitOffset(OFFSETS)).toBe(70);
 });

@@ -20,6 +20,19 @@ function stop(group: Group, name: string): void {
   group.untilHolds(() => !group.member(name).isRunning);
 }
 
+/** The stop waits for the log, which lacks the end of the stream. */
+function interruptStop(group: Group, fail: () => void): void {
+  const end = group.virtualWorld.host('c').disk.faults.hang('incr');
+  group.call('a', 'SET', 'key', 'acknowledged');
+  group.advance(1100);
+  group.call('a', 'PUBLISH', 'channel', 'not in the log');
+  group.advance(10);
+  group.processOf('c').signal('SIGTERM');
+  group.advance(300);
+  fail();
+  end();
+}
+
 function reboot(group: Group, name: string): void {
   const host = group.virtualWorld.host(name);
   host.powerLoss();
@@ -63,6 +76,13 @@ describe('a restarted replica keeps its id, and is', () => {
     ],
     ['whole', 'an orderly stop with a snapshot and no log', ['save 3600 1'], (group) => stop(group, 'c')],
     ['whole', 'a power failure with appendfsync always', ALWAYS, (group) => group.losePower('c', true)],
+    [
+      'whole',
+      'the same during a stop',
+      ALWAYS,
+      (group) => interruptStop(group, () => group.losePower('c', false)),
+    ],
+    ['whole', 'a kill during a stop', EVERYSEC, (group) => interruptStop(group, () => group.kill('c'))],
     ['recovering', 'a power failure', EVERYSEC, (group) => group.losePower('c', false)],
     ['recovering', 'a kill without a log', [], (group) => group.kill('c')],
     [
