@@ -16,11 +16,13 @@ import { DiskCheck } from './disk-check.js';
 /** A read may fail only once, and an operator may repair a file. So the server tries again, after times that double. */
 const FIRST_RETRY_MS = 1000;
 const LONGEST_RETRY_MS = 30_000;
-/** The third read comes before this time. */
-const LASTING_MS = 4 * FIRST_RETRY_MS;
+/** The time from the first read to the third. */
+const LASTING_MS = 3 * FIRST_RETRY_MS;
 /** Writes wait this long at most for a successor that lacks some. */
 const HAND_OVER_MS = 1000;
 const HAND_OVER_INTERVAL_MS = 3000;
+/** A volume that is away for a moment gives this error for sound files. */
+const MAY_PASS = /Input\/output error/;
 const DENIED = /Permission denied/;
 
 export interface RepairContext {
@@ -37,6 +39,8 @@ export class Repair {
   private readonly check: DiskCheck;
   private damage: Damage | null = null;
   private damagedSinceMs: number;
+  /** When a read has last shown the damage. */
+  private confirmedAtMs = -Infinity;
   private retryMs = FIRST_RETRY_MS;
   private retryAtMs = 0;
   private nextHandOverMs = -Infinity;
@@ -117,7 +121,11 @@ export class Repair {
   /** Reads a damaged state of the member again, and tells whether it has become sound. */
   recoversState(): boolean {
     const { folder } = this.context;
-    if (this.damage?.paths.includes(folder.statePath) !== true || !folder.readAgain()) return false;
+    if (this.damage?.paths.includes(folder.statePath) !== true) return false;
+    if (!folder.readAgain()) {
+      this.confirmedAtMs = this.nowMs;
+      return false;
+    }
     this.damage = null;
     return true;
   }
@@ -132,6 +140,7 @@ export class Repair {
     if (this.damage === null) this.damagedSinceMs = this.nowMs;
     this.retryMs = this.damage === null ? FIRST_RETRY_MS : Math.min(2 * this.retryMs, LONGEST_RETRY_MS);
     this.retryAtMs = this.nowMs + this.retryMs;
+    this.confirmedAtMs = this.nowMs;
     this.damage = found;
     return false;
   }
@@ -159,8 +168,9 @@ export class Repair {
     const copy = {
       promisedTerm: files.promisedTerm,
       keepsVote: !damage.paths.includes(folder.groupFilePath),
-      isLasting: this.nowMs - this.damagedSinceMs >= LASTING_MS,
+      isLasting: this.confirmedAtMs - this.damagedSinceMs >= LASTING_MS,
     };
+    if (MAY_PASS.test(damage.problem) && !copy.isLasting) return false;
     if (!isWitness && !isSpareNode && !isCopySpare(outlook, copy)) return false;
     try {
       const target = files.setAside(damage);

@@ -192,6 +192,23 @@ describe('a member with damaged files', () => {
     expect(call(world, 'b', 'INCR', 'n')).toBe(11);
   });
 
+  describe.each(['durable-group', 'incr.aof'])('whose %s gives I/O errors beside a working group', (path) => {
+    test.each([
+      [1500, false],
+      [10_000, true],
+    ])('for %d ms sets its files aside: %s', (forMs, isSetAside) => {
+      const world = withKey();
+      world.kill('c');
+      const mend = world.virtualWorld.host('c').disk.faults.add({ operation: 'open', code: 'EIO', path });
+      world.start('c');
+      world.advance(forMs);
+      mend();
+      untilReady(world, THREE.members);
+      expect(filesAside(world, 'c').length > 0).toBe(isSetAside);
+      expect(call(world, 'c', 'INCR', 'n')).toBe(11);
+    });
+  });
+
   function unreadableAfterPowerFailure(members: string[]): { world: ServedWorld; mend: () => void } {
     const world = withKey({ members });
     for (const host of members) world.losePower(host);
