@@ -114,6 +114,13 @@ export const durableMutations: readonly Mutation[] = [
     rules: ['durable-writes'],
   },
   {
+    name: 'a new server with copied keys and no record is taken for the member at its address',
+    apply: () => patchAnswer((answer) => ({ ...answer, hasCopiedData: undefined })),
+    plan: () => withOperator(drawDurablePlan('replication', '1100000058', 'promised')),
+    seeds: 1,
+    rules: ['liveness'],
+  },
+  {
     name: 'no replica takes over from a deposed master that its sentinels hold on to',
     apply: () => patchAnswer((answer) => ({ ...answer, isIncumbent: false })),
     plan: () => withOperator(drawDurablePlan('sentinel', '136500204', 'promised'), ['random', 'relocations']),

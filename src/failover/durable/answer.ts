@@ -58,6 +58,8 @@ export interface GroupAnswer {
   readonly isLeaving?: boolean;
   /** The server has no keys. */
   readonly isEmpty?: boolean;
+  /** The server has keys and no record. They come from another server, and not from the files of a member. */
+  readonly hasCopiedData?: boolean;
   /** The server cannot write its file or its log, so it cannot vote. */
   readonly cannotSave?: boolean;
   /** The time that the server usually needs to write its file, if its disk is slow. */
@@ -150,6 +152,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     isWitness: fields.isWitness === true,
     isLeaving: fields.isLeaving === true || undefined,
     isEmpty: fields.isEmpty === true || undefined,
+    hasCopiedData: fields.hasCopiedData === true || undefined,
     isIncumbent: fields.isIncumbent === true || undefined,
     isUnable: fields.isUnable === true || undefined,
     isStray: fields.isStray === true || undefined,

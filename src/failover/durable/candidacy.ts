@@ -372,14 +372,15 @@ export class Candidacy {
   }
 }
 
-/** Whether a new server answers at an address that only this member had. It is still empty, or has copied the group's data since. */
+/** Whether a new server answers at an address that only this member had. It is still empty, or has copied its data since. */
 function isWiped(record: GroupRecord, member: GroupMember, { answers }: Poll): boolean {
   if (!isSameAddress(bestAddress(record, member), member)) return false;
   const fellows = membershipsOf(record).flatMap((each) => (hasMember(each, member.id) ? each.members : []));
   const isNew = (server: GroupAnswer): boolean =>
     server.record?.group === record.group
       ? !fellows.some(({ id }) => answersFor(server, id))
-      : server.isEmpty === true && (server.record === null || hasLedAlone(server));
+      : server.hasCopiedData === true ||
+        (server.isEmpty === true && (server.record === null || hasLedAlone(server)));
   return answers.some(({ address, answer }) => isSameAddress(address, member) && isNew(answer));
 }
 

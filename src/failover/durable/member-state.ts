@@ -50,6 +50,8 @@ export class MemberState {
   /** The dataset is discarded, and its replacement is not complete. */
   #isDiscarded = false;
   #isRestored = false;
+  /** The dataset with which the process has started is gone. */
+  #hasCopiedData = false;
   /**
    * The place that this server reports while its stream is not the group's; null at other times. A master executes
    * writes during its campaign, and these must not make its history look longer.
@@ -139,6 +141,7 @@ export class MemberState {
       isRecovering: !this.isWhole,
       isRestored: this.#isRestored,
       isLoading: this.#isDiscarded && facts.isSynchronising,
+      hasCopiedData: (this.#hasCopiedData && record === null && !facts.isEmpty) || undefined,
       isIncumbent: facts.master === null,
       isStray: this.isStray(facts) || undefined,
       cannotSave: this.cannotSave(facts) || facts.isFsyncOverdue,
@@ -301,6 +304,7 @@ export class MemberState {
 
   noteDatasetDiscarded(): void {
     this.#isDiscarded = true;
+    this.#hasCopiedData = true;
     this.orphan = null;
     this.#isRestored = false;
   }
