@@ -352,6 +352,7 @@ describe('no rule is broken by the seed that found a fault:', () => {
     ],
     ['sentinel', '121300183', 'random,proxy', 'only the lost master knew the new address of a voter'],
     ['replication', '980005813', 'random', 'a former master stayed recovering after a late hand-over'],
+    ['cluster', '1110001551', 'random', 'two lost members with one address stayed voters'],
   ])('%s %s, with %s: %s', (kind, seed, families) =>
     expectNothingBroken(
       withOperator(drawDurablePlan(kind, seed, 'promised'), families.split(',')),

@@ -36,9 +36,16 @@ export function countSameAddresses(a: GroupMember, b: GroupMember): number {
 
 /** The address that most likely leads to a member. An address that two members share is that of a proxy. */
 export function bestAddress(record: GroupRecord, member: GroupMember): MemberAddress {
-  const isShared = allMembers(record).some(
-    (other) => isSameAddress(other, member) && !isSameLocation(other, member),
-  );
+  return bestAddressAmong(allMembers(record), member);
+}
+
+/** Whether a candidate would ask both of these members at one address. */
+export function areAskedAlike(members: readonly GroupMember[], a: GroupMember, b: GroupMember): boolean {
+  return isSameAddress(bestAddressAmong(members, a), bestAddressAmong(members, b));
+}
+
+function bestAddressAmong(members: readonly GroupMember[], member: GroupMember): MemberAddress {
+  const isShared = members.some((other) => isSameAddress(other, member) && !isSameLocation(other, member));
   const { host, port } = isShared ? (member.local ?? member) : member;
   return { host, port };
 }

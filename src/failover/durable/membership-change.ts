@@ -1,5 +1,5 @@
 /** Which servers the master of a durable group wants as voters, which of their copies count, and the record that comes next. */
-import { countSameAddresses, hasAddress, isSameLocation } from './addresses.js';
+import { areAskedAlike, countSameAddresses, hasAddress, isSameLocation } from './addresses.js';
 import {
   allMembers,
   hasMember,
@@ -22,7 +22,7 @@ export const SHORT_ABSENCE_MS = 1000;
  * handshake, and may first wait 200 ms for a name server that is down.
  */
 export const RECONNECTION_MS = 400;
-/** After this time an absent member is removed if the group has more voters than the operator wants, or another server has its address. */
+/** After this time an absent member is removed if the group has more voters than the operator wants, or another member has its address. */
 export const LONG_ABSENCE_MS = 60_000;
 
 export interface MembershipFacts {
@@ -132,11 +132,13 @@ function wantedMembership(present: Membership, facts: MembershipFacts): Membersh
   const leastSize = Math.min(acknowledgements + 1, present.members.length);
   const kept: GroupMember[] = [];
   let size = connected.length + absent.length;
-  for (const member of absent) {
+  for (const [index, member] of absent.entries()) {
+    const others = [...connected, ...kept, ...absent.slice(index + 1)];
+    const isTwin = others.some((other) => areAskedAlike([member, ...others], member, other));
     const isSurplus = size > 2 * acknowledgements + 1;
     const isReplaced = hasNewcomer || isVacated(member) || facts.unlisted.includes(member.id);
     const surplusLimitMs = isReplaced ? 0 : SHORT_ABSENCE_MS;
-    const isUnwanted = size > facts.listedCount || isVacated(member);
+    const isUnwanted = size > facts.listedCount || isTwin;
     const limitMs = isSurplus ? surplusLimitMs : isUnwanted ? LONG_ABSENCE_MS : Infinity;
     const keepsVote = facts.wanted.includes(member.id) && !hasAddress(connected, member);
     const isSpared = retired.has(member.id)

@@ -6,6 +6,15 @@ import { memberId, recordOf } from '../../../support/durable-world.js';
 
 const at = (host: string) => ({ host, port: 6379 });
 
+const USUAL = {
+  witness: null,
+  expected: [],
+  listedCount: Infinity,
+  unlisted: [],
+  wanted: [],
+  hasOlderReplica: false,
+};
+
 /** Where a server is, by its place in the group and by its machine. */
 const LOCATIONS: Record<string, (place: number, machine: number) => Omit<GroupMember, 'id'>> = {
   'at the same address': (place) => at(`10.0.0.${place}`),
@@ -30,12 +39,7 @@ describe.each(Object.entries(LOCATIONS))('both needed replicas were replaced %s'
     const next = nextRecord(record, {
       self: server(0),
       replicas: [successor],
-      witness: null,
-      expected: [],
-      listedCount: Infinity,
-      unlisted: [],
-      wanted: [],
-      hasOlderReplica: false,
+      ...USUAL,
       acknowledged: { term: record.term, offset: 0 },
       absentMs: new Map(),
       retired: new Set([memberId(1), memberId(2)]),
@@ -43,4 +47,30 @@ describe.each(Object.entries(LOCATIONS))('both needed replicas were replaced %s'
     });
     expect(next?.members).toEqual([server(0), successor, server(kept)]);
   });
+});
+
+it.each([
+  ['at one place', 'proxy', 60_000, [4]],
+  ['at one place', 'proxy', 5000, [3, 4]],
+  ['in like containers of two machines', 'machine', 60_000, [3, 4]],
+])('of two members %s (%s), after %i ms of absence, these stay: %j', (_where, host, absentMs, kept) => {
+  const [self, ...replicas] = [0, 1, 2].map((place) => ({ id: memberId(place), ...at(`10.0.0.${place}`) }));
+  const absent = [
+    { id: memberId(3), ...at('proxy'), local: at('172.17.0.2') },
+    { id: memberId(4), ...at(host), local: at('172.17.0.2') },
+  ];
+  const record = { ...recordOf(2, 1), acknowledgements: 2, members: [self, ...replicas, ...absent] };
+  const next = nextRecord(record, {
+    self,
+    replicas,
+    ...USUAL,
+    acknowledged: { term: record.term, offset: 0 },
+    absentMs: new Map([
+      [memberId(3), absentMs + 1000],
+      [memberId(4), absentMs],
+    ]),
+    retired: new Set(),
+    acknowledgements: 2,
+  });
+  expect(next?.members.slice(3).map(({ id }) => id)).toEqual(kept.map(memberId));
 });
