@@ -64,8 +64,8 @@ describe.each(RUN_KINDS)('%s seeds break no rule:', (kind) => {
     expectNothingBroken(plain(seed), `--kind ${kind} --seed ${seed}`),
   );
 
-  // The only shard with replicas loses its master at once, and then two disks. No client can write, so the run shows nothing.
-  const withoutWrites = kind === 'cluster' ? ['175'] : [];
+  // In these plans no client can write from the first fault to the last, so the runs show nothing. Other seeds have their situations.
+  const withoutWrites = { sentinel: [], replication: ['25'], cluster: ['175'] }[kind];
 
   it.each(coveringSeeds(durable, withoutWrites))('%s, durable', (seed) =>
     expectNothingBroken(durable(seed), `--kind ${kind} --seed ${seed} --durable promised`),
