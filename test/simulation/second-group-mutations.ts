@@ -62,8 +62,8 @@ export const secondGroupMutations: readonly Mutation[] = [
   {
     name: 'a master does not tell the sentinels that its group has formed',
     apply: () => patch(Leader, 'formsWith', () => () => false),
-    plan: () => withOperator(drawDurablePlan('sentinel', '823000493', 'promised')),
-    seeds: 1,
+    plan: (seed) => ({ ...withOperator(drawDurablePlan('sentinel', '823000493', 'promised')), seed }),
+    seeds: 10,
     rules: ['chosen-group'],
   },
   {
