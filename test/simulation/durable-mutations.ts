@@ -5,7 +5,7 @@ import { CatchUp } from '../../src/failover/durable/catch-up.js';
 import { Encounters } from '../../src/failover/durable/encounters.js';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
 import { allMembers, hasMember } from '../../src/failover/durable/group-record.js';
-import { Candidacy } from '../../src/failover/durable/candidacy.js';
+import { MemberSearch } from '../../src/failover/durable/member-search.js';
 import { MemberState } from '../../src/failover/durable/member-state.js';
 import { SaveProgress } from '../../src/failover/durable/save-progress.js';
 import type { ServerFacts } from '../../src/failover/durable/steps.js';
@@ -108,7 +108,7 @@ export const durableMutations: readonly Mutation[] = [
   },
   {
     name: 'recovering copies elect without a second look for one that does not count',
-    apply: () => patch(Candidacy, 'awaitsCopy', () => () => false),
+    apply: () => patch(MemberSearch, 'awaitsCopy', () => () => false),
     plan: () => withOperator(drawDurablePlan('cluster', '980004631', 'promised')),
     seeds: 1,
     rules: ['durable-writes'],

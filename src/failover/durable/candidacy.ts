@@ -4,20 +4,12 @@
  * In the pre-vote the members answer without a promise, so that a candidate without a chance disturbs no master. In the
  * vote the candidate and the members promise to ignore all masters before the candidate's term.
  */
-import { addressesOf, bestAddress, hasAddress, isSameAddress, localAddressesOf } from './addresses.js';
-import { answersFor, type GroupAnswer } from './answer.js';
+import type { GroupAnswer } from './answer.js';
 import { savingDelayMs } from './disk-pace.js';
-import { hasLedAlone, isOtherGroup } from './following.js';
-import {
-  allMembers,
-  compareRecords,
-  hasMember,
-  membershipsOf,
-  type GroupMember,
-  type GroupRecord,
-  type MemberAddress,
-} from './group-record.js';
+import { isOtherGroup } from './following.js';
+import type { GroupRecord, MemberAddress } from './group-record.js';
 import { haveLostMaster, intervalMs, type Lookout } from './lookout.js';
+import { MemberSearch } from './member-search.js';
 import type { MemberState } from './member-state.js';
 import { SAVING_TIMEOUT_MS, type AddressedAnswer, type Poll, type Poller } from './poll.js';
 import { answersNeeded } from './quorum.js';
@@ -37,11 +29,6 @@ import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './te
 const RETRIES = 5;
 /** Two candidates wait for random times below this one, so that they do not outbid each other again. */
 const LONGEST_BACKOFF_MS = 100;
-
-/** A replica finds its master in the first round, and learns of the other replicas from it. */
-const HINT_ROUNDS = 2;
-/** After a power failure of all machines a member needs a moment to listen, and to make its new address known. */
-const SEARCH_MS = 500;
 
 export interface Victory {
   readonly kind: 'won';
@@ -90,10 +77,7 @@ export class Candidacy {
   #phase: Phase = { kind: 'backoff', untilMs: -Infinity };
   #retriesLeft = RETRIES;
   readonly #ownAddresses: MemberAddress[] = [];
-  /** Further places at which members may be that have changed their addresses. */
-  #hints: readonly MemberAddress[] = [];
-  #hintRoundsLeft = HINT_ROUNDS;
-  #searchEndMs = Infinity;
+  readonly #search: MemberSearch;
 
   constructor(
     private readonly member: MemberState,
@@ -101,13 +85,14 @@ export class Candidacy {
     private readonly lookout: Lookout,
     private readonly random: GroupRandom,
     readonly cause: CampaignCause,
-    /** The latest record that the candidate knows of. It names the members to ask. */
-    private record: GroupRecord,
+    record: GroupRecord,
     /** The promise of a replica that the record does not name, and that is therefore not asked. */
     private readonly visitorsPromise: Term = NO_TERM,
     /** The server has no order, or has lost before, so its clients do not wait for the pre-vote. */
     private readonly isQuiet = cause === 'leaderless',
-  ) {}
+  ) {
+    this.#search = new MemberSearch(member, record);
+  }
 
   get wakeAtMs(): number {
     return 'untilMs' in this.#phase ? this.#phase.untilMs : Infinity;
@@ -145,16 +130,16 @@ export class Candidacy {
   }
 
   #beginPreVote(step: Step): void {
-    this.#searchEndMs = Math.min(this.#searchEndMs, step.nowMs + SEARCH_MS);
-    const poll = this.poller.begin(step, this.#preVoteAddresses(step), NO_TERM);
+    const poll = this.poller.begin(step, this.#search.beginRound(step), NO_TERM);
     // The clients of a master wait for the verdict, and so does a sentinel after its order.
     const isAwaited = this.cause === 'incumbent' || (this.cause === 'ordered' && !step.facts.isClusterNode);
     const repeatMs = step.facts.electionTimeoutMs > 0 ? intervalMs(step.facts) : Infinity;
-    if (!isAwaited && answersNeeded(this.record) > 1) poll.bePatient(repeatMs);
+    if (!isAwaited && answersNeeded(this.#search.record) > 1) poll.bePatient(repeatMs);
     this.#phase = { kind: 'pre-vote', poll };
   }
 
   #countPreVote(step: Step, { poll }: PreVote): Outcome | null {
+    const search = this.#search;
     const answers = this.#answers(step, poll);
     const [own, ...others] = answers;
     // In a small group the candidate's own answer is enough. It still gives another master the chance to answer.
@@ -171,7 +156,7 @@ export class Candidacy {
       own.history.term,
       ...answers.map(({ promised }) => promised),
     ]);
-    const wiped = this.#others.filter((each) => isWiped(this.record, each, poll)).map(({ id }) => id);
+    const wiped = search.wipedMembers(poll);
     const hasOwnTimer = this.cause === 'leaderless' && step.facts.electionTimeoutMs > 0;
     const haveRivalsFailed = hasOwnTimer && this.lookout.haveRivalsFailed(step.nowMs);
     const circumstances = { isComplete: poll.isComplete, wiped, haveRivalsFailed };
@@ -183,12 +168,12 @@ export class Candidacy {
       this.lookout.needsMaster(step, record, own, peers, wiped);
     if (decision.kind === 'refuse') {
       if (!poll.isComplete) return null;
-      if (decision.why.kind === 'behind' && !isMasterLost(this.record))
+      if (decision.why.kind === 'behind' && !isMasterLost(search.record))
         return defeat({ kind: 'master-in-contact' });
       const knowsMorePlaces =
         lacksAnswers(decision.why) &&
-        (this.#learnsOfMembers(step, latestRecord(this.record, peers)) ||
-          this.#takesHints(step, [own, ...peers]));
+        (search.learnsOfMembers(step, latestRecord(search.record, peers)) ||
+          search.takesHints(step, [own, ...peers]));
       if (knowsMorePlaces) {
         this.#beginPreVote(step);
         return null;
@@ -198,14 +183,14 @@ export class Candidacy {
       else if (
         this.cause === 'leaderless' &&
         decision.why.kind === 'behind' &&
-        !needsMaster(latestRecord(this.record, peers))
+        !needsMaster(latestRecord(search.record, peers))
       )
         return defeat({ kind: 'master-in-contact' }, poll);
       return defeat(decision.why, poll);
     }
     // If every copy may have lost writes, a replica that is no member may still have them.
     const mayFindMore = answers.every(({ isRecovering }) => isRecovering === true);
-    if (this.#learnsOfMembers(step, decision.record) || (mayFindMore && this.#takesHints(step, answers))) {
+    if (search.learnsOfMembers(step, decision.record) || (mayFindMore && search.takesHints(step, answers))) {
       this.#beginPreVote(step);
       return null;
     }
@@ -225,24 +210,14 @@ export class Candidacy {
     const delayMs = savingDelayMs([own, ...peers]);
     if (delayMs > 0 && this.#yieldsToRivals && this.lookout.awaitsCandidate(step.nowMs, delayMs))
       return defeat({ kind: 'outbid', by: own.promised, isMaster: false });
-    if (mayFindMore && this.awaitsCopy(step, answers)) {
-      this.#hintRoundsLeft = HINT_ROUNDS;
-      return this.#backOff(step, this.#searchEndMs);
-    }
+    if (mayFindMore && search.awaitsCopy(step, answers)) return this.#backOff(step, search.postpone());
 
     const revision = this.member.promise(term);
-    const confirmed = poll.answers
-      .filter(({ answer }) => this.#others.some(({ id }) => answersFor(answer, id)))
-      .map(({ address }) => address);
-    // A server of another group may have got the address of a member. A promise would depose its master.
-    const recorded = this.#addresses(step).filter(
-      (address) =>
-        !poll.answers.some((each) => isSameAddress(each.address, address) && isOtherGroup(own, each.answer)),
-    );
+    const confirmed = search.confirmedAddresses(poll);
     const savers = { addresses: confirmed, timeoutMs: SAVING_TIMEOUT_MS + delayMs };
     this.#phase = {
       kind: 'vote',
-      poll: this.poller.begin(step, [...recorded, ...confirmed], term, savers),
+      poll: this.poller.begin(step, search.voteAddresses(step, own, poll), term, savers),
       term,
       revision,
       reachable: poll.isComplete ? confirmed : null,
@@ -284,14 +259,6 @@ export class Candidacy {
     return null;
   }
 
-  /** A copy that does not count may have just synchronised. It would lose to the new master what the others have lost. */
-  awaitsCopy({ nowMs }: Step, answers: readonly GroupAnswer[]): boolean {
-    return (
-      nowMs < this.#searchEndMs &&
-      this.record.away.some((id) => !answers.some((each) => answersFor(each, id)))
-    );
-  }
-
   #awaitLease({ nowMs }: Step, { poll, victory, untilMs }: LeaseWait): Outcome | null {
     const hasMasterStopped = poll.answers.some(({ answer }) => answer.id === victory.record.master);
     if (nowMs < untilMs && !hasMasterStopped) return null;
@@ -315,29 +282,6 @@ export class Candidacy {
     return compareTerms(peer.record?.term ?? NO_TERM, own.record?.term ?? NO_TERM) > 0;
   }
 
-  /** Takes a later record. Returns true if it has addresses that the candidate has not asked. */
-  #learnsOfMembers(step: Step, latest: GroupRecord): boolean {
-    if (compareRecords(latest, this.record) <= 0) return false;
-    const asked = this.#preVoteAddresses(step);
-    this.record = latest;
-    return this.#preVoteAddresses(step).some((address) => !hasAddress(asked, address));
-  }
-
-  /** Looks for addresses that the record does not have. Returns true if there are any. */
-  #takesHints(step: Step, answers: readonly GroupAnswer[]): boolean {
-    if (this.#hintRoundsLeft-- <= 0) return false;
-    const { master, shardAddresses } = step.facts;
-    const asked = this.#preVoteAddresses(step);
-    const upstream = master === null ? [] : [{ host: master.host, port: master.port }];
-    const hints = [
-      ...upstream,
-      ...shardAddresses,
-      ...answers.flatMap(({ visitors = [] }) => visitors),
-    ].filter((address) => !hasAddress(asked, address));
-    this.#hints = [...this.#hints, ...hints];
-    return hints.length > 0;
-  }
-
   #noteOwnAddresses({ answers }: Poll): void {
     for (const { address, answer } of answers) {
       if (this.member.isOwn(answer.id) && !this.#ownAddresses.includes(address))
@@ -345,43 +289,11 @@ export class Candidacy {
     }
   }
 
-  get #others(): readonly GroupMember[] {
-    return allMembers(this.record).filter(({ id }) => !this.member.isOwn(id));
-  }
-
-  #addresses({ facts }: Step): readonly MemberAddress[] {
-    return addressesOf(this.record, this.#others, facts.master?.host ?? null);
-  }
-
-  /** The vote uses a local address or a hint only if a member has answered there. */
-  #preVoteAddresses(step: Step): readonly MemberAddress[] {
-    const { announcedMaster } = this.member;
-    return [
-      ...this.#addresses(step),
-      ...step.facts.peers,
-      ...localAddressesOf(this.#others),
-      ...this.#hints,
-      ...(announcedMaster === null ? [] : [announcedMaster]),
-    ];
-  }
-
   /** The candidate's own answer comes first. The address of another member can lead back to the candidate. */
   #answers({ facts }: Step, poll: Poll): GroupAnswer[] {
     const others = poll.answers.map(({ answer }) => answer).filter(({ id }) => !this.member.isOwn(id));
     return [{ isMaster: false, ...this.member.describe(facts) }, ...others];
   }
-}
-
-/** Whether a new server answers at an address that only this member had. It is still empty, or has copied its data since. */
-function isWiped(record: GroupRecord, member: GroupMember, { answers }: Poll): boolean {
-  if (!isSameAddress(bestAddress(record, member), member)) return false;
-  const fellows = membershipsOf(record).flatMap((each) => (hasMember(each, member.id) ? each.members : []));
-  const isNew = (server: GroupAnswer): boolean =>
-    server.record?.group === record.group
-      ? !fellows.some(({ id }) => answersFor(server, id))
-      : server.hasCopiedData === true ||
-        (server.isEmpty === true && (server.record === null || hasLedAlone(server)));
-  return answers.some(({ address, answer }) => isSameAddress(address, member) && isNew(answer));
 }
 
 function defeat(why: SuccessionRefusal, poll?: Poll): Defeat {

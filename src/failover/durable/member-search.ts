@@ -1,0 +1,128 @@
+/** Where a candidate asks for the other members. They may have changed their addresses, or be unknown to its record. */
+import { addressesOf, bestAddress, hasAddress, isSameAddress, localAddressesOf } from './addresses.js';
+import { answersFor, type GroupAnswer } from './answer.js';
+import { hasLedAlone, isOtherGroup } from './following.js';
+import {
+  allMembers,
+  compareRecords,
+  hasMember,
+  membershipsOf,
+  type GroupMember,
+  type GroupRecord,
+  type MemberAddress,
+} from './group-record.js';
+import type { MemberState } from './member-state.js';
+import type { Poll } from './poll.js';
+import type { Step } from './steps.js';
+import type { MemberId } from './term.js';
+
+/** A replica finds its master in the first round, and learns of the other replicas from it. */
+const HINT_ROUNDS = 2;
+/** After a power failure of all machines a member needs a moment to listen, and to make its new address known. */
+const SEARCH_MS = 500;
+
+export class MemberSearch {
+  /** Further places at which members may be. */
+  #hints: readonly MemberAddress[] = [];
+  #hintRoundsLeft = HINT_ROUNDS;
+  #endMs = Infinity;
+
+  constructor(
+    private readonly member: MemberState,
+    /** The latest record that the candidate knows of. It names the members to ask. */
+    public record: GroupRecord,
+  ) {}
+
+  /** Returns the addresses for a pre-vote. */
+  beginRound(step: Step): readonly MemberAddress[] {
+    this.#endMs = Math.min(this.#endMs, step.nowMs + SEARCH_MS);
+    return this.#allAddresses(step);
+  }
+
+  /** Takes a later record. Returns true if it has addresses that the candidate has not asked. */
+  learnsOfMembers(step: Step, latest: GroupRecord): boolean {
+    if (compareRecords(latest, this.record) <= 0) return false;
+    const asked = this.#allAddresses(step);
+    this.record = latest;
+    return this.#allAddresses(step).some((address) => !hasAddress(asked, address));
+  }
+
+  /** Looks for addresses that the record does not have. Returns true if there are any. */
+  takesHints(step: Step, answers: readonly GroupAnswer[]): boolean {
+    if (this.#hintRoundsLeft-- <= 0) return false;
+    const { master, shardAddresses } = step.facts;
+    const asked = this.#allAddresses(step);
+    const upstream = master === null ? [] : [{ host: master.host, port: master.port }];
+    const hints = [
+      ...upstream,
+      ...shardAddresses,
+      ...answers.flatMap(({ visitors = [] }) => visitors),
+    ].filter((address) => !hasAddress(asked, address));
+    this.#hints = [...this.#hints, ...hints];
+    return hints.length > 0;
+  }
+
+  /** A copy that does not count may have just synchronised. It would lose to the new master what the others have lost. */
+  awaitsCopy({ nowMs }: Step, answers: readonly GroupAnswer[]): boolean {
+    return (
+      nowMs < this.#endMs && this.record.away.some((id) => !answers.some((each) => answersFor(each, id)))
+    );
+  }
+
+  /** Allows new rounds with hints, and returns the time at which they are to begin. */
+  postpone(): number {
+    this.#hintRoundsLeft = HINT_ROUNDS;
+    return this.#endMs;
+  }
+
+  wipedMembers(preVote: Poll): readonly MemberId[] {
+    return this.#others.filter((each) => isWiped(this.record, each, preVote)).map(({ id }) => id);
+  }
+
+  /** The addresses at which members have answered. */
+  confirmedAddresses({ answers }: Poll): readonly MemberAddress[] {
+    return answers
+      .filter(({ answer }) => this.#others.some(({ id }) => answersFor(answer, id)))
+      .map(({ address }) => address);
+  }
+
+  /** The vote uses a local address or a hint only if a member has answered there. */
+  voteAddresses(step: Step, own: GroupAnswer, preVote: Poll): readonly MemberAddress[] {
+    // A server of another group may have got the address of a member. A promise would depose its master.
+    const isForeign = (address: MemberAddress): boolean =>
+      preVote.answers.some((each) => isSameAddress(each.address, address) && isOtherGroup(own, each.answer));
+    const recorded = this.#recordedAddresses(step).filter((address) => !isForeign(address));
+    return [...recorded, ...this.confirmedAddresses(preVote)];
+  }
+
+  get #others(): readonly GroupMember[] {
+    return allMembers(this.record).filter(({ id }) => !this.member.isOwn(id));
+  }
+
+  #recordedAddresses({ facts }: Step): readonly MemberAddress[] {
+    return addressesOf(this.record, this.#others, facts.master?.host ?? null);
+  }
+
+  #allAddresses(step: Step): readonly MemberAddress[] {
+    const { announcedMaster } = this.member;
+    return [
+      ...this.#recordedAddresses(step),
+      ...step.facts.peers,
+      ...localAddressesOf(this.#others),
+      ...this.#hints,
+      ...(announcedMaster === null ? [] : [announcedMaster]),
+    ];
+  }
+}
+
+/** Whether a new server answers at an address that only this member had. It is still empty, or has copied its data since. */
+function isWiped(record: GroupRecord, member: GroupMember, { answers }: Poll): boolean {
+  if (!isSameAddress(bestAddress(record, member), member)) return false;
+  const fellows = membershipsOf(record).flatMap((each) => (hasMember(each, member.id) ? each.members : []));
+  const isNew = (server: GroupAnswer): boolean =>
+    server.record?.group === record.group
+      ? !fellows.some(({ id }) => answersFor(server, id))
+      : server.hasCopiedData === true ||
+        (server.isEmpty === true && (server.record === null || hasLedAlone(server)));
+  return answers.some(({ address, answer }) => isSameAddress(address, member) && isNew(answer));
+}
