@@ -257,7 +257,7 @@ export class Member {
     const onFailure = (error: Error): void =>
       this.log.verbose(`No TLS connection with a peer: ${error.message}`);
     const options = listenTls === null ? {} : { tls: { settings: listenTls, onFailure } };
-    this.log.notice(`This member is ${self}. ${promiseOf(list)}`);
+    this.log.notice(`This member is ${self}. ${promiseOf(list, this.folder.state.group)}`);
     listeningOnAll(platform.network, this.settings).listen(
       address,
       options,
@@ -326,12 +326,12 @@ export class Member {
     this.administer();
     if (this.phase === 'stopping') return this.exchange.announce();
     this.watchServer();
-    if (this.rest.isResting(this.proxy?.counters.pauses ?? 0)) {
+    const { group } = this.folder.state;
+    if (this.rest.isResting(this.proxy?.counters.pauses ?? 0, group)) {
       this.exchange.announceLedger();
       // A rollout must not take the next member while this one lacks a part.
       return this.readiness.set(this.isReady && this.keeper?.hasAllParts === true);
     }
-    const { group } = this.folder.state;
     this.folderTrouble = null;
     try {
       if (this.repair.recoversState()) this.resume();

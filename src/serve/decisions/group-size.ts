@@ -5,7 +5,8 @@
  * because the group would wait for them otherwise.
  */
 import { dataMembers, majorityOf, SHARD_SIZE, votingWitness, type MemberList } from '../member-list.js';
-import type { GroupSize, Report } from '../report.js';
+import { waiting, type Note } from '../note-kinds.js';
+import type { Group, GroupSize, Report } from '../report.js';
 import type { Outlook } from './outlook.js';
 
 export function sizeOf(list: MemberList): GroupSize {
@@ -26,8 +27,21 @@ export function withSurplusVoters(reports: readonly Report[]): Report[] {
   );
 }
 
+const NOT_YET_DURABLE = 'Durable mode is not on yet, so a failover can lose writes.';
+
+function isNotYetDurable(list: MemberList, group: Group | null): boolean {
+  return group?.size.acknowledgements === 0 && sizeOf(list).acknowledgements > 0;
+}
+
+/** For a group that has grown from one member, or has had a witness under 0.2.0. */
+export function plainGroupNotes({ list, group }: Outlook): Note[] {
+  const detail = 'It begins when all members run at the same time, with this list and this release.';
+  return isNotYetDurable(list, group) ? [waiting(NOT_YET_DURABLE, detail)] : [];
+}
+
 /** The promise of a group with this list, for the log. */
-export function promiseOf(list: MemberList): string {
+export function promiseOf(list: MemberList, group: Group | null): string {
+  if (isNotYetDurable(list, group)) return NOT_YET_DURABLE;
   const copies = dataMembers(list).length;
   const { acknowledgements } = sizeOf(list);
   if (list.isCluster) return 'In each shard one member may fail, and no acknowledged write is lost.';

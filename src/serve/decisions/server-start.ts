@@ -89,21 +89,6 @@ function plainStart(outlook: Outlook, { hasFiles, isLossAccepted }: StartFacts):
   };
 }
 
-/**
- * Whether this replica is cut off from a master that writes without it, beside a witness and before durable mode is on. The
- * sentinels would promote it all the same. So it ends, and waits for that master as after a restart.
- */
-export function isGoingStale(outlook: Outlook): boolean {
-  const { own, list } = outlook;
-  if (own.server?.acknowledgements !== 0 || votingWitness(list) === null || !outlook.hasAskedAll)
-    return false;
-  const { master } = own.server;
-  if (master === null || outlook.reportOf(master) !== undefined) return false;
-  return (
-    own.sentinel?.servers.includes(master) === false && (!outlook.hasMajority || outlook.isApartFromMaster)
-  );
-}
-
 function staleCopyNote(name: MemberName, master: MemberName): Note {
   return {
     kind: 'lost-copies',

@@ -6,16 +6,11 @@
 import { subjectOf } from '../../administration/changes.js';
 import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../../monitoring/model/only-copy.js';
 import type { Proxy } from '../../proxy/proxy.js';
-import { isRaisingAcknowledgements, nextSize } from '../decisions/group-size.js';
+import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
 import { lostCopiesNote } from '../decisions/lost-copies.js';
-import { APART_MS, type Outlook } from '../decisions/outlook.js';
-import {
-  decideServerStart,
-  isGoingStale,
-  leaderOf,
-  namedMaster,
-  newestConfiguration,
-} from '../decisions/server-start.js';
+import type { Outlook } from '../decisions/outlook.js';
+import { decideServerStart, leaderOf, namedMaster, newestConfiguration } from '../decisions/server-start.js';
+import { StaleCopy } from '../decisions/stale-copy.js';
 import { addressOf, dataMembers, majorityOf, votingWitness, type MemberName } from '../member-list.js';
 import type { Note } from '../note-kinds.js';
 import {
@@ -58,7 +53,10 @@ export class GroupKeeper implements Keeper {
   readonly witness: Witness | null;
   private readonly formerCopy: FormerCopy | null;
   private readonly sentinel: Part<OwnSentinel>;
-  private readonly lasting: Lasting<'leaderless' | 'refused' | 'ghosts' | 'leaving' | 'stale'>;
+  private readonly lasting: Lasting<'leaderless' | 'refused' | 'ghosts' | 'leaving'>;
+  private readonly staleCopy = new StaleCopy();
+  /** The `replica-priority` that the running server had before its copy was stale. */
+  private priority: string | undefined;
   private hasData = false;
   /** Holds for the next start of the server. */
   private isLossAccepted = false;
@@ -131,7 +129,12 @@ export class GroupKeeper implements Keeper {
     const leader = leaderOf(outlook);
     if (this.sentinel.view !== null) this.answeredRun = this.sentinel.run;
     this.keepSentinel(outlook, leader);
-    const notes = [...this.startServer(outlook), ...this.keepServer(outlook, leader)];
+    this.barStaleCopy(outlook);
+    const notes = [
+      ...this.startServer(outlook),
+      ...this.keepServer(outlook, leader),
+      ...plainGroupNotes(outlook),
+    ];
     this.formerCopy?.look(outlook);
     this.saveProgress(outlook);
     const hasLogins = [
@@ -208,11 +211,30 @@ export class GroupKeeper implements Keeper {
     this.hasData = this.server !== null && (state.isFounding || (hasLog && (hasGroupRecord || !isDurable)));
   }
 
+  private barStaleCopy(outlook: Outlook): void {
+    const { server, context, staleCopy } = this;
+    if (server === null) return;
+    const nowMs = context.machine.platform.clock.monotonicMs();
+    if (staleCopy.mustEnd(outlook, nowMs) && server.isRunning) {
+      context.log.warning(
+        'Stopping the server until the master is back, because its copy must not take over.',
+      );
+      server.stop(() => undefined);
+    }
+    const isStale = staleCopy.isStale(nowMs);
+    // A server without a complete dataset shows 0 whatever its setting is.
+    const shown = server.view?.info.get('slave_priority');
+    if (isStale && shown !== '0') this.priority ??= shown;
+    if (this.priority === undefined) return;
+    server.ensure('priority', ['CONFIG', 'SET', 'replica-priority', isStale ? '0' : this.priority]);
+  }
+
   private startServer(outlook: Outlook): Note[] {
     const { server, context } = this;
     const { folder } = context;
     const rest = server?.rest ?? null;
-    if (server === null || rest === null) return [];
+    const nowMs = context.machine.platform.clock.monotonicMs();
+    if (server === null || rest === null || this.staleCopy.holdsBack(outlook, nowMs)) return [];
     this.readFolder();
     const { hasLog } = folder;
     const saved = hasLog ? savedMaster(folder.savedConfig('server')) : undefined;
@@ -227,6 +249,8 @@ export class GroupKeeper implements Keeper {
     });
     if (start.kind === 'wait') return start.note === null ? [] : [{ ...start.note, holdsServerBack: true }];
     this.isLossAccepted = false;
+    this.priority = undefined;
+    this.staleCopy.noteStart(outlook, start.master, nowMs);
     const role = {
       kind: 'member',
       master: start.master,
@@ -255,12 +279,6 @@ export class GroupKeeper implements Keeper {
       notes.push({ kind: 'only-copy', text: `${onlyCopyTitle(own.name)}.`, detail: ONLY_COPY_RISK });
     if (server === null) return notes;
 
-    if (lasting.isDue('stale', isGoingStale(outlook), outlook.hasMajority ? APART_MS : 0)) {
-      this.context.log.warning(
-        'Stopping the server until the master is back, because its copy must not take over.',
-      );
-      server.stop(() => undefined);
-    }
     server.ensure('log', ['CONFIG', 'SET', 'appendonly', 'yes']);
     server.ensure('mode', ['CONFIG', 'SET', 'min-replicas-to-acknowledge', String(acknowledgements)]);
     // Without durable mode nothing else stops a master that the majority is about to replace.
