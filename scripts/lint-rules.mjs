@@ -85,10 +85,26 @@ const noSpreadArguments = {
   },
 };
 
+/** Reports a wait whose outcome nobody reads. The test would go on after the limit, and could pass without its situation. */
+const noIgnoredWait = {
+  create(context) {
+    return {
+      ExpressionStatement({ expression }) {
+        if (expression.callee?.property?.name !== 'holdsWithin') return;
+        context.report({
+          node: expression,
+          message: 'Use the result, or until(), which throws at its limit.',
+        });
+      },
+    };
+  },
+};
+
 export default {
   meta: { name: 'vedette' },
   rules: {
     'import-direction': importDirection,
+    'no-ignored-wait': noIgnoredWait,
     'no-spread-arguments': noSpreadArguments,
     'works-in-test-runners': worksInTestRunners,
   },

@@ -1,5 +1,4 @@
 /** Forms groups of `vedette serve` in virtual time, and talks to them as a client. */
-import { expect } from 'vitest';
 import { ClientConnection } from '../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../src/client/reply.js';
 import { PASSWORD, ServedWorld, type ServedOptions } from '../../src/simulator/serve/served-world.js';
@@ -8,8 +7,7 @@ export const THREE = { members: ['a', 'b', 'c'] };
 export const LIMIT_MS = 30_000;
 
 export function untilReady(world: ServedWorld, hosts: readonly string[]): void {
-  const isReady = world.until(() => hosts.every((host) => world.isReady(host)), LIMIT_MS);
-  expect(isReady ? [] : hosts.map((host) => world.machine(host).member?.report)).toEqual([]);
+  world.until(() => hosts.every((host) => world.isReady(host)), LIMIT_MS);
 }
 
 export function formed(options: ServedOptions = THREE, world = new ServedWorld()): ServedWorld {
@@ -29,11 +27,15 @@ export function restart(world: ServedWorld, host: string, options: ServedOptions
 
 let clientCount = 0;
 
+/** The result of a command to which the client has waited in vain. No server gives this reply. */
+export const NO_REPLY = 'no reply in time';
+
+/** @param patienceMs after this time a command returns {@link NO_REPLY}. Without it a missing reply fails the test. */
 export function connect(
   world: ServedWorld,
   host: string,
   port = 6379,
-  limitMs = LIMIT_MS,
+  patienceMs?: number,
 ): (...args: string[]) => Reply {
   const process = world.virtualWorld.createProcess(`client-${++clientCount}`);
   const connection = new ClientConnection(process, {
@@ -42,7 +44,9 @@ export function connect(
   return (...args) => {
     let outcome: Reply | undefined;
     connection.ask(args, (error, reply) => (outcome = error?.message ?? reply));
-    world.until(() => outcome !== undefined, limitMs);
+    const isAnswered = (): boolean => outcome !== undefined;
+    if (patienceMs === undefined) world.until(isAnswered, LIMIT_MS);
+    else if (!world.holdsWithin(isAnswered, patienceMs)) return NO_REPLY;
     return outcome instanceof ReplyError ? outcome.code : (outcome ?? null);
   };
 }

@@ -76,9 +76,9 @@ export class ServedTopology implements SimulatedTopology {
     );
     const isOver = (): boolean => scene.violations.length > 0 || this.findProblem() === null;
     // A founder that has lost its disk before anybody had copied it leaves a group without data, which waits for an operator.
-    if (!served.until(isOver, FORMATION_LIMIT_MS) && early.some(({ kind }) => kind === 'replacement'))
+    if (!served.holdsWithin(isOver, FORMATION_LIMIT_MS) && early.some(({ kind }) => kind === 'replacement'))
       this.acceptLoss(scene);
-    if (!served.until(isOver, FORMATION_LIMIT_MS))
+    if (!served.holdsWithin(isOver, FORMATION_LIMIT_MS))
       scene.violate('liveness', `the group does not form: ${this.findProblem()}${this.group.describe()}`);
     const group = groupMachinesOf(topology);
     this.group.watch(group, machinesOf(topology).slice(group.length), roster.witnesses);
@@ -102,7 +102,7 @@ export class ServedTopology implements SimulatedTopology {
     }
     if (proxyClients === undefined) return direct;
     const front = this.served.startFront(PROXY, roster.optionsOf(PROXY));
-    if (!this.served.until(() => front.isReady, FORMATION_LIMIT_MS))
+    if (!this.served.holdsWithin(() => front.isReady, FORMATION_LIMIT_MS))
       scene.violate('liveness', 'the further proxy is not ready');
     this.proxyClients = new ProxyClients(
       scene,
@@ -117,7 +117,7 @@ export class ServedTopology implements SimulatedTopology {
     const { group } = this;
     const { acceptsLoss, downAfterMs } = this.plan.topology;
     // A stop that a fault holds up for good is no obstacle.
-    this.served.until(() => this.injection?.findProblem() === null, group.outageLimitMs);
+    void this.served.holdsWithin(() => this.injection?.findProblem() === null, group.outageLimitMs);
     const sinceMs = scene.nowMs;
     const hasServed = (): boolean => (scene.latestWrite?.sentMs ?? 0) > sinceMs;
     const findOutage = (): string | null => (hasServed() ? null : `no client can write${group.describe()}`);

@@ -227,8 +227,16 @@ export class ServedWorld {
     this.virtualWorld.advance(ms);
   }
 
-  /** Lets time pass until the condition holds. Returns false if it does not hold in time. */
-  until(condition: () => boolean, limitMs: number): boolean {
+  /** Lets time pass until the condition holds. @throws Error if it does not hold in time */
+  until(condition: () => boolean, limitMs: number): void {
+    this.parts.untilHolds(condition, limitMs, () => {
+      const notes = [...this.machines.keys()].map((host) => `${host}: ${this.notesOf(host).join(' ')}`);
+      return [condition.toString(), ...notes].join('\n');
+    });
+  }
+
+  /** As {@link until}, for a caller to which both outcomes mean something. The linter demands that it uses the result. */
+  holdsWithin(condition: () => boolean, limitMs: number): boolean {
     const endMs = this.nowMs + limitMs;
     while (!condition()) {
       if (this.nowMs > endMs) return false;

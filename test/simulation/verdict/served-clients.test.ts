@@ -19,7 +19,7 @@ class Group {
   constructor(directives: readonly string[]) {
     const { world } = this;
     for (const host of HOSTS) world.start(host, { members: HOSTS, directives });
-    expect(world.until(() => HOSTS.every((host) => world.isReady(host)), 30_000)).toBe(true);
+    world.until(() => HOSTS.every((host) => world.isReady(host)), 30_000);
     for (const host of HOSTS) makeHarmful(world.serverOf(host)!.server, 'keys', () => undefined);
   }
 
@@ -33,8 +33,7 @@ class Group {
     const connection = new ClientConnection(process, { address: { host, port }, password: PASSWORD });
     const replies: Reply[] = [];
     connection.ask(args, (_error, reply) => replies.push(reply));
-    this.world.until(() => replies.length > 0, WRITE_LIMIT_MS);
-    return replies.at(0) ?? null;
+    return this.world.holdsWithin(() => replies.length > 0, WRITE_LIMIT_MS) ? replies[0] : null;
   }
 
   async status(): Promise<Status> {

@@ -73,7 +73,9 @@ export async function clientContradictions(
   call(world, 'a', 'INCR', 'n');
   world.advance(1200);
   const { cause, isOver, findBreach } = CLIENT_MISTAKES[name](world, at === 'master' ? 'a' : 'c');
-  const found = [world.until(isOver, LIMIT_MS) ? (findBreach() ?? []) : 'the mistake has no end'].flat();
+  const found = [
+    world.holdsWithin(isOver, LIMIT_MS) ? (findBreach() ?? []) : 'the mistake has no end',
+  ].flat();
   world.advance(cause === null ? SETTLING_MS : 1500);
   const { health, findings } = await statusAt(world, 'b');
   const reasons = findings.map(({ reason }) => reason).join('\n');

@@ -20,7 +20,7 @@ function copyAll(world: ServedWorld): void {
 
 function stop(world: ServedWorld, ...hosts: string[]): void {
   for (const host of hosts) world.terminate(host);
-  expect(world.until(() => !hosts.some((host) => world.isRunning(host)), LIMIT_MS)).toBe(true);
+  world.until(() => !hosts.some((host) => world.isRunning(host)), LIMIT_MS);
 }
 
 function restart(world: ServedWorld, host: string, options: ServedOptions): void {
@@ -173,7 +173,7 @@ test('two members at new addresses start their parts while the third is dead', (
     world.virtualWorld.changeAddress(host);
   }
   for (const host of ['b', 'c']) world.start(host);
-  expect(world.until(() => world.serverOf('b') !== null && world.serverOf('c') !== null, 3000)).toBe(true);
+  world.until(() => world.serverOf('b') !== null && world.serverOf('c') !== null, 3000);
 });
 
 describe('a list', () => {
@@ -196,9 +196,7 @@ describe('a list', () => {
     for (const host of ['d', 'e']) world.start(host, next);
     untilReady(world, ['d', 'e']);
     restart(world, 'c', next);
-    expect(world.until(() => world.serverOf('a') === null && world.serverOf('b') === null, LIMIT_MS)).toBe(
-      true,
-    );
+    world.until(() => world.serverOf('a') === null && world.serverOf('b') === null, LIMIT_MS);
     untilReady(world, next.members);
     expect(call(world, 'd', 'APPEND', 'key', '!')).toBe(9);
   });
@@ -206,8 +204,7 @@ describe('a list', () => {
   test('shrinks a group to one member by way of two, and brings back a member that has left when it is corrected', () => {
     const world = withKey();
     const two = { members: ['a', 'b'] };
-    const untilLeft = (host: string): void =>
-      expect(world.until(() => world.serverOf(host) === null, LIMIT_MS)).toBe(true);
+    const untilLeft = (host: string): void => world.until(() => world.serverOf(host) === null, LIMIT_MS);
     for (const host of two.members) {
       restart(world, host, two);
       untilReady(world, [host]);

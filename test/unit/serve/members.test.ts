@@ -1,52 +1,12 @@
 /** Members of `vedette serve` in virtual time: their formation, the operator's mistakes, and single procedures. */
 import { describe, expect, test, vi } from 'vitest';
-import { ClientConnection } from '../../../src/client/connection.js';
-import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { GroupKeeper } from '../../../src/serve/keepers/group-keeper.js';
 import { ServedClient } from '../../../src/simulator/serve/served-client.js';
 import { findLostWrite } from '../../../src/simulator/serve/served-rules.js';
-import {
-  DIRECTORY,
-  PASSWORD,
-  ServedWorld,
-  type ServedOptions,
-} from '../../../src/simulator/serve/served-world.js';
+import { DIRECTORY, PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { basicServerLines } from '../../../src/simulator/world/simulated-sentinels.js';
 import { startSimulatedService } from '../../../src/simulator/world/simulated-service.js';
-
-const THREE = { members: ['a', 'b', 'c'] };
-const LIMIT_MS = 30_000;
-
-function untilReady(world: ServedWorld, hosts: readonly string[]): void {
-  const isReady = world.until(() => hosts.every((host) => world.isReady(host)), LIMIT_MS);
-  expect(isReady ? [] : hosts.map((host) => world.machine(host).member?.report)).toEqual([]);
-}
-
-function formed(options: ServedOptions = THREE, world = new ServedWorld()): ServedWorld {
-  const hosts = [...options.members, ...(options.witnesses ?? [])];
-  for (const host of hosts) world.start(host, options);
-  untilReady(world, hosts);
-  return world;
-}
-
-let clientCount = 0;
-
-function connect(world: ServedWorld, host: string, port = 6379): (...args: string[]) => Reply {
-  const process = world.virtualWorld.createProcess(`client-${++clientCount}`);
-  const connection = new ClientConnection(process, { address: { host, port } });
-  return (...args) => {
-    let outcome: Reply | undefined;
-    connection.ask(args, (error, reply) => (outcome = error?.message ?? reply));
-    world.until(() => outcome !== undefined, LIMIT_MS);
-    return outcome instanceof ReplyError ? outcome.code : (outcome ?? null);
-  };
-}
-
-function call(world: ServedWorld, host: string, ...args: string[]): Reply {
-  const ask = connect(world, host);
-  ask('AUTH', PASSWORD);
-  return ask(...args);
-}
+import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 /** Starts a plain server on a machine, with its files in the folder of a member. */
 function startPlainServer(world: ServedWorld, host: string, ...lines: string[]): void {
@@ -146,7 +106,7 @@ describe('a formation', () => {
     world.advance(1000);
     expect(world.notesOf('a')).toEqual([expect.stringContaining('Waiting for a link to old:6379')]);
     startPlainServer(world, 'old');
-    expect(world.until(() => world.notesOf('a').join().includes('take-over'), LIMIT_MS)).toBe(true);
+    world.until(() => world.notesOf('a').join().includes('take-over'), LIMIT_MS);
     world.kill('a');
     world.start('a', THREE);
     expect(world.machine('a').failure?.message).toContain('Give --replicate-from');
@@ -205,7 +165,7 @@ describe('a formed group', () => {
     for (const host of THREE.members) world.losePower(host);
     for (const host of hosts) world.start(host, options);
     const isNamed = () => world.notesOf('c').some((note) => note.includes('accept-loss b:6379'));
-    expect(world.until(isNamed, LIMIT_MS)).toBe(true);
+    world.until(isNamed, LIMIT_MS);
     expect(world.order('b', 'accept-loss')).toBeNull();
     untilReady(world, hosts);
     expect(call(world, 'c', 'GET', 'key')).toBe('kept');
@@ -264,9 +224,9 @@ describe('a formed group', () => {
     const world = formed();
     for (const host of THREE.members) world.virtualWorld.process(`${host}/sentinel`)!.pause();
     const isOneUnready = (): boolean => !world.isReady('b') || !world.isReady('c');
-    expect(world.until(isOneUnready, 15_000)).toBe(false);
+    expect(world.holdsWithin(isOneUnready, 15_000)).toBe(false);
     world.kill('a');
-    expect(world.until(isOneUnready, 15_000)).toBe(false);
+    expect(world.holdsWithin(isOneUnready, 15_000)).toBe(false);
     expect(call(world, 'b', 'INCR', 'n')).toBe(1);
   });
 
@@ -274,7 +234,7 @@ describe('a formed group', () => {
     const world = formed();
     world.virtualWorld.process('c/sentinel')!.pause();
     world.terminate('c');
-    expect(world.until(() => !world.isRunning('c'), 8000)).toBe(true);
+    world.until(() => !world.isRunning('c'), 8000);
   });
 
   test('keeps the other members ready while one is away, and starts a dead part again', () => {
@@ -282,7 +242,7 @@ describe('a formed group', () => {
     const client = new ServedClient(world, 'list', () => ['b']);
     world.advance(300);
     world.losePower('a');
-    expect(world.until(() => !world.isReady('b') || !world.isReady('c'), 10_000)).toBe(false);
+    expect(world.holdsWithin(() => !world.isReady('b') || !world.isReady('c'), 10_000)).toBe(false);
     world.start('a');
     world.killPart('c', 'sentinel');
     world.advance(50);
@@ -300,7 +260,7 @@ describe('a formed group', () => {
     world.advance(20);
     const look = vi.spyOn(GroupKeeper.prototype, 'look');
     onTestFinished(() => look.mockRestore());
-    expect(world.until(() => world.masters.some((host) => host !== master), 900)).toBe(true);
+    world.until(() => world.masters.some((host) => host !== master), 900);
     expect(look).not.toHaveBeenCalled();
     expect(THREE.members.filter((host) => !world.isReady(host))).toEqual([master]);
     untilReady(world, THREE.members);
@@ -319,7 +279,7 @@ describe('a formed group', () => {
   test('serves through a proxy that is no member', () => {
     const world = formed();
     const front = world.startFront('front', THREE);
-    expect(world.until(() => front.isReady, 1000)).toBe(true);
+    world.until(() => front.isReady, 1000);
     expect([connect(world, 'front')('INCR', 'n'), call(world, 'front', 'INCR', 'n')]).toEqual(['NOAUTH', 1]);
   });
 
@@ -333,7 +293,7 @@ describe('a formed group', () => {
     world.start('a', THREE);
     const isDurable = () =>
       String(call(world, 'b', 'INFO', 'replication')).includes('durable_survives_failure:1');
-    expect(world.until(isDurable, LIMIT_MS)).toBe(true);
+    world.until(isDurable, LIMIT_MS);
     world.advance(1000);
     world.loseDisk(world.masters[0]);
     expect(

@@ -93,7 +93,7 @@ test('a member does not rely on the last report of one that has just gone silent
   let hasStopped = false;
   const heal = world.virtualWorld.network.partition(['c']);
   patientStop(process, member!, log as never, 3_600_000, () => (hasStopped = true))();
-  expect(world.until(() => hasStopped, 10_000)).toBe(false);
+  expect(world.holdsWithin(() => hasStopped, 10_000)).toBe(false);
   heal();
-  expect(world.until(() => hasStopped, 20_000)).toBe(true);
+  world.until(() => hasStopped, 20_000);
 });

@@ -14,7 +14,7 @@ export function makeMistake(steps: Steps, name: MistakeName): boolean {
   const { trouble, outsiders, mend } = MISTAKES[name](world, victim);
   if (trouble === null) scene.emit('files-lost', victim, 'all');
   const hasParts = (host: string): boolean => (world.machine(host).member?.proxy ?? null) !== null;
-  if (world.until(() => outsiders.some(hasParts), MISTAKE_MS)) {
+  if (world.holdsWithin(() => outsiders.some(hasParts), MISTAKE_MS)) {
     scene.violate('copies-apart', `${outsiders.find(hasParts)} serves beside its original`);
     return false;
   }

@@ -141,7 +141,7 @@ export class Steps {
 
   expect(rule: string, condition: () => boolean, problem: string, limitMs = LIMIT_MS): boolean {
     const { scene } = this;
-    if (!this.world.until(() => condition() || scene.violations.length > 0, limitMs))
+    if (!this.world.holdsWithin(() => condition() || scene.violations.length > 0, limitMs))
       scene.violate(rule, `${problem}${this.group.describe()}`);
     return scene.violations.length === 0;
   }
