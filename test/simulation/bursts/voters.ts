@@ -9,7 +9,6 @@ const TIMEOUT_MS = 500;
 const QUIET = { logLevel: 'nothing' } as const;
 const NODE_LINES = [
   'cluster-enabled yes',
-  `cluster-node-timeout ${TIMEOUT_MS}`,
   'cluster-election-delay fast',
   'cluster-replica-validity-factor 0',
   'cluster-allow-replica-migration no',
@@ -18,13 +17,22 @@ const NODE_LINES = [
 /** The texts by path. */
 export type Files = readonly [string, string][];
 
+export type Layout = Omit<Burst, 'steps' | 'absent'> & {
+  /** The timeout of elections, nodes and sentinels. */
+  readonly timeoutMs?: number;
+  /** Further directives of the group's servers. */
+  readonly directives?: readonly string[];
+};
+
 export class Voters extends SimulatedSentinels {
   readonly founders: readonly string[];
   readonly names: string[];
+  readonly timeoutMs: number;
 
-  constructor(private readonly burst: Burst) {
-    const { seed, shape, slowestSyncMs } = burst;
+  constructor(private readonly layout: Layout) {
+    const { seed, shape, slowestSyncMs } = layout;
     super({ seed, latency: { minMs: 0.2, maxMs: 3 }, syncLatency: { minMs: 1, maxMs: slowestSyncMs } });
+    this.timeoutMs = layout.timeoutMs ?? TIMEOUT_MS;
     this.founders =
       shape === 'five' ? ['a', 'b', 'c', 'd', 'e'] : ['a', 'b', shape === 'witness' ? WITNESS : 'c'];
     this.names = [...this.founders];
@@ -37,7 +45,7 @@ export class Voters extends SimulatedSentinels {
   }
 
   get hasTimer(): boolean {
-    return !['directed', 'sentinels', 'shard'].includes(this.burst.shape);
+    return !['directed', 'sentinels', 'shard'].includes(this.layout.shape);
   }
 
   get masters(): string[] {
@@ -96,30 +104,40 @@ export class Voters extends SimulatedSentinels {
   }
 
   private linesOf(name: string): string[] {
-    const { shape, fsync, barred } = this.burst;
+    const { shape, fsync, barred, directives = [] } = this.layout;
     const peers = this.names
       .filter((each) => each !== name && each !== WITNESS)
       .map((each) => this.hostAndPort(each));
     const listing = [`durable-peers ${peers.join(' ')}`, `replica-announce-ip ${this.address(name)}`];
     return [
       `min-replicas-to-acknowledge ${this.founders.length >> 1}`,
-      `durable-election-timeout ${this.hasTimer ? TIMEOUT_MS : 0}`,
+      `durable-election-timeout ${this.hasTimer ? this.timeoutMs : 0}`,
       'appendonly yes',
       `appendfsync ${fsync}`,
       'repl-backlog-size 16384',
       ...(this.hasTimer && shape !== 'unlisted' ? listing : []),
-      ...(shape === 'shard' ? NODE_LINES : []),
+      ...(shape === 'shard' ? this.nodeLines : []),
       ...(shape === 'witness'
         ? [`durable-witness ${this.hostAndPort(WITNESS)}`, 'masteruser default', 'masterauth any']
         : [`replica-priority ${name === barred ? 0 : 100}`]),
+      ...directives,
     ];
+  }
+
+  private get nodeLines(): string[] {
+    return [...NODE_LINES, `cluster-node-timeout ${this.timeoutMs}`];
   }
 
   private startWatching(): void {
     const sentinels = ['x', 'y'];
     this.advance(500);
     for (const name of sentinels)
-      this.startSentinel(name, { master: 'a', downAfterMs: TIMEOUT_MS, failoverTimeoutMs: 2000, ...QUIET });
+      this.startSentinel(name, {
+        master: 'a',
+        downAfterMs: this.timeoutMs,
+        failoverTimeoutMs: 2000,
+        ...QUIET,
+      });
     this.untilHolds(
       () => this.published.filter(({ channel }) => channel === '+sentinel').length >= sentinels.length,
     );
@@ -128,7 +146,7 @@ export class Voters extends SimulatedSentinels {
   /** Two further masters have one slot each. */
   private formCluster(): void {
     for (const [slot, name] of ['x', 'y'].entries()) {
-      this.startServer(name, null, NODE_LINES, QUIET);
+      this.startServer(name, null, this.nodeLines, QUIET);
       this.order(name, 'ADDSLOTS', slot);
     }
     this.order('a', 'ADDSLOTSRANGE', 2, 16_383);

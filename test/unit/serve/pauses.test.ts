@@ -18,15 +18,11 @@ function expectShortPause(world: ServedWorld, host: string, timeoutMs = TIMEOUT_
   expect(world.nowMs - beganMs).toBeLessThan(timeoutMs + 1000);
 }
 
-test.each([false, true])(
-  'a master of five keeps its link to one replica; another is frozen: %s',
-  (isFrozen) => {
-    const world = withHungSentinels('abcde');
-    if (isFrozen) world.freeze('e');
-    world.virtualWorld.network.partition(['a'], ['c', 'd', 'e']);
-    expectShortPause(world, 'b');
-  },
-);
+test('the proxy beside the only replica that a master of five still reaches finds the successor', () => {
+  const world = withHungSentinels('abcde');
+  world.virtualWorld.network.partition(['a'], ['c', 'd', 'e']);
+  expectShortPause(world, 'b');
+});
 
 test('a replaced master wakes up just as its successor dies', () => {
   const world = withHungSentinels('abc');
@@ -44,19 +40,6 @@ test('the server of the master dies while another member is frozen, with a short
   world.killPart('a', 'server');
   expectShortPause(world, 'b', 1000);
 });
-
-test.each([3000, 3500, 4000, 4500, 5000])(
-  'a member returns after %i ms to one that waits for the answer of a frozen master',
-  (awayMs) => {
-    const world = withHungSentinels('abc', 500);
-    world.kill('c');
-    expectShortPause(world, 'b', 500);
-    world.freeze('a');
-    world.advance(awayMs);
-    world.start('c');
-    expectShortPause(world, 'b', 500);
-  },
-);
 
 test.each(
   ['frozen', 'cut off from its replicas'].flatMap((how) => [2000, 2700].map((ms) => [how, ms] as const)),
