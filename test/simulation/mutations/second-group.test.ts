@@ -1,13 +1,14 @@
 /** Deliberate faults in the choice between two durable groups, which a switch-on in the middle of a failover can leave. */
-import { Follower } from '../../src/failover/durable/follower.js';
-import { Leader } from '../../src/failover/durable/leader.js';
-import { MonitoredMaster } from '../../src/sentinel/instances/master.js';
-import type { Fault, FaultDetail } from '../../src/simulator/faults/fault.js';
-import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
-import { withOperator } from '../../src/simulator/plan/families/index.js';
-import type { Plan } from '../../src/simulator/plan/plan.js';
-import { at, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
-import { patch, patchGetter, type Mutation } from './mutation.js';
+import { Follower } from '../../../src/failover/durable/follower.js';
+import { Leader } from '../../../src/failover/durable/leader.js';
+import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
+import type { Fault, FaultDetail } from '../../../src/simulator/faults/fault.js';
+import { drawDurablePlan } from '../../../src/simulator/plan/draw-durable-plan.js';
+import { withOperator } from '../../../src/simulator/plan/families/index.js';
+import type { Plan } from '../../../src/simulator/plan/plan.js';
+import { at, sentinelScenario } from '../../../src/simulator/scenarios/scenarios.js';
+import { testMutations } from './mutation.js';
+import { patch, patchGetter } from './patch.js';
 
 const SERVERS = ['server-1', 'server-2', 'server-3', 'server-4', 'server-5'];
 const SENTINELS = ['sentinel-1', 'sentinel-2', 'sentinel-3'];
@@ -37,26 +38,24 @@ function twoGroups(seed: string, ...later: Fault[]): Plan {
   return { ...plan, durability: { acknowledgements: 1, exceedsPromise: false, isOffAtFirst: true } };
 }
 
-export const secondGroupMutations: readonly Mutation[] = [
+testMutations([
   {
     name: 'a member of a second group takes over although it was sent to the first one',
     apply: () => patchGetter(Follower, 'isSentToWorkingGroup', () => false),
     plan: (seed) => twoGroups(seed, at(5500, 100, { kind: 'kill', target: 'server-1' })),
-    seeds: 1,
     rules: ['durable-writes'],
   },
   {
     name: 'sentinels promote a member of a second group',
     apply: () => patch(MonitoredMaster, 'isOfSecondGroup', () => () => false),
     plan: (seed) => twoGroups(seed, at(6000, 1000, { kind: 'kill', target: '@master' })),
-    seeds: 2,
+    timings: 2,
     rules: ['durable-writes'],
   },
   {
     name: 'a master records a setting for which its group is too small',
     apply: () => patch(Leader, 'isTooSmallFor', () => () => false),
     plan: (seed) => twoGroups(seed, at(6000, 0, acknowledge('3'))),
-    seeds: 1,
     rules: ['durable-writes'],
   },
   {
@@ -66,14 +65,12 @@ export const secondGroupMutations: readonly Mutation[] = [
       ...withOperator(drawDurablePlan('sentinel', '823000493', 'promised')),
       seed: 'mutation-3',
     }),
-    seeds: 1,
     rules: ['chosen-group'],
   },
   {
     name: 'one sentinel that lacks the answer of its master leaves it for a second group',
     apply: () => patchGetter(MonitoredMaster, 'mayHaveNews', () => false),
     plan: () => ({ ...withOperator(drawDurablePlan('sentinel', '7110001', 'promised')), seed: 'mutation-6' }),
-    seeds: 1,
     rules: ['chosen-group'],
   },
-];
+]);

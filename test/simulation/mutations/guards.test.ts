@@ -1,21 +1,22 @@
 /** Deliberate faults in the guards against failovers that go wrong. */
-import { Persistence } from '../../src/persistence/persistence.js';
-import { DECIDERS, type Fault } from '../../src/simulator/faults/fault.js';
-import type { Plan } from '../../src/simulator/plan/plan.js';
-import { MonitoredMaster } from '../../src/sentinel/instances/master.js';
-import { LostInstances } from '../../src/sentinel/lost-instances.js';
-import { MasterGuard } from '../../src/replication/replica/master-guard.js';
-import { DatasetRecord } from '../../src/replication/dataset-record.js';
+import { Persistence } from '../../../src/persistence/persistence.js';
+import { DECIDERS, type Fault } from '../../../src/simulator/faults/fault.js';
+import type { Plan } from '../../../src/simulator/plan/plan.js';
+import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
+import { LostInstances } from '../../../src/sentinel/lost-instances.js';
+import { MasterGuard } from '../../../src/replication/replica/master-guard.js';
+import { DatasetRecord } from '../../../src/replication/dataset-record.js';
 import {
   at,
   clusterScenario,
   EMPTY_MASTER,
   sentinelScenario,
   WITHOUT_PERSISTENCE,
-} from '../../src/simulator/scenarios/scenarios.js';
-import { patch, patchGetter, type Mutation } from './mutation.js';
+} from '../../../src/simulator/scenarios/scenarios.js';
+import { testMutations } from './mutation.js';
+import { patch, patchGetter, type Patch } from './patch.js';
 
-function copyEverything(): () => void {
+function copyEverything(): Patch[] {
   return patch(MasterGuard, 'judge' as never, () => (() => null) as never);
 }
 
@@ -66,7 +67,7 @@ function secondEmptyStart(seed: string): Plan {
   return { ...sentinelScenario(seed, faults), hasGuards: true };
 }
 
-export const guardMutations: readonly Mutation[] = [
+testMutations([
   {
     name: 'a master that has come back empty takes its new log for the old data',
     apply: () =>
@@ -80,21 +81,20 @@ export const guardMutations: readonly Mutation[] = [
           },
       ),
     plan: secondEmptyStart,
-    seeds: 1,
     rules: ['empty-master'],
   },
   {
     name: 'sentinels forget all others that they do not reach',
     apply: () => patch(LostInstances, 'isLeftOver' as never, () => (() => true) as never),
     plan: minorityWithServers,
-    seeds: 2,
+    timings: 2,
     rules: ['election-majority'],
   },
   {
     name: 'a replica replaces a master with a full disk although its own disk is full',
     apply: () => patchGetter(Persistence, 'worksOnDisk', () => true),
     plan: fullDisks,
-    seeds: 3,
+    timings: 3,
     rules: ['writable-successor'],
   },
   {
@@ -109,14 +109,14 @@ export const guardMutations: readonly Mutation[] = [
           },
       ),
     plan: preferredIsBehind,
-    seeds: 5,
+    timings: 5,
     rules: ['best-replica'],
   },
   {
     name: 'a replica copies the dataset of a master that has come back empty',
     apply: copyEverything,
     plan: (seed) => ({ ...sentinelScenario(seed, EMPTY_MASTER, WITHOUT_PERSISTENCE), hasGuards: true }),
-    seeds: 2,
+    timings: 2,
     rules: ['empty-master'],
   },
   {
@@ -129,7 +129,7 @@ export const guardMutations: readonly Mutation[] = [
         hasGuards: true,
       };
     },
-    seeds: 2,
+    timings: 2,
     rules: ['empty-master'],
   },
-];
+]);

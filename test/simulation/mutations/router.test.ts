@@ -1,13 +1,14 @@
 /** Deliberate faults in the way on which a proxy sends commands to the shards of a cluster. */
-import { Lane } from '../../src/proxy/cluster/lanes/lane.js';
-import { Dispatcher } from '../../src/proxy/cluster/order/dispatcher.js';
-import { encodeCommand } from '../../src/resp/command-writer.js';
-import type { Fault } from '../../src/simulator/faults/fault.js';
-import { PROXY } from '../../src/simulator/plan/server-names.js';
-import { ALL_STEPS } from '../../src/simulator/run/slot-move.js';
-import { asDurable } from '../../src/simulator/scenarios/durable-scenarios.js';
-import { at, clusterScenario, MOVED_SLOT } from '../../src/simulator/scenarios/scenarios.js';
-import { patch, patchGetter, type Mutation } from './mutation.js';
+import { Lane } from '../../../src/proxy/cluster/lanes/lane.js';
+import { Dispatcher } from '../../../src/proxy/cluster/order/dispatcher.js';
+import { encodeCommand } from '../../../src/resp/command-writer.js';
+import type { Fault } from '../../../src/simulator/faults/fault.js';
+import { PROXY } from '../../../src/simulator/plan/server-names.js';
+import { ALL_STEPS } from '../../../src/simulator/run/slot-move.js';
+import { asDurable } from '../../../src/simulator/scenarios/durable-scenarios.js';
+import { at, clusterScenario, MOVED_SLOT } from '../../../src/simulator/scenarios/scenarios.js';
+import { testMutations, type Mutation } from './mutation.js';
+import { patch, patchGetter } from './patch.js';
 
 const ORDER_RULES = ['program-order', 'true-replies'];
 
@@ -62,7 +63,7 @@ const redirectionsLost = planOf([
   ]),
 ]);
 
-export const routerMutations: readonly Mutation[] = [
+testMutations([
   {
     name: 'a proxy routes the writes in flight at a failed shard anew, and does not ask what has run',
     apply: () =>
@@ -76,7 +77,6 @@ export const routerMutations: readonly Mutation[] = [
           },
       ),
     plan: repliesLost,
-    seeds: 1,
     rules: ['each-command-once', 'true-replies'],
   },
   {
@@ -92,7 +92,7 @@ export const routerMutations: readonly Mutation[] = [
           },
       ),
     plan: slowSource,
-    seeds: 4,
+    timings: 4,
     rules: ORDER_RULES,
   },
   {
@@ -108,21 +108,21 @@ export const routerMutations: readonly Mutation[] = [
           },
       ),
     plan: slowSource,
-    seeds: 4,
+    timings: 4,
     rules: ORDER_RULES,
   },
   {
     name: 'a node runs the commands of a proxy behind a redirected one',
     apply: () => patchGetter(Lane, 'fenceCommand' as never, () => encodeCommand(['PING']) as never),
     plan: openSlot,
-    seeds: 4,
+    timings: 4,
     rules: ORDER_RULES,
   },
   {
     name: 'a new link gets the commands behind a redirection that the former link has lost',
     apply: () => patch(Lane, 'withdraw' as never, () => (() => undefined) as never),
     plan: redirectionsLost,
-    seeds: 4,
+    timings: 4,
     rules: ORDER_RULES,
   },
-];
+]);

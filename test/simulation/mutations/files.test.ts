@@ -1,24 +1,29 @@
 /** Deliberate faults in the handling of files and of snapshots that a replica cannot load. */
-import { Eligibility } from '../../src/cluster/eligibility.js';
-import { DatasetLoss } from '../../src/persistence/dataset-loss.js';
-import { TemporaryFile, TemporaryFiles, type TemporaryKind } from '../../src/persistence/temporary-files.js';
-import type { Disk } from '../../src/platform/platform.js';
-import { ServerRole } from '../../src/replication/server-role.js';
-import type { Server } from '../../src/server/server.js';
-import { SNAPSHOTTING } from '../../src/simulator/faults/fault.js';
-import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
-import { withOperator } from '../../src/simulator/plan/families/index.js';
-import type { Plan } from '../../src/simulator/plan/plan.js';
+import { Eligibility } from '../../../src/cluster/eligibility.js';
+import { DatasetLoss } from '../../../src/persistence/dataset-loss.js';
+import {
+  TemporaryFile,
+  TemporaryFiles,
+  type TemporaryKind,
+} from '../../../src/persistence/temporary-files.js';
+import type { Disk } from '../../../src/platform/platform.js';
+import { ServerRole } from '../../../src/replication/server-role.js';
+import type { Server } from '../../../src/server/server.js';
+import { SNAPSHOTTING } from '../../../src/simulator/faults/fault.js';
+import { drawDurablePlan } from '../../../src/simulator/plan/draw-durable-plan.js';
+import { withOperator } from '../../../src/simulator/plan/families/index.js';
+import type { Plan } from '../../../src/simulator/plan/plan.js';
 import {
   at,
   clusterScenario,
   replicationScenario,
   sentinelScenario,
-} from '../../src/simulator/scenarios/scenarios.js';
-import { patch, type Mutation } from './mutation.js';
+} from '../../../src/simulator/scenarios/scenarios.js';
+import { testMutations } from './mutation.js';
+import { patch, type Patch } from './patch.js';
 
 /** All attempts use one name for each kind of file, and an aborted attempt removes its file in the background. */
-function shareTemporaryNames(): () => void {
+function shareTemporaryNames(): Patch[] {
   return patch(
     TemporaryFiles,
     'create',
@@ -62,33 +67,29 @@ function onlyReplicaLosesData(seed: string): Plan {
   ]);
 }
 
-export const fileMutations: readonly Mutation[] = [
+testMutations([
   {
     name: 'the last save at a shutdown has the temporary name of the save that it aborts',
     apply: shareTemporaryNames,
     plan: stoppedDuringSave,
-    seeds: 1,
     rules: ['one-writer'],
   },
   {
     name: 'a snapshot with writes beyond its place in a durable group has no place',
     apply: () => patch(ServerRole, 'divergedPosition', () => () => null),
     plan: () => withOperator(drawDurablePlan('sentinel', '820000465', 'promised'), ['random', 'proxy']),
-    seeds: 1,
     rules: ['durable-writes'],
   },
   {
     name: 'a replica does not say that it has lost its dataset',
     apply: () => patch(DatasetLoss, 'begin', () => () => undefined),
     plan: preferredLosesData,
-    seeds: 1,
     rules: ['lost-replica'],
   },
   {
     name: 'a cluster replica that has lost its dataset stands for election',
     apply: () => patch(Eligibility, 'obstacle', () => () => null),
     plan: onlyReplicaLosesData,
-    seeds: 1,
     rules: ['lost-replica'],
   },
-];
+]);

@@ -1,12 +1,13 @@
 /** Deliberate faults in the elections of sentinels with many masters, and of a cluster with `cluster-election-delay fast`. */
-import { Placement } from '../../src/cluster/placement.js';
-import { Ballot } from '../../src/failover/candidacy.js';
-import { Commitment } from '../../src/failover/commitment.js';
-import { VoteLedger } from '../../src/failover/vote-ledger.js';
-import type { Fault } from '../../src/simulator/faults/fault.js';
-import type { Plan } from '../../src/simulator/plan/plan.js';
-import { at, clusterScenario, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
-import { all, patch, type Mutation } from './mutation.js';
+import { Placement } from '../../../src/cluster/placement.js';
+import { Ballot } from '../../../src/failover/candidacy.js';
+import { Commitment } from '../../../src/failover/commitment.js';
+import { VoteLedger } from '../../../src/failover/vote-ledger.js';
+import type { Fault } from '../../../src/simulator/faults/fault.js';
+import type { Plan } from '../../../src/simulator/plan/plan.js';
+import { at, clusterScenario, sentinelScenario } from '../../../src/simulator/scenarios/scenarios.js';
+import { testMutations } from './mutation.js';
+import { all, patch, type Patch } from './patch.js';
 
 const DEATH = at(3000, 9000, { kind: 'kill', target: 'm1' });
 
@@ -41,7 +42,7 @@ function candidatesInDifferentEpochs(seed: string): Plan {
 }
 
 /** Each election opens an epoch of its own, so the sentinels get into different epochs. */
-function separateEpochs(): () => void {
+function separateEpochs(): Patch[] {
   return patch(
     VoteLedger,
     'stand',
@@ -52,7 +53,7 @@ function separateEpochs(): () => void {
   );
 }
 
-export const electionMutations: readonly Mutation[] = [
+testMutations([
   {
     name: 'the election for one master voids those for the others',
     apply: () =>
@@ -68,7 +69,7 @@ export const electionMutations: readonly Mutation[] = [
         ),
       ),
     plan: candidatesForDifferentMasters,
-    seeds: 30,
+    timings: 30,
     rules: ['separate-elections'],
   },
   {
@@ -79,7 +80,7 @@ export const electionMutations: readonly Mutation[] = [
         patch(Commitment, 'excludes', () => () => false),
       ),
     plan: candidatesInDifferentEpochs,
-    seeds: 5,
+    timings: 5,
     rules: ['one-leader-at-a-time'],
   },
   {
@@ -95,7 +96,7 @@ export const electionMutations: readonly Mutation[] = [
         ],
         { replicas: [2, 1, 1], electionDelay: 'fast' },
       ),
-    seeds: 4,
+    timings: 4,
     rules: ['best-placed'],
   },
   {
@@ -122,7 +123,7 @@ export const electionMutations: readonly Mutation[] = [
         ],
         { electionDelay: 'fast' },
       ),
-    seeds: 3,
+    timings: 3,
     rules: ['election-majority'],
   },
-];
+]);

@@ -1,20 +1,21 @@
 /** Deliberate faults in slot moves that show when one end of the move fails. */
-import { LeftOverSlots } from '../../src/cluster/left-over-slots.js';
-import { OpenSlots } from '../../src/cluster/open-slots/open-slots.js';
-import { SlotTargetCopies } from '../../src/cluster/open-slots/target-copies.js';
-import { ForeignKeys } from '../../src/cluster/slot-migration/foreign-keys.js';
-import { RecordedGrant } from '../../src/cluster/slot-migration/recorded-grant.js';
-import { SlotImports } from '../../src/cluster/slot-migration/slot-imports.js';
-import type { Slot } from '../../src/cluster/view/slots.js';
-import { AcknowledgedStream } from '../../src/replication/group/acknowledged-stream.js';
-import type { Fault } from '../../src/simulator/faults/fault.js';
-import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
-import { withOperator } from '../../src/simulator/plan/families/index.js';
-import type { Plan } from '../../src/simulator/plan/plan.js';
-import { ALL_STEPS, SlotOperator } from '../../src/simulator/run/slot-move.js';
-import { asDurable } from '../../src/simulator/scenarios/durable-scenarios.js';
-import { at, clusterScenario, MOVED_SLOT } from '../../src/simulator/scenarios/scenarios.js';
-import { all, patch, type Mutation } from './mutation.js';
+import { LeftOverSlots } from '../../../src/cluster/left-over-slots.js';
+import { OpenSlots } from '../../../src/cluster/open-slots/open-slots.js';
+import { SlotTargetCopies } from '../../../src/cluster/open-slots/target-copies.js';
+import { ForeignKeys } from '../../../src/cluster/slot-migration/foreign-keys.js';
+import { RecordedGrant } from '../../../src/cluster/slot-migration/recorded-grant.js';
+import { SlotImports } from '../../../src/cluster/slot-migration/slot-imports.js';
+import type { Slot } from '../../../src/cluster/view/slots.js';
+import { AcknowledgedStream } from '../../../src/replication/group/acknowledged-stream.js';
+import type { Fault } from '../../../src/simulator/faults/fault.js';
+import { drawDurablePlan } from '../../../src/simulator/plan/draw-durable-plan.js';
+import { withOperator } from '../../../src/simulator/plan/families/index.js';
+import type { Plan } from '../../../src/simulator/plan/plan.js';
+import { ALL_STEPS, SlotOperator } from '../../../src/simulator/run/slot-move.js';
+import { asDurable } from '../../../src/simulator/scenarios/durable-scenarios.js';
+import { at, clusterScenario, MOVED_SLOT } from '../../../src/simulator/scenarios/scenarios.js';
+import { testMutations, type Mutation } from './mutation.js';
+import { all, patch } from './patch.js';
 
 const RULES = ['moved-keys', 'durable-writes', 'linearizable'];
 const NOTHING = (): void => undefined;
@@ -47,7 +48,7 @@ const sourceDiesInMigrate = durable([
   at(790, 2000, { kind: 'kill', target: 'm1' }),
 ]);
 
-export const reshardingMutations: readonly Mutation[] = [
+testMutations([
   {
     name: 'a source that has come back empty grants its slots without a replica',
     apply: () =>
@@ -64,7 +65,6 @@ export const reshardingMutations: readonly Mutation[] = [
       at(460, 10, { kind: 'replacement', target: 'm1' }),
       { ...WHOLE_MOVE, atMs: 600 },
     ]),
-    seeds: 1,
     rules: RULES,
   },
   {
@@ -84,14 +84,12 @@ export const reshardingMutations: readonly Mutation[] = [
       ];
       return asDurable({ ...planOf(seed, [2, 2, 0], faults), chaosMs: 7500 }, 1);
     },
-    seeds: 1,
     rules: ['availability'],
   },
   {
     name: 'the successor of a source does not know that its slot is open',
     apply: () => patch(OpenSlots, 'takeOver', () => NOTHING),
     plan: durable([OPEN_MOVE, at(700, 2000, { kind: 'kill', target: 'm1' })]),
-    seeds: 1,
     rules: RULES,
   },
   {
@@ -99,7 +97,6 @@ export const reshardingMutations: readonly Mutation[] = [
     apply: () =>
       patch(OpenSlots as unknown as { prototype: { reopenLogged(): void } }, 'reopenLogged', () => NOTHING),
     plan: () => withOperator(drawDurablePlan('cluster', '330200134', 'promised')),
-    seeds: 1,
     rules: RULES,
   },
   {
@@ -118,7 +115,7 @@ export const reshardingMutations: readonly Mutation[] = [
       ),
     plan: (seed) =>
       asDurable(planOf(seed, [2, 2, 0], [OPEN_MOVE, at(700, 2000, { kind: 'kill', target: 'm2' })]), 1),
-    seeds: 2,
+    timings: 2,
     rules: RULES,
   },
   {
@@ -134,14 +131,13 @@ export const reshardingMutations: readonly Mutation[] = [
           },
       ),
     plan: durable([OPEN_MOVE]),
-    seeds: 1,
     rules: RULES,
   },
   {
     name: 'a source sends clients to the old copy of a key that they have deleted',
     apply: () => patch(SlotTargetCopies, 'noteChange', () => NOTHING),
     plan: sourceDiesInMigrate,
-    seeds: 3,
+    timings: 3,
     rules: ['moved-keys'],
   },
   {
@@ -158,7 +154,7 @@ export const reshardingMutations: readonly Mutation[] = [
           at(700, 2000, { kind: 'kill', target: 'm1' }),
         ],
       ),
-    seeds: 2,
+    timings: 2,
     rules: ['moved-keys'],
   },
   {
@@ -169,7 +165,6 @@ export const reshardingMutations: readonly Mutation[] = [
       WHOLE_MOVE,
       at(850, 0, { kind: 'slot-move', slot: MOVED_SLOT, target: 'm2', steps: 1 }),
     ]),
-    seeds: 1,
     rules: ['liveness'],
   },
   {
@@ -182,7 +177,7 @@ export const reshardingMutations: readonly Mutation[] = [
       at(1080, 2000, { kind: 'kill', target: 'm1' }),
       at(1100, 0, { kind: 'manual-failover', target: 'r1-1', how: 'TAKEOVER' }),
     ]),
-    seeds: 2,
+    timings: 2,
     rules: RULES,
   },
-];
+]);

@@ -1,16 +1,17 @@
 /** Deliberate faults in `down-when-refused`. */
-import { EarlySuspicion } from '../../src/failover/early-suspicion.js';
-import { RefusedConnections } from '../../src/failover/refused-connections.js';
-import { Confirmations } from '../../src/sentinel/failover/confirmations.js';
-import { DECIDERS } from '../../src/simulator/faults/fault.js';
-import { at, clusterScenario, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
-import { patch, type Mutation } from './mutation.js';
+import { EarlySuspicion } from '../../../src/failover/early-suspicion.js';
+import { RefusedConnections } from '../../../src/failover/refused-connections.js';
+import { Confirmations } from '../../../src/sentinel/failover/confirmations.js';
+import { DECIDERS } from '../../../src/simulator/faults/fault.js';
+import { at, clusterScenario, sentinelScenario } from '../../../src/simulator/scenarios/scenarios.js';
+import { testMutations } from './mutation.js';
+import { patch, type Patch } from './patch.js';
 
-function skipWitness(): () => void {
+function skipWitness(): Patch[] {
   return patch(EarlySuspicion, 'judge', () => (fromMs) => ({ kind: 'dead', fromMs }));
 }
 
-export const refusalMutations: readonly Mutation[] = [
+testMutations([
   {
     name: 'a time-out is taken for the evidence of a dead process',
     apply: () =>
@@ -27,7 +28,6 @@ export const refusalMutations: readonly Mutation[] = [
       const faults = [at(500, 5000, { kind: 'partition', ...sides }), at(510, 0, { kind: 'cut', ...sides })];
       return { ...sentinelScenario(seed, faults, { downAfterMs: 10_000 }), isDownWhenRefused: true };
     },
-    seeds: 1,
     rules: ['early-suspicion'],
   },
   {
@@ -39,7 +39,6 @@ export const refusalMutations: readonly Mutation[] = [
       ]),
       isDownWhenRefused: true,
     }),
-    seeds: 1,
     rules: ['early-suspicion'],
   },
   {
@@ -49,7 +48,6 @@ export const refusalMutations: readonly Mutation[] = [
       ...clusterScenario(seed, [at(500, 500, { kind: 'firewall', target: 'm1', rejected: ['m2', 'm3'] })]),
       isDownWhenRefused: true,
     }),
-    seeds: 1,
     rules: ['early-suspicion'],
   },
   {
@@ -68,7 +66,6 @@ export const refusalMutations: readonly Mutation[] = [
       const topology = { replicas: 1, upstreams: ['server-1'] };
       return { ...sentinelScenario(seed, faults, topology), isDownWhenRefused: true };
     },
-    seeds: 1,
     rules: ['quick-correction'],
   },
-];
+]);

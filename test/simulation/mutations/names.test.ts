@@ -1,16 +1,17 @@
 /** Deliberate faults in the use of host names. */
-import { HostNames } from '../../src/platform/host-names.js';
-import { withIp, type InstanceAddress } from '../../src/sentinel/instances/address.js';
-import { FollowedAddress } from '../../src/sentinel/instances/followed-address.js';
-import { MonitoredMaster } from '../../src/sentinel/instances/master.js';
-import type { Fault } from '../../src/simulator/faults/fault.js';
+import { HostNames } from '../../../src/platform/host-names.js';
+import { withIp, type InstanceAddress } from '../../../src/sentinel/instances/address.js';
+import { FollowedAddress } from '../../../src/sentinel/instances/followed-address.js';
+import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
+import type { Fault } from '../../../src/simulator/faults/fault.js';
 import {
   at,
   clusterScenario,
   replicationScenario,
   sentinelScenario,
-} from '../../src/simulator/scenarios/scenarios.js';
-import { all, patch, patchGetter, type Mutation } from './mutation.js';
+} from '../../../src/simulator/scenarios/scenarios.js';
+import { testMutations } from './mutation.js';
+import { all, patch, patchGetter, type Patch } from './patch.js';
 
 const OUTAGE = at(500, 5000, { kind: 'look-ups', names: null, delayMs: 1, fails: true });
 
@@ -18,7 +19,7 @@ function connectionsBreak(name: string): Fault[] {
   return [OUTAGE, at(1000, 0, { kind: 'cut', left: [name], right: null })];
 }
 
-function forgetAddresses(): () => void {
+function forgetAddresses(): Patch[] {
   return patch(HostNames, 'lastAnswer' as never, () => (() => undefined) as never);
 }
 
@@ -28,7 +29,7 @@ function dropAddress(original: (resolved: InstanceAddress | null) => void) {
   };
 }
 
-export const nameMutations: readonly Mutation[] = [
+testMutations([
   {
     name: 'a sentinel gives up the address of a master whose look-up fails',
     apply: () =>
@@ -45,21 +46,18 @@ export const nameMutations: readonly Mutation[] = [
       });
       return { ...sentinelScenario(seed, [OUTAGE, kill]), hasNames: true };
     },
-    seeds: 1,
     rules: ['name-outage'],
   },
   {
     name: 'a replica forgets the last address of its master',
     apply: forgetAddresses,
     plan: (seed) => ({ ...replicationScenario(seed, connectionsBreak('server-1')), hasNames: true }),
-    seeds: 1,
     rules: ['name-outage'],
   },
   {
     name: 'a cluster node forgets the last addresses of the others',
     apply: forgetAddresses,
     plan: (seed) => ({ ...clusterScenario(seed, connectionsBreak('m1')), hasNames: true }),
-    seeds: 1,
     rules: ['name-outage'],
   },
-];
+]);

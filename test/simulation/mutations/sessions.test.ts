@@ -1,17 +1,18 @@
 /** Deliberate faults in the sessions that a master keeps for a proxy. */
-import type { Client } from '../../src/server/clients/client.js';
-import { SharedLinks } from '../../src/server/clients/shared-links.js';
-import type { Server } from '../../src/server/server.js';
-import { Recorder } from '../../src/sessions/recorder.js';
-import { Sessions } from '../../src/sessions/sessions.js';
-import { MASTER, type Fault } from '../../src/simulator/faults/fault.js';
-import type { Plan } from '../../src/simulator/plan/plan.js';
-import { PROXY } from '../../src/simulator/plan/server-names.js';
-import { asDurable } from '../../src/simulator/scenarios/durable-scenarios.js';
-import { at, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
-import type { Command } from '../../src/server/dispatch/command.js';
-import type { Session } from '../../src/sessions/session.js';
-import { all, patch, type Mutation } from './mutation.js';
+import type { Client } from '../../../src/server/clients/client.js';
+import { SharedLinks } from '../../../src/server/clients/shared-links.js';
+import type { Server } from '../../../src/server/server.js';
+import { Recorder } from '../../../src/sessions/recorder.js';
+import { Sessions } from '../../../src/sessions/sessions.js';
+import { MASTER, type Fault } from '../../../src/simulator/faults/fault.js';
+import type { Plan } from '../../../src/simulator/plan/plan.js';
+import { PROXY } from '../../../src/simulator/plan/server-names.js';
+import { asDurable } from '../../../src/simulator/scenarios/durable-scenarios.js';
+import { at, sentinelScenario } from '../../../src/simulator/scenarios/scenarios.js';
+import type { Command } from '../../../src/server/dispatch/command.js';
+import type { Session } from '../../../src/sessions/session.js';
+import { testMutations } from './mutation.js';
+import { all, patch } from './patch.js';
 
 function proxyPlan(seed: string, faults: readonly Fault[]): Plan {
   const plan = asDurable(sentinelScenario(seed, faults, { downAfterMs: 300 }), 1);
@@ -44,7 +45,7 @@ interface RecorderInside {
   wholeMarkAtMs: number;
 }
 
-export const sessionMutations: readonly Mutation[] = [
+testMutations([
   {
     name: 'SESSION RESUME leaves the old connection open',
     apply: () =>
@@ -65,7 +66,6 @@ export const sessionMutations: readonly Mutation[] = [
         ),
       ),
     plan: (seed) => proxyPlan(seed, COMMANDS_OVERTAKEN),
-    seeds: 1,
     rules: ['each-command-once'],
   },
   {
@@ -83,7 +83,6 @@ export const sessionMutations: readonly Mutation[] = [
           }) as never,
       ),
     plan: (seed) => proxyPlan(seed, REPLIES_LOST),
-    seeds: 1,
     rules: ['program-order', 'true-replies', 'proxy-errors'],
   },
   {
@@ -106,7 +105,7 @@ export const sessionMutations: readonly Mutation[] = [
           },
       ),
     plan: (seed) => proxyPlan(seed, REPLIES_JUST_LOST),
-    seeds: 6,
+    timings: 6,
     rules: ['each-command-once'],
   },
-];
+]);

@@ -1,17 +1,18 @@
 /** Deliberate faults in the way that members come back at other addresses or with a new id, and in the way that they leave. */
-import { FailureDetector } from '../../src/cluster/failure-detector.js';
-import { NodeSearch } from '../../src/cluster/node-search.js';
-import { OwnRole } from '../../src/cluster/own-role.js';
-import type { KnownNode } from '../../src/cluster/view/node.js';
-import { Sentinels } from '../../src/replication/hand-over/sentinels.js';
-import { Successors } from '../../src/replication/hand-over/successors.js';
-import { ReplicaSession } from '../../src/replication/master/replica-session.js';
-import { Reinstatement } from '../../src/sentinel/failover/reinstatement.js';
-import { Peer } from '../../src/sentinel/instances/peer.js';
-import { ACTIVE_MASTER } from '../../src/simulator/faults/fault.js';
-import type { Plan } from '../../src/simulator/plan/plan.js';
-import { at, clusterScenario, sentinelScenario } from '../../src/simulator/scenarios/scenarios.js';
-import { all, patch, patchGetter, type Mutation } from './mutation.js';
+import { FailureDetector } from '../../../src/cluster/failure-detector.js';
+import { NodeSearch } from '../../../src/cluster/node-search.js';
+import { OwnRole } from '../../../src/cluster/own-role.js';
+import type { KnownNode } from '../../../src/cluster/view/node.js';
+import { Sentinels } from '../../../src/replication/hand-over/sentinels.js';
+import { Successors } from '../../../src/replication/hand-over/successors.js';
+import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
+import { Reinstatement } from '../../../src/sentinel/failover/reinstatement.js';
+import { Peer } from '../../../src/sentinel/instances/peer.js';
+import { ACTIVE_MASTER } from '../../../src/simulator/faults/fault.js';
+import type { Plan } from '../../../src/simulator/plan/plan.js';
+import { at, clusterScenario, sentinelScenario } from '../../../src/simulator/scenarios/scenarios.js';
+import { testMutations } from './mutation.js';
+import { all, patch, patchGetter, type Patch } from './patch.js';
 
 function renumbered(isSwapped: boolean): (seed: string) => Plan {
   const fault = at(1000, 300, { kind: 'renumbering', isSwapped, names: 'stale' });
@@ -60,7 +61,7 @@ function sentinelAtForeignAddress(seed: string): Plan {
   return sentinelScenario(seed, faults, { sentinels: 5 });
 }
 
-const trustAddresses = (): (() => void) => patch(OwnRole, 'judgeMaster', () => () => 'master');
+const trustAddresses = (): Patch[] => patch(OwnRole, 'judgeMaster', () => () => 'master');
 
 function ignoreWithoutAddress(original: (node: KnownNode, nowMs: number) => number) {
   return function (this: FailureDetector, node: KnownNode, nowMs: number): number {
@@ -68,33 +69,30 @@ function ignoreWithoutAddress(original: (node: KnownNode, nowMs: number) => numb
   };
 }
 
-export const addressMutations: readonly Mutation[] = [
+testMutations([
   {
     name: 'a cluster node does not look for the others by their names',
     apply: () => patch(NodeSearch, 'runDue', () => () => Infinity),
     plan: renumbered(false),
-    seeds: 1,
     rules: ['availability', 'liveness'],
   },
   {
     name: 'a cluster replica follows the master of another shard at the address of its own',
     apply: trustAddresses,
     plan: renumbered(true),
-    seeds: 6,
+    timings: 6,
     rules: ['own-master'],
   },
   {
     name: 'a cluster replica follows an empty node at the address of its master',
     apply: trustAddresses,
     plan: masterWithNewId,
-    seeds: 1,
     rules: ['own-master'],
   },
   {
     name: 'a master without an address is never suspected',
     apply: () => patch(FailureDetector, 'check' as never, ignoreWithoutAddress as never),
     plan: masterWithNewId,
-    seeds: 1,
     rules: ['availability'],
   },
   {
@@ -106,14 +104,13 @@ export const addressMutations: readonly Mutation[] = [
         patch(Sentinels, 'isSettled', () => () => true),
       ),
     plan: laggingHandOver,
-    seeds: 3,
+    timings: 3,
     rules: ['hand-over'],
   },
   {
     name: 'sentinels that have missed a hand-over pass over the former master',
     apply: () => patch(Reinstatement, 'isDue', () => () => false),
     plan: missedHandOver,
-    seeds: 1,
     rules: ['former-master'],
   },
   {
@@ -123,7 +120,7 @@ export const addressMutations: readonly Mutation[] = [
         return this.runId;
       }),
     plan: sentinelAtForeignAddress,
-    seeds: 6,
+    timings: 6,
     rules: ['election-majority'],
   },
-];
+]);

@@ -1,0 +1,70 @@
+/** Tests that the simulator finds deliberate faults in the product, and finds nothing in the same runs without them. */
+import { describe, expect, it } from 'vitest';
+import type { AnyPlan } from '../../../src/simulator/plan/plan.js';
+import { outcomeReport } from '../../../src/simulator/report/outcome-report.js';
+import { run } from '../../../src/simulator/run/run.js';
+import type { Patch } from './patch.js';
+
+export interface Mutation {
+  readonly name: string;
+  /** Puts the fault into the product. */
+  readonly apply: () => readonly Patch[];
+  /** Named faults at named times. The seed only decides the timing of messages, disks and clients. */
+  readonly plan: (seed: string) => AnyPlan;
+  /**
+   * How many timings may be tried until one shows the fault; one if the plan leaves nothing to chance. Any change of the
+   * code shifts all timings, so a single lucky one would soon show nothing, while one of several still does.
+   */
+  readonly timings?: number;
+  /** The rules that may be reported as broken. */
+  readonly rules: readonly string[];
+}
+
+/** A run takes a few seconds of CPU time at most. The long limit only protects against a busy machine. */
+const TIMEOUT_MS = 600_000;
+
+/** The plans that have passed as a control, as JSON. Several mutations share a plan. */
+const soundPlans = new Set<string>();
+
+/** Runs one timing after the other with the fault, until a rule is broken. */
+function runMutated({ apply, plan, timings = 1 }: Mutation) {
+  const plans: AnyPlan[] = [];
+  let brokenRule: string | undefined;
+  const patches = apply();
+  try {
+    while (brokenRule === undefined && plans.length < timings) {
+      const next = plan(`mutation-${plans.length + 1}`);
+      plans.push(next);
+      brokenRule = run(next).violations[0]?.rule;
+    }
+  } finally {
+    for (const each of patches.toReversed()) each.remove();
+  }
+  return {
+    plans,
+    brokenRule,
+    unreached: patches.filter(({ isReached }) => !isReached).map(({ name }) => name),
+  };
+}
+
+function expectSound(plan: AnyPlan): void {
+  const key = JSON.stringify(plan);
+  if (soundPlans.has(key)) return;
+  const outcome = run(plan);
+  expect(outcome.violations, `Without the mutation:\n${outcomeReport(outcome)}`).toEqual([]);
+  soundPlans.add(key);
+}
+
+/** Makes a test of each mutation. Its control is each run that it has made, once more without the fault. */
+export function testMutations(mutations: readonly Mutation[]): void {
+  describe('the simulator finds a violation if', () => {
+    for (const mutation of mutations) {
+      it(mutation.name, { timeout: TIMEOUT_MS }, () => {
+        const { plans, brokenRule, unreached } = runMutated(mutation);
+        expect(unreached, 'patches that no run has reached').toEqual([]);
+        expect(mutation.rules).toContain(brokenRule);
+        plans.forEach(expectSound);
+      });
+    }
+  });
+}

@@ -1,0 +1,90 @@
+/** Deliberate faults in the way that `vedette serve` keeps users and settings, and meets the mistakes of operators and clients. */
+import { NO_CHANGES } from '../../../src/administration/changes.js';
+import { ReplicaInquiry } from '../../../src/administration/replica-inquiry.js';
+import { Commit } from '../../../src/serve/access/commit.js';
+import { Ledger } from '../../../src/serve/access/ledger.js';
+import { Admitter } from '../../../src/serve/copies/admitter.js';
+import { StallWatch } from '../../../src/server/dispatch/stall-watch.js';
+import type { Fault, Procedure } from '../../../src/simulator/faults/fault.js';
+import type { PlannedMembers, ServedPlan } from '../../../src/simulator/plan/plan.js';
+import { at } from '../../../src/simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../../src/simulator/scenarios/served-scenarios.js';
+import { testMutations } from './mutation.js';
+import { all, patch } from './patch.js';
+
+function withProcedure(name: Procedure, members?: Partial<PlannedMembers>): (seed: string) => ServedPlan {
+  return (seed) => ({
+    ...servedScenario(seed, [], members),
+    trials: [at(0, 0, { kind: 'procedure', name })],
+  });
+}
+
+function withChanges(seed: string, ...faults: Fault[]): ServedPlan {
+  return { ...servedScenario(seed, faults), changeEveryMs: 30 };
+}
+
+testMutations([
+  {
+    name: 'a change of users or settings is acknowledged, and stays at the master',
+    apply: () =>
+      all(
+        patch(Commit, 'look', () => () => []),
+        patch(
+          Ledger,
+          'merge',
+          (original) =>
+            function (this: Ledger, shared) {
+              original.call(this, { ...shared, changes: NO_CHANGES });
+            },
+        ),
+      ),
+    plan: (seed) => withChanges(seed, at(500, 1000, { kind: 'kill', target: 'node-1' })),
+    rules: ['lasting-changes'],
+  },
+  {
+    name: 'a member does not save the changes of users and settings',
+    apply: () =>
+      patch(
+        Ledger,
+        'update',
+        (original) =>
+          function (this: Ledger, change) {
+            Object.assign(this, { path: '/elsewhere.json' });
+            original.call(this, change);
+          },
+      ),
+    plan: (seed) =>
+      withChanges(
+        seed,
+        ...['node-1', 'node-2', 'node-3'].map((target) => at(1000, 100, { kind: 'kill', target })),
+      ),
+    rules: ['lasting-changes'],
+  },
+  {
+    name: 'a master in doubt ignores the changes of its replicas',
+    apply: () =>
+      patch(
+        ReplicaInquiry,
+        'tick',
+        (original) =>
+          function (this: ReplicaInquiry, isInformed) {
+            Object.assign(this, { take: () => undefined });
+            original.call(this, isInformed);
+          },
+      ),
+    plan: withProcedure('failover to a hung member'),
+    rules: ['lasting-changes'],
+  },
+  {
+    name: 'a member starts its parts without asking for its original',
+    apply: () => patch(Admitter, 'admits', () => () => true),
+    plan: withProcedure('copied folders'),
+    rules: ['copies-apart'],
+  },
+  {
+    name: 'a server does not name a script that takes much memory',
+    apply: () => patch(StallWatch, 'noteScriptMemory', () => () => undefined),
+    plan: withProcedure('script that takes all memory'),
+    rules: ['own-client'],
+  },
+]);

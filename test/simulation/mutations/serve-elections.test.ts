@@ -1,0 +1,139 @@
+/** Deliberate faults in the failovers of `vedette serve`. */
+import { FailureDetector } from '../../../src/cluster/failure-detector.js';
+import { CatchUp } from '../../../src/failover/durable/catch-up.js';
+import { DiskPace } from '../../../src/failover/durable/disk-pace.js';
+import { Leader } from '../../../src/failover/durable/leader.js';
+import { Lookout } from '../../../src/failover/durable/lookout.js';
+import { Poll } from '../../../src/failover/durable/poll.js';
+import { SaveProgress } from '../../../src/failover/durable/save-progress.js';
+import { DurableGroup } from '../../../src/replication/group/durable-group.js';
+import { FOR_GOOD, type Procedure } from '../../../src/simulator/faults/fault.js';
+import { drawServedPlan } from '../../../src/simulator/plan/draw-served-plan.js';
+import { withServedOperator } from '../../../src/simulator/plan/families/index.js';
+import type { PlannedMembers, ServedPlan } from '../../../src/simulator/plan/plan.js';
+import { at } from '../../../src/simulator/scenarios/scenarios.js';
+import { namedScenario, servedScenario } from '../../../src/simulator/scenarios/served-scenarios.js';
+import { testMutations } from './mutation.js';
+import { all, patch, patchGetter } from './patch.js';
+
+function withProcedure(name: Procedure, members?: Partial<PlannedMembers>): (seed: string) => ServedPlan {
+  return (seed) => ({
+    ...servedScenario(seed, [], members),
+    trials: [at(0, 0, { kind: 'procedure', name })],
+  });
+}
+
+/** The replicas of the first shard learn that their master has failed. They meet again only when the voters have it back. */
+function masterBackForVotersOnly(seed: string): ServedPlan {
+  const others = [4, 5, 6, 7, 8, 9].map((number) => `node-${number}`);
+  const faults = [
+    at(200, FOR_GOOD, { kind: 'partition', left: ['node-1'], right: ['node-2', 'node-3'] }),
+    at(200, 3500, { kind: 'partition', left: ['node-2'], right: ['node-3'] }),
+    at(200, 1500, { kind: 'partition', left: ['node-1'], right: others }),
+  ];
+  return servedScenario(seed, faults, { shape: 'cluster' });
+}
+
+/** The master of the first shard fails for the voters while its replicas are stopped. */
+function masterForReplicasOnly(seed: string): ServedPlan {
+  const others = [4, 5, 6, 7, 8, 9].map((number) => `node-${number}`);
+  const faults = [
+    ...['node-2', 'node-3'].map((target) => at(200, 2000, { kind: 'kill', target })),
+    at(300, FOR_GOOD, { kind: 'partition', left: ['node-1'], right: others }),
+  ];
+  return servedScenario(seed, faults, { shape: 'cluster' });
+}
+
+/** The replica has connected again, but with slow disks a record that left it out would still hold when the master is cut off. */
+function resetAndLostMaster(seed: string): ServedPlan {
+  const faults = [
+    at(700, 0, { kind: 'cut', left: ['node-1'], right: null }),
+    at(880, FOR_GOOD, { kind: 'partition', left: ['node-1'], right: null }),
+  ];
+  return { ...servedScenario(seed, faults, { shape: 'witness' }), syncLatency: 50 };
+}
+
+testMutations([
+  {
+    name: 'whole copies wait for ever for a longer one that cannot win',
+    apply: () =>
+      all(
+        patch(Lookout, 'noteRefusal', () => () => undefined),
+        patch(CatchUp, 'noteDefeat', () => () => undefined),
+      ),
+    plan: () => ({ ...withServedOperator(drawServedPlan('107400234')), seed: 'mutation-1' }),
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'replicas that reach their master ignore the reports of the voters',
+    apply: () => patch(FailureDetector, 'joinVoters' as never, (() => () => undefined) as never),
+    plan: masterForReplicasOnly,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'replicas hold their master to have failed, although the voters reach it again',
+    apply: () => patch(FailureDetector, 'isFailureDenied', () => () => false),
+    plan: masterBackForVotersOnly,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'beside a witness a master goes on as the only copy at each reset of its link',
+    apply: () => patch(Leader, 'reconnecting', () => () => []),
+    plan: resetAndLostMaster,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a server ends without the claim of its stop, because its disk has hung before',
+    apply: () =>
+      patch(
+        SaveProgress,
+        'isWorthWaiting',
+        () =>
+          function (this: SaveProgress) {
+            return !this.isFailing;
+          },
+      ),
+    plan: withProcedure('failover during a reboot'),
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'the limits of an election do not follow slow disks',
+    apply: () => patch(DiskPace, 'noteWrite', () => () => undefined),
+    plan: withProcedure('failover on slow disks'),
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'the master of a shard stays although its disk cannot save a vote',
+    apply: () => patchGetter(DurableGroup, 'isFsyncOverdue', () => false),
+    plan: withProcedure('failover beside a hung voter', { shape: 'cluster' }),
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a candidate asks no returning member while it waits for a silent one',
+    apply: () =>
+      patch(
+        Poll,
+        'bePatient',
+        (original) =>
+          function (this: Poll) {
+            original.call(this, Infinity);
+          },
+      ),
+    plan: (seed) =>
+      withServedOperator(
+        servedScenario(seed, [
+          at(0, FOR_GOOD, { kind: 'sentinels-hang' }),
+          at(100, 3200, { kind: 'kill', target: 'node-3' }),
+          at(500, FOR_GOOD, { kind: 'pause', target: 'node-1' }),
+        ]),
+        ['pauses'],
+      ),
+    rules: ['short-pauses'],
+  },
+  {
+    name: 'a replica has no election timer',
+    apply: () => patch(Lookout, 'watch', () => () => undefined),
+    plan: (seed) => namedScenario('the master dies while all sentinels hang', seed),
+    rules: ['majority-serves'],
+  },
+]);

@@ -1,0 +1,185 @@
+/** Deliberate faults in the way that members of `vedette serve` form a group, join it and leave it. */
+import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
+import { Departure } from '../../../src/serve/departure.js';
+import { Outlook } from '../../../src/serve/decisions/outlook.js';
+import { ClusterKeeper } from '../../../src/serve/keepers/cluster-keeper.js';
+import { FormerCopy } from '../../../src/serve/keepers/former-copy.js';
+import { GroupKeeper } from '../../../src/serve/keepers/group-keeper.js';
+import type { KeeperContext } from '../../../src/serve/keepers/keeper.js';
+import { Peers } from '../../../src/serve/peers/peers.js';
+import type { Procedure } from '../../../src/simulator/faults/fault.js';
+import type { PlannedMembers, ServedPlan } from '../../../src/simulator/plan/plan.js';
+import { at } from '../../../src/simulator/scenarios/scenarios.js';
+import {
+  servedScenario,
+  slowReplacementInCluster,
+  witnessChange,
+} from '../../../src/simulator/scenarios/served-scenarios.js';
+import { patchFacts } from './durable-patches.js';
+import { testMutations } from './mutation.js';
+import { patch, wrapGetter, type Patch } from './patch.js';
+
+function twoLostDisks(seed: string): ServedPlan {
+  return servedScenario(
+    seed,
+    ['node-1', 'node-2'].map((target) => at(1000, 100, { kind: 'replacement', target })),
+  );
+}
+
+function withProcedure(name: Procedure, members?: Partial<PlannedMembers>): (seed: string) => ServedPlan {
+  return (seed) => ({
+    ...servedScenario(seed, [], members),
+    trials: [at(0, 0, { kind: 'procedure', name })],
+  });
+}
+
+/** An empty member takes the members that have a group for ones that agree to a new group. */
+function withFalseAgreement(): Patch[] {
+  return wrapGetter(Peers, 'contacts', (original, peers) => {
+    const contacts = new Map(original);
+    const reports = [...contacts.values()].flatMap((contact) =>
+      contact.kind === 'answered' ? [contact.report] : [],
+    );
+    const emptyRoster = reports.find(({ group }) => group === null)?.roster;
+    const ownGroup = peers['owner'].request(reports[0]?.name).groupToken;
+    // The first member founds a group, so the fault shows only while that one has none.
+    const hasFirstGroup = reports.some(({ name, group }) => name.startsWith('node-1:') && group !== null);
+    if (ownGroup !== null || hasFirstGroup) return contacts;
+    for (const report of reports.filter(({ group }) => group !== null)) {
+      const agreeing = { ...report, group: null, hasData: false, roster: emptyRoster ?? null };
+      contacts.set(report.name, { kind: 'answered', secret: null, report: agreeing, round: 0 });
+    }
+    return contacts;
+  });
+}
+
+testMutations([
+  {
+    name: 'a master ends durable mode before its sentinel names it',
+    apply: () =>
+      patch(
+        GroupKeeper as unknown as { prototype: { saveProgress(outlook: Outlook): void } },
+        'saveProgress',
+        (original) =>
+          function (this: GroupKeeper, { own, group, contacts }) {
+            const sentinel = own.sentinel && { ...own.sentinel, master: own.name };
+            original.call(this, new Outlook({ ...own, sentinel }, group, contacts));
+          },
+      ),
+    plan: withProcedure('one member and back'),
+    rules: ['durable-writes'],
+  },
+  {
+    name: 'five voters acknowledge as three do, because their master knows no list',
+    apply: () => patchFacts((facts) => (facts.replicas.length > 2 ? { ...facts, peers: [] } : facts)),
+    plan: withProcedure('two failures while growing'),
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a member that leaves stays away although the others need its vote',
+    apply: () =>
+      patch(
+        Departure,
+        'holdsBack',
+        (original) =>
+          function (this: Departure, outlook) {
+            return original.call(this, outlook) || this.successors.length > 0;
+          },
+      ),
+    plan: withProcedure('a failure as a member leaves'),
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a master asks only the witness of its own list',
+    apply: () =>
+      patch(
+        WitnessTracker,
+        'observe',
+        (original) =>
+          function (this: WitnessTracker, record, configured, poll) {
+            original.call(this, { ...record, witnesses: [] }, configured, poll);
+          },
+      ),
+    plan: witnessChange,
+    timings: 12,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a copy gives up its vote as soon as it is started as the witness',
+    apply: () => patch(FormerCopy, 'look', () => () => undefined),
+    plan: (seed) => witnessChange(seed, 'three'),
+    timings: 4,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a dead member loses its vote because it is to get another job',
+    apply: () => patch(WitnessTracker, 'isChangingJob', () => () => false),
+    plan: (seed) => ({
+      ...witnessChange(seed),
+      trials: [at(0, 0, { kind: 'procedure', name: 'a new job for a dead member' })],
+    }),
+    timings: 4,
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'a member of a cluster leaves while its successor copies the data',
+    apply: () =>
+      patch(
+        ClusterKeeper,
+        'look',
+        (original) =>
+          function (this: ClusterKeeper, outlook) {
+            const mayRetire = outlook.successors?.every(({ isReady }) => isReady) === true;
+            return { ...original.call(this, outlook), mayRetire };
+          },
+      ),
+    plan: slowReplacementInCluster,
+    rules: ['replaced-first'],
+  },
+  {
+    name: 'a new member takes the vote of a dead one that all still list',
+    apply: () =>
+      patchFacts((facts) => ({
+        ...facts,
+        replicas: facts.replicas.map((each) => ({
+          ...each,
+          introduction: { ...each.introduction, listed: [] },
+        })),
+      })),
+    plan: withProcedure('growth without a dead member'),
+    rules: ['majority-serves'],
+  },
+  {
+    name: 'an empty member takes a member that has a group for one that agrees to a new group',
+    apply: withFalseAgreement,
+    plan: twoLostDisks,
+    timings: 3,
+    rules: ['one-group'],
+  },
+  {
+    name: 'an empty member starts as the master when the group has none',
+    apply: () =>
+      patch(
+        GroupKeeper,
+        'look',
+        (original) =>
+          function (this: GroupKeeper, outlook) {
+            const { folder } = (this as unknown as { context: KeeperContext }).context;
+            const [first] = outlook.all
+              .filter(({ hasData }) => !hasData)
+              .map(({ name }) => name)
+              .sort();
+            if (
+              first === outlook.own.name &&
+              outlook.others.every(({ server }) => server?.isLeading !== true) &&
+              outlook.others.some(({ server }) => server !== null)
+            )
+              folder.state = { ...folder.state, isFounding: true };
+            return original.call(this, outlook);
+          },
+      ),
+    plan: twoLostDisks,
+    timings: 3,
+    rules: ['durable-writes', 'accept-loss', 'liveness'],
+  },
+]);
