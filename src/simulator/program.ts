@@ -6,7 +6,7 @@ import { bytesFromText } from '../resp/ascii.js';
 import { parseSafeInteger } from '../resp/numbers.js';
 import { Batch, ResumeFileError, type SeedOutcome } from './batch.js';
 import { drawDurablePlan, DURABLE_PLANS, type DurablePlans } from './plan/draw-durable-plan.js';
-import { drawFastMovesPlan, drawPlainPlan, drawPlan } from './plan/draw-plan.js';
+import { drawFastMovesPlan, drawPlan } from './plan/draw-plan.js';
 import { drawServedPlan } from './plan/draw-served-plan.js';
 import { FAMILY_NAMES, withOperator, withServedOperator } from './plan/families/index.js';
 import { RUN_KINDS, type AnyPlan, type Plan, type RunKind } from './plan/plan.js';
@@ -24,7 +24,6 @@ interface Flags {
   readonly kind?: Kind;
   readonly resume?: string;
   readonly seed?: string;
-  readonly plain?: true;
   readonly fastMoves?: true;
   readonly durable?: DurablePlans;
   readonly operator: readonly string[];
@@ -50,7 +49,6 @@ export function runSimulator(platform: Platform, terminal: Terminal, args: reado
     .addOption(new Option('--kind <kind>', 'only runs of this kind').choices([...RUN_KINDS, 'serve']))
     .option('--resume <file>', 'keep the progress in this file, and continue from there')
     .option('--seed <seed>', 'one run with a full report (needs --kind)')
-    .option('--plain', 'with --seed: a plan without commands on shared keys and slow snapshots')
     .addOption(
       new Option('--durable <plans>', 'plans of durable groups, with clients that read').choices(
         DURABLE_PLANS,
@@ -136,21 +134,15 @@ function defaultKinds({ durable = 'promised', fastMoves }: Omit<Flags, 'kind'>):
 
 function drawingOf(flags: Omit<Flags, 'kind'>): (kind: Kind, seed: string) => AnyPlan {
   const draw = basicDrawingOf(flags);
-  const families = flags.plain === true ? [] : flags.operator;
   return (kind, seed) =>
     kind === 'serve'
-      ? withServedOperator(drawServedPlan(seed), families)
-      : withOperator(draw(kind, seed), families);
+      ? withServedOperator(drawServedPlan(seed), flags.operator)
+      : withOperator(draw(kind, seed), flags.operator);
 }
 
-function basicDrawingOf({
-  plain,
-  durable,
-  fastMoves,
-}: Omit<Flags, 'kind'>): (kind: RunKind, seed: string) => Plan {
+function basicDrawingOf({ durable, fastMoves }: Omit<Flags, 'kind'>): (kind: RunKind, seed: string) => Plan {
   if (durable !== undefined) return (kind, seed) => drawDurablePlan(kind, seed, durable);
-  if (fastMoves === true) return drawFastMovesPlan;
-  return plain === true ? drawPlainPlan : drawPlan;
+  return fastMoves === true ? drawFastMovesPlan : drawPlan;
 }
 
 /** The flags that make {@link drawingOf} choose the same plans again. */
@@ -159,10 +151,9 @@ function drawingFlags(flags: Omit<Flags, 'kind'>): string[] {
   return [...basicDrawingFlags(flags), ...(isDefault ? [] : ['--operator', flags.operator.join()])];
 }
 
-function basicDrawingFlags({ plain, durable, fastMoves }: Omit<Flags, 'kind'>): string[] {
+function basicDrawingFlags({ durable, fastMoves }: Omit<Flags, 'kind'>): string[] {
   if (durable !== undefined) return ['--durable', durable];
-  if (fastMoves === true) return ['--fast-moves'];
-  return plain === true ? ['--plain'] : [];
+  return fastMoves === true ? ['--fast-moves'] : [];
 }
 
 function readMinutes(text: string): number {

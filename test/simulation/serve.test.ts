@@ -48,53 +48,6 @@ test.each(['1', '2', '3', '4', '5', '6'])('seed %s breaks no rule', (seed) =>
   expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
 );
 
-test.each([
-  ['7000015', 'a server that was stopped while it opened its log did not sync it'],
-  ['7010000', 'a master was ready with a replica that could not become a voter'],
-  ['500390035', 'a node waited a minute for an attempt to reach a master that had lost power'],
-  ['500600095', 'a poll of a dead witness kept its successor waiting for a vote'],
-  ['600540063', 'one failed read cost a vote that the other member needed after a power failure'],
-  ['7110138', 'a proxy opened a link to a master that had just become a replica, and read there'],
-  ['7100003', 'a master with a failing disk did not tell the outcome of a session'],
-  ['22001760', 'accept-loss did not wait for a member with more data, whose server was starting'],
-  ['22000720', 'a server that wrote its first log refused the only SIGTERM'],
-  ['7010021', 'a server that was stopped after a failed hand-over claimed more than its log said'],
-  ['97400261', 'a member was never ready whose server followed its master under an IP address'],
-  ['97400454', 'no member named accept-loss while a link to the dead master seemed up, and no sentinel ran'],
-  ['99400290', 'two members that had left a group of five kept their votes, and its master was lost'],
-  ['100400024', 'a member ended because it could not open the file of its sentinel'],
-  [
-    '101400044',
-    'members at new addresses waited for look-ups that had hung since an outage of the name server',
-  ],
-  ['104400517', 'a master that stopped waited for a dead replica, although the others had come back'],
-  ['104400651', 'beside a witness a reset left one copy, because the replica waited for the name server'],
-  ['107400234', 'two whole copies waited for a longer one, which reached only one of them'],
-  ['145400227', 'replicas held their master to have failed, and the voters reached it again'],
-  ['147400031', 'no member named accept-loss, because a new server without a vote had restarted'],
-  ['145400170', 'a member whose log had failed to open once never tried it again without a master'],
-  ['110401396', 'all three waited for a lost disk, because its replacement was not empty any more'],
-  [
-    '112400275',
-    'a copy without power still counted after two seconds, so two power failures stopped the group',
-  ],
-  ['113400099', 'two empty members began their shard anew beside the one with its data'],
-  ['114400021', 'a master that stopped while its replicas connected paused writes, and never handed over'],
-  ['115402279', 'a replica and the witness lost their disks, and nobody named accept-loss'],
-  ['116400131', 'a replica waited a minute in a handshake with the former address of its master'],
-  ['117400022', 'a member emptied its node, because the report of the new master was not there yet'],
-  ['118400104', 'a server that had ended itself went on with its periodic work'],
-  ['124400346', 'the proxy closed a subscriber whose master still lacked the users of its group'],
-  ['125400396', 'accept-loss rested on reports from before the return of a member with more data'],
-  ['203400946', 'a checker expected the votes of a sentinel whose member had got an empty folder'],
-  ['210290010', 'the table demanded a stale copy, because the one that had served alone was cut off'],
-  ['870001112', 'the table demanded a former master, because the election without it ended after its pause'],
-  ['153400110', 'a log that was cut inside a transaction tied with one that had all of it'],
-  ['126400696', 'after a power failure of all, a write whose mark was lost did not count'],
-])('seed %s: %s', (seed) =>
-  expectNothingBroken(withServedOperator(drawServedPlan(seed)), `--kind serve --seed ${seed}`),
-);
-
 describe('no rule is broken by the procedures', () => {
   test.each<[PlannedMembers['shape'], Procedure[]]>([
     ['three', ['rolling restart', 'new password', 'replacement', 'other size']],

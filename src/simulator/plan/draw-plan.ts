@@ -131,7 +131,7 @@ function crowded(plan: ClusterPlan): ClusterPlan {
  * The plan of a seed without commands on shared keys, slow snapshots, extra replicas, moves of replicas and whole slots,
  * fast elections and mount points.
  */
-export function drawPlainPlan(kind: RunKind, seed: string): Plan {
+function drawPlainPlan(kind: RunKind, seed: string): Plan {
   const random = new SeededRandom(`${kind}/${seed}/plan`);
   switch (kind) {
     case 'sentinel':
