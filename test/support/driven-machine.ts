@@ -1,5 +1,8 @@
 /** The state machine of a durable group without a server. The test is its driver. */
+import type { GroupAnswer } from '../../src/failover/durable/answer.js';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
+import type { GroupRecord } from '../../src/failover/durable/group-record.js';
+import { storedTerm } from '../../src/failover/durable/history.js';
 import type {
   AskResult,
   GroupAction,
@@ -8,7 +11,9 @@ import type {
   ServerFacts,
   Start,
 } from '../../src/failover/durable/steps.js';
+import { NO_TERM } from '../../src/failover/durable/term.js';
 import { SeededRandom } from '../../src/platform/virtual/index.js';
+import { memberId, recordOf } from './durable-world.js';
 
 const FACTS: ServerFacts = {
   acknowledgements: 1,
@@ -90,4 +95,39 @@ export class DrivenMachine {
     const { poll, address } = this.actions('ask').find((ask) => ask.address.host === host)!;
     return this.send({ kind: 'answered', poll, address, result });
   }
+}
+
+export function answerOf(number: number, record: GroupRecord | null): GroupAnswer {
+  const promised = record?.term ?? NO_TERM;
+  const id = memberId(number);
+  return {
+    id,
+    formerIds: [],
+    inheritedIds: [],
+    promised,
+    isMaster: false,
+    isFollowing: false,
+    record,
+    history: { term: promised, offset: 100 },
+    boundForMs: 0,
+  };
+}
+
+/** A replica that is a member beside `master` and `other`, with its state on disk. */
+export function startReplica(): DrivenMachine & { readonly record: GroupRecord } {
+  const replica = new DrivenMachine({
+    master: { host: 'master', port: 1 },
+    offset: 100,
+    term: storedTerm(recordOf(2, 1)),
+  });
+  const members = [
+    { id: memberId(0), host: 'master', port: 1 },
+    { id: replica.machine.member.id, host: 'self', port: 1 },
+    { id: memberId(2), host: 'other', port: 1 },
+  ];
+  const record = { ...recordOf(2, 1), members };
+  replica.start();
+  replica.send({ kind: 'record-received', record });
+  replica.send({ kind: 'persisted', error: null });
+  return Object.assign(replica, { record });
 }

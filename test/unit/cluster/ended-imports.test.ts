@@ -74,6 +74,24 @@ describe('a target that its source has outbid', () => {
     expectOwner(cluster, 'm1');
   });
 
+  it('follows its successor if the import that it opens again was its last slot', () => {
+    const cluster = moved();
+    const { network } = cluster.virtualWorld;
+    const { myself } = cluster.cluster('m2').view;
+    const { view } = cluster.cluster('m1');
+    const joinSuccessor = network.partition(['m2'], ['r2-1']);
+    network.partition(['m2'], ['m1', 'm3', 'r1-1', 'r3-1']);
+    setSlot(cluster, 'm2', 'NODE', 'm2');
+    cluster.until(() => view.ownerOf(6000 as Slot)?.id === cluster.id('r2-1'));
+    joinSuccessor();
+    cluster.until(() => myself.slots.size === 1);
+    view.ledger.observe(toEpoch(100));
+    view.myself.configEpoch = view.currentEpoch;
+    cluster.heal();
+    cluster.advance(GOSSIP_MS);
+    expect(myself.master?.id).toBe(cluster.id('r2-1'));
+  });
+
   it('takes nothing back from a replica that has replaced it meanwhile', () => {
     const cluster = outbid();
     cluster.pause('m2');

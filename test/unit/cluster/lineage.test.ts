@@ -1,5 +1,6 @@
 /** The origin of a replica's dataset decides in elections: after two failovers, and after a move to another shard. */
 import { describe, expect, it } from 'vitest';
+import { keySlot } from '../../../src/resp/key-slot.js';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
 const WITHOUT_AGE_LIMIT = ['cluster-replica-validity-factor 0'];
@@ -112,6 +113,14 @@ describe('a replica that moved to another shard and has not synchronised', () =>
     cluster.kill('m1');
     cluster.until(() => cluster.claimants(0).length > 0, 20_000);
     expect(cluster.claimants(0)).toEqual(['r3-1']);
+  });
+
+  it('drops the keys of its former shard when it takes over', () => {
+    const cluster = given();
+    cluster.kill('m1');
+    cluster.call('r3-1', 'CLUSTER', 'FAILOVER', 'TAKEOVER');
+    cluster.advance(1000);
+    expect(cluster.call('r3-1', 'CLUSTER', 'COUNTKEYSINSLOT', keySlot('a'))).toBe(0);
   });
 
   it.each([['save 1 1'], ['appendonly yes']])(

@@ -1,6 +1,9 @@
 /** Partitions and conflicting claims to slots: which master serves, and which claim wins. */
 import { describe, expect, it } from 'vitest';
+import type { MessageHeader } from '../../../src/cluster/bus/message.js';
+import type { OperatorActions } from '../../../src/cluster/operator-actions.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
+import { toEpoch } from '../../../src/failover/epoch.js';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
 const TIMEOUT_MS = 1000;
@@ -112,4 +115,25 @@ describe('conflicting claims', () => {
     taker.actions.bumpEpoch();
     cluster.until(() => cluster.cluster('m1').view.myself.master?.id === cluster.id('m2'), 5000);
   });
+});
+
+it('a replica that reaches its master keeps the mark of its failure while the voters report it', () => {
+  const cluster = ClusterWorld.of(3, 1, ['cluster-node-timeout 500', 'cluster-replica-no-failover yes']);
+  const master = cluster.seen('r1-1', 'm1');
+  cluster.virtualWorld.network.partition(['m1'], ['m2', 'm3']);
+  cluster.until(() => master.health === 'failed');
+  cluster.advance(3000);
+  expect([master.health, cluster.hasLine('r1-1', 'is reachable again')]).toEqual(['failed', false]);
+});
+
+it('a former master that tells the epoch of its successor gets no stronger claim to its own slots', () => {
+  const cluster = ClusterWorld.of(3, 0);
+  const former = cluster.seen('m2', 'm1');
+  const { configEpoch } = former;
+  const header = { masterId: cluster.id('m3'), configEpoch: toEpoch(100), currentEpoch: toEpoch(100) };
+  (cluster.cluster('m2').actions as OperatorActions)['parts'].ownership.handleEpochs(
+    former,
+    header as MessageHeader,
+  );
+  expect(former.configEpoch).toBe(configEpoch);
 });

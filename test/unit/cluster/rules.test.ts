@@ -76,6 +76,14 @@ describe('a claim to a slot', () => {
     expect(applyClaims(view, claimant, toEpoch(9), bitmapOf(7)).rebound).toBe(0);
   });
 
+  it('gives an owner to an imported slot that has none', () => {
+    const claimant = node('claimant', 9);
+    const view = viewOf(node('me'), claimant);
+    view.importingFrom.set(7 as Slot, claimant);
+    applyClaims(view, claimant, toEpoch(9), bitmapOf(7));
+    expect(view.ownerOf(7 as Slot)).toBe(claimant);
+  });
+
   it('that is given up leaves the slot with its owner until another master claims it', () => {
     const [former, taker] = [node('former', 9), node('taker', 1)];
     const view = viewOf(node('me'), former, taker);

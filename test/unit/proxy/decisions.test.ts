@@ -77,6 +77,7 @@ describe('an error proves that its command has had no effect', () => {
   it.each([
     ['set k 1', `-${TEXT}`, false, 'not yet'],
     ['set k 1', `-${BLOCKED_BY_DISK}`, false, 'not yet'],
+    ['get k', '-LOADING This member has not got the users and settings of its group yet', false, 'not yet'],
     [`eval ${WRITE} 1 k`, `-${TEXT}`, false, 'not yet'],
     ['evalsha known 1 k', `-${TEXT}`, false, 'not yet'],
     ['evalsha other 1 k', `-${TEXT}`, false, null],

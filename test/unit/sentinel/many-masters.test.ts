@@ -132,3 +132,14 @@ it('the clock for silence stays behind while a turn of the event loop has not re
   world.advance(0);
   expect(clock.limit(startMs + 3000) - startMs).toBe(3000);
 });
+
+it('overdue work does not run without a pause while that clock is behind', () => {
+  const world = new VirtualWorld();
+  const process = world.createProcess('sentinel');
+  const clock = new InputClock(process, 200);
+  clock.tick();
+  world.advance(3000);
+  clock.tick();
+  const nowMs = process.clock.monotonicMs();
+  expect(clock.postpone(nowMs - 100)).toBeGreaterThan(nowMs);
+});

@@ -134,3 +134,18 @@ it('SENTINEL CKFAILOVER reaches a replica that answers at only one address of it
   const rows = group.call('sentinel-1', 'SENTINEL', 'CKFAILOVER', MASTER_NAME) as string[][];
   expect(rows.filter((row) => row[1] === 'replica').map((row) => row[5])).toEqual(['ok']);
 });
+
+it('a name stands for its own replica, although another one has the same stale address', () => {
+  const group = namedGroup(3, 1);
+  group.virtualWorld.network.names.set('server-2', group.member('server-3').address);
+  group.kill('sentinel-1');
+  group.restart('sentinel-1');
+  group.advance(1000);
+  const master = group.sentinel('sentinel-1').masters.get(MASTER_NAME)!;
+  const replicas = [...master.replicas.values()];
+  expect(replicas.map(({ address }) => address.ip)).toEqual(Array(2).fill(group.member('server-3').address));
+  expect(replicas.map(({ address }) => master.findReplica(address)?.address.host)).toEqual([
+    'server-2',
+    'server-3',
+  ]);
+});

@@ -135,3 +135,15 @@ test.each([300, 700, 3000])(
     expect(world.until(isSaved, 10_000)).toBe(true);
   },
 );
+
+test('a member counts whose server follows the master under its IP address', () => {
+  const world = formed();
+  const { replication } = world.serverOf('b')!;
+  const { address } = world.virtualWorld.host('a');
+  replication.follow({ host: address, port: 16379 });
+  world.advance(2000);
+  expect([
+    world.serverOf('b')!.server.config.values.replicaof?.host,
+    world.machine('b').member!.report.server?.counts,
+  ]).toEqual([address, true]);
+});

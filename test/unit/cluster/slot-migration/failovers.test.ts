@@ -1,5 +1,7 @@
 /** Moves of whole slots in durable shards, and the keys that a failover or a restart leaves at the source. */
 import { describe, expect, it } from 'vitest';
+import { formatTerm } from '../../../../src/failover/durable/term.js';
+import { memberId } from '../../../support/durable-world.js';
 import { ReshardingWorld, SLOT, TAG } from '../../../support/resharding.js';
 
 const DURABLE = ['min-replicas-to-acknowledge 1'];
@@ -57,6 +59,19 @@ describe('whole slots of a durable shard', () => {
     world.advance(2000);
     expect(world.claimants(SLOT)).toEqual(['m1']);
     expect(world.routed('INCR', KEY)).toBe(1001);
+  });
+
+  it('cost a source that does not lead no new epoch when they are not taken, because that could outbid its successor', () => {
+    const world = withKey(2, DURABLE);
+    moveUntil(world, () => stateAt(world, 'm1') === 'failover-granted');
+    const { myself } = world.cluster('m1').view;
+    const { configEpoch } = myself;
+    for (const name of ['r1-1', 'r1-2']) world.pause(name);
+    world.cutFromReplicas(2);
+    world.call('m1', 'REPLCONF', 'PREPARE', formatTerm({ number: 9, owner: memberId(9) }), 'RULES', 2);
+    world.until(() => stateAt(world, 'm2') === 'failed');
+    world.advance(2000);
+    expect(myself.configEpoch).toBe(configEpoch);
   });
 
   it('stay with the target if the successor of the source has not heard that they were taken', () => {

@@ -2,50 +2,13 @@
 import { describe, expect, it } from 'vitest';
 import { formatAnswer, type GroupAnswer } from '../../../../src/failover/durable/answer.js';
 import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
-import { storedTerm } from '../../../../src/failover/durable/history.js';
 import type { AskResult, ReplicaLink, Start } from '../../../../src/failover/durable/steps.js';
-import { NO_TERM } from '../../../../src/failover/durable/term.js';
-import { DrivenMachine } from '../../../support/driven-machine.js';
-import { memberId, recordOf } from '../../../support/durable-world.js';
+import { answerOf, DrivenMachine, startReplica } from '../../../support/driven-machine.js';
+import { memberId } from '../../../support/durable-world.js';
 
 const SAVED = { kind: 'persisted', error: null } as const;
 const FAILED = { kind: 'persisted', error: 'No space left on device' } as const;
 const LATER_TERM = { number: 5, owner: memberId(2) };
-
-function answerOf(number: number, record: GroupRecord | null): GroupAnswer {
-  const promised = record?.term ?? NO_TERM;
-  const id = memberId(number);
-  return {
-    id,
-    formerIds: [],
-    inheritedIds: [],
-    promised,
-    isMaster: false,
-    isFollowing: false,
-    record,
-    history: { term: promised, offset: 100 },
-    boundForMs: 0,
-  };
-}
-
-/** A replica that is a member beside `master` and `other`, with its state on disk. */
-function startReplica(): DrivenMachine & { readonly record: GroupRecord } {
-  const replica = new DrivenMachine({
-    master: { host: 'master', port: 1 },
-    offset: 100,
-    term: storedTerm(recordOf(2, 1)),
-  });
-  const members = [
-    { id: memberId(0), host: 'master', port: 1 },
-    { id: replica.machine.member.id, host: 'self', port: 1 },
-    { id: memberId(2), host: 'other', port: 1 },
-  ];
-  const record = { ...recordOf(2, 1), members };
-  replica.start();
-  replica.send({ kind: 'record-received', record });
-  replica.send(SAVED);
-  return Object.assign(replica, { record });
-}
 
 describe('a replica with its own timer', () => {
   it.each([

@@ -296,6 +296,19 @@ describe('another cluster at the address of a node', () => {
     expect(cluster.connect().call('SET b 1')).toEqual(new ErrorReply(expect.stringMatching(/another node/)));
     expect(world.call('other', 'DBSIZE')).toBe(0);
   });
+
+  it('is left when the name that has led there leads to the own node again', () => {
+    const addressMap = (address: HostAndPort): HostAndPort => ({ ...address, host: `at-${address.host}` });
+    const cluster = new ProxiedCluster({ replicas: 0, settings: { maxWaitMs: 1000, addressMap } });
+    const { world, network } = cluster;
+    const name = `at-${world.address('m1')}`;
+    network.names.set(name, world.address('m2'));
+    world.advance(3000);
+    expect(cluster.connect().call('SET b 1')).toBeInstanceOf(ErrorReply);
+    network.names.set(name, world.address('m1'));
+    world.advance(10_000);
+    expect(cluster.connect().call('SET b 1')).toBe('OK');
+  });
 });
 
 describe.each(['moveWhole', 'moveByKeys'] as const)('a move of a slot (%s)', (move) => {

@@ -1,5 +1,6 @@
 /** A candidate copies the last writes from a replica that has them and cannot take over itself. */
 import { describe, expect, it } from 'vitest';
+import { storedTerm } from '../../../../src/failover/durable/history.js';
 import { Group } from '../../../support/simulated-group.js';
 
 const LOGGING = ['appendonly yes'];
@@ -82,6 +83,23 @@ describe('if only a replica with priority 0 has the last write', () => {
     expect(group.call('b', 'INFO', 'stats')).toContain('sync_full:1');
   });
 
+  it('that replica offers its copy although its log ends after its last mark', () => {
+    const group = groupWithoutMaster(ELECTING, 'acknowledged');
+    group.call('b', 'CONFIG', 'REWRITE');
+    const { disk } = group.processOf('b');
+    const folder = group.service('b').persistence.aof.path;
+    const path = `${folder}/${disk.listDirectorySync(folder).find((name) => name.endsWith('.incr.aof'))}`;
+    const log = disk.readFileSync(path);
+    disk.replaceFileSync(path, log.subarray(0, log.indexOf('#REPL', log.indexOf('acknowledged'))), 0o600);
+    for (const name of ['b', 'c']) group.kill(name);
+    group.restart('b');
+    group.advance(200);
+    const { term, offset } = group.service('b').replication.group.history;
+    expect(group.service('b').replication.streamPosition).toBeNull();
+    const place = `${storedTerm({ term, group: group.service('b').replication.group.record!.group })} ${offset}`;
+    expect(group.call('b', 'REPLCONF', 'CATCH-UP', place)).toBe('OK');
+  });
+
   it.each(['killed', 'cut off'])(
     'a former master that was %s copies it when its successor is dead',
     (how) => {
@@ -100,6 +118,19 @@ describe('if only a replica with priority 0 has the last write', () => {
       expect(group.call('a', 'GET', 'last')).toBe('acknowledged');
     },
   );
+});
+
+it('a master with priority 0 leads again if it has the longest copy, because no other server can copy from it', () => {
+  const group = new Group(['a', 'b', 'c'], [...ELECTING, 'appendfsync always']);
+  group.untilSafe('a');
+  group.call('a', 'CONFIG', 'SET', 'replica-priority', 0);
+  group.call('a', 'CONFIG', 'REWRITE');
+  group.kill('c');
+  expect(group.call('a', 'SET', 'last', 'acknowledged')).toBe('OK');
+  for (const name of ['a', 'b']) group.kill(name);
+  for (const name of ['a', 'c']) group.restart(name);
+  group.untilWrites('a');
+  expect(group.call('a', 'GET', 'last')).toBe('acknowledged');
 });
 
 describe('writes of a master that has never led', () => {
