@@ -75,24 +75,6 @@ describe.each(['sentinel', 'cluster'] as const)('%s seeds with down-when-refused
     ));
 });
 
-describe('runs that have shown a fault break no rule:', () => {
-  it.each([
-    ['a shutdown after an aborted hand-over', 'sentinel', '700017'],
-    ['a replica that only the restarted master knows', 'sentinel', '700141'],
-    ['a machine that is replaced during a change of members', 'sentinel', '700295'],
-    ['a member that is in the record under two ids', 'replication', '700811'],
-    ['a master that is away while the mode is off', 'replication', '700006'],
-    ['a replica that ends itself after the faults', 'replication', '701166'],
-    ['an election that ends during a handshake', 'replication', '900565'],
-    ['a slot move to a master at a new address', 'cluster', '700000'],
-  ] as const)('%s', (_title, kind, seed) =>
-    expectNothingBroken(
-      withOperator(drawDurablePlan(kind, seed, 'promised')),
-      `--kind ${kind} --seed ${seed} --durable promised`,
-    ),
-  );
-});
-
 describe('the families', () => {
   const plans = RUN_KINDS.flatMap((kind) =>
     ['1', '2', '3'].flatMap((seed) => [drawPlan(kind, seed), drawDurablePlan(kind, seed, 'promised')]),

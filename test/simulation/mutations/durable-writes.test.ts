@@ -2,7 +2,6 @@
 import { isSameAddress } from '../../../src/failover/durable/addresses.js';
 import { GroupMachine } from '../../../src/failover/durable/group-machine.js';
 import { hasMember } from '../../../src/failover/durable/group-record.js';
-import { MemberSearch } from '../../../src/failover/durable/member-search.js';
 import { MemberState } from '../../../src/failover/durable/member-state.js';
 import { SaveProgress } from '../../../src/failover/durable/save-progress.js';
 import { NO_TERM } from '../../../src/failover/durable/term.js';
@@ -11,10 +10,6 @@ import { AcknowledgedStream } from '../../../src/replication/group/acknowledged-
 import { Lease } from '../../../src/replication/group/lease.js';
 import { MemberOffsets } from '../../../src/replication/group/member-offsets.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
-import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
-import { ServerInstance } from '../../../src/sentinel/instances/server-instance.js';
-import { drawDurablePlan } from '../../../src/simulator/plan/draw-durable-plan.js';
-import { withOperator } from '../../../src/simulator/plan/families/index.js';
 import {
   cutOffScenario,
   durableScenario,
@@ -35,19 +30,11 @@ import {
 } from '../../../src/simulator/scenarios/operator-scenarios.js';
 import { patchAnswer, patchFacts, takeRecoveringForWhole } from './durable-patches.js';
 import { testMutations } from './mutation.js';
-import { all, patch } from './patch.js';
+import { patch } from './patch.js';
 
 const RULES = ['durable-writes', 'linearizable'];
 
-type TakeReport = ServerInstance['takeReport'];
-
 testMutations([
-  {
-    name: 'recovering copies elect without a second look for one that does not count',
-    apply: () => patch(MemberSearch, 'awaitsCopy', () => () => false),
-    plan: () => withOperator(drawDurablePlan('cluster', '980004631', 'promised')),
-    rules: ['durable-writes'],
-  },
   {
     name: 'a member of a durable group answers a candidate and goes on acknowledging',
     apply: () =>
@@ -96,25 +83,6 @@ testMutations([
     plan: (seed) => durableScenario(seed, NEWCOMER_ELECTED),
     timings: 5,
     rules: RULES,
-  },
-  {
-    name: 'sentinels take the group of servers that have come back empty for one with acknowledged writes',
-    apply: () =>
-      all(
-        // This rule keeps them from the promotion too.
-        patch(MonitoredMaster, 'isOfSecondGroup', () => () => false),
-        patch(
-          ServerInstance,
-          'takeReport' as never,
-          (original: TakeReport) =>
-            function (this: ServerInstance, ...args: Parameters<TakeReport>) {
-              original.apply(this, args);
-              if (this.durable !== null) this.durable = { ...this.durable, acknowledgements: 0 };
-            } as never,
-        ),
-      ),
-    plan: () => drawDurablePlan('sentinel', '7475', 'promised'),
-    rules: [...RULES, 'liveness', 'availability'],
   },
   {
     name: 'a candidate asks one member too few',

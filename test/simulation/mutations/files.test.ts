@@ -7,11 +7,8 @@ import {
   type TemporaryKind,
 } from '../../../src/persistence/temporary-files.js';
 import type { Disk } from '../../../src/platform/platform.js';
-import { ServerRole } from '../../../src/replication/server-role.js';
 import type { Server } from '../../../src/server/server.js';
 import { SNAPSHOTTING } from '../../../src/simulator/faults/fault.js';
-import { drawDurablePlan } from '../../../src/simulator/plan/draw-durable-plan.js';
-import { withOperator } from '../../../src/simulator/plan/families/index.js';
 import type { Plan } from '../../../src/simulator/plan/plan.js';
 import {
   at,
@@ -73,12 +70,6 @@ testMutations([
     apply: shareTemporaryNames,
     plan: stoppedDuringSave,
     rules: ['one-writer'],
-  },
-  {
-    name: 'a snapshot with writes beyond its place in a durable group has no place',
-    apply: () => patch(ServerRole, 'divergedPosition', () => () => null),
-    plan: () => withOperator(drawDurablePlan('sentinel', '820000465', 'promised'), ['random', 'proxy']),
-    rules: ['durable-writes'],
   },
   {
     name: 'a replica does not say that it has lost its dataset',

@@ -5,12 +5,12 @@ import { outcomeReport } from '../../../src/simulator/report/outcome-report.js';
 import { run } from '../../../src/simulator/run/run.js';
 import type { Patch } from './patch.js';
 
-export interface Mutation {
+export interface Mutation<Plan = AnyPlan> {
   readonly name: string;
   /** Puts the fault into the product. */
   readonly apply: () => readonly Patch[];
   /** Named faults at named times. The seed only decides the timing of messages, disks and clients. */
-  readonly plan: (seed: string) => AnyPlan;
+  readonly plan: (seed: string) => Plan;
   /**
    * How many timings may be tried until one shows the fault; one if the plan leaves nothing to chance. Any change of the
    * code shifts all timings, so a single lucky one would soon show nothing, while one of several still does.
@@ -20,22 +20,28 @@ export interface Mutation {
   readonly rules: readonly string[];
 }
 
-/** A run takes a few seconds of CPU time at most. The long limit only protects against a busy machine. */
+/** Runs a plan. Returns the first rule that it breaks, with a report; null if it breaks none. */
+export type Runner<Plan> = (plan: Plan) => { readonly rule: string; readonly report: string } | null;
+
+/** A run takes seconds of CPU time. The long limit only protects against a busy machine. */
 const TIMEOUT_MS = 600_000;
 
-/** The plans that have passed as a control, as JSON. Several mutations share a plan. */
-const soundPlans = new Set<string>();
+const simulate: Runner<AnyPlan> = (plan) => {
+  const outcome = run(plan);
+  const [violation] = outcome.violations;
+  return violation === undefined ? null : { rule: violation.rule, report: outcomeReport(outcome) };
+};
 
 /** Runs one timing after the other with the fault, until a rule is broken. */
-function runMutated({ apply, plan, timings = 1 }: Mutation) {
-  const plans: AnyPlan[] = [];
+function runMutated<Plan>(runner: Runner<Plan>, { apply, plan, timings = 1 }: Mutation<Plan>) {
+  const plans: Plan[] = [];
   let brokenRule: string | undefined;
   const patches = apply();
   try {
     while (brokenRule === undefined && plans.length < timings) {
       const next = plan(`mutation-${plans.length + 1}`);
       plans.push(next);
-      brokenRule = run(next).violations[0]?.rule;
+      brokenRule = runner(next)?.rule;
     }
   } finally {
     for (const each of patches.toReversed()) each.remove();
@@ -47,24 +53,26 @@ function runMutated({ apply, plan, timings = 1 }: Mutation) {
   };
 }
 
-function expectSound(plan: AnyPlan): void {
-  const key = JSON.stringify(plan);
-  if (soundPlans.has(key)) return;
-  const outcome = run(plan);
-  expect(outcome.violations, `Without the mutation:\n${outcomeReport(outcome)}`).toEqual([]);
-  soundPlans.add(key);
-}
-
 /** Makes a test of each mutation. Its control is each run that it has made, once more without the fault. */
-export function testMutations(mutations: readonly Mutation[]): void {
+export function testMutationsWith<Plan>(runner: Runner<Plan>, mutations: readonly Mutation<Plan>[]): void {
+  /** The plans that have passed as a control, as JSON. Several mutations share a plan. */
+  const soundPlans = new Set<string>();
   describe('the simulator finds a violation if', () => {
     for (const mutation of mutations) {
       it(mutation.name, { timeout: TIMEOUT_MS }, () => {
-        const { plans, brokenRule, unreached } = runMutated(mutation);
+        const { plans, brokenRule, unreached } = runMutated(runner, mutation);
         expect(unreached, 'patches that no run has reached').toEqual([]);
         expect(mutation.rules).toContain(brokenRule);
-        plans.forEach(expectSound);
+        for (const plan of plans.filter((each) => !soundPlans.has(JSON.stringify(each)))) {
+          expect(runner(plan)?.report, 'the control, without the mutation').toBeUndefined();
+          soundPlans.add(JSON.stringify(plan));
+        }
       });
     }
   });
+}
+
+/** As {@link testMutationsWith}, for plans of the simulator. */
+export function testMutations(mutations: readonly Mutation[]): void {
+  testMutationsWith(simulate, mutations);
 }

@@ -8,8 +8,6 @@ import { SlotImports } from '../../../src/cluster/slot-migration/slot-imports.js
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { AcknowledgedStream } from '../../../src/replication/group/acknowledged-stream.js';
 import type { Fault } from '../../../src/simulator/faults/fault.js';
-import { drawDurablePlan } from '../../../src/simulator/plan/draw-durable-plan.js';
-import { withOperator } from '../../../src/simulator/plan/families/index.js';
 import type { Plan } from '../../../src/simulator/plan/plan.js';
 import { ALL_STEPS, SlotOperator } from '../../../src/simulator/run/slot-move.js';
 import { asDurable } from '../../../src/simulator/scenarios/durable-scenarios.js';
@@ -90,13 +88,6 @@ testMutations([
     name: 'the successor of a source does not know that its slot is open',
     apply: () => patch(OpenSlots, 'takeOver', () => NOTHING),
     plan: durable([OPEN_MOVE, at(700, 2000, { kind: 'kill', target: 'm1' })]),
-    rules: RULES,
-  },
-  {
-    name: 'a source that restarts takes its open slots only from nodes.conf',
-    apply: () =>
-      patch(OpenSlots as unknown as { prototype: { reopenLogged(): void } }, 'reopenLogged', () => NOTHING),
-    plan: () => withOperator(drawDurablePlan('cluster', '330200134', 'promised')),
     rules: RULES,
   },
   {

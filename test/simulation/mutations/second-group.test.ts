@@ -3,8 +3,6 @@ import { Follower } from '../../../src/failover/durable/follower.js';
 import { Leader } from '../../../src/failover/durable/leader.js';
 import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
 import type { Fault, FaultDetail } from '../../../src/simulator/faults/fault.js';
-import { drawDurablePlan } from '../../../src/simulator/plan/draw-durable-plan.js';
-import { withOperator } from '../../../src/simulator/plan/families/index.js';
 import type { Plan } from '../../../src/simulator/plan/plan.js';
 import { at, sentinelScenario } from '../../../src/simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
@@ -28,6 +26,32 @@ function twoGroups(seed: string, ...later: Fault[]): Plan {
     at(2000, 0, acknowledge('1')),
     ...later,
   ];
+  return switchedOn(seed, faults);
+}
+
+/**
+ * server-4 and server-5 form a group of their own while the sentinels' master has the mode on, and no replica yet. Its group
+ * forms at 1500 ms.
+ */
+function lateFirstGroup(seed: string, ...cuts: Fault[]): Plan {
+  const order = (atMs: number, target: string, command: string): Fault =>
+    at(atMs, 0, { kind: 'command', target, args: command.split(' ') });
+  return switchedOn(seed, [
+    order(300, 'server-4', 'REPLICAOF NO ONE'),
+    order(400, 'server-5', 'REPLICAOF server-4 6379'),
+    ...['server-1', 'server-4', 'server-5'].map((name) =>
+      order(500, name, 'CONFIG SET min-replicas-to-acknowledge 1'),
+    ),
+    ...cuts,
+    at(1500, 0, acknowledge('1')),
+  ]);
+}
+
+function cut(atMs: number, forMs: number, left: string[], right: string[]): Fault {
+  return at(atMs, forMs, { kind: 'partition', left, right });
+}
+
+function switchedOn(seed: string, faults: readonly Fault[]): Plan {
   const plan = sentinelScenario(seed, faults, {
     replicas: 4,
     upstreams: SERVERS.slice(1).map(() => 'server-1'),
@@ -61,16 +85,30 @@ testMutations([
   {
     name: 'a master does not tell the sentinels that its group has formed',
     apply: () => patch(Leader, 'formsWith', () => () => false),
-    plan: () => ({
-      ...withOperator(drawDurablePlan('sentinel', '823000493', 'promised')),
-      seed: 'mutation-3',
-    }),
+    // The sentinels see the second group first, and can elect a leader only when the first one has formed.
+    plan: (seed) =>
+      lateFirstGroup(
+        seed,
+        cut(100, 1200, SERVERS.slice(3), SENTINELS),
+        cut(100, 3000, SERVERS.slice(1, 3), SENTINELS),
+        cut(1200, 700, ['sentinel-1'], SENTINELS.slice(1)),
+        cut(1200, 700, ['sentinel-2'], ['sentinel-3']),
+      ),
+    timings: 3,
     rules: ['chosen-group'],
   },
   {
     name: 'one sentinel that lacks the answer of its master leaves it for a second group',
     apply: () => patchGetter(MonitoredMaster, 'mayHaveNews', () => false),
-    plan: () => ({ ...withOperator(drawDurablePlan('sentinel', '7110001', 'promised')), seed: 'mutation-6' }),
+    // sentinel-1 misses the formation of the first group, and only it sees the second one.
+    plan: (seed) =>
+      lateFirstGroup(
+        seed,
+        cut(100, 1900, SERVERS.slice(3), ['sentinel-1']),
+        cut(100, 3000, SERVERS.slice(3), SENTINELS.slice(1)),
+        cut(1000, 2000, SERVERS.slice(0, 3), ['sentinel-1']),
+      ),
+    timings: 3,
     rules: ['chosen-group'],
   },
 ]);

@@ -5,19 +5,13 @@ import { Commit } from '../../../src/serve/access/commit.js';
 import { Ledger } from '../../../src/serve/access/ledger.js';
 import { Admitter } from '../../../src/serve/copies/admitter.js';
 import { StallWatch } from '../../../src/server/dispatch/stall-watch.js';
-import type { Fault, Procedure } from '../../../src/simulator/faults/fault.js';
-import type { PlannedMembers, ServedPlan } from '../../../src/simulator/plan/plan.js';
+import type { Fault } from '../../../src/simulator/faults/fault.js';
+import type { ServedPlan } from '../../../src/simulator/plan/plan.js';
 import { at } from '../../../src/simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../../src/simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
 import { all, patch } from './patch.js';
-
-function withProcedure(name: Procedure, members?: Partial<PlannedMembers>): (seed: string) => ServedPlan {
-  return (seed) => ({
-    ...servedScenario(seed, [], members),
-    trials: [at(0, 0, { kind: 'procedure', name })],
-  });
-}
+import { withProcedure } from './served-plans.js';
 
 function withChanges(seed: string, ...faults: Fault[]): ServedPlan {
   return { ...servedScenario(seed, faults), changeEveryMs: 30 };

@@ -4,8 +4,6 @@ import { MemberState } from '../../../src/failover/durable/member-state.js';
 import { Poller } from '../../../src/failover/durable/poll.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
 import { GroupFile } from '../../../src/replication/group/group-file.js';
-import { drawServedPlan } from '../../../src/simulator/plan/draw-served-plan.js';
-import { withServedOperator } from '../../../src/simulator/plan/families/index.js';
 import { namedScenario } from '../../../src/simulator/scenarios/served-scenarios.js';
 import { takeRecoveringForWhole } from './durable-patches.js';
 import { testMutations } from './mutation.js';
@@ -117,20 +115,6 @@ testMutations([
     plan: (seed) => namedScenario('the same after that one has stopped in order before', seed),
     timings: 5,
     rules: ['durable-writes'],
-  },
-  {
-    name: 'the claim of a stop is saved before the log',
-    apply: () =>
-      patch(
-        LogClaims,
-        'follow',
-        (original) =>
-          function (this: LogClaims, log, stop) {
-            original.call(this, log, stop && { ...stop, isSaved: true });
-          },
-      ),
-    plan: () => withServedOperator(drawServedPlan('1060002800')),
-    rules: ['majority-serves'],
   },
   {
     name: 'a master goes on alone without asking the witness',

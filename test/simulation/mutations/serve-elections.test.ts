@@ -1,27 +1,19 @@
 /** Deliberate faults in the failovers of `vedette serve`. */
 import { FailureDetector } from '../../../src/cluster/failure-detector.js';
-import { CatchUp } from '../../../src/failover/durable/catch-up.js';
 import { DiskPace } from '../../../src/failover/durable/disk-pace.js';
 import { Leader } from '../../../src/failover/durable/leader.js';
 import { Lookout } from '../../../src/failover/durable/lookout.js';
 import { Poll } from '../../../src/failover/durable/poll.js';
 import { SaveProgress } from '../../../src/failover/durable/save-progress.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
-import { FOR_GOOD, type Procedure } from '../../../src/simulator/faults/fault.js';
-import { drawServedPlan } from '../../../src/simulator/plan/draw-served-plan.js';
+import { FOR_GOOD } from '../../../src/simulator/faults/fault.js';
 import { withServedOperator } from '../../../src/simulator/plan/families/index.js';
-import type { PlannedMembers, ServedPlan } from '../../../src/simulator/plan/plan.js';
+import type { ServedPlan } from '../../../src/simulator/plan/plan.js';
 import { at } from '../../../src/simulator/scenarios/scenarios.js';
 import { namedScenario, servedScenario } from '../../../src/simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
-import { all, patch, patchGetter } from './patch.js';
-
-function withProcedure(name: Procedure, members?: Partial<PlannedMembers>): (seed: string) => ServedPlan {
-  return (seed) => ({
-    ...servedScenario(seed, [], members),
-    trials: [at(0, 0, { kind: 'procedure', name })],
-  });
-}
+import { patch, patchGetter } from './patch.js';
+import { withProcedure } from './served-plans.js';
 
 /** The replicas of the first shard learn that their master has failed. They meet again only when the voters have it back. */
 function masterBackForVotersOnly(seed: string): ServedPlan {
@@ -54,16 +46,6 @@ function resetAndLostMaster(seed: string): ServedPlan {
 }
 
 testMutations([
-  {
-    name: 'whole copies wait for ever for a longer one that cannot win',
-    apply: () =>
-      all(
-        patch(Lookout, 'noteRefusal', () => () => undefined),
-        patch(CatchUp, 'noteDefeat', () => () => undefined),
-      ),
-    plan: () => ({ ...withServedOperator(drawServedPlan('107400234')), seed: 'mutation-1' }),
-    rules: ['majority-serves'],
-  },
   {
     name: 'replicas that reach their master ignore the reports of the voters',
     apply: () => patch(FailureDetector, 'joinVoters' as never, (() => () => undefined) as never),

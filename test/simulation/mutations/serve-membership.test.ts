@@ -7,8 +7,7 @@ import { FormerCopy } from '../../../src/serve/keepers/former-copy.js';
 import { GroupKeeper } from '../../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../../src/serve/keepers/keeper.js';
 import { Peers } from '../../../src/serve/peers/peers.js';
-import type { Procedure } from '../../../src/simulator/faults/fault.js';
-import type { PlannedMembers, ServedPlan } from '../../../src/simulator/plan/plan.js';
+import type { ServedPlan } from '../../../src/simulator/plan/plan.js';
 import { at } from '../../../src/simulator/scenarios/scenarios.js';
 import {
   servedScenario,
@@ -18,19 +17,13 @@ import {
 import { patchFacts } from './durable-patches.js';
 import { testMutations } from './mutation.js';
 import { patch, wrapGetter, type Patch } from './patch.js';
+import { withProcedure } from './served-plans.js';
 
 function twoLostDisks(seed: string): ServedPlan {
   return servedScenario(
     seed,
     ['node-1', 'node-2'].map((target) => at(1000, 100, { kind: 'replacement', target })),
   );
-}
-
-function withProcedure(name: Procedure, members?: Partial<PlannedMembers>): (seed: string) => ServedPlan {
-  return (seed) => ({
-    ...servedScenario(seed, [], members),
-    trials: [at(0, 0, { kind: 'procedure', name })],
-  });
 }
 
 /** An empty member takes the members that have a group for ones that agree to a new group. */

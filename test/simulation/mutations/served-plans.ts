@@ -1,0 +1,15 @@
+/** Plans of `vedette serve` that the mutations of several subjects use. */
+import type { Procedure } from '../../../src/simulator/faults/fault.js';
+import type { PlannedMembers, ServedPlan } from '../../../src/simulator/plan/plan.js';
+import { at } from '../../../src/simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../../src/simulator/scenarios/served-scenarios.js';
+
+export function withProcedure(
+  name: Procedure,
+  members?: Partial<PlannedMembers>,
+): (seed: string) => ServedPlan {
+  return (seed) => ({
+    ...servedScenario(seed, [], members),
+    trials: [at(0, 0, { kind: 'procedure', name })],
+  });
+}
