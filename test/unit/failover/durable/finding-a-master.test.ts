@@ -195,6 +195,17 @@ describe('a replica', () => {
     expect(replica.actions('campaign-ended')).toHaveLength(1);
   });
 
+  it('repeats a handshake during which its master was elected, to learn when its copy is whole', () => {
+    const replica = startReplica();
+    const master = { ...answerOf(2, replica.record), isFollowing: true };
+    replica.send({ kind: 'handshake-begun' }, { master: { host: 'other', port: 1 } });
+    replica.send({ kind: 'master-introduced', master });
+    for (const kind of ['dataset-discarded', 'synchronised'] as const) replica.send({ kind });
+    const record = { ...replica.record, term: LATER_TERM, master: memberId(2) };
+    replica.send({ kind: 'record-received', record });
+    expect(replica.actions('reconnect')).toHaveLength(1);
+  });
+
   it('closes a silent link when too few members answer, so that others see that the group waits', () => {
     const replica = startReplica();
     replica.send({ kind: 'handshake-begun' });
