@@ -1,15 +1,24 @@
 /**
- * Writes the files of this version to test/compatibility/VERSION/, with a description of their contents: a snapshot, an
+ * Writes the files of this version to test/compatibility/VERSION-COMMIT/, with a description of their contents: a snapshot, an
  * append-only log, an ACL file, sentinel.conf, nodes.conf, and the directories of released-groups.mjs,
  * released-extensions.mjs and released-members.mjs.
  * `npm run release:record` runs it for a release. A test opens the files with every later version.
  */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { startCluster, startSentinelTopology, startServer } from '../dist/index.js';
 import { FAR_FUTURE_MS, recordDialect, recordSessions } from './released-extensions.mjs';
+import { releaseFolder, ROOT } from './released-folder.mjs';
 import {
   recordDurableGroup,
   recordDurableMessages,
@@ -19,10 +28,7 @@ import {
 } from './released-groups.mjs';
 import { recordArchive, recordMembers } from './released-members.mjs';
 
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
-
-const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-const target = join(ROOT, 'test', 'compatibility', version);
+const target = releaseFolder();
 const work = mkdtempSync(join(tmpdir(), 'vedette-files-'));
 try {
   rmSync(join(target, 'files'), { recursive: true, force: true });
@@ -37,15 +43,31 @@ try {
     'redis-dialect': await recordDialect(...folders('redis-dialect'), 'redis'),
     'valkey-dialect': await recordDialect(...folders('valkey-dialect'), 'valkey'),
     sessions: await recordSessions(...folders('sessions')),
-    members: await recordMembers(join(target, 'files', 'members'), { hasWitness: false }),
+    members: await recordMembers(join(target, 'files', 'members')),
+    'stopped-members': await recordMembers(join(target, 'files', 'stopped-members'), { isStopped: true }),
     witness: await recordMembers(join(target, 'files', 'witness'), { hasWitness: true }),
+    'cluster-members': await recordMembers(join(target, 'files', 'cluster-members'), { isCluster: true }),
     archive: await recordArchive(...folders('archive')),
   };
   const messages = await recordDurableMessages(join(work, 'messages'));
   writeFileSync(join(target, 'durable-messages.json'), `${JSON.stringify(messages, null, 2)}\n`);
   writeFileSync(join(target, 'contents.json'), `${JSON.stringify(contents, null, 1)}\n`);
+  checkPortable();
 } finally {
   rmSync(work, { recursive: true, force: true });
+}
+
+/** Git keeps no empty folder, Windows refuses some names, and a path of this machine means nothing on another one. */
+function checkPortable() {
+  for (const name of readdirSync(target, { recursive: true, encoding: 'utf8' })) {
+    const path = join(target, name);
+    if (!/^[\w./-]+$/.test(name)) throw new Error(`${path} has a name that some systems refuse`);
+    if (lstatSync(path).isDirectory()) {
+      if (readdirSync(path).length === 0) throw new Error(`${path} is an empty folder`);
+    } else if ([`${tmpdir()}/`, ROOT].some((local) => readFileSync(path).includes(local))) {
+      throw new Error(`${path} has a path of this machine`);
+    }
+  }
 }
 
 /** Writes a dataset with every type and encoding, as a snapshot and as a log with a base file and an increment. */

@@ -85,8 +85,10 @@ export async function recordDurableMessages(work) {
     await write(master, 'first');
     await until(async () => stream.includes('REDIS'));
     await restarted.kill();
+    const isOneAway = () => records().length > 0 && JSON.parse(records().at(-1)).away?.length > 0;
+    await until(isOneAway);
     await restarted.restart();
-    await until(async () => records().length > 0 && !records().at(-1).includes('"former"'));
+    await until(() => !isOneAway());
     for (const server of topology.servers)
       await until(async () => JSON.parse(await answerOf(server)).record === records().at(-1));
     const fileOf = ({ name }) => readFileSync(join(work, name, 'durable-group.json'), 'utf8');

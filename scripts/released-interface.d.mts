@@ -23,12 +23,27 @@ export interface InstanceDescription {
   readonly infoFields: readonly string[];
 }
 
+export interface SiteDescription {
+  /** The media type by path. */
+  readonly routes: Readonly<Record<string, string>>;
+  /** Each name with its type. */
+  readonly metrics: readonly string[];
+}
+
 export interface InterfaceDescription {
+  readonly package: { readonly executables: readonly string[]; readonly entries: readonly string[] };
   readonly exports: Readonly<Record<string, ExportDescription>>;
-  /** Option names by command line. */
+  /** Those of `vedette/client`. */
+  readonly clientExports: Readonly<Record<string, ExportDescription>>;
+  /** The names of options, variables and actions by command line. */
   readonly executables: Readonly<Record<string, readonly string[]>>;
   readonly server: InstanceDescription;
   readonly sentinel: InstanceDescription;
+  readonly sites: Readonly<Record<'member' | 'proxy', SiteDescription>>;
+  /** Paths of fields, such as `findings.code`, and their fixed values, such as `health=down`. */
+  readonly status: readonly string[];
+  /** Paths of values, in the same form. */
+  readonly chart: readonly string[];
 }
 
 export function describeInterface(): Promise<InterfaceDescription>;

@@ -1,7 +1,7 @@
 /**
- * Describes the public interface: the exports of the package with their members, the options of the executables, the
- * commands and the directives. `npm run release:record` writes it to test/compatibility/VERSION/interface.json for a
- * release. A test compares every later version with it.
+ * Describes the public interface: the exports of the package with their members, the options and variables of the executables,
+ * the commands and directives, the routes and metrics, the JSON of the status, and the values of the chart.
+ * `npm run release:record` writes it to test/compatibility/VERSION-COMMIT/interface.json. A test compares every later version with it.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -11,52 +11,60 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import RedisParser from 'redis-parser';
 import ts from 'typescript';
+import { createNodePlatform } from '../dist/platform/node/index.js';
+import { runVedette } from '../dist/tool/program.js';
+import { releaseFolder, ROOT } from './released-folder.mjs';
+import { describeSites } from './released-routes.mjs';
 
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const START_ATTEMPTS = 400;
 
-/** The commands whose help lists their options. The options of the servers are their directives. */
+/** The commands whose help lists their options and subcommands. The options of the servers are their directives. */
 const HELP_COMMANDS = [
   ['vedette', '--help'],
-  ['vedette', 'up', 'sentinel', '--help'],
-  ['vedette', 'up', 'cluster', '--help'],
-  ['vedette', 'compare', '--help'],
-  ['vedette', 'discover', '--help'],
-  ['vedette', 'proxy', '--help'],
-  ['vedette', 'serve', '--help'],
-  ['vedette', 'group', 'accept-loss', '--help'],
-  ['vedette', 'group', 'take-over', '--help'],
-  ['vedette', 'group', 'rebalance', '--help'],
-  ['vedette', 'backup', '--help'],
-  ['vedette', 'backups', '--help'],
-  ['vedette', 'restore', '--help'],
-  ['vedette', 'status', '--help'],
-  ['vedette', 'history', '--help'],
-  ['vedette', 'watch', '--help'],
   ['vedette-cli', '--help'],
   ['vedette-cli', '--cluster', 'help'],
   ['vedette-check-rdb', '--help'],
   ['vedette-check-aof', '--help'],
 ];
 
+const MODULES = {
+  main: join(ROOT, 'src', 'index.ts'),
+  client: join(ROOT, 'src', 'client', 'index.ts'),
+  status: join(ROOT, 'src', 'monitoring', 'model', 'status.ts'),
+};
+
 export async function describeInterface() {
-  const [server, sentinel] = await Promise.all([describeServer(), describeSentinel()]);
+  const [server, sentinel, sites] = await Promise.all([
+    describeServer(),
+    describeSentinel(),
+    describeSites(),
+  ]);
+  const configuration = ts.readConfigFile(join(ROOT, 'tsconfig.json'), ts.sys.readFile).config;
+  const { options } = ts.parseJsonConfigFileContent(configuration, ts.sys, ROOT);
+  const program = ts.createProgram(Object.values(MODULES), options);
+  const { bin, exports } = readJson('package.json');
   return {
-    exports: describeExports(join(ROOT, 'src', 'index.ts'), Object.keys(await import('../dist/index.js'))),
-    executables: describeExecutables(),
+    package: { executables: Object.keys(bin), entries: Object.keys(exports) },
+    exports: describeExports(program, MODULES.main, Object.keys(await import('../dist/index.js'))),
+    clientExports: describeExports(program, MODULES.client, Object.keys(await import('../dist/client.js'))),
+    executables: Object.fromEntries(await describeExecutables(HELP_COMMANDS)),
     server,
     sentinel,
+    sites,
+    status: describeStatus(program),
+    chart: describeChart(),
   };
+}
+
+function readJson(...path) {
+  return JSON.parse(readFileSync(join(ROOT, ...path), 'utf8'));
 }
 
 /**
  * The exported names of a module, each with its public members.
  * @param values the names that exist at run time; the others are types only
  */
-function describeExports(entryPath, values) {
-  const configuration = ts.readConfigFile(join(ROOT, 'tsconfig.json'), ts.sys.readFile).config;
-  const { options } = ts.parseJsonConfigFileContent(configuration, ts.sys, ROOT);
-  const program = ts.createProgram([entryPath], options);
+function describeExports(program, entryPath, values) {
   const checker = program.getTypeChecker();
   const entry = checker.getSymbolAtLocation(program.getSourceFile(entryPath));
   return Object.fromEntries(
@@ -111,16 +119,65 @@ function describeParameters(signature) {
   return { required, total: signature.parameters.length };
 }
 
-function describeExecutables() {
-  const executables = {};
-  for (const [name, ...args] of HELP_COMMANDS) {
-    const { stdout, stderr } = spawnSync(process.execPath, [join(ROOT, 'bin', name), ...args], {
-      encoding: 'utf8',
+/** The paths of the fields in the JSON of the status, such as `findings.code`, and their fixed values, such as `health=down`. */
+function describeStatus(program) {
+  const checker = program.getTypeChecker();
+  const module = checker.getSymbolAtLocation(program.getSourceFile(MODULES.status));
+  const pathsOf = (type, path) => {
+    if (type.isUnion()) return type.types.flatMap((part) => pathsOf(part, path));
+    if (type.isStringLiteral()) return [`${path.join('.')}=${type.value}`];
+    if (checker.isArrayLikeType(type)) return pathsOf(type.getNumberIndexType(), path);
+    if (!(type.flags & ts.TypeFlags.Object)) return [];
+    return type.getProperties().flatMap((field) => {
+      const below = [...path, field.name];
+      return [below.join('.'), ...pathsOf(checker.getTypeOfSymbol(field), below)];
     });
-    const options = `${stdout}\n${stderr}`.match(/(?<![\w-])--?[a-zA-Z0-9][\w-]*/g) ?? [];
-    executables[[name, ...args.slice(0, -1)].join(' ')] = [...new Set(options)].sort();
+  };
+  const status = checker.getDeclaredTypeOfSymbol(checker.tryGetMemberInModuleExports('Status', module));
+  return [...new Set(pathsOf(status, []))].sort();
+}
+
+/** The paths of the values that the chart's schema allows, and their fixed values, in the form of {@link describeStatus}. */
+function describeChart() {
+  const pathsOf = ({ properties = {}, enum: choices = [] }, path) => [
+    ...choices.map((choice) => `${path.join('.')}=${choice}`),
+    ...Object.entries(properties).flatMap(([name, schema]) => [
+      [...path, name].join('.'),
+      ...pathsOf(schema, [...path, name]),
+    ]),
+  ];
+  return pathsOf(readJson('charts', 'vedette', 'values.schema.json'), []).sort();
+}
+
+async function describeExecutables(commands) {
+  return (await Promise.all(commands.map(describeExecutable))).flat();
+}
+
+/** `vedette` runs in this process, because a process for each of its many subcommands would take most of the time. */
+async function helpOf(name, args) {
+  if (name !== 'vedette') {
+    const path = join(ROOT, 'bin', name);
+    const { stdout, stderr } = spawnSync(process.execPath, [path, ...args], { encoding: 'utf8' });
+    return `${stdout}\n${stderr}`;
   }
-  return executables;
+  let help = '';
+  const write = (text) => (help += text);
+  await runVedette(createNodePlatform(), { write, writeError: write }, args);
+  return help;
+}
+
+/** The command line with the options, variables and actions in its help, and then the same for each subcommand. */
+async function describeExecutable([name, ...args]) {
+  const help = await helpOf(name, args);
+  const namesBelow = (heading) =>
+    new RegExp(`^${heading}:\\n((?: .*\\n)+)`, 'm').exec(help)?.[1].match(/(?<=^ {2})[a-z][\w-]*/gm) ?? [];
+  const options = help.match(/(?<![\w-])--?[a-zA-Z0-9][\w-]*|\b(?:VEDETTE|REDISCLI)_\w+/g) ?? [];
+  const command = [name, ...args.slice(0, -1)];
+  const subcommands = namesBelow('Commands').filter((subcommand) => subcommand !== 'help');
+  return [
+    [command.join(' '), [...new Set([...options, ...namesBelow('Cluster Manager Commands')])].sort()],
+    ...(await describeExecutables(subcommands.map((subcommand) => [...command, subcommand, '--help']))),
+  ];
 }
 
 async function describeServer() {
@@ -200,8 +257,7 @@ function request(socketPath, line) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-  const directory = join(ROOT, 'test', 'compatibility', version);
+  const directory = releaseFolder();
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, 'interface.json'), `${JSON.stringify(await describeInterface(), null, 1)}\n`);
 }

@@ -4,7 +4,7 @@
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -15,64 +15,122 @@ import { FAR_FUTURE_MS } from './released-extensions.mjs';
 import { until } from './released-groups.mjs';
 
 const VEDETTE = fileURLToPath(new URL('../bin/vedette', import.meta.url));
-const NUMBERS = [1, 2, 3];
 const PORT = 7411;
-const SERVER_DISTANCE = 10_000;
+const [PROXY_DISTANCE, SERVER_DISTANCE] = [1000, 10_000];
 
-/** The folders `1` to `3` of a group whose master was killed and came back. They are copied as after a power failure. */
-export async function recordMembers(target, { hasWitness }) {
+/** The file of `--config`. Commands override its first two lines. */
+const DIRECTIVES = [
+  'maxmemory-policy volatile-lru',
+  'user retired on >retired ~* +@all',
+  'user reader on >reader ~* +@read',
+  'slowlog-max-len 77',
+];
+/** The changes while all members run, and those that the killed member misses. */
+const CHANGES = {
+  before: ['ACL SETUSER app on >app ~before:* &news.* +@read', 'CONFIG SET maxmemory-policy allkeys-lru'],
+  without: ['ACL DELUSER retired', 'ACL SETUSER nobody off', 'CONFIG SET notify-keyspace-events Ex'],
+};
+const SETTINGS = ['maxmemory-policy', 'notify-keyspace-events', 'slowlog-max-len'];
+
+/**
+ * The folders `1` to `3` of a group, or `1` to `9` of a cluster. A master was killed and came back, and the users, the settings and
+ * the members' secret have changed. The folders are copied as after a power failure, or with `isStopped` after an orderly stop.
+ */
+export async function recordMembers(target, { hasWitness, isCluster = false, isStopped } = {}) {
   const group = new ServedMembers(PORT);
-  const holders = hasWitness ? [1, 2] : NUMBERS;
-  const flags = hasWitness ? ['--witness', group.nameOf(3)] : [];
+  const numbers = Array.from({ length: isCluster ? 9 : 3 }, (_, index) => index + 1);
+  const holders = hasWitness ? [1, 2] : numbers;
+  const [serverPort, proxyPort] = isCluster ? [PORT, PORT + PROXY_DISTANCE] : [PORT + SERVER_DISTANCE, PORT];
+  const configuration = join(group.directory, 'further.conf');
+  const flags = ['--config', configuration];
+  if (hasWitness) flags.push('--witness', group.nameOf(3));
+  if (isCluster) flags.push('--cluster');
   const clients = [];
   const connect = (number, port) => {
-    const client = new Redis({ host: group.hostOf(number), port, password: 'secret' });
+    const client = new Redis({
+      host: group.hostOf(number),
+      port,
+      password: 'secret',
+      maxRetriesPerRequest: null,
+    });
     // The client of the killed member connects again.
     client.on('error', () => undefined);
     clients.push(client);
     return client;
   };
   try {
-    for (const number of NUMBERS) group.start(number, holders, ...flags);
-    await group.untilReady(...NUMBERS);
-    const servers = new Map(holders.map((number) => [number, connect(number, PORT + SERVER_DISTANCE)]));
-    const masterNumber = async () => {
-      for (const [number, server] of servers) if ((await server.role())[0] === 'master') return number;
-      throw new Error('The group has no master');
-    };
-    const first = await masterNumber();
-    const client = connect(first === 1 ? 2 : 1, PORT);
+    writeFileSync(configuration, `${DIRECTIVES.join('\n')}\n`);
+    for (const number of numbers) group.start(number, holders, ...flags);
+    await group.untilReady(...numbers);
+    const servers = new Map(holders.map((number) => [number, connect(number, serverPort)]));
+    const isMaster = async (number) => (await servers.get(number).role())[0] === 'master';
+    const first = holders[(await Promise.all(holders.map(isMaster))).indexOf(true)];
+    const other = first === 1 ? 2 : 1;
+    const client = connect(other, proxyPort);
+    const replicaCount = hasWitness ? 1 : 2;
     await write(client, 'before');
-    await client.wait(holders.length - 1, 0);
+    await change(client, CHANGES.before);
+    const { status, output } = await group.run('group', 'rotate-secret', group.nameOf(other));
+    if (status !== 0) throw new Error(output);
+    await client.wait(replicaCount, 0);
     for (const pid of group.pidsOf(first)) process.kill(pid, 'SIGKILL');
     await group.members.get(first).exit;
     await write(client, 'without');
+    await change(client, CHANGES.without);
     group.start(first, holders, ...flags);
-    await group.untilReady(...NUMBERS);
+    await group.untilReady(...numbers);
+    // The masters of a cluster return to their places.
+    if (!isCluster && (await isMaster(first))) throw new Error('There was no failover');
     await write(client, 'after');
-    await client.call('WAITAOF', 1, holders.length - 1, 0);
-    const master = await masterNumber();
-    if (master === first) throw new Error('There was no failover');
-    const keys = (await client.keys('*:counter')).sort();
-    const counters = Object.fromEntries(
-      await Promise.all(keys.map(async (key) => [key, await client.get(key)])),
-    );
-    const pids = NUMBERS.flatMap((number) => group.pidsOf(number));
-    for (const signal of ['SIGSTOP', 'SIGKILL']) for (const pid of pids) process.kill(pid, signal);
-    for (const number of NUMBERS) await group.members.get(number).exit;
-    for (const number of NUMBERS) copyMember(group.folderOf(number), join(target, String(number)));
+    await client.call('WAITAOF', 1, replicaCount, 0);
+    const contents = await describeContents(client);
+
+    if (isStopped) await Promise.all(numbers.map((number) => group.stop(number)));
+    else await killAtOnce(group, numbers);
+    for (const number of numbers) copyMember(group, number, join(target, String(number)));
     const { id } = JSON.parse(readFileSync(join(target, '1', 'member', 'member.json'), 'utf8')).group;
-    return { port: PORT, password: 'secret', group: id, master, holders, counters };
+    const directives = DIRECTIVES;
+    return { port: PORT, password: 'secret', group: id, holders, isCluster, directives, ...contents };
   } finally {
     for (const client of clients) client.disconnect();
     await group.close();
   }
 }
 
-function copyMember(from, to) {
+/** A change is refused while a master is being replaced, and may be sent again. */
+async function change(client, commands) {
+  const isTaken = (command) =>
+    client.call(...command.split(' ')).catch((error) => {
+      if (!/^(TRYAGAIN|INCOMPLETE)/.test(error.message)) throw error;
+      return null;
+    });
+  for (const command of commands) await until(async () => (await isTaken(command)) !== null);
+}
+
+async function describeContents(client) {
+  const valuesOf = async (names, read) =>
+    Object.fromEntries(await Promise.all(names.map(async (name) => [name, await read(name)])));
+  return {
+    counters: await valuesOf((await client.keys('*:counter')).sort(), (key) => client.get(key)),
+    // The other users belong to the members, and a later release may give them other rights.
+    users: (await client.acl('LIST')).filter((line) => !/^user (default|vedette-)/.test(line)),
+    settings: await valuesOf(SETTINGS, async (name) => (await client.config('GET', name))[1]),
+  };
+}
+
+async function killAtOnce(group, numbers) {
+  const pids = numbers.flatMap((number) => group.pidsOf(number));
+  for (const signal of ['SIGSTOP', 'SIGKILL']) for (const pid of pids) process.kill(pid, signal);
+  for (const number of numbers) await group.members.get(number).exit;
+}
+
+function copyMember(group, number, to) {
+  const from = group.folderOf(number);
   cpSync(from, to, { recursive: true, filter: (path) => !/\.(log|lock)$/.test(path) });
   for (const part of ['server', 'sentinel'].map((kind) => join(to, 'member', `${kind}.conf`))) {
-    if (existsSync(part)) writeFileSync(part, readFileSync(part, 'latin1').replaceAll(from, '.'), 'latin1');
+    if (!existsSync(part)) continue;
+    const text = readFileSync(part, 'latin1').replaceAll(from, '.').replaceAll(group.directory, '..');
+    writeFileSync(part, text, 'latin1');
   }
 }
 
@@ -125,6 +183,8 @@ export async function recordArchive(work, target) {
     follower?.kill();
     await server.stop();
   }
+  // Git keeps no empty folder.
+  rmdirSync(join(target, 'unfinished'));
   return { moments, listing: { ...(await listing()), place: '.' } };
 }
 

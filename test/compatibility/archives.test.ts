@@ -5,6 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { readCatalog } from '../../src/backup/format/catalog.js';
 import { timelineOf, type Window } from '../../src/backup/format/timeline.js';
 import { openPlace } from '../../src/backup/place.js';
+import { parseAddress } from '../../src/client/address.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { withStorage } from '../../src/platform/node/storage/index.js';
 import { MemoryPlace } from '../support/memory-place.js';
@@ -48,15 +49,17 @@ describe.each(RELEASES.filter((release) => existsSync(join(filesOf(release), 'ar
       const recorded = [...place.objects.keys()];
       const world = new SentinelWorld({ seed: 1, startMs: moments.at(-1)!.untilMs + 60_000 });
       const backups = new SimulatedBackups(world.virtualWorld, place);
-      world.startServer('server', null);
+      // Since 0.3.0 an archive knows its server by the address, and spares the backups of any other.
+      const origin = (await readCatalog(place)).manifests.at(-1)!.origin;
+      const [address, machineName] = (origin?.addresses[0] ?? `127.0.0.1:${SERVER_PORT}@one`).split('@');
+      const seed = parseAddress(address)!;
+      const lines = [`port ${seed.port}`, 'protected-mode no', 'repl-diskless-sync-delay 0'];
+      world.add({ name: 'server', host: backups.machine.host.name, kind: 'server', port: seed.port, lines });
       await backups.pass(100);
-      const source = {
-        mode: 'server',
-        seeds: [{ host: world.address('server'), port: SERVER_PORT }],
-      } as const;
+      const source = { mode: 'server', seeds: [seed] } as const;
       const before = await backups.stringsAt(moments[2].untilMs);
       world.call('server', 'SET', 'first', 'write');
-      const follower = backups.follow(source);
+      const follower = backups.follow(source, {}, machineName);
       await follower.untilCurrent();
       world.call('server', 'SET', 'second', 'write');
       await follower.untilCurrent();
@@ -65,7 +68,7 @@ describe.each(RELEASES.filter((release) => existsSync(join(filesOf(release), 'ar
       expect(listing.windows).toMatchObject(windows.slice(0, listing.windows.length));
       expect(await backups.stringsAt(moments[2].untilMs)).toEqual(before);
 
-      await backups.backUp(source, 0);
+      await backups.backUp(source, 0, machineName);
       expect(recorded.filter((name) => place.objects.has(name))).toEqual(['archive.json']);
       expect([await backups.stringsAt(null), backups.warnings]).toEqual([
         { first: 'write', second: 'write' },

@@ -25,7 +25,9 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
 
   const master = parseAnswer(answers.master)!;
   const other = parseAnswer(answers.restarted)!;
-  const [masterAddress, replicaAddress, otherAddress] = master.record!.members;
+  const [masterAddress, replicaAddress, otherAddress] = [master, parseAnswer(answers.replica)!, other].map(
+    ({ id }) => master.record!.members.find((member) => member.id === id)!,
+  );
 
   describe('each field is read, and written with the same value, in', () => {
     test('records', () => {
@@ -45,7 +47,9 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
 
     test('files', () => {
       for (const text of Object.values(files)) {
-        expect(JSON.parse(formatState(parseState(text)!))).toMatchObject(JSON.parse(text) as object);
+        // The origin names the file itself, so it is no part of the state.
+        const fields = JSON.parse(text) as { readonly origin?: string };
+        expect(JSON.parse(formatState(parseState(text)!, fields.origin))).toMatchObject(fields);
       }
     });
   });

@@ -10,13 +10,23 @@ beforeAll(async () => {
   present = await describeInterface();
 });
 
+/** These parts are recorded since 0.3.0. */
+type LaterPart = 'package' | 'clientExports' | 'sites' | 'status' | 'chart';
+type Recorded = Omit<InterfaceDescription, LaterPart> & Partial<Pick<InterfaceDescription, LaterPart>>;
+
 describe.each(RELEASES)('the interface of release %s', (release) => {
   const path = join(import.meta.dirname, release, 'interface.json');
-  const released = JSON.parse(readFileSync(path, 'utf8')) as InterfaceDescription;
+  const released = JSON.parse(readFileSync(path, 'utf8')) as Recorded;
 
-  test('has all exports, with their members and parameters', () => {
-    const lost = Object.entries(released.exports).flatMap(([name, before]) => {
-      const now = present.exports[name];
+  const modules = [
+    { entry: 'vedette', part: 'exports' },
+    { entry: 'vedette/client', part: 'clientExports' },
+  ] as const;
+  const recordedModules = modules.filter(({ part }) => part in released);
+
+  test.each(recordedModules)('has all exports of $entry, with their members and parameters', ({ part }) => {
+    const lost = Object.entries(released[part]!).flatMap(([name, before]) => {
+      const now = present[part][name];
       if (now === undefined || (before.isValue && !now.isValue)) return [name];
       const members = Object.entries(before.members ?? {}).flatMap(([member, { isOptional, parameters }]) => {
         const current = now.members?.[member];
@@ -43,12 +53,33 @@ describe.each(RELEASES)('the interface of release %s', (release) => {
     expect(lost).toEqual([]);
   });
 
-  test('has all options of the executables', () => {
+  test('has all options and variables of the executables', () => {
     const lost = Object.entries(released.executables).flatMap(([command, options]) =>
       missing(options, present.executables[command]).map((option) => `${command} ${option}`),
     );
     expect(lost).toEqual([]);
   });
+
+  const { package: manifest, sites, status, chart } = released;
+  if (manifest && sites && status && chart) {
+    test('has all executables and entries of the package', () => {
+      expect(missing(manifest.executables, present.package.executables)).toEqual([]);
+      expect(missing(manifest.entries, present.package.entries)).toEqual([]);
+    });
+
+    test.each(['member', 'proxy'] as const)('has all routes and metrics of a %s', (kind) => {
+      expect(present.sites[kind].routes).toMatchObject(sites[kind].routes);
+      expect(missing(sites[kind].metrics, present.sites[kind].metrics)).toEqual([]);
+    });
+
+    test('has all fields and codes in the JSON of the status', () => {
+      expect(missing(status, present.status)).toEqual([]);
+    });
+
+    test('has all values of the chart', () => {
+      expect(missing(chart, present.chart)).toEqual([]);
+    });
+  }
 
   describe.each(['server', 'sentinel'] as const)('of a %s', (kind) => {
     test('has all commands and subcommands, with their arity', () => {

@@ -1,9 +1,16 @@
-/** Members of `vedette serve` start from the folders that a released version left at a power failure, and serve their data. */
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/**
+ * Members of `vedette serve` start from the folders that a released version left, and have their data, users and settings. Virtual
+ * machines get the recorded addresses, so this is an upgrade in place.
+ */
+import { cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import type { Reply } from '../../src/client/reply.js';
+import { DAMAGED_FILES, readFiles } from '../../src/simulator/serve/damage.js';
+import { DIRECTORY, ServedWorld } from '../../src/simulator/serve/served-world.js';
 import { freeMemberPort } from '../support/ports.js';
+import { connect, untilReady } from '../support/served-calls.js';
 import { ServedMembers } from '../support/served-members.mjs';
 import { contentsOf, filesOf, RELEASES } from './releases.js';
 
@@ -14,25 +21,174 @@ interface RecordedGroup {
   /** The numbers of the members with data. */
   readonly holders: readonly number[];
   readonly counters: Readonly<Record<string, string>>;
+  /** This field and the following ones are recorded since 0.3.0. */
+  readonly isCluster?: boolean;
+  /** The lines of `--config`. */
+  readonly directives?: readonly string[];
+  /** Lines of ACL LIST. */
+  readonly users?: readonly string[];
+  readonly settings?: Readonly<Record<string, string>>;
 }
 
-const NUMBERS = [1, 2, 3];
-const PORT_DISTANCES = [0, 10_000, 20_000];
+const KINDS = [
+  { kind: 'members', title: 'three members after a power failure' },
+  { kind: 'stopped-members', title: 'three members after an orderly stop' },
+  { kind: 'witness', title: 'two members and a witness' },
+  { kind: 'cluster-members', title: 'a cluster of nine members' },
+];
+const PREFIXES = ['after', 'before', 'without'];
+const KEYS_OF_A_PREFIX = 4;
+const [PROXY_DISTANCE, SERVER_DISTANCE, SENTINEL_DISTANCE] = [1000, 10_000, 20_000];
+/** A moment after each release, and before the recorded keys expire. */
+const START_MS = Date.UTC(2090, 0);
 
-// The first three releases had no members.
-const releases = RELEASES.filter((release) => existsSync(join(filesOf(release), 'members')));
+const groups = RELEASES.flatMap((release) =>
+  KINDS.map(({ kind, title }) => ({
+    release,
+    kind,
+    title,
+    folder: join(filesOf(release), kind),
+    recorded: contentsOf<Record<string, RecordedGroup>>(release)[kind],
+  })).filter(({ folder }) => existsSync(folder)),
+);
+
+const hostOf = (number: number): string => `127.0.7.${number}`;
+const numbersIn = (folder: string): number[] => readdirSync(folder).map(Number);
+
+function filesIn(folder: string): string[] {
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return names.filter((name) => statSync(join(folder, name)).isFile());
+}
+
+/** Since 0.3.0 a vote names its own file and the log by their identities on the disk, and does not count in a copy. */
+function makeOriginal(world: ServedWorld, host: string): void {
+  const { disk } = world.virtualWorld.host(host);
+  const idOf = (path: string): string => disk.identity(path)!.id;
+  const [log] = readFiles(world, host, DAMAGED_FILES.log).keys();
+  for (const [path, text] of readFiles(world, host, DAMAGED_FILES.vote)) {
+    const withOrigin = text.replace(/(?<="origin": ")[^"]*/, `<${idOf(dirname(path))} ${idOf(path)}>`);
+    disk.put(
+      path,
+      withOrigin.replace(/(?<="log": ")[^"]*/, () => idOf(log)),
+    );
+  }
+}
+
+function startedFrom(folder: string, { port, holders, isCluster, directives }: RecordedGroup): ServedWorld {
+  const world = new ServedWorld({ startMs: START_MS });
+  const { virtualWorld } = world;
+  const numbers = numbersIn(folder);
+  const nameOf = (number: number): string => `${hostOf(number)}:${port}`;
+  for (const number of numbers) {
+    const host = hostOf(number);
+    virtualWorld.host(host).switchOff();
+    virtualWorld.changeAddress(host, host);
+    for (const name of filesIn(join(folder, String(number)))) {
+      const text = readFileSync(join(folder, String(number), name), 'latin1');
+      virtualWorld.host(host).disk.put(join(DIRECTORY, name), text);
+    }
+    makeOriginal(world, host);
+  }
+  const members = holders.map(nameOf);
+  const witnesses = numbers.filter((number) => !holders.includes(number)).map(nameOf);
+  for (const number of numbers)
+    world.start(hostOf(number), { members, witnesses, isCluster, directives, self: nameOf(number) });
+  untilReady(world, numbers.map(hostOf));
+  return world;
+}
+
+describe.each(groups)('the folders of release $release give $title', ({ folder, recorded }) => {
+  const { port, password, group, holders, counters, isCluster, users, settings } = recorded;
+  const [serverPort, proxyPort] = isCluster ? [port, port + PROXY_DISTANCE] : [port + SERVER_DISTANCE, port];
+
+  function logIn(world: ServedWorld, number: number, atPort: number): (...args: string[]) => Reply {
+    const ask = connect(world, hostOf(number), atPort);
+    expect(ask('AUTH', password)).toBe('OK');
+    return ask;
+  }
+
+  /** A member that cannot read its files sets them aside, and would get all the rest from the others. */
+  function expectOwnFiles(world: ServedWorld): void {
+    for (const number of numbersIn(folder)) {
+      const { disk } = world.virtualWorld.host(hostOf(number));
+      expect(disk.list(DIRECTORY).filter((name) => name.startsWith('damaged-'))).toEqual([]);
+      for (const name of filesIn(join(folder, String(number)))) {
+        const read = (): [Record<string, unknown>, unknown] => [
+          JSON.parse(readFileSync(join(folder, String(number), name), 'utf8')) as Record<string, unknown>,
+          JSON.parse(disk.text(join(DIRECTORY, name))!),
+        ];
+        if (DAMAGED_FILES.state.test(name)) {
+          const [{ id, secret }, now] = read();
+          expect(now).toMatchObject({ id, secret, group: { id: group } });
+        } else if (DAMAGED_FILES.vote.test(name)) {
+          const [{ member, origin }, now] = read();
+          // A server of 0.2.0 gets a new id at its first start.
+          if (origin !== undefined) expect(now).toMatchObject({ member });
+        }
+      }
+    }
+  }
+
+  function expectData(world: ServedWorld): void {
+    expect(Object.keys(counters)).toEqual(PREFIXES.map((prefix) => `${prefix}:counter`));
+    const keyCounts = holders.map((number) => Number(logIn(world, number, serverPort)('DBSIZE')));
+    const copyCount = Math.min(holders.length, 3);
+    expect(keyCounts.reduce((sum, count) => sum + count)).toBe(
+      copyCount * PREFIXES.length * KEYS_OF_A_PREFIX,
+    );
+    for (const number of holders) {
+      const ask = logIn(world, number, proxyPort);
+      for (const prefix of PREFIXES) {
+        expect(ask('GET', `${prefix}:counter`)).toBe(counters[`${prefix}:counter`]);
+        expect(ask('LRANGE', `${prefix}:list`, '0', '-1')).toEqual(['a', 'b', 'c']);
+        expect(ask('HGETALL', `${prefix}:hash`)).toEqual(['field', 'value']);
+        expect(ask('PEXPIRETIME', `${prefix}:expiring`)).toBe(4_102_444_800_000);
+      }
+      expect(ask('INCR', 'new')).toBe(number);
+    }
+  }
+
+  function expectChanges(world: ServedWorld): void {
+    for (const number of holders) {
+      const ask = logIn(world, number, serverPort);
+      const lines = ask('ACL', 'LIST') as string[];
+      expect(lines.filter((line) => !/^user (default|vedette-)/.test(line))).toEqual(users ?? []);
+      for (const [name, value] of Object.entries(settings ?? {}))
+        expect(ask('CONFIG', 'GET', name)).toEqual([name, value]);
+      if (users === undefined) continue;
+      const client = connect(world, hostOf(number), proxyPort);
+      expect([client('AUTH', 'retired', 'retired'), client('AUTH', 'app', 'app')]).toEqual([
+        'WRONGPASS',
+        'OK',
+      ]);
+      expect([client('GET', 'before:counter'), client('GET', 'after:counter')]).toEqual(['3', 'NOPERM']);
+    }
+  }
+
+  test('their group, data, users and settings, and outlive the loss of a master', () => {
+    const world = startedFrom(folder, recorded);
+    expectOwnFiles(world);
+    expectData(world);
+    expectChanges(world);
+    const [master] = world.masters;
+    world.kill(master);
+    const ask = logIn(
+      world,
+      holders.find((number) => hostOf(number) !== master)!,
+      proxyPort,
+    );
+    expect(PREFIXES.map((prefix) => ask('INCR', `${prefix}:counter`))).toEqual([4, 4, 4]);
+  });
+});
 
 /** Copies the folders, and replaces their ports with reserved ones, because other programs may use the recorded ports. */
 async function copied(from: string, recordedPort: number): Promise<ServedMembers> {
   const members = new ServedMembers(await freeMemberPort());
   onTestFinished(() => members.close(), 120_000);
   cpSync(from, members.directory, { recursive: true });
-  const ports = new RegExp(
-    `(?<=[: ])(${PORT_DISTANCES.map((each) => recordedPort + each).join('|')})\\b`,
-    'g',
-  );
-  for (const name of readdirSync(members.directory, { recursive: true, encoding: 'utf8' })) {
-    if (!/\.(conf|json)$/.test(name)) continue;
+  const recordedPorts = [0, SERVER_DISTANCE, SENTINEL_DISTANCE].map((each) => recordedPort + each);
+  const ports = new RegExp(`(?<=[: ])(${recordedPorts.join('|')})\\b`, 'g');
+  for (const name of filesIn(members.directory).filter((each) => /\.(conf|json|txt)$/.test(each))) {
     const path = join(members.directory, name);
     const move = (port: string): string => String(Number(port) - recordedPort + members.port);
     writeFileSync(path, readFileSync(path, 'latin1').replace(ports, move), 'latin1');
@@ -40,32 +196,29 @@ async function copied(from: string, recordedPort: number): Promise<ServedMembers
   return members;
 }
 
-// Other systems have only one loopback address.
-describe.skipIf(process.platform !== 'linux').each(releases)('the folders of release %s', (release) => {
-  test.each([
-    { kind: 'members', title: 'three members' },
-    { kind: 'witness', title: 'two members and a witness' },
-  ])('give $title their group and its data', { timeout: 300_000 }, async ({ kind }) => {
-    const { port, password, group, holders, counters } =
-      contentsOf<Record<string, RecordedGroup>>(release)[kind];
-    const members = await copied(join(filesOf(release), kind), port);
-    const flags = NUMBERS.flatMap((number) =>
-      holders.includes(number) ? [] : ['--witness', members.nameOf(number)],
-    );
-    for (const number of NUMBERS) members.start(number, holders, ...flags);
-    await members.untilReady(...NUMBERS);
+// Here the folders are copies, and the command line reads them too. Other systems have only one loopback address.
+test.skipIf(process.platform !== 'linux')(
+  'real members start from the folders of the last release',
+  { timeout: 300_000 },
+  async () => {
+    const { folder, recorded } = groups.findLast(({ kind }) => kind === 'witness')!;
+    const { port, password, holders, counters, directives, users, settings } = recorded;
+    const members = await copied(folder, port);
+    const configuration = join(members.directory, 'further.conf');
+    writeFileSync(configuration, `${directives!.join('\n')}\n`);
+    const numbers = numbersIn(folder);
+    for (const number of numbers)
+      members.start(number, holders, '--witness', members.nameOf(3), '--config', configuration);
+    await members.untilReady(...numbers);
 
-    expect(Object.keys(counters)).toEqual(['after:counter', 'before:counter', 'without:counter']);
     for (const number of holders) {
       const client = new Redis({ host: members.hostOf(number), port: members.port, password });
       onTestFinished(() => client.disconnect());
       expect(await client.mget(Object.keys(counters))).toEqual(Object.values(counters));
-      expect(await client.lrange('without:list', 0, -1)).toEqual(['a', 'b', 'c']);
+      expect(await client.acl('LIST')).toEqual(expect.arrayContaining([...users!]));
+      for (const [name, value] of Object.entries(settings!))
+        expect(await client.config('GET', name)).toEqual([name, value]);
       expect(await client.incr('new')).toBe(number);
     }
-    for (const number of NUMBERS) {
-      const text = readFileSync(join(members.folderOf(number), 'member', 'member.json'), 'utf8');
-      expect(JSON.parse(text)).toMatchObject({ group: { id: group } });
-    }
-  });
-});
+  },
+);

@@ -69,7 +69,7 @@ export class SimulatedBackups {
     );
   }
 
-  follow(source: Named, settings: Partial<FollowerSettings> = {}) {
+  follow(source: Named, settings: Partial<FollowerSettings> = {}, machineName = '') {
     const { machine, place } = this;
     const ending = new AbortController();
     const notes = new Notes((event) => event.event === 'problem' && this.warnings.push(event.text));
@@ -79,7 +79,7 @@ export class SimulatedBackups {
         ...followerSettings(128),
         ...settings,
         machine,
-        masters,
+        masters: Object.assign(masters, { machineName }),
         place,
         archive,
         notes,
