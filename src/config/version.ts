@@ -4,4 +4,4 @@
 export const REDIS_VERSION = '7.2.6';
 
 /** The version of Vedette, as in package.json. */
-export const VEDETTE_VERSION = '0.3.0';
+export const VEDETTE_VERSION = '0.4.0';
