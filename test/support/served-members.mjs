@@ -11,14 +11,35 @@ const VEDETTE = fileURLToPath(new URL('../../bin/vedette', import.meta.url));
 const HTTP_DISTANCE = 2000;
 const LIMIT_MS = 120_000;
 
+/** A process and all that it has started. */
+export function pidsFrom(pid) {
+  const threads = unlessEnded(() => readdirSync(`/proc/${pid}/task`));
+  const children = threads.flatMap((thread) =>
+    unlessEnded(() => readFileSync(`/proc/${pid}/task/${thread}/children`, 'latin1').split(' ')),
+  );
+  return [pid, ...children.filter(Boolean).map(Number).flatMap(pidsFrom)];
+}
+
+/** A process or thread can end while its files are read. */
+function unlessEnded(readList) {
+  try {
+    return readList();
+  } catch (error) {
+    if (error.code !== 'ENOENT' && error.code !== 'ESRCH') throw error;
+    return [];
+  }
+}
+
 export class ServedMembers {
   directory = mkdtempSync(join(tmpdir(), 'vedette-serve-'));
   environment = { VEDETTE_PASSWORD: 'secret' };
   /** By the member's number: its process and its log. */
   members = new Map();
 
-  constructor(port) {
+  /** @param program the `vedette` of another build */
+  constructor(port, program = VEDETTE) {
     this.port = port;
+    this.program = program;
   }
 
   hostOf(number) {
@@ -50,7 +71,7 @@ export class ServedMembers {
       this.folderOf(number),
       ...flags,
     ];
-    const [program, ...words] = [...this.launcherOf(number), process.execPath, VEDETTE, ...args];
+    const [program, ...words] = [...this.launcherOf(number), process.execPath, this.program, ...args];
     const child = spawn(program, words, {
       env: { ...process.env, ...this.environment },
     });
@@ -69,14 +90,7 @@ export class ServedMembers {
 
   /** The member's process, and all that it has started. */
   pidsOf(number) {
-    const below = (pid) => {
-      const threads = readdirSync(`/proc/${pid}/task`);
-      const children = threads.flatMap((thread) =>
-        readFileSync(`/proc/${pid}/task/${thread}/children`, 'latin1').split(' '),
-      );
-      return [pid, ...children.filter(Boolean).map(Number).flatMap(below)];
-    };
-    return below(this.members.get(number).child.pid);
+    return pidsFrom(this.members.get(number).child.pid);
   }
 
   /** The status of a path of the member's HTTP port; 0 if nothing listens. */
@@ -106,7 +120,7 @@ export class ServedMembers {
   run(...args) {
     const options = { env: { ...process.env, ...this.environment } };
     return new Promise((resolve) =>
-      execFile(process.execPath, [VEDETTE, ...args], options, (error, stdout, stderr) =>
+      execFile(process.execPath, [this.program, ...args], options, (error, stdout, stderr) =>
         resolve({ status: error?.code ?? 0, output: stdout + stderr }),
       ),
     );

@@ -31,16 +31,16 @@ export class Connection {
   #isClosed = false;
 
   /** @param login the user and the password, or null */
-  static async open(port, login = null) {
-    const connection = new Connection(port);
+  static async open(port, login = null, host = '127.0.0.1') {
+    const connection = new Connection(port, host);
     await once(connection.#socket, 'connect');
     if (login !== null) await connection.call('AUTH', ...login);
     return connection;
   }
 
-  constructor(port) {
+  constructor(port, host) {
     const onread = { buffer: input, callback: (length) => this.#receive(input.subarray(0, length)) };
-    this.#socket = connect({ port, host: '127.0.0.1', noDelay: true, onread });
+    this.#socket = connect({ port, host, noDelay: true, onread });
     this.#socket.on('error', (error) => (this.error ??= error.message));
     this.#socket.on('close', () => {
       if (this.#isClosed) return;

@@ -38,7 +38,18 @@ export class MeasuredServer {
       await this.administrator.call('ACL', 'SETUSER', 'app', ...ACL_RULES);
       this.login = ['app', 'secret'];
     }
-    for (let index = 0; index < clientCount; index++) this.#clients.push(await this.connect());
+    await this.openClients(clientCount);
+  }
+
+  /** Those whose CPU time counts. */
+  get processes() {
+    return [{ pid: this.pid }];
+  }
+
+  /** Replaces the clients that send the measured load. */
+  async openClients(count) {
+    for (const client of this.#clients.splice(0)) client.close();
+    while (this.#clients.length < count) this.#clients.push(await this.connect());
   }
 
   connect() {

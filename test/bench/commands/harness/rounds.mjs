@@ -10,10 +10,10 @@ const CLEARLY_CHEAPER = 0.93;
 
 /** Returns the CPU time that a server uses during `work`. */
 export async function cpuNsOf(server, work) {
-  const beforeNs = cpuNs(server);
+  const beforeNs = cpuNs(...server.processes);
   await work();
   await server.settle();
-  return cpuNs(server) - beforeNs;
+  return cpuNs(...server.processes) - beforeNs;
 }
 
 /**

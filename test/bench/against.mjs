@@ -1,0 +1,97 @@
+/**
+ * Compares the CPU time of a few real loads with that of another commit, and names those that have become dearer.
+ * docs/internals/benchmarks.md describes the method. It needs Linux, git, and npm's registry.
+ *
+ *   npm run bench:against -- [COMMIT] [--loads bullmq,publish] [--rounds 6]
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { constants, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pidsFrom } from '../support/served-members.mjs';
+import { buildCheckout, buildCommit, findCommit, UsageError } from './against/builds.mjs';
+import { LOADS } from './against/loads.mjs';
+import { measure } from './against/rounds.mjs';
+import { compare, LEAST_ROUNDS } from './against/verdict.mjs';
+import { endedChildrenCpuNs, median, printTable, readOptions } from './support/harness.mjs';
+
+async function readArguments() {
+  const names = LOADS.map(({ name }) => name);
+  let options;
+  try {
+    options = readOptions({ loads: names, rounds: LEAST_ROUNDS });
+  } catch (cause) {
+    throw new UsageError(cause.message, { cause });
+  }
+  const { loads, rounds, positionals } = options;
+  const unknown = loads.find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    throw new UsageError(`There is no load "${unknown}". The loads are ${names.join(', ')}.`);
+  if (!Number.isInteger(rounds) || rounds < 1) throw new UsageError('--rounds needs a positive integer.');
+  if (positionals.length > 1) throw new UsageError('Name one commit. It is compared with the checkout.');
+  if (process.platform !== 'linux') throw new UsageError('This needs Linux, whose /proc has the CPU times.');
+  const commit = await findCommit(positionals[0]);
+  return { commit, rounds, loads: LOADS.filter(({ name }) => loads.includes(name)) };
+}
+
+/** All temporary folders lie in this one. It is removed at the exit, after the processes that still use it have been killed. */
+function makeFolder() {
+  const folder = mkdtempSync(join(tmpdir(), 'vedette-against-'));
+  process.env.TMPDIR = folder;
+  process.on('exit', () => {
+    for (const pid of pidsFrom(process.pid).slice(1)) {
+      try {
+        process.kill(pid, 'SIGKILL');
+      } catch (error) {
+        if (error.code !== 'ESRCH') throw error;
+      }
+    }
+    rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
+  });
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+    process.on(signal, () => process.exit(128 + constants.signals[signal]));
+  return folder;
+}
+
+function report(commit, results) {
+  const rows = results.map(({ load, rounds, failure }) => {
+    const row = { load: load.name, 'for each': load.unit };
+    if (failure !== null) return { ...row, verdict: `${failure.build.name} cannot run it` };
+    const { ratio, spread, verdict } = compare(rounds.map(([thenUs, nowUs]) => thenUs / nowUs));
+    const [thenUs, nowUs] = [0, 1].map((side) => median(rounds, (round) => round[side]));
+    const range = spread.map((each) => each.toFixed(2)).join(' to ');
+    return { ...row, [commit]: thenUs, checkout: nowUs, ratio, spread: range, verdict };
+  });
+  printTable(`\nCPU time in microseconds. A ratio below 1 means that the checkout is dearer.`, rows);
+  for (const { load, failure } of results.filter((each) => each.failure !== null))
+    console.log(`${failure.build.name} cannot run ${load.name}: ${failure.reason}`);
+  const withVerdict = (wanted) => rows.filter(({ verdict }) => verdict === wanted);
+  const dearer = withVerdict('dearer').map(
+    ({ load, ratio }) => `${load} by ${Math.round(100 / ratio - 100)}%`,
+  );
+  const unclear = withVerdict('unclear').map(({ load }) => load);
+  const found = rows.some(({ ratio }) => ratio !== undefined) ? 'nothing' : 'no load could be compared';
+  console.log(`Dearer than at ${commit}: ${dearer.join(', ') || found}.`);
+  if (unclear.length > 0) console.log(`To decide the rest, give more --rounds to --loads ${unclear.join()}`);
+}
+
+async function main() {
+  const { commit, rounds, loads } = await readArguments();
+  const folder = makeFolder();
+  console.log(`Building ${commit} and the checkout`);
+  const builds = await Promise.all([buildCommit(commit, join(folder, 'commit')), buildCheckout()]);
+  const results = await measure(builds, loads, rounds);
+  report(commit, results);
+  const { user, system } = process.cpuUsage();
+  const cpuSeconds = (user + system) / 1e6 + endedChildrenCpuNs() / 1e9;
+  console.log(`This took ${Math.round(process.uptime())} s, and ${Math.round(cpuSeconds)} s of CPU time.`);
+  return results.some(({ failure }) => failure?.build === builds[1]) ? 1 : 0;
+}
+
+// The clients of a failed load may try to connect for ever, so the process does not end by itself.
+try {
+  process.exit(await main());
+} catch (error) {
+  if (!(error instanceof UsageError)) throw error;
+  console.error(error.message);
+  process.exit(2);
+}

@@ -1,0 +1,62 @@
+/** Finds a commit, and builds it and the checkout. A build is `{ name, bin }`, with the folder of its executables. */
+import { execFile } from 'node:child_process';
+import { mkdirSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+
+/** Its message tells the user all, so it is shown without a stack. */
+export class UsageError extends Error {}
+
+/** Resolves to the output. @throws UsageError with the output of a failure */
+async function runIn(folder, program, ...args) {
+  try {
+    return (await promisify(execFile)(program, args, { cwd: folder, maxBuffer: 1e9 })).stdout.trim();
+  } catch (cause) {
+    throw new UsageError(`In ${folder}: ${cause.message}${cause.stdout ?? ''}`.trim(), { cause });
+  }
+}
+
+const git = (...args) => runIn(ROOT, 'git', ...args);
+
+/** The short id of a commit. Without a name it is the last release that test/compatibility/ has. */
+export async function findCommit(name) {
+  if (name !== undefined) return idOf(name);
+  const releases = readdirSync(join(ROOT, 'test', 'compatibility'))
+    .flatMap((folder) => /^(?<version>\d.*)-(?<commit>[0-9a-f]+)$/.exec(folder)?.groups ?? [])
+    .sort((a, b) => a.version.localeCompare(b.version, 'en', { numeric: true }));
+  const ofLastVersion = releases.filter(({ version }) => version === releases.at(-1).version);
+  const ids = await Promise.all(ofLastVersion.map(({ commit }) => idOf(commit)));
+  return idOf(await git('rev-list', '--max-count=1', ...ids));
+}
+
+async function idOf(name) {
+  const isShallow = (await git('rev-parse', '--is-shallow-repository')) === 'true';
+  try {
+    return await git('rev-parse', '--verify', '--short=8', '--end-of-options', `${name}^{commit}`);
+  } catch (cause) {
+    const advice = isShallow ? ' The clone is shallow: `git fetch --unshallow` gets the older commits.' : '';
+    throw new UsageError(`This repository has no commit "${name}".${advice}`, { cause });
+  }
+}
+
+/** The commit gets the dependencies of its own lock file. */
+export async function buildCommit(commit, folder) {
+  mkdirSync(folder);
+  await git('archive', '--output', `${folder}.tar`, commit);
+  await runIn(folder, 'tar', '-xf', `${folder}.tar`);
+  const flags = ['--ignore-scripts', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund'];
+  await runIn(folder, 'npm', 'ci', ...flags);
+  return build(commit, folder);
+}
+
+export function buildCheckout() {
+  return build('the checkout', ROOT);
+}
+
+async function build(name, folder) {
+  await runIn(folder, 'npm', 'run', 'build');
+  return { name, bin: join(folder, 'bin') };
+}

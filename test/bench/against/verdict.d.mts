@@ -1,0 +1,7 @@
+export const LEAST_ROUNDS: number;
+
+export function compare(ratios: readonly number[]): {
+  ratio: number;
+  spread: [number, number];
+  verdict: 'same' | 'dearer' | 'cheaper' | 'unclear';
+};

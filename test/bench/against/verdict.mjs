@@ -1,0 +1,30 @@
+/** Decides whether the rounds of a load show a change, or only noise. */
+import { median } from '../support/harness.mjs';
+
+/** With fewer rounds, chance alone puts all on one side too often. */
+export const LEAST_ROUNDS = 6;
+/** The chance that the true ratio lies above the spread, and likewise below it. */
+const CHANCE = 0.025;
+/** A smaller change is not worth a search. */
+const LEAST_CHANGE = 1.05;
+
+/** @param ratios for each round the former cost divided by the present one */
+export function compare(ratios) {
+  const sorted = ratios.toSorted((a, b) => a - b);
+  const outlierCount = outliersAmong(sorted.length);
+  const spread = [sorted[outlierCount], sorted.at(-1 - outlierCount)];
+  const ratio = median(sorted);
+  if (Math.max(ratio, 1 / ratio) < LEAST_CHANGE) return { ratio, spread, verdict: 'same' };
+  const isClear = sorted.length >= LEAST_ROUNDS && (spread[0] > 1 || spread[1] < 1);
+  return { ratio, spread, verdict: isClear ? (ratio < 1 ? 'dearer' : 'cheaper') : 'unclear' };
+}
+
+/** The rounds at each end that the sign test leaves out of the confidence interval of the median. */
+function outliersAmong(roundCount) {
+  let [count, chance, total] = [0, 0.5 ** roundCount, 0.5 ** roundCount];
+  for (; ; count++) {
+    chance *= (roundCount - count) / (count + 1);
+    total += chance;
+    if (total > CHANCE || chance === 0) return count;
+  }
+}
