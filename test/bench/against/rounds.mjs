@@ -1,7 +1,9 @@
 /** Runs loads on two builds. Each round starts new processes, because V8 compiles the same code differently at each start. */
 import { join } from 'node:path';
+import { CaseRunner } from '../commands/harness/case-runner.mjs';
 import { MeasuredServer } from '../commands/harness/measured-server.mjs';
 import { cpuNsOf } from '../commands/harness/rounds.mjs';
+import { commandCases } from '../commands/index.mjs';
 import { withPool } from '../support/harness.mjs';
 import { MeasuredGroup } from './measured-group.mjs';
 
@@ -34,6 +36,22 @@ async function inTurn(sides, step) {
   }
 }
 
+/** A server of an application has seen all types. Code that has seen only one would be faster than it is there. */
+async function useEachCommand({ target }) {
+  const runner = new CaseRunner([target], { keys: 16, pipeline: 16 });
+  await target.openClients(1);
+  for (const each of commandCases.filter(({ size }) => size.name === 'small')) {
+    try {
+      await runner.use(each, ({ round }) => round(16));
+    } catch (error) {
+      if (!/unknown (sub)?command|syntax error|wrong number of arguments/.test(error.message)) throw error;
+      // An older build lacks this command or option. A connection keeps its first error, so new ones are needed.
+      target.administrator = await target.connect();
+      await target.openClients(1);
+    }
+  }
+}
+
 /** Calls `use` with a side, `{ build, target }`, for each build. */
 function withTargets(at, builds, use) {
   return withPool(async (pool) => {
@@ -46,6 +64,7 @@ function withTargets(at, builds, use) {
     }));
     try {
       await inTurn(sides, ({ target }) => target.start(pool, 0));
+      if (at === 'server') await Promise.all(sides.map((side) => inTurn([side], useEachCommand)));
       await use(sides);
     } finally {
       if (at === 'group') await Promise.all(sides.map(({ target }) => target.close()));

@@ -7,6 +7,8 @@ export const LEAST_ROUNDS = 6;
 const CHANCE = 0.025;
 /** A smaller change is not worth a search. */
 const LEAST_CHANGE = 1.05;
+/** A spread that allows a greater change does not show that the cost is the same. */
+const HIDDEN_CHANGE = 1.15;
 
 /** @param ratios for each round the former cost divided by the present one */
 export function compare(ratios) {
@@ -14,7 +16,9 @@ export function compare(ratios) {
   const outlierCount = outliersAmong(sorted.length);
   const spread = [sorted[outlierCount], sorted.at(-1 - outlierCount)];
   const ratio = median(sorted);
-  if (Math.max(ratio, 1 / ratio) < LEAST_CHANGE) return { ratio, spread, verdict: 'same' };
+  const isWithin = (change) => (each) => Math.max(each, 1 / each) < change;
+  if (isWithin(LEAST_CHANGE)(ratio))
+    return { ratio, spread, verdict: spread.every(isWithin(HIDDEN_CHANGE)) ? 'same' : 'unclear' };
   const isClear = sorted.length >= LEAST_ROUNDS && (spread[0] > 1 || spread[1] < 1);
   return { ratio, spread, verdict: isClear ? (ratio < 1 ? 'dearer' : 'cheaper') : 'unclear' };
 }
