@@ -1,38 +1,23 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-
-const ROOT = fileURLToPath(new URL('.', import.meta.url));
+import { ROOT, suiteOf, SUITES, TEST_FILES } from './scripts/suites.mjs';
 
 type Project = 'built' | 'alone' | 'mocked';
 
-const FILES = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
-  .map((name) => ['test', ...name.split(sep)].join('/'))
-  .filter((path) => path.endsWith('.test.ts'))
-  .map((path) => {
-    const text = readFileSync(join(ROOT, path), 'utf8');
-    const marked = /^\/\/ Suite: (short|long)\b/m.exec(text)?.[1];
-    return {
-      path,
-      /** `npm test` runs the short suite, and `npm run test:long` the long one. The folder decides unless a line in the file does. */
-      suite: marked ?? (path.startsWith('test/unit/') ? 'short' : 'long'),
-      project: projectOf(text),
-    };
-  });
-
-function projectOf(text: string): Project {
+function projectOf(path: string): Project {
+  const text = readFileSync(join(ROOT, path), 'utf8');
   // A file that replaces modules or timers needs a new process, and modules that Vitest has loaded itself.
   if (/\bvi\.(mock|doMock|resetModules|useFakeTimers)\(/.test(text)) return 'mocked';
   return /^\/\/ Runs alone\b/m.test(text) ? 'alone' : 'built';
 }
 
-/** The files of one project in a mode. A mode that names no suite has all files. */
+/** The files of one project in a mode. A mode that names no suite of scripts/suites.mjs has all files. */
 function filesOf(mode: string, project: Project): string[] {
-  const isChosen = (suite: string): boolean => suite === mode || !['short', 'long'].includes(mode);
-  return FILES.filter((file) => isChosen(file.suite) && file.project === project).map(({ path }) => path);
+  const files = SUITES.includes(mode) ? TEST_FILES.filter((path) => suiteOf(path) === mode) : TEST_FILES;
+  return files.filter((path) => projectOf(path) === project);
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * `npm run quick`: checks types, lint and format, and runs the unit tests near the files that
- * changed since the last commit, or since REVISION (`npm run quick -- REVISION`). `.ci/run` checks everything.
+ * changed since the last commit, or since REVISION (`npm run quick -- REVISION`). `.ci/run` guards the whole change.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';

@@ -1,4 +1,4 @@
-# The two commands of the README on three systems. `.ci/run` runs all tests, on Linux.
+# The two commands of the README on three systems. `.ci/run` guards each change, on Linux.
 name: README
 on: [push, pull_request]
 permissions:

@@ -2,7 +2,6 @@
  * Servers of a recorded release and of this one work together in a durable group. The recorded texts are the answers and
  * files of a master and two replicas, and the records in the stream while one replica restarted.
  */
-// Suite: short
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

@@ -1,5 +1,4 @@
 /** The snapshots and logs of a released version keep their field expiry, their additions to streams, and their sessions. */
-// Suite: short
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,5 +1,4 @@
 /** The files that a released version wrote open whole: data, logs, users, and the memory of sentinels and cluster nodes. */
-// Suite: short
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

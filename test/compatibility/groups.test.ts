@@ -2,7 +2,6 @@
  * Servers start from the directories that a released version left, and go on with what the files say about other servers:
  * the position in the replication stream, the durable group, and slots that were being imported.
  */
-// Suite: short
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -3,7 +3,6 @@
  * acknowledged. The kills come at random moments, also during a rewrite of the log, a rename or a sync.
  * VEDETTE_CRASH_ROUNDS sets their number.
  */
-// Suite: short
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Member } from '../../src/topologies/member.js';
 import { CLOSED, RawClient } from '../support/raw-client.js';

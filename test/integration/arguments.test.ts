@@ -1,5 +1,4 @@
 /** The executables get their arguments as the shell gave them. */
-// Suite: short
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';

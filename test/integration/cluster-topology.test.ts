@@ -1,4 +1,3 @@
-// Suite: short
 import { afterEach, describe, expect, test } from 'vitest';
 import { ReplyError } from '../../src/client/reply.js';
 import { LocalObserver } from '../../src/monitoring/live/local-observer.js';

@@ -1,5 +1,4 @@
 /** Sentinels and a durable group as real processes, with a client that writes during the fault. */
-// Suite: short
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, expect, test } from 'vitest';
 import type { ClientConnection } from '../../src/client/connection.js';

@@ -1,5 +1,4 @@
 /** A run of the tests fails if it leaves a process or a temporary folder. */
-// Suite: short
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,4 @@
 /** Every command that logs in takes the same flags, variables and files. The commands run in this process. */
-// Suite: short
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,5 +1,4 @@
 /** README.md: its first commands, its programs and its table of commands. */
-// Suite: short
 import { spawn } from 'node:child_process';
 import { afterAll, expect, test } from 'vitest';
 import { groupsOf, withCommandTable } from '../../scripts/reference/command-table.mjs';

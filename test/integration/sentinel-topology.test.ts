@@ -1,4 +1,3 @@
-// Suite: short
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';

@@ -1,5 +1,4 @@
 /** The named scenarios: known causes of split brains and lost writes. No scenario may break a rule. */
-// Suite: short
 import { describe, expect, it, vi } from 'vitest';
 import { outcomeReport } from '../../src/simulator/report/outcome-report.js';
 import { run, type RunOutcome } from '../../src/simulator/run/run.js';

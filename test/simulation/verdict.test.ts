@@ -1,5 +1,4 @@
 /** The verdict comes true for drawn topologies with up to three mistakes, in virtual time. */
-// Suite: short
 import { testCases } from './verdict/agreement.js';
 
 testCases(0, 200);

@@ -1,5 +1,4 @@
 /** The proxy before a cluster with real processes: the page's commands, client libraries in their single-server mode, and stock nodes. */
-// Suite: long
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';

@@ -1,5 +1,4 @@
 /** `vedette proxy` as docs/proxy.md shows it, in front of Redis servers, with unchanged client programs. */
-// Suite: short
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';

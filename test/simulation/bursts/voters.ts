@@ -17,7 +17,8 @@ const NODE_LINES = [
 /** The texts by path. */
 export type Files = readonly [string, string][];
 
-export type Layout = Omit<Burst, 'steps' | 'absent'> & {
+export type Layout = Pick<Burst, 'seed' | 'shape' | 'fsync' | 'barred'> & {
+  readonly slowestSyncMs: number;
   /** The timeout of elections, nodes and sentinels. */
   readonly timeoutMs?: number;
   /** Further directives of the group's servers. */

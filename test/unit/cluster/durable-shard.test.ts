@@ -1,5 +1,4 @@
 /** Shards that keep every acknowledged write (`min-replicas-to-acknowledge`) in failovers of all kinds. */
-// Suite: long
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CommandLink } from '../../../src/client/command-link.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';

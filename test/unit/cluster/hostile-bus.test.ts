@@ -1,5 +1,4 @@
 /** Any process can connect to the bus. Its messages change nothing, and the log reports each kind once. */
-// Suite: long
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeMessage } from '../../../src/cluster/bus/decoder.js';

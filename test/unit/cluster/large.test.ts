@@ -1,5 +1,4 @@
 /** A cluster of thirty nodes: formation, failover and the number of messages. */
-// Suite: long
 import { expect, it } from 'vitest';
 import { ClusterWorld } from '../../support/cluster-world.js';
 

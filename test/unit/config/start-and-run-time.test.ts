@@ -5,7 +5,6 @@
  * The test compares the replies, and also every field of every part of the two servers. So it finds a part that keeps an
  * outdated value, even if none of the commands here would show that.
  */
-// Suite: long
 import { describe, expect, it } from 'vitest';
 import type { Directive } from '../../../src/config/directive.js';
 import { DIRECTIVES } from '../../../src/config/directives/index.js';

@@ -1,5 +1,4 @@
 /** Two causes at once give two findings of `vedette status`, whichever member is asked. */
-// Suite: long
 import { expect, test } from 'vitest';
 import { headlineOf } from '../../../src/monitoring/headline.js';
 import { assess } from '../../../src/monitoring/model/assess.js';

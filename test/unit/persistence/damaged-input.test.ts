@@ -2,7 +2,6 @@
  * Damaged snapshots, logs and RESTORE payloads. For any bytes the result is a dataset or one clear error. The code
  * throws no unexpected error, does not hang, and does not allocate memory for content that is only announced.
  */
-// Suite: long
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../../../src/keyspace/keyspace.js';

@@ -1,5 +1,4 @@
 /** Power failures during failovers: a sentinel's disk must hold all that it has told others. */
-// Suite: long
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MASTER_NAME, SentinelWorld } from '../../support/sentinel-world.js';

@@ -1,5 +1,4 @@
 /** Whole sentinels over durable groups, in virtual time. */
-// Suite: long
 import { describe, expect, it } from 'vitest';
 import { ReplyError } from '../../../src/client/reply.js';
 import { MASTER_NAME, SentinelWorld, type SentinelSettings } from '../../support/sentinel-world.js';

@@ -1,5 +1,4 @@
 /** Sentinels that monitor many masters. */
-// Suite: long
 import { expect, it } from 'vitest';
 import { CommandLink } from '../../../src/client/command-link.js';
 import type { Reply } from '../../../src/client/reply.js';

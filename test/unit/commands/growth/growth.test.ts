@@ -2,7 +2,6 @@
  * Every command runs with many arguments, with long arguments and with a large result, at one and at ten times a size, beside a
  * replica. It must reply, the replica must have the same data, and the counted work must grow no faster than the job.
  */
-// Suite: long
 import { describe, expect, test } from 'vitest';
 import type { Command } from '../../../../src/server/dispatch/command.js';
 import { buildCountedServer } from '../../../support/counted-server.js';

@@ -1,5 +1,4 @@
 /** Servers that start from their append-only log and go on from the position to which its dataset belongs. */
-// Suite: long
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CommandReader } from '../../../../src/persistence/aof/command-reader.js';
 import { digestOfDataset } from '../../../../src/simulator/checkers/dataset-digest.js';

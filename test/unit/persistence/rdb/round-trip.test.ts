@@ -1,5 +1,4 @@
 /** Values that are written and read again stay the same. The reader refuses random bytes or reads them. */
-// Suite: long
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_ENCODING_LIMITS, type EncodingLimits } from '../../../../src/keyspace/encoding-limits.js';

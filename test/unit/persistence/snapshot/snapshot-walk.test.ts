@@ -1,4 +1,3 @@
-// Suite: long
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Keyspace } from '../../../../src/keyspace/keyspace.js';

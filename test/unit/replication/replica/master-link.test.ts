@@ -1,5 +1,4 @@
 /** The replica's link over a network that fails, and with masters that send invalid data. */
-// Suite: long
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PORT, ReplicationWorld, type ReplicatedServer } from '../../../support/replication-world.js';

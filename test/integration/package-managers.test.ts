@@ -1,16 +1,20 @@
 /**
- * `npm run release:installs`: installs the last commit with each package manager, from the tarball and from git, in a project
- * and globally, and starts its commands. It also runs `vedette/setup` in Jest 30. This needs the registry, and the releases of
- * `npm run fetch-node-releases`. Arguments select the installations whose titles have all these words.
+ * Installs the last commit with each package manager, from the tarball and from git, in a project and globally, and starts its
+ * commands. It also runs `vedette/setup` in Jest 30. This needs the registry.
  */
-import { execSync } from 'node:child_process';
+import { execSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { NODE_RELEASES, nodeReleaseDirectory } from './node-releases.mjs';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
+import { ROOT } from '../support/documentation.js';
+import { needs } from '../support/programs.js';
 
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
+needs('node-releases');
+// An installation from git fetches the tools of the build, and builds.
+vi.setConfig({ testTimeout: 1_200_000 });
+
 const TOOLS = join(ROOT, 'node_modules', '.cache', 'package-managers');
 const work = mkdtempSync(join(tmpdir(), 'vedette-installs-'));
 const registry = execSync('npm config get registry', { encoding: 'utf8' }).trim();
@@ -26,8 +30,17 @@ const WEB = 'https://localhost/';
 const npm = { project: 'npm install', global: 'npm install --global --prefix "$PWD"', run: 'npx --no --' };
 const pnpm = { project: 'pnpm add', global: 'pnpm add --global', run: 'pnpm exec' };
 
+interface Manager {
+  readonly project: string;
+  readonly global?: string;
+  readonly run: string;
+  readonly tarball?: string;
+  readonly git?: string;
+  readonly forGit?: string;
+}
+
 /** `forGit` is what a user adds, because the manager runs no build of a package from git without consent. */
-const MANAGERS = {
+const MANAGERS: Record<string, Manager> = {
   'npm@10': npm,
   'npm@11': npm,
   'npm@12': { ...npm, forGit: '--allow-git=all' },
@@ -52,42 +65,30 @@ const JEST_FILES = {
   'left-on.test.js': "test('fake timers stay on', () => void jest.useFakeTimers());",
 };
 
-try {
+const INSTALLATIONS = Object.entries(MANAGERS).flatMap(([manager, commands]) =>
+  (['tarball', 'git'] as const).flatMap((source) =>
+    (['project', 'global'] as const)
+      .filter((place) => place in commands)
+      .map((place) => [manager, source, place] as const),
+  ),
+);
+
+beforeAll(() => {
   shell(`git clone --quiet --bare . ${join(work, 'vedette.git')}`, ROOT);
   shell(
     `mv ${work}/$(npm pack --silent --ignore-scripts --pack-destination ${work} | tail -1) ${SOURCES.tarball}`,
     ROOT,
   );
-  for (const [manager, commands] of Object.entries(MANAGERS)) {
-    for (const source of Object.keys(SOURCES)) {
-      for (const place of ['project', 'global'].filter((each) => each in commands))
-        check(`${manager} ${source} ${place}`, (directory) => install(directory, manager, source, place));
-    }
-  }
-  check('jest@30', runJest);
-} finally {
-  rmSync(work, { recursive: true, force: true });
-}
+});
 
-function check(title, action) {
-  if (!process.argv.slice(2).every((word) => title.split(' ').includes(word))) return;
-  const directory = mkdtempSync(join(work, 'project-'));
-  writeFileSync(join(directory, 'package.json'), '{ "private": true }\n');
-  try {
-    action(directory);
-    console.log(`ok      ${title}`);
-  } catch (error) {
-    console.log(`FAILED  ${title}\n${error.stdout ?? ''}${error.message}`);
-    process.exitCode = 1;
-  }
-  rmSync(directory, { recursive: true });
-}
+afterAll(() => rmSync(work, { recursive: true, force: true }));
 
-function install(directory, manager, source, place) {
+test.each(INSTALLATIONS)('%s installs commands that start: %s, %s', (manager, source, place) => {
+  const directory = newProject();
   const { [place]: command, [source]: address = SOURCES[source], forGit = '', run } = MANAGERS[manager];
   const bin = join(directory, 'bin');
   const variables = {
-    PATH: [bin, fetchTool(manager), nodeReleaseDirectory(NODE_RELEASES.at(-1)), process.env.PATH].join(':'),
+    PATH: [bin, fetchTool(manager), nodeReleaseDirectory(NODE_RELEASES.at(-1)!), process.env.PATH].join(':'),
     // The global folders and caches are in the temporary folder.
     PNPM_HOME: manager === 'pnpm@10' ? bin : directory,
     BUN_INSTALL: directory,
@@ -107,10 +108,11 @@ function install(directory, manager, source, place) {
   shell(`${command} ${source === 'git' ? forGit : ''} '${address}'`, directory, variables);
   const start = place === 'project' ? `${run} ` : `${bin}/`;
   for (const program of ['vedette', 'vedette-server', 'vedette-sentinel', 'vedette-cli'])
-    shell(`${start}${program} --version | grep -E '[0-9]+\\.[0-9]+\\.[0-9]+'`, directory, variables);
-}
+    expect(shell(`${start}${program} --version`, directory, variables)).toMatch(/\d+\.\d+\.\d+/);
+});
 
-function runJest(directory) {
+test('vedette/setup works in Jest 30 without a warning', () => {
+  const directory = newProject();
   shell(`npm install jest@30 jest-environment-jsdom@30 ioredis@5 redis@5 ${SOURCES.tarball}`, directory);
   cpSync(join(ROOT, 'test', 'integration', 'package'), directory, { recursive: true });
   for (const [name, text] of Object.entries(JEST_FILES)) writeFileSync(join(directory, 'jest', name), text);
@@ -123,12 +125,19 @@ function runJest(directory) {
       testTimeout: 100_000,
     };
     const output = shell(`npx jest --runInBand --config '${JSON.stringify(configuration)}' 2>&1`, directory);
-    if (/Warning/.test(output)) throw new Error(output);
+    expect(output).not.toContain('Warning');
   }
+});
+
+function newProject(): string {
+  const directory = mkdtempSync(join(work, 'project-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, 'package.json'), '{ "private": true }\n');
+  return directory;
 }
 
 /** Returns the folder of the tool's commands. */
-function fetchTool(specifier) {
+function fetchTool(specifier: string): string {
   const directory = join(TOOLS, specifier.replaceAll('/', '-'));
   const bin = join(directory, 'node_modules', '.bin');
   if (existsSync(bin)) return bin;
@@ -138,9 +147,11 @@ function fetchTool(specifier) {
   return bin;
 }
 
-function shell(command, cwd, variables = {}) {
+function shell(command: string, cwd: string, variables = {}): string {
   // `npm run` puts its own settings into the environment.
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('npm_'));
   const env = { ...Object.fromEntries(inherited), npm_config_registry: registry, ...variables };
-  return execSync(command, { cwd, env, encoding: 'utf8', stdio: 'pipe' });
+  const { status, stdout, stderr } = spawnSync(command, { cwd, env, encoding: 'utf8', shell: true });
+  expect(status, `${command}\n${stdout}${stderr}`).toBe(0);
+  return stdout;
 }

@@ -1,0 +1,142 @@
+/**
+ * Says when each test file runs. `short` is `npm test`, `change` is the rest of `.ci/run`, and the parts run before a
+ * release (CONTRIBUTING.md). A name is a path without `test/` and `.test.ts`. One that ends with a slash is a folder, and
+ * the longest name that fits a file decides.
+ */
+import { readdirSync } from 'node:fs';
+import { join, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const ROOT = fileURLToPath(new URL('..', import.meta.url));
+
+/** Each text of `names` has several names. */
+const within = (folder, ...names) =>
+  names.flatMap((text) => text.split(' ').map((name) => `${folder}/${name}`));
+
+/** Cheap units, and the main paths with real processes. */
+const SHORT = [
+  'unit/',
+  ...within('unit/serve', 'layout passwords'),
+  ...within('integration', 'readme serve durable-failover cluster-discovery logins leftovers'),
+];
+
+/** Units that run whole groups in virtual time, or much data. Each file that no name fits is in this suite too. */
+const CHANGE = [
+  ...within('unit', 'backup/ cluster/ embedding/ migration/ proxy/ replication/ sentinel/ sessions/'),
+  ...within('unit/keyspace', 'slot-index'),
+  ...within('unit/monitoring', 'clocks evidence'),
+  ...within('unit/persistence', 'damaged-input aof/log-position'),
+  ...within('unit/serve', 'members'),
+  ...within('unit/server', 'active-expiry compaction'),
+];
+
+/**
+ * `guards` has the beginnings of the paths that a part tests in depth. These are its own files, as are its tests and the pages
+ * that they name.
+ */
+export const PARTS = {
+  mutations: {
+    tests: ['simulation/mutations/'],
+    guards: [
+      'test/simulation/mutations/',
+      ...within('src/simulator', 'checkers/ linearizability/ scenarios/'),
+    ],
+  },
+  simulations: {
+    tests: within('simulation', 'seeds durable operator backups serve batch guide'),
+    guards: ['src/simulator/', 'src/failover/'],
+  },
+  members: {
+    tests: ['unit/serve/'],
+    guards: ['src/serve/', 'src/administration/', 'test/support/served-calls.ts'],
+  },
+  procedures: {
+    tests: within('integration', 'serve-procedures serve-containers serve-slips majority'),
+    guards: ['src/tool/serve/', 'test/support/served-members', 'test/support/counting-client.ts'],
+  },
+  verdicts: {
+    tests: [
+      ...within('simulation', 'verdict verdict/ verdict-seeds verdict-served'),
+      ...within('unit/monitoring', 'causes two-causes next-failure waiting-group'),
+    ],
+    guards: ['test/simulation/verdict/', ...within('src/monitoring', 'model/ reading/')],
+  },
+  backups: {
+    tests: within('integration/backup', 'places providers restore whole'),
+    guards: ['src/backup/', 'src/tool/backup/', 'src/platform/node/storage/'],
+  },
+  tools: {
+    tests: within(
+      'integration',
+      'compare up-directory up-end up-tls tls-topologies cluster-topology prometheus',
+      'cluster-cli-fix cluster-cli-moves',
+    ),
+    guards: [
+      ...within('src', 'tool/compare/ tool/up/ topologies/ cli/cluster/ monitoring/web/metrics'),
+      ...within('conf', 'alerts.yml grafana-dashboard.json'),
+    ],
+  },
+  inputs: {
+    tests: within(
+      'unit',
+      'commands/growth/growth config/start-and-run-time',
+      'persistence/rdb/round-trip persistence/snapshot/snapshot-walk',
+    ),
+    guards: [
+      'test/unit/commands/growth/',
+      ...within('src', 'commands/ value-types/ config/ rdb/ persistence/rdb/ persistence/snapshot'),
+    ],
+  },
+  guides: {
+    tests: within(
+      'integration',
+      'cli-guide cluster-guide discovery-guide durability-guide moving-guide operating-guide persistence-guide',
+      'production-guide sentinel-guide service-guide tls-guide upgrade-guide',
+      'guides guards cluster-procedures durability-procedures',
+    ),
+    guards: ['conf/', ...within('test/support', 'documentation.ts procedures.ts shown-output.ts')],
+  },
+  wine: {
+    tests: ['integration/windows'],
+    guards: ['bin/'],
+  },
+  installs: {
+    tests: within('integration', 'package node-releases oldest-node code-cache workflow missing-programs'),
+    guards: [
+      ...['package', 'bin/', 'setup/', '.github/', 'test/integration/package/'],
+      ...within('scripts', 'build node-releases try-start summary-reporter'),
+    ],
+  },
+  'package-managers': {
+    tests: ['integration/package-managers'],
+    guards: ['bin/commands/', 'scripts/prepare.mjs'],
+  },
+};
+
+const SUITE_BY_NAME = [
+  ['short', SHORT],
+  ['change', CHANGE],
+  ...Object.entries(PARTS).map(([part, { tests }]) => [part, tests]),
+]
+  .flatMap(([suite, names]) => names.map((name) => ({ name, suite })))
+  .sort((a, b) => b.name.length - a.name.length);
+
+export const SUITES = ['short', 'change', ...Object.keys(PARTS)];
+
+/** The paths of all test files, from the root. */
+export const TEST_FILES = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
+  .map((name) => ['test', ...name.split(sep)].join('/'))
+  .filter((path) => path.endsWith('.test.ts'));
+
+function fits(name, path) {
+  return name.endsWith('/') ? path.startsWith(`test/${name}`) : path === `test/${name}.test.ts`;
+}
+
+export function suiteOf(path) {
+  return SUITE_BY_NAME.find(({ name }) => fits(name, path))?.suite ?? 'change';
+}
+
+/** The names that fit no file, for example after a file was renamed. */
+export function staleNames() {
+  return SUITE_BY_NAME.map(({ name }) => name).filter((name) => !TEST_FILES.some((path) => fits(name, path)));
+}

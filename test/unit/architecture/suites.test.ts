@@ -1,0 +1,69 @@
+/** The table of the suites fits the files, and `.ci/run` notices a change of a part's own files. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { changedParts, digestOf, RECORD, recordRun } from '../../../scripts/passed-parts.mjs';
+import { PARTS, ROOT, staleNames, suiteOf } from '../../../scripts/suites.mjs';
+import { textOf } from '../../support/documentation.js';
+
+test('each name in the table fits a file', () => {
+  expect(staleNames()).toEqual([]);
+  const exists = (start: string): boolean => {
+    const folder = join(ROOT, dirname(start));
+    return existsSync(folder) && readdirSync(folder).some((name) => name.startsWith(basename(start)));
+  };
+  expect(Object.values(PARTS).flatMap(({ guards }) => guards.filter((start) => !exists(start)))).toEqual([]);
+});
+
+test('a new file runs for each change unless the table says otherwise', () => {
+  const paths = ['unit/resp/new', 'integration/new', 'differential/new', 'simulation/mutations/new'];
+  const suites = paths.map((path) => suiteOf(`test/${path}.test.ts`));
+  expect(suites).toEqual(['short', 'change', 'change', 'mutations']);
+});
+
+test('CONTRIBUTING.md names each part', () => {
+  const page = textOf('CONTRIBUTING.md');
+  expect(Object.keys(PARTS).filter((part) => !page.includes(`| \`${part}\` |`))).toEqual([]);
+});
+
+describe('after all parts have passed', () => {
+  /** A small checkout. `write` changes one of its files. */
+  function checkout() {
+    const root = mkdtempSync(join(tmpdir(), 'vedette-checkout-'));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    const write = (path: string, text = 'changed'): void => {
+      mkdirSync(dirname(join(root, path)), { recursive: true });
+      writeFileSync(join(root, path), text);
+    };
+    execFileSync('git', ['init', '--quiet'], { cwd: root });
+    write('.gitignore', '*.log\n');
+    write('test/integration/operating-guide.test.ts', "const PAGE = 'docs/operating.md#steps';");
+    write('docs/operating.md', 'first');
+    execFileSync('git', ['add', '.'], { cwd: root });
+    expect(changedParts(root)).toEqual(Object.keys(PARTS));
+    for (const part of Object.keys(PARTS)) recordRun(part, digestOf(part, root), root);
+    return { root, write };
+  }
+
+  test('a part has changed with a test, a page that a test names, or a source that it guards', () => {
+    const { root, write } = checkout();
+    for (const path of ['src/resp/new.ts', 'docs/limits.md', 'src/simulator/checkers/ignored.log'])
+      write(path);
+    expect(changedParts(root)).toEqual([]);
+    write('test/simulation/mutations/new.test.ts');
+    expect(changedParts(root)).toEqual(['mutations']);
+    rmSync(join(root, 'docs/operating.md'));
+    write('src/serve/new.ts');
+    expect(changedParts(root).sort()).toEqual(['guides', 'members', 'mutations']);
+  });
+
+  test('a part that has failed runs again, and a damaged record is named', () => {
+    const { root, write } = checkout();
+    recordRun('wine', null, root);
+    expect(changedParts(root)).toEqual(['wine']);
+    write(RECORD, '<<<<<<< ours');
+    expect(() => changedParts(root)).toThrow(`${RECORD} is damaged`);
+  });
+});
