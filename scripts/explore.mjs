@@ -1,87 +1,130 @@
 /**
- * `npm run explore -- MINUTES`: tries seeds that the tests do not have. One process runs the simulator, and another
- * one runs the property tests. Each failure is printed with the command that replays it.
+ * `npm run explore -- MINUTES`: tries seeds that the tests do not have, in two processes. It ends with the runs and the
+ * failures of each kind, and with the command that replays each failure.
  */
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { ROOT, TEST_FILES } from './suites.mjs';
 
-const BATCHES = [
-  ...['sentinel', 'replication', 'cluster'].flatMap((kind) => [
-    ['--kind', kind],
-    ['--kind', kind, '--durable', 'promised'],
-  ]),
-  ['--kind', 'serve'],
-  ['--kind', 'serve', '--operator', 'list-failures'],
-  ['--kind', 'serve', '--operator', 'random,pauses'],
-  ['--kind', 'sentinel', '--durable', 'promised', '--operator', 'random,proxy'],
-  ['--kind', 'cluster', '--fast-moves'],
-  ...['sentinel', 'cluster'].map((kind) => ['--kind', kind, '--operator', 'random,down-when-refused']),
-];
-/** A run of `serve` takes longer than the others, so its batches get more time. Then they have at least a quarter of the durable runs. */
-const SERVE_WEIGHT = 3;
+const PROCESSES = 2;
 const VITEST = join('node_modules', 'vitest', 'vitest.mjs');
+const BURSTS = 'test/simulation/bursts/bursts.test.ts';
+/** About the time of one burst. It only decides how many of them one process gets. */
+const BURST_MS = 1000;
+const MOST_BURSTS = 300;
+
+/**
+ * The kinds of runs, with their percent of the time. Bare servers get most of it, because they test the same rules at a
+ * fraction of the cost. Whole members get what their own work needs: lists, folders, users and proxies.
+ */
+const KINDS = [
+  { name: 'bursts', percent: 32, explore: exploreBursts },
+  simulated(10, 'serve'),
+  { name: 'property tests (files)', percent: 10, explore: exploreProperties },
+  ...['sentinel', 'replication', 'cluster'].map((kind) => simulated(6, `${kind} --durable promised`)),
+  simulated(4, 'serve --operator list-failures'),
+  ...['sentinel', 'cluster'].map((kind) =>
+    simulated(4, `${kind} --durable promised --operator random,proxy`),
+  ),
+  ...['sentinel', 'replication', 'cluster'].map((kind) => simulated(3, kind)),
+  simulated(3, 'cluster --fast-moves'),
+  simulated(2, 'serve --operator random,pauses'),
+  ...['sentinel', 'cluster'].map((kind) => simulated(2, `${kind} --operator random,down-when-refused`)),
+];
 
 const minutes = Number(process.argv[2]);
-if (!(minutes > 0)) {
+if (!(minutes > 0 && Number.isFinite(minutes))) {
   console.error('Usage: npm run explore -- MINUTES');
   process.exit(1);
 }
-process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-const endMs = Date.now() + minutes * 60_000;
+process.chdir(ROOT);
 
-const replays = (await Promise.all([exploreSimulator(), exploreProperties()])).flat();
+const waiting = [...KINDS];
+const results = new Map();
+await Promise.all(Array.from({ length: PROCESSES }, exploreWaitingKinds));
+
+console.log(`\n${'runs'.padStart(7)}  failed  seconds  kind`);
+for (const kind of KINDS) console.log(lineOf(kind));
+const replays = [...results.values()].flatMap((result) => result.replays);
 console.log(replays.length === 0 ? 'No failure.' : `Replay the failures with:\n${replays.join('\n')}`);
 process.exitCode = replays.length === 0 ? 0 : 1;
 
-/** Resolves to the commands that replay the failures. */
-async function exploreSimulator() {
-  const replays = [];
-  const weightOf = (batch) => (batch.includes('serve') ? SERVE_WEIGHT : 1);
-  const totalWeight = BATCHES.reduce((sum, batch) => sum + weightOf(batch), 0);
-  for (const batch of BATCHES) {
-    const share = weightOf(batch) / totalWeight;
-    const flags = [...batch, '--from', String(newSeed()), '--minutes', String(minutes * share)];
-    const { status, output } = await runNode([join('scripts', 'simulate.mjs'), ...flags]);
-    const summary = /^\w+: (\d+ runs, \d+ failed)/m.exec(output)?.[1];
-    console.log(status === 0 ? `simulate ${flags.join(' ')}: ${summary}` : output);
-    const failed = [...output.matchAll(/^Replay: (.*)$/gm)].map(([, command]) => command);
-    // A batch that has crashed names no seed.
-    if (status !== 0 && failed.length === 0) failed.push(`npm run simulate -- ${flags.join(' ')}`);
-    replays.push(...failed);
+/** `explore` of a kind resolves to the number of its runs, and to the commands that replay its failures. */
+async function exploreWaitingKinds() {
+  for (let kind = waiting.shift(); kind !== undefined; kind = waiting.shift()) {
+    const beganMs = Date.now();
+    const result = await kind.explore(beganMs + (PROCESSES * minutes * 60_000 * kind.percent) / 100);
+    results.set(kind, { ...result, tookMs: Date.now() - beganMs });
+    console.log(`${kind.name}: ${result.runs} runs, ${result.replays.length} failed`);
   }
-  return replays;
 }
 
-/** Runs the files of property tests in turn, each time with a new seed. Resolves as {@link exploreSimulator} does. */
-async function exploreProperties() {
-  const files = readdirSync('test', { recursive: true })
-    .map((name) => join('test', name))
-    .filter((path) => path.endsWith('.test.ts') && /fast-check|fixed-seeds/.test(readFileSync(path, 'utf8')));
-  const replays = [];
+function lineOf(kind) {
+  const { runs, replays, tookMs } = results.get(kind);
+  const cell = (number, width) => number.toFixed(0).padStart(width);
+  return `${cell(runs, 7)}${cell(replays.length, 8)}${cell(tookMs / 1000, 9)}  ${kind.name}`;
+}
+
+/** @param name the arguments of `npm run simulate` after `--kind` */
+function simulated(percent, name) {
+  const explore = async (endMs) => {
+    const time = ['--minutes', (Math.max(endMs - Date.now(), 100) / 60_000).toFixed(3)];
+    const flags = ['--kind', ...name.split(' '), '--from', newSeed(), ...time];
+    const { status, output } = await runNode([join('scripts', 'simulate.mjs'), ...flags]);
+    const replays = [...output.matchAll(/^Replay: (.*)$/gm)].map(([, command]) => command);
+    const runs = /^\w+: (\d+) runs, \d+ failed/m.exec(output)?.[1];
+    // A batch that has crashed names neither its runs nor its last seed.
+    if (runs === undefined) replays.push(`npm run simulate -- ${flags.join(' ')}`);
+    if (status !== 0) console.log(output);
+    return { runs: Number(runs ?? 0), replays };
+  };
+  return { name, percent, explore };
+}
+
+async function exploreBursts(endMs) {
+  const result = { runs: 0, replays: [] };
+  do {
+    const count = Math.min(Math.max(Math.ceil((endMs - Date.now()) / BURST_MS), 5), MOST_BURSTS);
+    const { replay, output } = await runTests(BURSTS, { VEDETTE_BURSTS: count });
+    result.runs += replay === null ? count : Number(/failed after (\d+) tests/.exec(output)?.[1] ?? 0);
+    if (replay !== null) result.replays.push(replay);
+  } while (Date.now() < endMs);
+  return result;
+}
+
+/** Runs the files of property tests in turn, beginning anywhere. */
+async function exploreProperties(endMs) {
+  const files = TEST_FILES.filter(
+    (path) => path !== BURSTS && /fast-check|fixed-seeds/.test(readFileSync(path, 'utf8')),
+  );
+  const result = { runs: 0, replays: [] };
   const first = randomInt(files.length);
-  let runs = 0;
-  for (; Date.now() < endMs; runs++) {
-    const file = files[(first + runs) % files.length];
-    const seed = String(newSeed());
-    const { status, output } = await runNode([VITEST, 'run', file], { VEDETTE_SEED: seed });
-    if (status === 0) continue;
-    console.log(output);
-    replays.push(`VEDETTE_SEED=${seed} npx vitest run ${file}`);
-  }
-  console.log(`property tests: ${runs} files, ${replays.length} failed`);
-  return replays;
+  do {
+    const { replay } = await runTests(files[(first + result.runs++) % files.length]);
+    if (replay !== null) result.replays.push(replay);
+  } while (Date.now() < endMs);
+  return result;
+}
+
+/** Runs a file with a new seed. `replay` is null if it passes. */
+async function runTests(file, more = {}) {
+  const variables = { VEDETTE_SEED: newSeed(), ...more };
+  const { status, output } = await runNode([VITEST, 'run', file], variables);
+  if (status === 0) return { replay: null, output };
+  console.log(output);
+  const assignments = Object.entries(variables).map((pair) => pair.join('='));
+  return { replay: `${assignments.join(' ')} npx vitest run ${file}`, output };
 }
 
 function newSeed() {
-  return randomInt(1_000_000, 2_000_000_000);
+  return String(randomInt(1_000_000, 2_000_000_000));
 }
 
-function runNode(args, environment = {}) {
+function runNode(args, variables = {}) {
   return new Promise((resolve, reject) => {
-    const options = { env: { ...process.env, ...environment }, stdio: ['ignore', 'pipe', 'pipe'] };
+    const options = { env: { ...process.env, ...variables }, stdio: ['ignore', 'pipe', 'pipe'] };
     const child = spawn(process.execPath, args, options);
     let output = '';
     for (const stream of [child.stdout, child.stderr]) {

@@ -4,10 +4,13 @@ import { expect, test } from 'vitest';
 import { bursts, type Burst } from './plans.js';
 import { BurstRun } from './run.js';
 
+/** `npm run explore` sets the number. */
+const BURSTS = Number(process.env.VEDETTE_BURSTS ?? 60);
+
 function expectPromiseKept(burst: Burst): void {
   expect(new BurstRun(burst).execute()).toEqual([]);
 }
 
 test('after a burst of faults a majority serves, and has each acknowledged write', () => {
-  fc.assert(fc.property(bursts, expectPromiseKept), { numRuns: 60, unbiased: true });
+  fc.assert(fc.property(bursts, expectPromiseKept), { numRuns: BURSTS, unbiased: true });
 });
