@@ -2,8 +2,7 @@
  * Receives the messages of the bus: finds the sender, then calls the part of the node that handles each piece of the
  * message. The order of the steps is Redis's.
  */
-import { isEventChannel } from '../resp/event-channels.js';
-import type { PubSub } from '../server/pubsub.js';
+import { Origin, type PubSub } from '../server/pubsub.js';
 import type { Bus } from './bus/bus.js';
 import { decodeMessage, type Decoded } from './bus/decoder.js';
 import type { BusLink } from './bus/link.js';
@@ -221,6 +220,8 @@ export class Receiver {
   ): void {
     const { context, detector, pubsub, voter, candidate, manualFailover, ownership, state } = this.parts;
     const { view } = context;
+    // The view may not have a promotion yet.
+    const origin = header.masterId === null ? Origin.OtherMaster : Origin.Unkept;
     switch (body.type) {
       case 'fail': {
         const failed = view.find(body.failed);
@@ -228,11 +229,10 @@ export class Receiver {
         return;
       }
       case 'publish':
-        // The clients of a proxy have got such a message from the sender itself.
-        pubsub.publish(body.channel, body.message, sender.isMaster && isEventChannel(body.channel));
+        pubsub.publish(body.channel, body.message, origin);
         return;
       case 'publishshard':
-        pubsub.publishToShard(body.channel, body.message);
+        pubsub.publishToShard(body.channel, body.message, origin);
         return;
       case 'auth-req':
         // A majority holds this master to have failed, and may elect its replica while this master still serves.

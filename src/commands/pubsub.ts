@@ -14,7 +14,7 @@ import {
   type CommandHandler,
   type CommandSpec,
 } from '../server/dispatch/command.js';
-import type { SubscriptionKind } from '../server/pubsub.js';
+import { Origin, type SubscriptionKind } from '../server/pubsub.js';
 import { writeHelp } from './help.js';
 import { mayTake } from './memory-room.js';
 
@@ -50,12 +50,16 @@ function publish(client: Client, request: Request, isSharded: boolean): void {
   )
     return;
   pubsub.publishedCount++;
+  const isKept = pubsub.kept?.isOn === true && pubsub.kept.keepPublished(client, request, isSharded);
   if (cluster === null && client.propagates && !(pause.isActive && pause.letsHelloPass(request)))
     propagation.addRequest(client.database.index, request, 'replicas');
   if (cluster === null && !isSharded && !pubsub.hasListeners) return client.reply.integer(0);
   const channel = request.text(1);
   const message = request.text(2);
-  const receivers = isSharded ? pubsub.publishToShard(channel, message) : pubsub.publish(channel, message);
+  const origin = isKept ? Origin.Kept : Origin.Unkept;
+  const receivers = isSharded
+    ? pubsub.publishToShard(channel, message, origin)
+    : pubsub.publish(channel, message, origin);
   client.server.memory.process.note(receivers * messageBytes);
   cluster?.publish(channel, message, isSharded);
   client.reply.integer(receivers);

@@ -64,6 +64,7 @@ const OPTIONS: OptionReaders<AnyProxyOptions> = {
   maxClients: wholeNumber(1),
   shutdownTimeoutMs: wholeNumber(0, LONGEST_TIMER_MS),
   protectedMode: yesOrNo,
+  closeSubscribers: yesOrNo,
   tls,
   sentinelTls: tls,
   listenTls,

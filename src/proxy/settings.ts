@@ -42,6 +42,8 @@ export interface ProxyBasics {
   readonly shutdownTimeoutMs?: number;
   /** Refuse clients of other machines while the server needs no password. Default: true. */
   readonly protectedMode?: boolean;
+  /** Close a subscriber that may have missed messages also if the servers are not durable. Default: false. */
+  readonly closeSubscribers?: boolean;
 }
 
 export interface ProxySettings extends ProxyBasics {
@@ -76,6 +78,7 @@ export const DEFAULTS = {
   maxClients: 10_000,
   shutdownTimeoutMs: 10_000,
   protectedMode: true as boolean,
+  closeSubscribers: false as boolean,
 } satisfies Partial<ProxyBasics>;
 
 export type CompleteSettings = ProxySettings & typeof DEFAULTS;

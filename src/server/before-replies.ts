@@ -8,6 +8,8 @@
 
 /** One rank for each participant, first to last. */
 export enum BeforeRepliesRank {
+  /** Adds the state of the kept messages to the stream. */
+  KeptMessages = 5,
   /** Writes the commands of this turn to the append-only log, and with `appendfsync always` holds the replies. */
   AppendOnlyLog = 10,
   /** Writes the replication stream to the replicas' sockets. */

@@ -1,14 +1,27 @@
 /** Subscriptions to channels and patterns, and delivery of messages. */
 import { BytesMap, type BytesSet } from '../resp/bytes-map.js';
+import { isEventChannel } from '../resp/event-channels.js';
 import { matchesGlob } from '../resp/glob.js';
 import type { Client } from './clients/client.js';
 import { writeMessage, type Message } from './clients/message.js';
 import { Subscriptions } from './clients/subscriptions.js';
+import type { KeptMessages } from './kept-messages.js';
 
 type SubscriberMap = BytesMap<Set<Client>>;
 
 /** The three kinds of subscription. */
 export type SubscriptionKind = 'channel' | 'pattern' | 'shard';
+
+/** Where a message comes from. That decides which clients of proxies get it. */
+export const enum Origin {
+  /** It is among the kept messages of this server. */
+  Kept,
+  Unkept,
+  /** Another master of the cluster has published it. A proxy that subscribes there too gets it from that master. */
+  OtherMaster,
+  /** It is the event of a key that moves between nodes. The clients of a cluster's proxy see one server. */
+  Move,
+}
 
 const WORDS = {
   channel: { subscribe: 'subscribe', unsubscribe: 'unsubscribe' },
@@ -21,6 +34,8 @@ const NO_CLIENTS: ReadonlySet<Client> = new Set();
 export class PubSub {
   /** Counts the calls of PUBLISH and SPUBLISH, so that a session can tell whether a script has published. */
   publishedCount = 0;
+  /** Null on a sentinel. */
+  kept: KeptMessages | null = null;
   readonly channels: SubscriberMap = new BytesMap();
   readonly patterns: SubscriberMap = new BytesMap();
   readonly shardChannels: SubscriberMap = new BytesMap();
@@ -29,6 +44,7 @@ export class PubSub {
 
   /** Subscribes a client and writes the confirmation. */
   subscribe(client: Client, kind: SubscriptionKind, name: string): void {
+    if (client.listener !== null) this.kept?.beforeChange(client);
     const subscriptions = (client.subscriptions ??= new Subscriptions());
     const own = ownSet(subscriptions, kind);
     if (!own.has(name)) {
@@ -45,6 +61,7 @@ export class PubSub {
   /** Unsubscribes a client. Unless `silent`, it writes the confirmation, also if there was no such subscription. */
   unsubscribe(client: Client, kind: SubscriptionKind, name: string, silent = false): void {
     const { subscriptions } = client;
+    if (client.listener !== null && !silent) this.kept?.beforeChange(client);
     if (subscriptions !== null && ownSet(subscriptions, kind).delete(name)) {
       const map = this.mapOf(kind);
       const subscribers = map.get(name);
@@ -89,23 +106,20 @@ export class PubSub {
   /**
    * Delivers a message to the subscribers of the channel and of matching patterns. Returns the number of
    * deliveries.
-   * @param skipsProxied leaves out the clients of a cluster's proxy
    */
-  publish(channel: string, message: string, skipsProxied = false): number {
+  publish(channel: string, message: string, origin = Origin.Unkept): number {
     if (this.observers.size > 0) this.observers.get(channel)?.(message);
     let receivers = 0;
     for (const client of this.channels.get(channel) ?? NO_CLIENTS) {
-      if (skipsProxied && client.fence !== null) continue;
-      deliver(client, 'message', null, channel, message);
-      receivers++;
+      if (deliver(client, 'message', null, channel, message, origin)) receivers++;
     }
     if (this.patterns.size === 0) return receivers;
-    for (const [pattern, clients] of this.patterns) {
-      if (!matchesGlob(pattern, channel)) continue;
-      for (const client of clients) {
-        if (skipsProxied && client.fence !== null) continue;
-        deliver(client, 'pmessage', pattern, channel, message);
-        receivers++;
+    const patterns = matchingPatterns(this.patterns.keys(), channel);
+    // A replay on another server must have the same order.
+    if (origin === Origin.Kept && patterns.length > 1) patterns.sort();
+    for (const pattern of patterns) {
+      for (const client of this.patterns.get(pattern) ?? NO_CLIENTS) {
+        if (deliver(client, 'pmessage', pattern, channel, message, origin)) receivers++;
       }
     }
     return receivers;
@@ -134,9 +148,9 @@ export class PubSub {
     this.observers.set(channel, observer);
   }
 
-  publishToShard(channel: string, message: string): number {
+  publishToShard(channel: string, message: string, origin: Origin): number {
     const subscribers = this.shardChannels.get(channel) ?? NO_CLIENTS;
-    for (const client of subscribers) deliver(client, 'smessage', null, channel, message);
+    for (const client of subscribers) deliver(client, 'smessage', null, channel, message, origin);
     return subscribers.size;
   }
 
@@ -158,19 +172,37 @@ export class PubSub {
   }
 }
 
-/** Delivers a message to a client. A message that a client sends to itself comes after the reply to the command. */
+export function matchingPatterns(patterns: Iterable<string>, channel: string): string[] {
+  const matching: string[] = [];
+  for (const pattern of patterns) if (matchesGlob(pattern, channel)) matching.push(pattern);
+  return matching;
+}
+
+/**
+ * Delivers a message to a client. A message that a client sends to itself comes after the reply to the command. Returns false if the
+ * message is not for this client.
+ */
 function deliver(
   client: Client,
   word: Message['word'],
   pattern: string | null,
   channel: string,
   text: string,
-): void {
+  origin: Origin,
+): boolean {
+  const { fence, listener } = client;
+  if (fence !== null && origin === Origin.Move) return false;
+  if (fence !== null && origin === Origin.OtherMaster && (listener !== null || isEventChannel(channel)))
+    return false;
+  // It gets the message with its replay.
+  if (listener?.isPaused === true) return true;
+  const isKept = origin === Origin.Kept;
   if (client.isReplying) {
-    client.messagesAfterReply.push(() => writeMessage(client, word, pattern, channel, text));
+    client.messagesAfterReply.push(() => writeMessage(client, word, pattern, channel, text, isKept));
   } else {
-    writeMessage(client, word, pattern, channel, text);
+    writeMessage(client, word, pattern, channel, text, isKept);
   }
+  return true;
 }
 
 function ownSet(subscriptions: Subscriptions, kind: SubscriptionKind): BytesSet {

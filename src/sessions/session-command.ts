@@ -70,6 +70,13 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
       ...declare('fence', 'Refuses the commands that follow a redirection.', 4, LINK_FLAGS),
       handler: fence,
     },
+    {
+      ...declare('listen', "Asks for the places of this connection's messages.", -2, LINK_FLAGS),
+      handler: listen,
+    },
+    subcommand('replay', 'Sends the messages after a place again.', 4, ['may_replicate'], (client, request) =>
+      replay(sessions, client, request),
+    ),
     subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
     subcommand('end', 'Drops the session of this connection.', 2, [], refuseNotice),
   ];
@@ -185,6 +192,22 @@ function fence(client: Client, request: Request): void {
   if (request.text(3) !== client.server.slotRules?.nodeId) return client.reply.error(WRONG_NODE);
   client.fence = { mark, isClosed: false };
   client.reply.ok();
+}
+
+/** Like WATCH it needs no login. */
+function listen(client: Client, request: Request): void {
+  const isPaused = request.count === 3 && request.isWord(2, 'paused');
+  if (request.count > 2 && !isPaused) return client.reply.error('ERR syntax error');
+  client.listener = { isPaused, place: '' };
+  client.reply.ok();
+}
+
+function replay({ messages }: Sessions, client: Client, request: Request): void {
+  const passed = request.safeInteger(3);
+  if (!(passed >= 0)) return client.reply.error('ERR value is not an integer or out of range');
+  const problem = messages.replay(client, request.text(2), passed);
+  if (problem === null) client.reply.ok();
+  else client.reply.error(`NOMESSAGES ${problem}`);
 }
 
 function resume(sessions: Sessions, client: Client, request: Request): void {

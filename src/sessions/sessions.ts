@@ -12,6 +12,7 @@ import type { Client } from '../server/clients/client.js';
 import { NO_DATABASE } from '../server/dispatch/propagation.js';
 import { INFO_ORDER, type InfoSection } from '../server/info.js';
 import type { Server } from '../server/server.js';
+import { MessageKeeper } from './messages/message-keeper.js';
 import { OpenUnit } from './open-unit.js';
 import { Recorder, type RecorderOwner } from './recorder.js';
 import {
@@ -47,6 +48,7 @@ export class Sessions implements RecorderOwner {
   readonly table: SessionTable;
   readonly references: References;
   readonly unit: OpenUnit;
+  readonly messages: MessageKeeper;
   /** The connections whose next session has version 2. */
   private readonly secondVersionClients = new WeakSet<Client>();
   /** The sessions of which the replicas hold many bytes of replies. */
@@ -67,6 +69,7 @@ export class Sessions implements RecorderOwner {
     this.table = new SessionTable(server.config.values);
     this.references = new References(server);
     this.unit = new OpenUnit(server.propagation, replication.replicas);
+    this.messages = new MessageKeeper(server, replication);
     server.propagation.owner = this.unit;
     server.commands.registerUnlisted(sessionCommand(this));
     server.info.add(INFO_ORDER.sessions, this.infoSection());
@@ -141,6 +144,7 @@ export class Sessions implements RecorderOwner {
   /** The connections of a former master are closed, because its stream can carry no marks. Their proxies resume elsewhere. */
   roleChanged(): void {
     this.masterSinceMs = this.server.steadyNowMs;
+    this.messages.roleChanged();
     for (const client of [...this.recorders.keys()]) {
       if (client.isReplying) client.closeAfterReply = true;
       else if (client.fence !== null && client.heldBytes === 0) this.spend(client);
@@ -303,6 +307,7 @@ export class Sessions implements RecorderOwner {
         info.field('sessions_memory', table.usedBytes);
         for (const [name, count] of Object.entries(counts)) info.field(`sessions_${name}`, count);
         info.field('sessions_dropped_replies', table.droppedReplies);
+        info.field('message_backlog_memory', this.messages.memoryBytes);
         info.field('shared_links', this.server.sharedLinks.count);
         info.field('shared_link_clients', this.server.sharedLinks.clientCount);
       },

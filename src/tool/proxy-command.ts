@@ -34,6 +34,7 @@ interface ProxyFlags extends LoginFlags, TlsFlags, SiteFlags {
   readonly maxClients: number;
   readonly shutdownTimeout: number;
   readonly protectedMode: 'yes' | 'no';
+  readonly closeSubscribers: 'yes' | 'no';
   readonly loglevel: LogLevel;
   readonly logFormat: LogFormat;
 }
@@ -85,6 +86,14 @@ export function addProxyCommand(program: Command, platform: Platform): void {
       )
         .choices(['yes', 'no'])
         .default('yes'),
+    )
+    .addOption(
+      new Option(
+        '--close-subscribers <yes|no>',
+        'close a subscriber that may have missed messages, also without durable servers',
+      )
+        .choices(['yes', 'no'])
+        .default('no'),
     )
     .addOption(
       new Option('--loglevel <level>').choices(['verbose', 'notice', 'warning', 'nothing']).default('notice'),
@@ -147,6 +156,7 @@ function settingsOf(flags: ProxyFlags, logins: Logins<Password>, command: Comman
     maxClients: flags.maxClients,
     shutdownTimeoutMs: flags.shutdownTimeout,
     protectedMode: flags.protectedMode === 'yes',
+    closeSubscribers: flags.closeSubscribers === 'yes',
     ...loginOptions(logins),
   };
 }

@@ -72,7 +72,8 @@ export class BlockedClientRedirector {
     for (const [channel, subscribers] of [...pubsub.shardChannels]) {
       const owner = view.ownerOf(keySlot(channel) as Slot);
       if (owner !== null && owner === view.myMaster) continue;
-      for (const client of [...subscribers]) pubsub.unsubscribe(client, 'shard', channel);
+      for (const client of [...subscribers])
+        if (client.listener === null) pubsub.unsubscribe(client, 'shard', channel);
     }
   }
 }

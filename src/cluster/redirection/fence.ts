@@ -24,6 +24,6 @@ export function withFence({ fence }: Client, command: Command | null, text: stri
 }
 
 /** A subscriber in RESP2 could not open the fence again. */
-function isSubscription(command: Command | null): boolean {
+export function isSubscription(command: Command | null): boolean {
   return command?.name === 'ssubscribe' || command?.name === 'sunsubscribe';
 }

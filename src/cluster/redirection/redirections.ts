@@ -18,7 +18,7 @@ import { isReplacedSender, REPLACED_SENDER } from '../open-slots/replaced-sender
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot } from '../view/slots.js';
-import { refusalByFence, withFence } from './fence.js';
+import { isSubscription, refusalByFence, withFence } from './fence.js';
 import { SlotInquiry } from './slot-inquiry.js';
 
 export const CLUSTER_DOWN = 'CLUSTERDOWN The cluster is down';
@@ -105,6 +105,8 @@ export class Redirections implements Gate, SlotRules {
 
   refusal(client: Client, command: Command, request: Request): string | null {
     if (client.fence === null) return this.refusalByView(client, command, request);
+    // A listener has its shard channels at every master, so that it misses nothing when a slot moves.
+    if (client.listener !== null && isSubscription(command)) return null;
     const text = refusalByFence(client, command, request) ?? this.refusalByView(client, command, request);
     return text === null ? null : withFence(client, command, text);
   }

@@ -1,4 +1,4 @@
-/** Directives for the sessions that a server keeps for proxies. */
+/** Directives for the sessions and the messages that a server keeps for proxies. */
 
 import type { DirectiveTable } from '../directive.js';
 import { INT_MAX, integer, memory } from '../value-types.js';
@@ -10,4 +10,5 @@ export const sessionDirectives = {
   'session-max-reply-bytes': memory({ default: 4 * MEGABYTE, min: 0, max: 64 * MEGABYTE }),
   'session-max-memory': memory({ default: 64 * MEGABYTE, min: 0, max: 256 * MEGABYTE }),
   'session-timeout': integer({ default: 300, min: 1, max: INT_MAX }),
+  'message-backlog-size': memory({ default: 16 * MEGABYTE, min: 16 * 1024, max: 256 * MEGABYTE }),
 } satisfies DirectiveTable;

@@ -12,6 +12,7 @@ import { RefusalJudge } from '../commands/refusals.js';
 import { exceedsLimits, SMALL_BYTES, type ProxyContext } from '../context.js';
 import type { Leg } from '../links/leg.js';
 import { Upstream, type UpstreamOwner } from '../links/upstream.js';
+import { MessagePlace } from '../messages/message-place.js';
 import { errorReply, READ_ONLY_PORT } from '../own-replies.js';
 import type { Route } from '../servers/route.js';
 import { ClientReplies } from '../state/client-replies.js';
@@ -41,6 +42,8 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     super(context, connection, onGone);
     const { queue, name } = this;
     const state = new ConnectionState();
+    // A replica passes on messages that a failover may take back.
+    if (!route.isReadOnly) state.place = new MessagePlace();
     const peer = new TrackingPeer(context.clientsById, state, {
       push: (message) => replies.push(message),
       onReceiverLost: () => {

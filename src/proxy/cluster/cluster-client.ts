@@ -61,6 +61,15 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     return this.map.mark;
   }
 
+  get hasFeeds(): boolean {
+    return this.router.listening.hasFeeds;
+  }
+
+  abandon(reason: string): void {
+    if (!this.isClosed) this.context.log.notice(`Closing the client ${this.name}: ${reason}`);
+    this.close();
+  }
+
   onData(chunk: Buffer): void {
     const { queue } = this;
     if (this.isClosed) return;

@@ -68,6 +68,8 @@ export class Router {
   advance(): void {
     const { queue, routing, listening } = this;
     const { dispatcher } = routing;
+    listening.advance();
+    if (routing.isClosed) return;
     for (dispatcher.pump(); !this.hasJob && dispatcher.isFlowing && !routing.isClosed; dispatcher.pump()) {
       const number = queue.sent;
       if (listening.needsRepair && dispatcher.isIdle)
@@ -81,6 +83,7 @@ export class Router {
   /** Called each second. The commands with which a library connects may have gone to a shard whose keys the client never uses. */
   tick(): void {
     const { lanes, dispatcher } = this.routing;
+    this.listening.tick();
     if (!this.hasJob && dispatcher.isFlowing && lanes.all.length > 1) this.closeUnused([]);
   }
 

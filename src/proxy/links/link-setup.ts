@@ -4,6 +4,7 @@
  */
 import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
+import { resubscribe } from '../messages/resubscription.js';
 import { PROTECTED } from '../own-replies.js';
 import type { SessionReport } from '../in-flight/settlement.js';
 import type { WatchedServer } from '../servers/watched-server.js';
@@ -187,19 +188,22 @@ export class LinkSetup {
   private restoreActivity(): void {
     const { link, session } = this;
     const { state, queue } = this.conversation;
-    const { subscriptions, isMonitor, transaction, caching } = state;
+    const { isMonitor, transaction, caching } = state;
+    let unnumbered = 0;
     // Later there is no place for SESSION OPEN before the next write.
     if ((transaction !== null || caching?.number === queue.head) && session.mayOpen(link)) {
       this.ask(ASK_FOR_MARKS, () => undefined);
-      this.ask(OPEN, (reply) => session.onOpened(link, reply, this.pendingReplies - 1));
+      this.ask(OPEN, (reply) => session.onOpened(link, reply, this.pendingReplies - 1 - unnumbered));
     }
     this.restoreTracking();
     if (link.isClosed) return;
     if (isMonitor) this.demand(['MONITOR']);
-    for (const [command, channels] of Object.entries(subscriptions)) {
-      for (const channel of channels) this.demand([command, channel]);
-    }
-    this.restoreTransaction();
+    unnumbered = resubscribe(this.conversation, link, {
+      ask: (command, onReply) => this.ask(command, onReply),
+      demand: (command) => this.demand(command),
+      abandon: (reason) => this.owner.abandon(reason),
+    });
+    if (!link.isClosed) this.restoreTransaction();
   }
 
   private restoreTracking(): void {

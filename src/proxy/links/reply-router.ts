@@ -129,6 +129,7 @@ export class ReplyRouter implements ReplyReader {
   private onNotice(bytes: Buffer, start: number, end: number): void {
     if (bytes[start + 1] >= ZERO) return this.session.noteWrites(bytes, start, end);
     const line = bytes.latin1Slice(start + 1, end - 2);
+    if (this.conversation.state.place?.takeNotice(line) === true) return;
     const slowSinceMs = line.startsWith('!') ? this.conversation.context.platform.clock.monotonicMs() : null;
     this.running = line === '-' ? null : { name: line.slice(1), sentEnd: this.queue.sent, slowSinceMs };
   }
@@ -149,7 +150,7 @@ export class ReplyRouter implements ReplyReader {
     const isError = isErrorReply(reply);
     if (mayBeRejection && isRejection(reply)) events.onRejected(reply);
     else if (isError && this.replacesAllReplies(reply)) link.giveUp(errorTextOf(reply));
-    else if (this.isUnasked(reply)) replies.pass(reply);
+    else if (this.isUnasked(reply)) this.passUnasked(reply);
     else if (this.expectsOwnReply()) link.answerOwnRequest(reply);
     else if (isError && this.isProtocolError(reply)) events.onProtocolError(reply);
     else if (this.refused !== null) this.addRefused(this.refused, reply);
@@ -182,6 +183,12 @@ export class ReplyRouter implements ReplyReader {
     if (type === ReplyType.Push) return confirmationIn(reply) === null;
     if (type === ReplyType.Simple) return state.isMonitor && MONITOR_LINE.test(beginningOf(reply));
     return state.protocol === 2 && state.isSubscribed && isMessage(reply);
+  }
+
+  private passUnasked(reply: Buffer): void {
+    const { state, replies } = this.conversation;
+    state.place?.count(reply);
+    replies.pass(reply);
   }
 
   private onReplyToCommand(reply: Buffer, isError: boolean): void {

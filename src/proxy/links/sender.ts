@@ -9,6 +9,7 @@ import { changesConnection, Effect, effectOf, isBlocking, Kind } from '../comman
 import { withRemainingTimeout } from '../commands/timeouts.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { isErrorReply } from '../framing/reply-scanner.js';
+import { listen } from '../messages/resubscription.js';
 import {
   encodeReply,
   NO_REPLY,
@@ -234,6 +235,7 @@ export class Sender {
     if (kind === Kind.Scan && this.movesToServerOfCursor()) return false;
     if (!session.admits(link, kind, this.isInTransaction)) return false;
     if (effectOf(kind) !== Effect.None) this.hasWritten = true;
+    if (kind === Kind.Subscription && !this.isInTransaction) listen(conversation, link);
     if (kind === Kind.Login) this.wantsId = link.clientId === null;
     const replacement =
       isBlocking(kind) && !this.isInTransaction

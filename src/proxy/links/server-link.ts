@@ -4,7 +4,7 @@ import { encodeCommand } from '../../resp/command-writer.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { ByteQueue } from '../framing/byte-queue.js';
 import { Output, type ReplyOutput } from '../framing/output.js';
-import { ReplyScanner } from '../framing/reply-scanner.js';
+import { ReplyScanner, ReplyType } from '../framing/reply-scanner.js';
 import { INCOMPLETE, INVALID } from '../framing/scanner.js';
 import { KEEP_ALIVE_SECONDS, type ProxyLink } from '../servers/proxy-link.js';
 import type { Term, WatchedServer } from '../servers/watched-server.js';
@@ -50,6 +50,8 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   clientId: number | null = null;
   /** Whether the server names the commands that may stall it. */
   hasNotices = false;
+  /** Whether the server was asked for the places of messages. */
+  isListener = false;
   /** Whether the start of a reply has gone to the reader, and its end has not. */
   isStreaming = false;
   isPaused = false;
@@ -73,7 +75,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   private scannedBytes = 0;
   /** The input that is still read without a pause; null until {@link readRest}. */
   private restBytes: number | null = null;
-  /** Gets all input without a look. */
+  /** Gets all input without a look, except the notices for a listener. */
   private tunnel: ReplyOutput | null = null;
 
   constructor(
@@ -168,7 +170,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     this.hasHeard = true;
     this.receivedBytes += chunk.length;
     if (this.restBytes !== null) this.restBytes -= chunk.length;
-    if (this.tunnel !== null) {
+    if (this.tunnel !== null && !this.isListener) {
       this.tunnel.add(chunk);
     } else if (partial.end === 0) {
       const rest = this.cut(chunk, 0, 0, chunk.length);
@@ -211,7 +213,8 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
       if (next === INCOMPLETE) return this.keepOrStream(bytes, start);
       if (next === INVALID) this.giveUp(scanner.problem);
       else if (this.isStreaming) this.endStream(bytes, start, next);
-      else reader.onReply(bytes, start, next);
+      else if (this.tunnel === null) reader.onReply(bytes, start, next);
+      else if ((bytes[start] as ReplyType) !== ReplyType.Notice) this.tunnel.add(bytes, start, next);
       if (this.isClosed) return end;
       start = next;
     }
@@ -224,7 +227,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     const { position } = this.scanner;
     if (this.isStreaming) {
       reader.onMoreOfReply(bytes, start, position);
-    } else if (exceedsLimits(this.context, position - start) && reader.mayStream) {
+    } else if (exceedsLimits(this.context, position - start) && reader.mayStream && this.tunnel === null) {
       reader.onStartOfReply(bytes.subarray(start, position));
       if (this.isClosed) return bytes.length;
       this.isStreaming = true;

@@ -5,7 +5,7 @@
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import { ClientConnection } from '../../client/connection.js';
 import { reasonOf } from '../../client/errors.js';
-import { infoFields } from '../../client/info.js';
+import { infoFields, type InfoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { isNumericAddress } from '../../platform/numeric-address.js';
 import type { Timer } from '../../platform/platform.js';
@@ -50,6 +50,9 @@ export class WatchedServer {
   /** Whether the server has said that it takes a shared link from this proxy. */
   sharesLinks = false;
   isVedette = false;
+  isDurable = false;
+  /** Whether it is durable, and of a release that can send messages again. */
+  keepsMessages = false;
   /** When the present connection was begun. */
   connectedAtMs = 0;
   /** Null if the server does not tell it. */
@@ -126,6 +129,12 @@ export class WatchedServer {
     });
   }
 
+  /** Takes the section `replication` of INFO. */
+  noteMode(info: InfoFields): void {
+    this.isDurable = info.has('durable_state');
+    this.keepsMessages = info.has('durable_keeps_messages');
+  }
+
   close(): void {
     this.isClosed = true;
     this.report = null;
@@ -197,6 +206,7 @@ export class WatchedServer {
       if (runId !== this.runId) this.lastRole = null;
       this.runId = runId;
     });
+    this.askToPrepare(connection, ['INFO', 'replication'], (reply) => this.noteMode(infoFields(reply)));
     this.askToPrepare(connection, ['SESSION', 'SHARES', '1'], (reply) => {
       this.sharesLinks = reply === 'OK';
       if (reply instanceof ReplyError && reply.message.includes("'client|unblock'"))

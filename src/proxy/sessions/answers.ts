@@ -41,12 +41,13 @@ export function parseOutcome(answer: Buffer): Outcome | null {
   return { last: Number(match[1]), writes: Number(match[2]), replies };
 }
 
-/** The reply among a command's output. Messages that were written with it are lost like all others in the gap. */
+/** The reply among a command's output. Messages that were written with it are left out, because a replay brings them. */
 function replyIn(output: Buffer): Buffer | 'missing' | 'repeatable' {
   if (beginningOf(output) === REPEATABLE) return 'repeatable';
   const scanner = new ReplyScanner();
   for (let at = 0, end; at < output.length && (end = scanner.scan(output, at, output.length)) > 0; at = end) {
-    if ((output[at] as ReplyType) !== ReplyType.Push) return Buffer.from(output.subarray(at, end));
+    const type: ReplyType = output[at];
+    if (type !== ReplyType.Push && type !== ReplyType.Notice) return Buffer.from(output.subarray(at, end));
   }
   return 'missing';
 }

@@ -1,5 +1,6 @@
 /** The state of a client's connection at its server, as far as the server has confirmed it. Each new link gets this state. */
 import { BytesSet } from '../../resp/bytes-map.js';
+import type { MessagePlace } from '../messages/message-place.js';
 import type { Transaction } from './transaction.js';
 
 export type SubscribeCommand = 'subscribe' | 'psubscribe' | 'ssubscribe';
@@ -19,6 +20,8 @@ export class ConnectionState {
     psubscribe: new BytesSet(),
     ssubscribe: new BytesSet(),
   };
+  /** Null if the links of this connection ask for no places of messages. */
+  place: MessagePlace | null = null;
   isMonitor = false;
   /** The server always replies, because only a reply tells that a command has run. The proxy drops these replies. */
   replyMode: 'on' | 'off' | 'skip' = 'on';

@@ -24,6 +24,8 @@ import type { Replication } from '../replication.js';
 export const SLOT_RECORD_PREFIX = 'slot-move ';
 /** Begins a capability that is a record about the sessions of proxies. */
 export const SESSION_RECORD_PREFIX = 'session ';
+/** Begins a capability that is a record about the messages which are kept for proxies. */
+export const MESSAGE_RECORD_PREFIX = 'message ';
 /** The longest host name, as in Redis. */
 const HOST_LIMIT = 256;
 const NODE_ID = /^[0-9a-f]{40}$/;
@@ -66,16 +68,18 @@ export function syncCommands(replication: Replication): CommandSpec[] {
 }
 
 function doReplconf(replication: Replication, client: Client, request: Request): void {
-  // The first two forms come with each write, so they are read without strings.
-  if (client.isTrusted && isSessionRecord(request))
+  // The first forms come with each write, so they are read without strings.
+  if (client.isTrusted && isRecord(request, SESSION_RECORD_PREFIX))
     replication.onSessionRecord(request, client.kind === 'master');
+  else if (client.kind === 'master' && isRecord(request, MESSAGE_RECORD_PREFIX))
+    replication.onMessageRecord(request);
   else if (request.count % 2 === 0) client.reply.error(SYNTAX_ERROR);
   else if (request.count > 1 && request.isWord(1, 'ack')) acknowledge(replication, client, request, 1);
   else takeOptions(replication, client, request);
 }
 
-function isSessionRecord(request: Request): boolean {
-  return request.count === 3 && request.isWord(1, 'capa') && request.startsWith(2, SESSION_RECORD_PREFIX);
+function isRecord(request: Request, prefix: string): boolean {
+  return request.count === 3 && request.isWord(1, 'capa') && request.startsWith(2, prefix);
 }
 
 function takeOptions(replication: Replication, client: Client, request: Request): void {

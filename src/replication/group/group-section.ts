@@ -55,6 +55,8 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('durable_fsync_overdue', group.isFsyncOverdue);
   info.field('durable_disk_slow', group.isDiskSlow);
   if (isMaster) info.field('durable_survives_failure', group.survivesFailure);
+  // Proxies tell this release from earlier ones by it.
+  info.field('durable_keeps_messages', true);
   info.field('durable_priority', group.configuredPriority);
   info.field('durable_refusal', group.refusal);
   info.field('durable_awaited_copies', group.awaitedCopies.map(formatAddress).join(','));

@@ -17,6 +17,7 @@ import type { Command } from '../dispatch/command.js';
 import { Pipeline } from '../dispatch/pipeline.js';
 import type { ReplayWatch } from '../dispatch/replay-watch.js';
 import type { ClientSession } from './client-session.js';
+import type { Listener } from '../kept-messages.js';
 import type { Server } from '../server.js';
 import type { TrackingState } from '../keys/tracking.js';
 import type { Transaction } from '../dispatch/transaction.js';
@@ -79,6 +80,8 @@ export class Client implements ConnectionHandler {
   /** Names this client for the watchdog; made when it is first needed. */
   label: string | null = null;
   subscriptions: Subscriptions | null = null;
+  /** Set if a proxy wants to know the places of this client's messages. */
+  listener: Listener | null = null;
   blocked: BlockedState | null = null;
   /** A command that waits for the end of a pause, for a held key, or for a long argument to be read. */
   postponed: Request | null = null;

@@ -1,4 +1,5 @@
 /** Encoding of push messages. Their receivers are chosen in pubsub.ts and tracking.ts. */
+import { UNKEPT_NOTICE } from '../../resp/message-notices.js';
 import type { Client } from './client.js';
 import { HELLO_CHANNEL } from '../hello-channel.js';
 
@@ -10,17 +11,24 @@ export interface Message {
   readonly text: string;
 }
 
-/** Writes a message. CLIENT REPLY suppresses replies only, so the message is written in any case. */
+const UNKEPT = `@${UNKEPT_NOTICE}\r\n`;
+
+/**
+ * Writes a message. CLIENT REPLY suppresses replies only, so the message is written in any case.
+ * @param isKept it is among the kept messages (kept-messages.ts)
+ */
 export function writeMessage(
   client: Client,
   word: Message['word'],
   pattern: string | null,
   channel: string,
   text: string,
+  isKept: boolean,
 ): void {
   const { reply } = client;
   const { isMuted, pendingBytes } = reply;
   reply.isMuted = false;
+  if (!isKept && client.listener !== null) reply.raw(UNKEPT);
   reply.pushHeader(pattern === null ? 3 : 4);
   reply.bulk(word);
   if (pattern !== null) reply.bulk(pattern);
@@ -43,6 +51,7 @@ export function writeInvalidation(client: Client, keys: readonly string[] | null
     reply.pushHeader(2);
     reply.bulk('invalidate');
   } else {
+    if (client.listener !== null) reply.raw(UNKEPT);
     reply.pushHeader(3);
     reply.bulk('message');
     reply.bulk('__redis__:invalidate');

@@ -479,7 +479,8 @@ export class Dispatcher {
     if (
       client.subscriptions !== null &&
       client.reply.protocol === 2 &&
-      !ALLOWED_IN_PUBSUB.has(command.name)
+      !ALLOWED_IN_PUBSUB.has(command.name) &&
+      !(client.listener !== null && command.fullName === 'session|replay')
     ) {
       return this.reject(
         client,

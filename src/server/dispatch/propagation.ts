@@ -53,6 +53,8 @@ export class Propagation {
   private starts: number[] = [];
   private databaseIndexes: number[] = [];
   private audiences: Audience[] = [];
+  /** Replicas must get the unit whole or not at all. */
+  private isBound = false;
 
   addSink(sink: PropagationSink): void {
     this.sinks = [...this.sinks, sink];
@@ -99,6 +101,15 @@ export class Propagation {
     if (this.next(databaseIndex, widest)) this.writer.raw(buffer, start, end);
   }
 
+  /** Adds an encoded record, whatever the audience is. The replicas get it inseparably from the other commands of the unit. */
+  addForReplicas(bytes: Buffer, length: number): void {
+    const { audience } = this;
+    this.audience = 'replicas';
+    this.isBound = this.next(NO_DATABASE);
+    if (this.isBound) this.writer.raw(bytes, 0, length);
+    this.audience = audience;
+  }
+
   /**
    * Ends the execution unit and sends the collected commands. `separate` sends them without MULTI and EXEC (active
    * expiry).
@@ -139,6 +150,7 @@ export class Propagation {
       this.audiences = [];
     }
     this.count = 0;
+    this.isBound = false;
     this.writer.clear();
   }
 
@@ -157,7 +169,7 @@ export class Propagation {
     const { starts, audiences } = this;
     let sent = 0;
     for (let i = 0; i < count && sent < 2; i++) if (includes(audiences[i], sink)) sent++;
-    const isWrapped = sent > 1 && !separate;
+    const isWrapped = sent > 1 && (!separate || (this.isBound && sink.destination === 'replicas'));
     if (isWrapped) sink.append(NO_DATABASE, MULTI, 0, MULTI.length);
     for (let i = 0; i < count; i++) {
       if (includes(audiences[i], sink))

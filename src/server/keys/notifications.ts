@@ -2,10 +2,10 @@
 import { KeyspaceEvents } from '../../config/keyspace-events.js';
 import type { ServerConfig } from '../../config/server-config.js';
 import type { Entry } from '../../keyspace/entry.js';
-import type { KeyEvent } from '../../keyspace/key-events.js';
+import { KEY_MISS, type KeyEvent } from '../../keyspace/key-events.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
-import type { PubSub } from '../pubsub.js';
+import { Origin, type PubSub } from '../pubsub.js';
 
 const LONGEST_KEY_IN_CHANNEL = LONGEST_STRING_BYTES - 64;
 
@@ -35,17 +35,27 @@ export class Notifications {
   }
 
   /** Publishes an event of an enabled class on the enabled channels. */
-  publish(entry: Entry, { name }: KeyEvent): void {
+  publish(entry: Entry, event: KeyEvent): void {
     const { pubsub } = this;
-    if (!pubsub.hasListeners) return;
+    if (!pubsub.hasListeners && pubsub.kept?.isOn !== true) return;
     const classes = this.keyspace.notifiedClasses;
     const { key, database } = entry;
     // The owner of a hidden slot publishes the events of its keys.
     const isOfMove = this.isMoving || this.keyspace.hiddenSlots?.hasKey(key) === true;
+    // A read must add nothing to the replication stream.
+    let origin = event === KEY_MISS ? Origin.Unkept : Origin.Kept;
+    if (isOfMove && this.keyspace.slotIndex !== null) origin = Origin.Move;
     // For a key of nearly the maximum length the name of the channel would exceed the maximum length of a string.
     if ((classes & KeyspaceEvents.Keyspace) !== 0 && key.length <= LONGEST_KEY_IN_CHANNEL)
-      pubsub.publish(`__keyspace@${database.index}__:${key}`, name, isOfMove);
+      this.send(`__keyspace@${database.index}__:${key}`, event.name, origin);
     if ((classes & KeyspaceEvents.Keyevent) !== 0)
-      pubsub.publish(`__keyevent@${database.index}__:${name}`, key, isOfMove);
+      this.send(`__keyevent@${database.index}__:${event.name}`, key, origin);
+  }
+
+  /** @param origin `Kept` if the event may be kept */
+  private send(channel: string, text: string, origin: Origin): void {
+    const { kept } = this.pubsub;
+    const isUnkept = origin === Origin.Kept && !(kept?.isOn === true && kept.keepEvent(channel, text));
+    this.pubsub.publish(channel, text, isUnkept ? Origin.Unkept : origin);
   }
 }

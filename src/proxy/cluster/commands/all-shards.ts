@@ -194,9 +194,12 @@ function newestDenials(replies: Buffer[], { args }: Job): Buffer {
   return aggregate(entries.slice(0, Math.max(0, count)));
 }
 
-/** A subscriber of keyspace events is one at every master. */
-function subscriberCounts(replies: Buffer[], { args }: Job): Buffer {
-  return byElement(replies, (a, b, at) => (isEventChannel(args[2 + (at >> 1)]) ? Math.max(a, b) : a + b));
+/** A subscriber of keyspace events is one at every master. In a durable cluster each subscriber is. */
+function subscriberCounts(replies: Buffer[], { args, routing }: Job): Buffer {
+  const { keepsMessages } = routing.map;
+  return byElement(replies, (a, b, at) =>
+    keepsMessages || isEventChannel(args[2 + (at >> 1)]) ? Math.max(a, b) : a + b,
+  );
 }
 
 /** One shard with a running script is enough. */
@@ -271,9 +274,8 @@ const TABLE: readonly (readonly [string, Handler])[] = [
   ['slowlog|len', atAvailable(sum)],
   ['acl|log', atAvailable(newestDenials)],
   ['pubsub|numpat', atAvailable((replies) => integer(maxOf(replies.map(integerIn))))],
-  ['pubsub|numsub', atAvailable(subscriberCounts)],
+  ['pubsub|numsub pubsub|shardnumsub', atAvailable(subscriberCounts)],
   ['pubsub|channels pubsub|shardchannels', atAvailable(union)],
-  ['pubsub|shardnumsub', atAvailable((replies) => byElement(replies, (a, b) => a + b))],
   ['config|set config|rewrite config|resetstat acl|setuser acl|deluser acl|load acl|save', atEveryNode],
   ['wait waitaof', wait],
 ];

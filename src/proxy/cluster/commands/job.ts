@@ -24,6 +24,8 @@ export interface Routing {
   /** Called at the end of an event that comes from no lane. */
   advance(): void;
   close(): void;
+  /** Closes a client that the proxy cannot continue, and logs the reason. */
+  abandon(reason: string): void;
 }
 
 export interface Question {

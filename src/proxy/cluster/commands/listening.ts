@@ -1,7 +1,7 @@
 /**
  * Passes on what nodes push to a client: messages, the lines of MONITOR, and invalidations.
  *
- * Ordinary channels are subscribed at one shard, because the cluster sends each message to all nodes. Keyspace events, MONITOR and
+ * A subscriber of a durable cluster has feeds (messages/feeds.ts). Otherwise ordinary channels are subscribed at one shard, because the cluster sends each message to all nodes. Keyspace events, MONITOR and
  * BCAST are local to a node, so they need every master. A shard channel follows its slot.
  */
 import { toLowerAscii } from '../../../resp/ascii.js';
@@ -10,13 +10,16 @@ import { EVENT_PREFIXES } from '../../../resp/event-channels.js';
 import { keySlot } from '../../../resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { elementsOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
+import { closesAtGap, missedMessages } from '../../messages/resubscription.js';
 import { encodeReply, NO_REPLY } from '../../own-replies.js';
 import type { SubscribeCommand } from '../../state/connection-state.js';
 import type { Lane } from '../lanes/lane.js';
 import type { Shard } from '../map/shard.js';
+import { opposite } from '../messages/feed.js';
+import { Feeds } from '../messages/feeds.js';
 import { ANY_SHARD, MESSAGE_SHARD } from '../order/part.js';
 import { hasOption } from './identity.js';
-import type { Job, Question, Routing } from './job.js';
+import { NO_COMMAND, type Job, type Question, type Routing } from './job.js';
 import { aggregate, bulk, CROSS_SLOT, integer, nullReply, textIn } from './replies.js';
 
 const FLUSH_PUSH = encodeReply('>2\r\n$10\r\ninvalidate\r\n_');
@@ -34,12 +37,27 @@ export class Listening {
   /** The shard whose ordinary messages the client gets. */
   private main: Shard | null = null;
   private version = 0;
+  /** Set by the first subscription in a cluster that keeps messages. */
+  private feeds: Feeds | null = null;
 
   constructor(private readonly routing: Routing) {}
 
   get isSubscribed(): boolean {
     const { subscribe, psubscribe, ssubscribe } = this.wanted;
     return subscribe.size + psubscribe.size + ssubscribe.size > 0;
+  }
+
+  get hasFeeds(): boolean {
+    return this.feeds !== null;
+  }
+
+  /** Called before the client's commands leave. */
+  advance(): void {
+    this.feeds?.advance();
+  }
+
+  tick(): void {
+    this.feeds?.review();
   }
 
   /** Whether a lane brings the client something. */
@@ -55,8 +73,13 @@ export class Listening {
     if (family !== name) return this.unsubscribe(job, family, channels);
     if (channels.length === 0) return job.askOne(ANY_SHARD, true, ({ reply }) => job.end(reply));
     this.routing.replies.holdMessagesFor(job.number);
-    if (family === 'ssubscribe') this.subscribeToShards(job, channels);
-    else this.subscribe(job, family, channels);
+    job.withShard(() => {
+      if (!this.isSubscribed && this.routing.map.keepsMessages)
+        this.feeds ??= new Feeds(this.routing, this.wanted);
+      if (this.feeds !== null) this.subscribeEverywhere(job, this.feeds, family, channels);
+      else if (family === 'ssubscribe') this.subscribeToShards(job, channels);
+      else this.subscribe(job, family, channels);
+    });
   }
 
   monitor(job: Job): void {
@@ -84,6 +107,7 @@ export class Listening {
       if (this.isMonitor && lane?.state.isMonitor !== true) ask(shard, ['monitor'], Kind.Monitor);
       if (lane === undefined && lanes.tracking.some((args) => hasOption(args, 'bcast')))
         ask(shard, ['ping'], Kind.Read);
+      if (this.feeds !== null) continue;
       for (const family of ORDINARY) {
         const present = lane?.state.subscriptions[family] ?? new BytesSet();
         const isDue = (name: string): boolean =>
@@ -98,11 +122,20 @@ export class Listening {
         else ask(shard, ['sunsubscribe', channel]);
       }
     }
-    for (const channel of wanted.ssubscribe) {
+    for (const channel of this.feeds === null ? wanted.ssubscribe : []) {
       const slot = keySlot(channel);
       if (!followed.has(channel) && map.owners.of(slot)?.isAvailable === true)
         ask(slot, ['ssubscribe', channel]);
     }
+    const hasGap = job.number === NO_COMMAND && questions.some(({ args }) => Object.hasOwn(wanted, args[0]));
+    if (
+      hasGap &&
+      closesAtGap(
+        this.routing.context,
+        map.masters.some(({ isDurable }) => isDurable),
+      )
+    )
+      return this.routing.abandon(missedMessages('a subscription has moved to another shard'));
     job.ask(questions, (answers) => {
       const refusal = answers.find(
         ({ reply: own, lane, question }) =>
@@ -120,6 +153,8 @@ export class Listening {
     const version = map.version + map.openings;
     if (this.version !== version) this.dropCache();
     this.version = version;
+    this.feeds?.noteMoves();
+    this.feeds?.review();
     this.needsRepair ||=
       this.isSubscribed ||
       this.isMonitor ||
@@ -128,37 +163,63 @@ export class Listening {
   }
 
   onLaneClosed(lane: Lane): void {
+    this.feeds?.review();
     if (!this.needs(lane)) return;
     this.needsRepair = true;
     this.dropCache();
   }
 
   onMessage(lane: Lane, bytes: Buffer): void {
+    const { feeds } = this;
+    // A shard that was away may still have subscriptions which the client has ended.
+    if (feeds !== null && lane.state.place?.isKept === true)
+      return lane.isEmpty || feeds.isChanging || this.isWanted(bytes, true)
+        ? feeds.onMessage(lane, bytes)
+        : undefined;
     const isPlain =
       (bytes[0] as ReplyType) === ReplyType.Simple || (lane.shard === this.main && this.isSubscribed);
-    if (isPlain || this.isWanted(bytes)) this.routing.replies.message(bytes);
+    if (isPlain || this.isWanted(bytes, false)) this.routing.replies.message(bytes);
   }
 
   /** As RESET does. The caller closes the lanes. */
   reset(): void {
     this.isMonitor = false;
     for (const channels of Object.values(this.wanted)) channels.clear();
+    this.feeds?.clear();
   }
 
-  /** Whether the client gets a message of another shard than the main one. */
-  private isWanted(message: Buffer): boolean {
+  /** Whether the client gets a message of another shard than the main one. @param isOwn it was published at that shard */
+  private isWanted(message: Buffer, isOwn: boolean): boolean {
     const [kind, name, channel] = elementsOf(message).slice(0, 3);
     const { subscribe, psubscribe, ssubscribe } = this.wanted;
     switch (textIn(kind)) {
       case 'message':
-        return subscribe.has(textIn(name)) && mayBeEvent('subscribe', textIn(name));
+        return subscribe.has(textIn(name)) && (isOwn || mayBeEvent('subscribe', textIn(name)));
       case 'pmessage':
-        return psubscribe.has(textIn(name)) && mayBeEvent('subscribe', textIn(channel));
+        return psubscribe.has(textIn(name)) && (isOwn || mayBeEvent('subscribe', textIn(channel)));
       case 'smessage':
         return ssubscribe.has(textIn(name));
       default:
         return true;
     }
+  }
+
+  /** One shard judges the client's right. */
+  private subscribeEverywhere(
+    job: Job,
+    feeds: Feeds,
+    family: SubscribeCommand,
+    channels: readonly string[],
+  ): void {
+    const { map, context } = this.routing;
+    if (family === 'ssubscribe' && !context.settings.splitCommands && new Set(channels.map(keySlot)).size > 1)
+      return job.end(CROSS_SLOT);
+    job.askOne(MESSAGE_SHARD, true, ({ reply, lane }) => {
+      if (lane === null || isErrorReply(reply)) return job.end(reply);
+      const confirmations = this.confirm(family, channels, true);
+      this.main = map.messageShard;
+      feeds.spread(job.args, lane, () => job.end(confirmations));
+    });
   }
 
   private subscribe(job: Job, family: SubscribeCommand, channels: readonly string[]): void {
@@ -197,6 +258,10 @@ export class Listening {
 
   private unsubscribe(job: Job, family: SubscribeCommand, named: readonly string[]): void {
     const channels = named.length > 0 ? named : [...this.wanted[family]];
+    if (this.feeds !== null) {
+      const confirmations = this.confirm(family, channels, false);
+      return this.feeds.spread(job.args, null, () => job.end(confirmations));
+    }
     const questions = this.routing.lanes.all.flatMap(({ shard, state }) => {
       const own = [...new BytesSet(channels)].filter((channel) => state.subscriptions[family].has(channel));
       const lists = family === 'ssubscribe' ? own.map((channel) => [channel]) : own.length > 0 ? [own] : [];
@@ -243,10 +308,6 @@ export class Listening {
     const { lanes, replies } = this.routing;
     if (lanes.tracking.length > 0 && lanes.identity.protocol === 3) replies.message(FLUSH_PUSH);
   }
-}
-
-function opposite(family: SubscribeCommand): string {
-  return family.replace('subscribe', 'unsubscribe');
 }
 
 /** Whether a channel is one of keyspace events, or a pattern may match one. */

@@ -9,6 +9,7 @@ import type { ProxyContext } from '../../context.js';
 import { argumentsOf } from '../../framing/command-scanner.js';
 import { errorTextOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
 import { Upstream, type UpstreamOwner } from '../../links/upstream.js';
+import { MessagePlace } from '../../messages/message-place.js';
 import { CommandQueue } from '../../state/command-queue.js';
 import { ConnectionState } from '../../state/connection-state.js';
 import type { LaneHooks } from '../../state/conversation.js';
@@ -30,6 +31,8 @@ export interface LaneOwner extends UpstreamOwner {
   readonly needsProtection: boolean;
   /** See `ShardMap.mark`. */
   readonly mark: string;
+  /** Whether the client subscribes at every master (messages/feeds.ts). */
+  readonly hasFeeds: boolean;
   /** A reply to a part without an errand. The bytes stay until {@link flush}. */
   onReply(part: Part, bytes: Buffer, start: number, end: number): void;
   onErrandDone(part: Part, lane: Lane, replies: readonly Buffer[]): void;
@@ -104,6 +107,19 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return this.parts.length === 0;
   }
 
+  /** Counts the commands that the lane has got, and those of them that have their replies. */
+  get commandCount(): number {
+    return this.queue.tail;
+  }
+
+  get answeredCount(): number {
+    return this.queue.head;
+  }
+
+  get hasUnsentCommands(): boolean {
+    return this.queue.tail > Math.max(this.sentEnd, this.queue.sent);
+  }
+
   /** The client's command that the next reply is for; -1 if there is none. */
   get awaitedNumber(): number {
     return this.isEmpty ? -1 : (this.parts.at(0)?.number ?? -1);
@@ -143,6 +159,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   }
 
   sendCommand(part: Part | null, { bytes, kind }: PartCommand): void {
+    if (kind === Kind.Subscription && this.owner.hasFeeds) this.state.place ??= new MessagePlace();
     this.send(part, bytes, 0, bytes.length, kind);
   }
 
@@ -230,6 +247,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
 
   onNewLink(): void {
     const { ssubscribe } = this.state.subscriptions;
+    if (this.state.place !== null) return;
     // Their slots may have moved, so the client subscribes again wherever they are.
     if (ssubscribe.size > 0) this.owner.onShardChannelsLost();
     ssubscribe.clear();

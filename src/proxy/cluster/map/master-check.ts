@@ -19,7 +19,10 @@ export class MasterCheck {
     const { server } = this;
     if (server.isVedette) {
       server.ask(['INFO', 'replication'], (reply) => {
-        if (typeof reply !== 'string' || hasQuorum(infoFields(reply)) === this.hasQuorum) return;
+        if (typeof reply !== 'string') return;
+        const info = infoFields(reply);
+        server.noteMode(info);
+        if (hasQuorum(info) === this.hasQuorum) return;
         this.hasQuorum = !this.hasQuorum;
         this.onChange();
       });

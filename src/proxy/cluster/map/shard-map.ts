@@ -26,6 +26,9 @@ const SHRINKING_MS = 3000;
 /** The nodes of a new cluster may have slots before they know each other. */
 const MEETING_MS = 5000;
 
+/** Longer than a failover with the default of `cluster-node-timeout`. */
+const RECOVERY_MS = 20_000;
+
 /** A node in the latest view. */
 export interface ClusterNode {
   readonly view: NodeView;
@@ -38,8 +41,10 @@ export class ShardMap {
   version = 0;
   /** Counts the times that slots were opened for a move key by key. */
   openings = 0;
-  /** All clients publish and subscribe here, so that PUBLISH counts them. Null while no shard is available. */
+  /** Clients without feeds subscribe here. Null while no shard is available. */
   messageShard: Shard | null = null;
+  /** Gets PUBLISH. It is waited for while it recovers, because a later message at another shard could overtake an earlier one. */
+  publishShard: Shard | null = null;
   /** The available shards that have slots. */
   available: readonly Shard[] = [];
   nodes: ReadonlyMap<string, ClusterNode> = new Map();
@@ -97,6 +102,25 @@ export class ShardMap {
       .filter(({ slotCount, importing }) => slotCount + importing.length > 0)
       .map(({ masterId, claim, importing }) => `${masterId} ${claim} ${importing.join()}`)
       .join('\n');
+  }
+
+  /** Whether subscribers can have their messages from the shards that have published them (messages/feeds.ts). */
+  get keepsMessages(): boolean {
+    const owners = this.shards.filter(({ slotCount }) => slotCount > 0);
+    return (
+      owners.some(({ keepsMessages }) => keepsMessages === true) &&
+      owners.every(({ keepsMessages }) => keepsMessages !== false)
+    );
+  }
+
+  /** Whether a shard that keeps messages has just lost its master, and has enough nodes for another one. */
+  isRecovering({ keepsMessages, slotCount, lostAtMs, masterId, members }: Shard): boolean {
+    const limitMs = Math.min(RECOVERY_MS, this.context.settings.maxWaitMs / 2);
+    if (keepsMessages !== true || slotCount === 0 || this.nowMs - lostAtMs >= limitMs) return false;
+    const living = [masterId, ...members].filter(
+      (id) => this.nodes.get(id)?.view.flags.has('fail') === false,
+    );
+    return 2 * living.length > members.size + 1;
   }
 
   start(): void {
@@ -376,10 +400,13 @@ export class ShardMap {
     const isUnused = ({ isRetired, laneCount }: Shard): boolean => isRetired && laneCount === 0;
     for (const shard of this.shards.filter(isUnused)) shard.close();
     this.shards = this.shards.filter((shard) => !isUnused(shard));
-    const { messageShard } = this;
+    const { messageShard, publishShard } = this;
     this.available = this.shards.filter(({ isAvailable, slotCount }) => isAvailable && slotCount > 0);
     this.messageShard = this.chooseMessageShard();
-    if (mustTell || this.messageShard !== messageShard) this.onChange();
+    const stays =
+      publishShard !== null && (this.available.includes(publishShard) || this.isRecovering(publishShard));
+    if (!stays) this.publishShard = this.messageShard;
+    if (mustTell || this.messageShard !== messageShard || this.publishShard !== publishShard) this.onChange();
     for (const { answers, info } of this.shards) if (!answers) info.giveUp();
   }
 

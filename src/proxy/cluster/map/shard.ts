@@ -43,6 +43,9 @@ export class Shard implements Route, ServerWatcher {
   answers = false;
   /** It gets commands that any shard could take: it answers, and it has its quorum unless no shard has. */
   isAvailable = false;
+  /** As its last master has told; null before the first one. */
+  keepsMessages: boolean | null = null;
+  isDurable = false;
   /** When it ceased to be available. */
   lostAtMs: number;
   /** Takes the commands that are left when the shard is gone. */
@@ -169,6 +172,8 @@ export class Shard implements Route, ServerWatcher {
     const nextHeir = isGone ? (this.heir?.isAvailable === true ? this.heir : heir) : null;
     const hasChanged = usable !== this.usable || isAvailable !== this.isAvailable || nextHeir !== this.heir;
     if (usable !== this.usable && this.slotCount > 0) this.noteChange(usable, nowMs);
+    this.keepsMessages = usable?.keepsMessages ?? this.keepsMessages;
+    this.isDurable = usable?.isDurable ?? this.isDurable;
     this.usable = usable;
     this.lastUsed = usable ?? this.lastUsed;
     this.answers = answers;

@@ -248,7 +248,8 @@ export class Dispatcher {
 
   private shardFor(slot: number): Shard | null {
     const { map, lanes } = this;
-    if (slot === MESSAGE_SHARD) return (this.messageShard ??= map.messageShard);
+    if (slot === MESSAGE_SHARD)
+      return (this.messageShard ??= map.publishShard?.isAvailable === true ? map.publishShard : null);
     const { nowMs } = this;
     const preferred = map.available.filter(({ avoidedUntilMs }) => avoidedUntilMs <= nowMs);
     const available = preferred.length > 0 ? preferred : map.available;

@@ -1,0 +1,110 @@
+/** The messages that one shard has for one subscriber. A feed outlives its lanes, because its place must not be lost. */
+import type { BytesSet } from '../../../resp/bytes-map.js';
+import { Kind } from '../../commands/kinds.js';
+import type { ConnectionState, SubscribeCommand } from '../../state/connection-state.js';
+import type { Lane } from '../lanes/lane.js';
+import type { Shard } from '../map/shard.js';
+import { commandOf } from '../order/part.js';
+
+export type Subscriptions = ConnectionState['subscriptions'];
+
+/** A point in a feed. When it is reached, the messages that its shard has confirmed before it was set have arrived. */
+export interface Checkpoint {
+  readonly feed: Feed;
+  readonly lane: Lane;
+  /** It is reached when the lane has the replies to so many commands. */
+  readonly count: number;
+}
+
+const FAMILIES = ['subscribe', 'psubscribe', 'ssubscribe'] as const;
+const PING = commandOf(['PING'], Kind.Read);
+
+export class Feed {
+  /** The shard's count of losses that the order of messages has taken into account. */
+  lossCount: number;
+  /** After the shard's last loss of slots. */
+  afterLoss: Checkpoint | null = null;
+  /** Later messages of other shards have been passed on although this was not reached. */
+  overtaken: Checkpoint | null = null;
+  /** The client has got the confirmation of a subscription that this shard may not have had in time. */
+  isLate = false;
+  /** After the last change of the subscriptions. */
+  latest: Checkpoint;
+  /** The first one of the present lane. It stands for those of earlier lanes. */
+  private first: Checkpoint;
+
+  constructor(
+    public lane: Lane,
+    private readonly wanted: Subscriptions,
+  ) {
+    this.lossCount = lane.shard.lossCount;
+    this.first = this.latest = this.alignSubscriptions();
+  }
+
+  get shard(): Shard {
+    return this.lane.shard;
+  }
+
+  /** Whether the shard has confirmed each of the client's subscriptions. */
+  get isComplete(): boolean {
+    const { subscriptions } = this.lane.state;
+    return FAMILIES.every((family) => subscriptions[family].size === this.wanted[family].size);
+  }
+
+  /** The next lane resumes with the subscriptions for which the place was counted. */
+  continueOn(lane: Lane): void {
+    const { place, subscriptions } = this.lane.state;
+    lane.state.place = place;
+    for (const family of FAMILIES)
+      for (const name of subscriptions[family]) lane.state.subscriptions[family].add(name);
+    this.lane = lane;
+    this.first = this.latest = this.alignSubscriptions();
+  }
+
+  /** Sends SUBSCRIBE or one of its relatives. */
+  change(args: readonly string[]): void {
+    if (!this.lane.isClosed) this.lane.sendCommand(null, commandOf(args, Kind.Subscription));
+    this.latest = this.pointAtEnd();
+  }
+
+  checkpoint(): Checkpoint {
+    const { lane } = this;
+    // Any command that is still to be sent will do.
+    if (!lane.isClosed && !lane.hasUnsentCommands) lane.sendCommand(null, PING);
+    return this.pointAtEnd();
+  }
+
+  hasReached(checkpoint: Checkpoint): boolean {
+    const { lane } = this;
+    if (checkpoint.lane !== lane) return this.hasReached(this.first);
+    // A blocked command delays the replies behind it, but no messages.
+    return (
+      lane.answeredCount >= checkpoint.count ||
+      (!lane.isClosed && (lane.upstream.usableLeg?.sender.blockedKind ?? null) !== null)
+    );
+  }
+
+  private pointAtEnd(): Checkpoint {
+    const { lane } = this;
+    return { feed: this, lane, count: lane.isClosed ? Infinity : lane.commandCount };
+  }
+
+  private alignSubscriptions(): Checkpoint {
+    for (const family of FAMILIES) {
+      const present = this.lane.state.subscriptions[family];
+      const missing = without(this.wanted[family], present);
+      const surplus = without(present, this.wanted[family]);
+      if (missing.length > 0) this.change([family, ...missing]);
+      if (surplus.length > 0) this.change([opposite(family), ...surplus]);
+    }
+    return this.checkpoint();
+  }
+}
+
+export function opposite(family: SubscribeCommand): string {
+  return family.replace('subscribe', 'unsubscribe');
+}
+
+function without(names: BytesSet, others: BytesSet): string[] {
+  return [...names].filter((name) => !others.has(name));
+}

@@ -1,0 +1,187 @@
+/**
+ * A subscriber of a durable cluster. It has all its subscriptions at every master, and gets from each the messages that were published
+ * there. So each message is kept by one shard, and a failover is that of a group. A slot that moves changes no subscription.
+ */
+import { isEventChannel } from '../../../resp/event-channels.js';
+import { keySlot } from '../../../resp/key-slot.js';
+import { elementsOf } from '../../framing/reply-scanner.js';
+import { missedMessages } from '../../messages/resubscription.js';
+import type { Routing } from '../commands/job.js';
+import { NO_SLOT } from '../commands/keys.js';
+import { textIn } from '../commands/replies.js';
+import type { Lane } from '../lanes/lane.js';
+import type { Shard } from '../map/shard.js';
+import { Feed, type Subscriptions } from './feed.js';
+import { MessageOrder } from './message-order.js';
+
+export class Feeds {
+  private readonly feeds = new Map<Shard, Feed>();
+  private readonly order: MessageOrder;
+  /** The change of subscriptions that waits for the shards. */
+  private change: { readonly adds: boolean; readonly then: () => void } | null = null;
+  private publishShard: Shard | null = null;
+  private needsReview = false;
+  /** A shard that is away for long must not keep the others from the client. */
+  private readonly isWorthWaiting = ({ shard }: Feed): boolean =>
+    shard.isAvailable || shard.isNew || this.routing.map.isRecovering(shard);
+
+  constructor(
+    private readonly routing: Routing,
+    private readonly wanted: Subscriptions,
+  ) {
+    this.order = new MessageOrder(routing.context, routing.replies);
+  }
+
+  get isChanging(): boolean {
+    return this.change !== null;
+  }
+
+  /**
+   * Sends a change of the wanted subscriptions to all shards, and calls back when they have it.
+   * @param done a lane that has it already
+   */
+  spread(args: readonly string[], done: Lane | null, then: () => void): void {
+    const isFirst = this.feeds.size === 0 && done !== null;
+    for (const feed of this.feeds.values()) if (feed.lane !== done) feed.change(args);
+    if (isFirst) this.addFeeds();
+    this.change = { adds: done !== null, then };
+    this.routing.advance();
+  }
+
+  /** Called when the map has changed, when a lane has ended, and each second. */
+  review(): void {
+    this.needsReview = true;
+  }
+
+  /** Called before the client's commands leave. */
+  advance(): void {
+    if (this.needsReview) this.reviewFeeds();
+    if (this.routing.isClosed) return;
+    this.order.advance(this.isWorthWaiting);
+    const { change, feeds } = this;
+    if (change === null) return;
+    for (const feed of feeds.values()) if (!feed.hasReached(feed.latest) && this.isWorthWaiting(feed)) return;
+    this.change = null;
+    for (const feed of feeds.values())
+      feed.isLate ||= change.adds && !feed.hasReached(feed.latest) && feed.shard.slotCount > 0;
+    if (Object.values(this.wanted).every(({ size }) => size === 0)) this.clear();
+    else this.reviewFeeds();
+    if (!this.routing.isClosed) change.then();
+  }
+
+  /** Takes a message that its shard has kept. */
+  onMessage(lane: Lane, message: Buffer): void {
+    const { routing, order } = this;
+    const feed = this.feeds.get(lane.shard);
+    if (feed === undefined) return routing.replies.message(message);
+    if (feed.isLate) return this.fail(feed, 'was away when the client subscribed');
+    if (feed.overtaken !== null && !feed.hasReached(feed.overtaken))
+      return this.fail(feed, 'has sent older ones too late');
+    if (!order.awaits(feed)) {
+      // The slot is moving here, or the map does not know yet that it has moved.
+      const slot = slotOf(message);
+      const owner = slot === NO_SLOT ? null : routing.map.owners.of(slot);
+      const former = owner === null || owner === feed.shard ? undefined : this.feeds.get(owner);
+      if (former !== undefined) order.await(former.checkpoint());
+    }
+    order.add(feed, message);
+  }
+
+  /** The map has changed. Messages that arrive before the next {@link advance} must already wait. */
+  noteMoves(): void {
+    const { publishShard } = this.routing.map;
+    for (const feed of this.feeds.values()) {
+      const { shard } = feed;
+      if (feed.lossCount === shard.lossCount && (shard !== this.publishShard || shard === publishShard))
+        continue;
+      feed.lossCount = shard.lossCount;
+      this.order.await((feed.afterLoss = feed.checkpoint()));
+    }
+    this.publishShard = publishShard;
+  }
+
+  /** The client has no subscriptions any more. */
+  clear(): void {
+    this.order.advance(() => false);
+    // Such a lane would ask for messages that nobody wants.
+    for (const feed of this.feeds.values())
+      if (!feed.hasReached(feed.latest)) this.routing.lanes.close(feed.lane);
+    this.feeds.clear();
+  }
+
+  private addFeeds(): Feed[] {
+    const { map, lanes } = this.routing;
+    this.publishShard ??= map.publishShard;
+    return map.masters
+      .filter(
+        (shard) =>
+          !this.feeds.has(shard) &&
+          (shard.slotCount > 0 || (shard.isAvailable && shard.keepsMessages === true)),
+      )
+      .map((shard) => {
+        const feed = new Feed(lanes.find(shard) ?? lanes.open(shard), this.wanted);
+        this.feeds.set(shard, feed);
+        return feed;
+      });
+  }
+
+  private reviewFeeds(): void {
+    this.needsReview = false;
+    if (this.feeds.size === 0) return;
+    for (const feed of this.addFeeds()) feed.isLate = feed.shard.slotCount > 0;
+    for (const feed of this.feeds.values()) {
+      const problem = this.reviewFeed(feed);
+      if (problem !== null) return this.fail(feed, problem);
+    }
+  }
+
+  /** Returns the reason if the client may miss messages of the shard. */
+  private reviewFeed(feed: Feed): string | null {
+    const { lanes, context } = this.routing;
+    const { shard, lane, afterLoss } = feed;
+    const nowMs = context.platform.clock.monotonicMs();
+    const isAway = !shard.isAvailable && nowMs - shard.lostAtMs >= context.settings.maxWaitMs;
+    if (
+      shard.slotCount === 0 &&
+      !shard.isAvailable &&
+      (isAway || shard.isRetired || shard.server.report?.role === 'replica')
+    ) {
+      this.feeds.delete(shard);
+      lanes.close(lane);
+      const hasAll = afterLoss === null || feed.hasReached(afterLoss) || lane.state.place?.hasEnded === true;
+      return hasAll ? null : 'has left the cluster';
+    }
+    if (isAway && lane.state.place?.isKnown === true)
+      return `has had no master for ${context.settings.maxWaitMs} ms`;
+    if (feed.isLate && shard.isAvailable) return 'was away when the client subscribed';
+    if (lane.isClosed) {
+      if (shard.slotCount === 0 && !shard.isAvailable) return null;
+      if (lanes.find(shard) !== undefined || (shard.isAvailable && shard.avoidedUntilMs > nowMs))
+        return 'has refused its connection';
+      feed.continueOn(lanes.open(shard));
+    } else if (!feed.isLate && this.change === null && lane.isEmpty) {
+      if (!feed.isComplete) return 'has refused a subscription';
+      if (lane.state.place?.isKnown !== true) return 'keeps none';
+    }
+    return null;
+  }
+
+  private fail({ shard }: Feed, problem: string): void {
+    this.routing.abandon(missedMessages(`shard ${shard.number} ${problem}`));
+  }
+}
+
+/** The slot of a shard channel, or of the key of an event. */
+function slotOf(message: Buffer): number {
+  // Most messages have neither the word `smessage` nor a channel with underscores.
+  if (!message.includes('\r\n__key') && message.indexOf('smessage') !== 8) return NO_SLOT;
+  const elements = elementsOf(message);
+  const channel = textIn(elements[elements.length - 2]);
+  if (textIn(elements[0]) === 'smessage') return keySlot(channel);
+  if (!isEventChannel(channel)) return NO_SLOT;
+  return keySlot(
+    channel.startsWith('__keyspace@')
+      ? channel.slice(channel.indexOf(':') + 1)
+      : textIn(elements[elements.length - 1]),
+  );
+}

@@ -1,0 +1,61 @@
+/** Gives a new link the subscriptions of its client, with the messages that the client has missed, or ends the client. */
+import type { ProxyContext } from '../context.js';
+import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
+import type { ServerLink } from '../links/server-link.js';
+import type { Conversation } from '../state/conversation.js';
+
+const GAP = 'NOMESSAGES ';
+
+/** The reason in the log for closing a subscriber. */
+export function missedMessages(cause: string): string {
+  return `it may have missed messages, because ${cause}`;
+}
+
+/** Whether a subscriber that may have missed messages is closed. Applications do not expect a durable server to lose any. */
+export function closesAtGap({ settings }: ProxyContext, isDurable: boolean): boolean {
+  return isDurable || settings.closeSubscribers;
+}
+
+/** Asks for places, before the first subscription of a link. An earlier release answers with an error, and tells none. */
+export function listen({ state, queue }: Conversation, link: ServerLink): void {
+  if (state.place === null || link.isListener || !link.server.isVedette) return;
+  link.isListener = true;
+  link.request(['SESSION', 'LISTEN'], queue.sent, () => undefined);
+}
+
+/** The steps of a link's setup that this needs. */
+interface Setup {
+  ask(command: readonly string[], onReply: (reply: Buffer) => void): void;
+  demand(command: readonly string[]): void;
+  abandon(reason: string): void;
+}
+
+/** Returns the number of SESSION commands among those that it has sent. A session does not number them. */
+export function resubscribe({ context, state }: Conversation, link: ServerLink, setup: Setup): number {
+  const { place, isSubscribed, subscriptions } = state;
+  const { name, isDurable, isVedette } = link.server;
+  const resumes = isSubscribed && place?.isKnown === true;
+  place?.onNewLink(resumes);
+  if (!isSubscribed) return 0;
+  const refuse = (cause: string): void => setup.abandon(missedMessages(cause));
+  if (!resumes && closesAtGap(context, isDurable)) {
+    refuse('its last server has kept none for it');
+    return 0;
+  }
+  link.isListener = resumes || (place !== null && isVedette);
+  if (link.isListener) {
+    setup.ask(['SESSION', 'LISTEN', ...(resumes ? ['PAUSED'] : [])], (reply) => {
+      if (resumes && isErrorReply(reply)) refuse(`${name} keeps none`);
+    });
+  }
+  for (const [command, channels] of Object.entries(subscriptions)) {
+    for (const channel of channels) setup.demand([command, channel]);
+  }
+  if (resumes) {
+    setup.ask(place.replayCommand, (reply) => {
+      if (isErrorReply(reply))
+        refuse(`${name} cannot send them again: ${errorTextOf(reply).replace(GAP, '')}`);
+    });
+  }
+  return Number(link.isListener) + Number(resumes);
+}

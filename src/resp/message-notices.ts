@@ -1,0 +1,8 @@
+/** The signs of the lines `@<sign>...` between the messages for a proxy's subscriber. docs/internals/proxy.md describes them. */
+
+/** The subscriber has all messages up to the place that follows. Without a place the server keeps no messages. */
+export const PLACE_NOTICE = '#';
+/** The next message is not kept, so it does not count. */
+export const UNKEPT_NOTICE = '%';
+/** The server is no master any more, and the subscriber has all its messages. */
+export const END_NOTICE = '.';
