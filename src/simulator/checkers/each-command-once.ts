@@ -5,7 +5,7 @@
  * - In a group that keeps acknowledged writes, every reply is the true one: the list at the end has each answered write in the
  *   place that its reply names, each read saw the write before it, and no outcome is unknown.
  *   A command that the proxy splits over the slots of a cluster gets the reply of one server.
- * - The proxy disconnects no client.
+ * - The proxy disconnects no client, except subscribers (each-message-once.ts).
  *
  * A write whose outcome is unknown may take effect at any time, but only once.
  */
@@ -72,7 +72,7 @@ function report(scene: Scene, rule: string, subject: string, problem: string | n
   if (problem !== null) scene.violate(rule, `${subject}: ${problem}`);
 }
 
-function keepsAllWrites({ plan, losses, served, mode, histories }: Scene): boolean {
+export function keepsAllWrites({ plan, losses, served, mode, histories }: Scene): boolean {
   if (served !== null) return !served.losses.isAnyPossible;
   if ((plan.durability?.acknowledgements ?? 0) === 0 || losses?.isPromiseExceeded === true) return false;
   return mode.hasAlwaysPromised && histories.flushes.length === 0;

@@ -11,6 +11,7 @@ import { checkDurableVotes } from './durable-votes.js';
 import { checkDurableWrites } from './durable-writes.js';
 import { checkEarlySuspicion } from './early-suspicion.js';
 import { checkEachCommandOnce } from './each-command-once.js';
+import { checkEachMessageOnce } from './each-message-once.js';
 import { checkEmptyMaster } from './empty-master.js';
 import { checkElectionMajority } from './election-majority.js';
 import { checkFormerMaster } from './former-master.js';
@@ -86,6 +87,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkChosenGroup(scene);
   checkLinearizable(scene);
   checkEachCommandOnce(scene);
+  checkEachMessageOnce(scene);
   checkAvailability(scene);
   checkMajorityServes(scene);
   checkShortPauses(scene);

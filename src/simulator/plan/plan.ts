@@ -106,6 +106,8 @@ interface Conditions {
   readonly hasNames?: true;
   /** Whether cluster nodes announce host names beside their addresses. */
   readonly hasHostnames?: true;
+  /** The proxy also has a publisher, and a subscriber that checks its messages. `stay`: no fault is a reason to close a subscriber. */
+  readonly subscribers?: 'stay' | 'may be closed';
   readonly workload: Workload;
   readonly latency: Duration;
   readonly syncLatency: Duration;
@@ -170,6 +172,11 @@ export function guardLines({ hasGuards }: Plan, name: string): string[] {
     `cluster-preferred-zone ${PREFERRED_ZONE}`,
     'cluster-replace-unwritable-master yes',
   ];
+}
+
+/** The configuration lines for the keyspace events that subscribers expect. */
+export function eventLines({ subscribers }: AnyPlan): string[] {
+  return subscribers === undefined ? [] : ['notify-keyspace-events Khx'];
 }
 
 /** The configuration lines of a data server that acknowledges late. */

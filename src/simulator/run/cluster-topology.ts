@@ -3,7 +3,7 @@ import { formatAddress } from '../../client/address.js';
 import type { Slot } from '../../cluster/view/slots.js';
 import { keySlot } from '../../resp/key-slot.js';
 import type { LogLevel } from '../../log/logger.js';
-import { durabilityLines, guardLines, persistenceLines, type ClusterPlan } from '../plan/plan.js';
+import { durabilityLines, eventLines, guardLines, persistenceLines, type ClusterPlan } from '../plan/plan.js';
 import type { RunClient } from '../workload/client.js';
 import { ClusterClient, TAGS } from '../workload/cluster-client.js';
 import { PROBER } from '../workload/key-prober.js';
@@ -68,6 +68,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       ...(this.plan.hasHostnames === true ? [`cluster-announce-hostname ${name}`] : []),
       ...persistenceLines(this.plan),
       ...guardLines(this.plan, name),
+      ...eventLines(this.plan),
       ...(this.isDurable(name) ? durabilityLines(this.plan, name) : []),
       // A replica that moves to another shard gives up its data, and its group may need them.
       ...(this.plan.durability === undefined ? [] : ['cluster-allow-replica-migration no']),

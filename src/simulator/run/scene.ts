@@ -19,7 +19,9 @@ import type { SentChange } from '../workload/administering-client.js';
 import type { ProbedKey } from '../workload/key-prober.js';
 import { OperationLog } from '../workload/operation-log.js';
 import type { ProxiedCommand } from '../workload/pipelining-client.js';
+import type { Publication } from '../workload/publishing-client.js';
 import type { SplitCommand } from '../workload/splitting-client.js';
+import type { Subscription } from '../workload/subscribing-client.js';
 import type { Write } from '../workload/write-ledger.js';
 import { WriteLedger } from '../workload/write-ledger.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -62,6 +64,11 @@ export interface SceneEvents {
   proxied: (command: ProxiedCommand) => void;
   /** A client of a cluster's proxy got the reply to a command with several keys. */
   split: (command: SplitCommand) => void;
+  /** A client of the proxy sends a message. It notes the answer later. */
+  published: (publication: Publication) => void;
+  /** A subscriber connects to the proxy. It fills in its messages later. */
+  subscribing: (subscription: Subscription) => void;
+  'subscriber-closed': (name: string) => void;
   /** A client got +OK for a write. */
   acknowledged: (write: Write) => void;
   /** A client got the reply to WAIT for its latest write. */

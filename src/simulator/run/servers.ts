@@ -1,6 +1,7 @@
 /** The data servers of runs without a cluster: their configuration, and the check of their final state. */
 import {
   durabilityLines,
+  eventLines,
   guardLines,
   persistenceLines,
   type ReplicationPlan,
@@ -41,6 +42,7 @@ function serverLines(plan: SentinelPlan | ReplicationPlan, name: string): string
     'repl-timeout 10',
     ...persistenceLines(plan),
     ...durabilityLines(plan, name),
+    ...eventLines(plan),
     ...guardLines(plan, name),
   ];
 }

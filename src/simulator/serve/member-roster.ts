@@ -1,5 +1,5 @@
 /** The operator's list of members and password, and the command line that follows from them. */
-import type { ServedPlan } from '../plan/plan.js';
+import { eventLines, type ServedPlan } from '../plan/plan.js';
 import { machineName, machinesOf, SHARD_SIZE, witnessesOf } from '../plan/server-names.js';
 import { PASSWORD, type ServedOptions, type ServedWorld } from './served-world.js';
 
@@ -59,6 +59,7 @@ export class MemberRoster {
       directives: [
         ...(topology.persistence === 'aof-always' ? ['appendfsync always'] : []),
         ...(topology.directives ?? []),
+        ...eventLines(this.plan),
       ],
     };
   }

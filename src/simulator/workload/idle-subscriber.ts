@@ -1,5 +1,5 @@
 /**
- * A client of the proxy that subscribes once and never sends again. So only the proxy can notice that its link is dead.
+ * A client of the proxy that subscribes, and sends nothing more on that connection. So only the proxy can notice that its link is dead.
  * When the faults have ended, a second connection publishes until a message arrives.
  */
 import type { HostAndPort } from '../../client/address.js';
@@ -23,23 +23,33 @@ export class IdleSubscriber {
     private readonly proxy: HostAndPort,
   ) {
     this.timer = process.timers.every(PUBLISH_INTERVAL_MS, () => this.publish());
-    this.connect().subscribe([CHANNEL]);
+    this.subscribe();
+  }
+
+  private subscribe(): void {
+    const onClose = (): void => {
+      this.scene.emit('subscriber-closed', 'the idle subscriber');
+      this.process.timers.after(PUBLISH_INTERVAL_MS, () => this.subscribe());
+    };
+    this.connect(onClose).subscribe([CHANNEL]);
   }
 
   private publish(): void {
     if (!this.scene.isHealed) return;
-    this.publisher ??= this.connect();
+    this.publisher ??= this.connect(() =>
+      this.scene.violate('proxy-errors', 'the proxy has disconnected a publisher'),
+    );
     if (this.publisher.pendingCount === 0) this.publisher.send(['PUBLISH', CHANNEL, 'message'], null);
   }
 
-  private connect(): CommandLink {
+  private connect(onClose: () => void): CommandLink {
     const link = new CommandLink(
       this.process.network,
       this.proxy,
       {},
       {
         onConnect: () => undefined,
-        onClose: () => this.scene.violate('proxy-errors', 'the proxy has disconnected the idle subscriber'),
+        onClose,
         onMessage: (reply) => {
           if (!Array.isArray(reply) || reply[0] !== 'message') return;
           this.hasMessage = true;

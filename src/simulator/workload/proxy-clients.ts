@@ -1,17 +1,31 @@
-/** The clients of a run that know only a proxy: some that send pipelines, and a subscriber. */
+/** The clients of a run that know only a proxy: some that send pipelines, and subscribers. */
 import type { HostAndPort } from '../../client/address.js';
+import { keepsAllMessages } from '../checkers/each-message-once.js';
 import type { Scene } from '../run/scene.js';
 import { IdleSubscriber } from './idle-subscriber.js';
 import { PipeliningClient } from './pipelining-client.js';
 import type { ProxyUser } from './proxy-user.js';
+import { PublishingClient, type Publication } from './publishing-client.js';
 import { SplittingClient } from './splitting-client.js';
+import { SubscribingClient } from './subscribing-client.js';
+
+/** The proxy has replaced a dead link by then. The checker judges the messages that are still missing. */
+const LAST_MESSAGES_MS = 15_000;
 
 export class ProxyClients {
   readonly pipelining: readonly ProxyUser[];
   private readonly subscriber: IdleSubscriber;
+  private readonly checkingSubscriber: SubscribingClient | null = null;
+  private readonly publications: Publication[] = [];
+  private stoppedMs = Infinity;
 
   /** @param tags before a cluster: the hash tags of the keys */
-  constructor(scene: Scene, proxy: HostAndPort, count: number, tags?: readonly string[]) {
+  constructor(
+    private readonly scene: Scene,
+    proxy: HostAndPort,
+    count: number,
+    tags?: readonly string[],
+  ) {
     const { virtualWorld } = scene.world;
     this.subscriber = new IdleSubscriber(scene, virtualWorld.createProcess('subscriber'), proxy);
     const pipelining: ProxyUser[] = Array.from(
@@ -26,12 +40,31 @@ export class ProxyClients {
     );
     if (tags !== undefined)
       pipelining.push(new SplittingClient(scene, virtualWorld.createProcess('splitter'), proxy, tags));
+    if (scene.plan.subscribers !== undefined) {
+      scene.on('published', (publication) => this.publications.push(publication));
+      pipelining.push(
+        new PublishingClient(scene, virtualWorld.createProcess('publisher'), proxy, tags ?? ['']),
+      );
+      const process = virtualWorld.createProcess('checking-subscriber');
+      this.checkingSubscriber = new SubscribingClient(scene, process, proxy, tags ?? ['']);
+    }
     this.pipelining = pipelining;
   }
 
   findProblem(): string | null {
     const waiting = this.pipelining.find(({ awaitsLastReplies }) => awaitsLastReplies);
     if (waiting !== undefined) return `${waiting.name} has not got all replies`;
+    if (this.awaitsLastMessages) return 'messages are on their way';
     return this.subscriber.hasMessage ? null : 'the idle subscriber gets no messages';
+  }
+
+  private get awaitsLastMessages(): boolean {
+    const { scene } = this;
+    if (!scene.areClientsStopped || !keepsAllMessages(scene)) return false;
+    this.stoppedMs = Math.min(this.stoppedMs, scene.nowMs);
+    return (
+      scene.nowMs - this.stoppedMs < LAST_MESSAGES_MS &&
+      this.checkingSubscriber?.lacks(this.publications) === true
+    );
   }
 }

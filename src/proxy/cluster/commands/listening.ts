@@ -37,10 +37,13 @@ export class Listening {
   /** The shard whose ordinary messages the client gets. */
   private main: Shard | null = null;
   private version = 0;
+  private available: readonly Shard[];
   /** Set by the first subscription in a cluster that keeps messages. */
   private feeds: Feeds | null = null;
 
-  constructor(private readonly routing: Routing) {}
+  constructor(private readonly routing: Routing) {
+    this.available = routing.map.available;
+  }
 
   get isSubscribed(): boolean {
     const { subscribe, psubscribe, ssubscribe } = this.wanted;
@@ -128,14 +131,7 @@ export class Listening {
         ask(slot, ['ssubscribe', channel]);
     }
     const hasGap = job.number === NO_COMMAND && questions.some(({ args }) => Object.hasOwn(wanted, args[0]));
-    if (
-      hasGap &&
-      closesAtGap(
-        this.routing.context,
-        map.masters.some(({ isDurable }) => isDurable),
-      )
-    )
-      return this.routing.abandon(missedMessages('a subscription has moved to another shard'));
+    if (hasGap && this.endsAtGap('a subscription has moved to another shard')) return;
     job.ask(questions, (answers) => {
       const refusal = answers.find(
         ({ reply: own, lane, question }) =>
@@ -153,6 +149,11 @@ export class Listening {
     const version = map.version + map.openings;
     if (this.version !== version) this.dropCache();
     this.version = version;
+    // Its last messages may not have reached the other nodes.
+    const hasLostMaster = this.available.some(({ isAvailable, slotCount }) => !isAvailable && slotCount > 0);
+    this.available = map.available;
+    const usesBus = this.feeds === null && ORDINARY.some((family) => this.wanted[family].size > 0);
+    if (hasLostMaster && usesBus && this.endsAtGap('a shard has lost its master')) return;
     this.feeds?.noteMoves();
     this.feeds?.review();
     this.needsRepair ||=
@@ -186,6 +187,14 @@ export class Listening {
     this.isMonitor = false;
     for (const channels of Object.values(this.wanted)) channels.clear();
     this.feeds?.clear();
+  }
+
+  /** Returns true if the client is closed. */
+  private endsAtGap(cause: string): boolean {
+    const { routing } = this;
+    const isDurable = routing.map.masters.some((shard) => shard.isDurable);
+    if (closesAtGap(routing.context, isDurable)) routing.abandon(missedMessages(cause));
+    return routing.isClosed;
   }
 
   /** Whether the client gets a message of another shard than the main one. @param isOwn it was published at that shard */
