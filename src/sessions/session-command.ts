@@ -121,7 +121,7 @@ function subcommand(
 }
 
 function open(sessions: Sessions, client: Client): void {
-  if (client.session !== null || client.kind !== 'normal') {
+  if (client.session !== null || (client.kind !== 'normal' && client.kind !== 'pubsub')) {
     client.reply.error('ERR This connection cannot open another session');
     return;
   }

@@ -98,7 +98,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       this.plan.hasHostnames === true ? name : this.world.hostOf(name);
     const cluster = this.nodeNames.map((name) => ({ host: hostOf(name), port: NODE_PORT }));
     this.proxy = new SimulatedProxy(this.world, { cluster }, this.logLevel);
-    this.proxyClients = new ProxyClients(scene, this.proxy.address, proxyClients, this.tags());
+    this.proxyClients = new ProxyClients(scene, this.proxy, proxyClients, this.tags());
     return [...direct, ...this.proxyClients.pipelining];
   }
 

@@ -107,7 +107,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
       port: SENTINEL_PORT,
     }));
     this.proxy = new SimulatedProxy(this.world, { sentinels, name: MASTER_NAME }, this.logLevel);
-    this.proxyClients = new ProxyClients(scene, this.proxy.address, proxyClients);
+    this.proxyClients = new ProxyClients(scene, this.proxy, proxyClients);
     return [...direct, ...this.proxyClients.pipelining];
   }
 

@@ -106,7 +106,7 @@ export class ServedTopology implements SimulatedTopology {
       scene.violate('liveness', 'the further proxy is not ready');
     this.proxyClients = new ProxyClients(
       scene,
-      { host: this.world.address(PROXY), port: CLIENT_PORT },
+      { address: { host: this.world.address(PROXY), port: CLIENT_PORT } },
       proxyClients,
       roster.isCluster ? FIRST_SHARD_TAGS : undefined,
     );

@@ -12,6 +12,12 @@ import { SubscribingClient } from './subscribing-client.js';
 /** The proxy has replaced a dead link by then. The checker judges the messages that are still missing. */
 const LAST_MESSAGES_MS = 15_000;
 
+interface ProxyAccess {
+  readonly address: HostAndPort;
+  /** Starts a further proxy, so that messages are answered while the links of the first one fail. */
+  start?(name: string): HostAndPort;
+}
+
 export class ProxyClients {
   readonly pipelining: readonly ProxyUser[];
   private readonly subscriber: IdleSubscriber;
@@ -22,11 +28,12 @@ export class ProxyClients {
   /** @param tags before a cluster: the hash tags of the keys */
   constructor(
     private readonly scene: Scene,
-    proxy: HostAndPort,
+    access: ProxyAccess,
     count: number,
     tags?: readonly string[],
   ) {
     const { virtualWorld } = scene.world;
+    const proxy = access.address;
     this.subscriber = new IdleSubscriber(scene, virtualWorld.createProcess('subscriber'), proxy);
     const pipelining: ProxyUser[] = Array.from(
       { length: count },
@@ -42,8 +49,9 @@ export class ProxyClients {
       pipelining.push(new SplittingClient(scene, virtualWorld.createProcess('splitter'), proxy, tags));
     if (scene.plan.subscribers !== undefined) {
       scene.on('published', (publication) => this.publications.push(publication));
+      const other = access.start?.('second-proxy') ?? proxy;
       pipelining.push(
-        new PublishingClient(scene, virtualWorld.createProcess('publisher'), proxy, tags ?? ['']),
+        new PublishingClient(scene, virtualWorld.createProcess('publisher'), other, tags ?? ['']),
       );
       const process = virtualWorld.createProcess('checking-subscriber');
       this.checkingSubscriber = new SubscribingClient(scene, process, proxy, tags ?? ['']);

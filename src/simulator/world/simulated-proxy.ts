@@ -24,12 +24,18 @@ export class SimulatedProxy {
 
   constructor(
     private readonly world: SimulatedWorld,
-    target: Pick<ProxySettings, 'sentinels' | 'name' | 'cluster'>,
-    level: LogLevel,
+    private readonly target: Pick<ProxySettings, 'sentinels' | 'name' | 'cluster'>,
+    private readonly level: LogLevel,
   ) {
     world.members.forEach((member) => this.defineUser(member));
     world.onComposed.push((member) => this.defineUser(member));
-    const platform = world.virtualWorld.createProcess(PROXY);
+    this.address = this.start(PROXY);
+  }
+
+  /** Starts a proxy on a machine with this name. Faults that name the proxy do not hit a further one. */
+  start(name: string): HostAndPort {
+    const { world, target, level } = this;
+    const platform = world.virtualWorld.createProcess(name);
     const log = createLogger({ platform, level, file: '', role: 'M', format: 'redis' });
     const settings = { host: '0.0.0.0', port: PORT, protectedMode: false, maxWaitMs: MAX_WAIT_MS };
     const login = { masterUsername: USER, masterPassword: () => `password-${this.password}` };
@@ -38,7 +44,7 @@ export class SimulatedProxy {
       if (error !== null) throw error;
     });
     world.until(() => proxy.address !== null);
-    this.address = { host: world.address(PROXY), port: PORT };
+    return { host: world.address(name), port: PORT };
   }
 
   /**

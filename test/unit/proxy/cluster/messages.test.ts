@@ -1,0 +1,111 @@
+/** Subscribers of a cluster's proxy, in virtual time: they get every message in order, or their connection ends. */
+import { expect, it } from 'vitest';
+import { keySlot } from '../../../../src/resp/key-slot.js';
+import { moveWholeSlots } from '../../../../src/simulator/run/whole-slot-move.js';
+import { ProxiedCluster, SERVED, type VirtualClient } from '../../../support/proxied-cluster.js';
+import type { TestReply } from '../../../support/resp.js';
+
+function textsOf({ received }: VirtualClient): unknown[] {
+  return received
+    .splice(0)
+    .map((message) => (Array.isArray(message) ? message : (message as { push: TestReply[] }).push).at(-1));
+}
+
+function closings({ logLines }: ProxiedCluster): string {
+  return logLines.filter((line) => line.includes('Closing the client')).join('');
+}
+
+it.each([2, 3])(
+  'a subscriber in RESP%i gets the messages of a lost master before the later ones of their publisher',
+  (protocol) => {
+    const cluster = new ProxiedCluster();
+    const { world } = cluster;
+    const [subscriber, publisher] = [cluster.connect(), cluster.connect()];
+    subscriber.pipeline(`HELLO ${protocol}`, 'SUBSCRIBE news', 'SSUBSCRIBE b');
+    expect(publisher.pipeline('PUBSUB NUMSUB news', 'PUBSUB SHARDNUMSUB b')).toEqual([
+      ['news', 1],
+      ['b', 1],
+    ]);
+    world.call('m2', 'PUBLISH', 'news', 'at another master');
+    world.advance(10);
+    world.call('r3-1', 'PUBLISH', 'news', 'at a replica');
+    world.advance(10);
+    cluster.network.partitionOneWay(['m1'], ['proxy']);
+    world.call('m1', 'PUBLISH', 'news', 'missed');
+    world.call('m1', 'SPUBLISH', 'b', 'missed in the shard');
+    world.losePower('m1');
+    world.advance(1000);
+    expect(publisher.call('PUBLISH news later')).toBeTypeOf('number');
+    world.advance(100);
+    expect(textsOf(subscriber)).toEqual([
+      'at another master',
+      'at a replica',
+      'missed',
+      'missed in the shard',
+      'later',
+    ]);
+  },
+);
+
+it('a shard that is added and removed again costs no message and no connection', () => {
+  const cluster = new ProxiedCluster();
+  const { world } = cluster;
+  const [subscriber, publisher] = [cluster.connect(), cluster.connect()];
+  subscriber.call('SSUBSCRIBE b');
+  const added = ['m4', 'r4-1', 'r4-2'];
+  for (const name of added) world.start(name, SERVED);
+  for (const name of added) world.meet(name, 'm1');
+  world.untilHolds(() => world.isConverged());
+  for (const name of added.slice(1)) world.replicate(name, 'm4');
+  cluster.untilDurable();
+  const sent: string[] = [];
+  for (const target of ['m4', 'm1']) {
+    moveWholeSlots(world, { slot: keySlot('b'), count: 1, target });
+    for (let left = 50; left > 0; left -= Number(cluster.ownerOf('b') === target))
+      publisher.call(`SPUBLISH b ${sent[sent.push(String(sent.length)) - 1]}`);
+  }
+  for (const name of added) world.losePower(name);
+  world.advance(4000);
+  expect(textsOf(subscriber)).toEqual(sent);
+  expect(closings(cluster)).toBe('');
+});
+
+it('the other shards go on while one is lost with all its nodes, and a subscriber from that time ends at its return', () => {
+  const cluster = new ProxiedCluster();
+  const { world } = cluster;
+  const [early, late, publisher] = [cluster.connect(), cluster.connect(), cluster.connect()];
+  early.call('SUBSCRIBE news');
+  publisher.call('PUBLISH news 1');
+  const shard = ['m1', 'r1-1', 'r1-2'];
+  const others = ['proxy', ...world.names.filter((name) => !shard.includes(name))];
+  for (const name of shard) world.pause(name);
+  world.untilHolds(() =>
+    others
+      .slice(1)
+      .every((name) => String(world.call(name, 'CLUSTER', 'NODES')).match(/,fail /g)?.length === 3),
+  );
+  world.advance(300);
+  const startMs = world.nowMs;
+  late.call('SUBSCRIBE news');
+  publisher.call('PUBLISH news 2');
+  world.advance(10);
+  expect(world.nowMs - startMs).toBeLessThan(100);
+  expect([textsOf(early), textsOf(late)]).toEqual([['1', '2'], ['2']]);
+  for (const name of shard) world.resume(name);
+  world.until(() => late.isClosed);
+  expect(closings(cluster)).toContain('was away when the client subscribed');
+  expect(early.isClosed).toBe(false);
+});
+
+it.each([false, true])(
+  'without durable nodes a slot that moves closes its subscriber only with the option: %s',
+  (closeSubscribers) => {
+    const cluster = new ProxiedCluster({ replicas: 0, settings: { closeSubscribers } });
+    const [subscriber, other] = [cluster.connect(), cluster.connect()];
+    subscriber.call('SSUBSCRIBE b');
+    other.call('SSUBSCRIBE a');
+    cluster.moveWhole('b', 'm2');
+    cluster.world.advance(1000);
+    expect([subscriber.isClosed, other.isClosed]).toEqual([closeSubscribers, false]);
+  },
+);
