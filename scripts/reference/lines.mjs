@@ -86,6 +86,7 @@ export const LINES = {
     READONLY: ['no', 'proxy: a write at the replica port'],
     DENIED: ['no', 'proxy: [protected mode](proxy.md#security)'],
     NOSESSION: ['unknown', 'the master does not know a session; only the proxy gets this'],
+    NOMESSAGES: ['no', 'the master lacks messages that a subscriber has missed; only the proxy gets this'],
     WRONGNODE: ['no', 'another node has the address that a proxy has connected to; only the proxy gets this'],
   },
   events: {
@@ -132,6 +133,7 @@ export const LINES = {
     durable_isolated: '1: the master reaches too few replicas',
     durable_disk_problem: '1: an fsync of the AOF hangs, or the group file cannot be written',
     durable_priority: '`replica-priority` as it is set, also at a master',
+    durable_keeps_messages: '1: this release can send a proxy the messages that its subscribers have missed',
     durable_refusal: 'why the last promotion was refused',
     durable_recorded_acknowledgements:
       'the `min-replicas-to-acknowledge` that the group has recorded; absent if this server has the same',
@@ -149,6 +151,7 @@ export const LINES = {
     'sessions sessions_connected sessions_memory':
       '`INFO sessions`: all sessions, those with a connection, and their bytes',
     'sessions_*': 'counts of sessions: `opened`, `resumed`, `unknown`, `expired`, `evicted`',
+    message_backlog_memory: '`INFO sessions`: bytes of the kept messages; 0 while no proxy has subscribers',
     sessions_dropped_replies: 'replies that were dropped at a limit',
     'shared_links shared_link_clients':
       'the [links that proxies share](proxy.md#shared-links), and the clients on them',

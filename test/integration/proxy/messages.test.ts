@@ -1,5 +1,4 @@
 /** Subscribers of a proxy before durable servers that are real processes. */
-// Suite: long
 import { expect, onTestFinished, test } from 'vitest';
 import { startSentinelTopology } from '../../../src/index.js';
 import { RawClient } from '../../support/raw-client.js';

@@ -16,8 +16,8 @@ import {
   MOVED_SLOT,
   sentinelScenario,
 } from '../../../src/simulator/scenarios/scenarios.js';
-import { patch, type Mutation } from '../mutation.js';
-import { testMutations } from '../tm.js';
+import { testMutations, type Mutation } from './mutation.js';
+import { patch } from './patch.js';
 
 const RULES = ['each-message-once'];
 const CONDITIONS = {
@@ -100,21 +100,18 @@ testMutations([
           },
       ),
     plan: lostMaster,
-    seeds: 1,
     rules: RULES,
   },
   {
     name: 'a proxy does not count the messages after its place',
     apply: () => patch(MessagePlace, 'count', () => () => undefined),
     plan: lostMaster,
-    seeds: 1,
     rules: RULES,
   },
   {
     name: 'keyspace events are not kept',
     apply: () => patch(MessageKeeper, 'keepEvent', () => () => false),
     plan: lostMaster,
-    seeds: 1,
     rules: RULES,
   },
   {
@@ -130,7 +127,6 @@ testMutations([
           },
       ),
     plan: lostMaster,
-    seeds: 1,
     rules: ['proxy-errors'],
   },
   {
@@ -150,21 +146,21 @@ testMutations([
           },
       ),
     plan: cutOffMaster,
-    seeds: 2,
+    timings: 4,
     rules: [...RULES, 'proxy-errors'],
   },
   {
     name: 'a proxy publishes at another shard while the first one elects a master',
     apply: () => patch(ShardMap, 'isRecovering', () => () => false),
     plan: clusterPlan(messagesLost('m1')),
-    seeds: 2,
+    timings: 4,
     rules: [...RULES, 'proxy-errors'],
   },
   {
     name: "the messages of a slot's new owner pass those of its former one",
     apply: () => patch(MessageOrder, 'await', () => () => undefined),
     plan: wholeMoves,
-    seeds: 3,
+    timings: 8,
     rules: RULES,
   },
   {
@@ -180,7 +176,7 @@ testMutations([
           },
       ),
     plan: movesByKeys,
-    seeds: 3,
+    timings: 8,
     rules: RULES,
   },
 ]);

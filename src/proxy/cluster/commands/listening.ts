@@ -154,7 +154,6 @@ export class Listening {
     this.available = map.available;
     const usesBus = this.feeds === null && ORDINARY.some((family) => this.wanted[family].size > 0);
     if (hasLostMaster && usesBus && this.endsAtGap('a shard has lost its master')) return;
-    this.feeds?.noteMoves();
     this.feeds?.review();
     this.needsRepair ||=
       this.isSubscribed ||

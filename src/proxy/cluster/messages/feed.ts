@@ -22,7 +22,9 @@ const PING = commandOf(['PING'], Kind.Read);
 export class Feed {
   /** The shard's count of losses that the order of messages has taken into account. */
   lossCount: number;
-  /** After the shard's last loss of slots. */
+  /** The shard has been away for so long that nobody waits for it. */
+  isLeft = false;
+  /** After the shard's last loss of slots or publishers. */
   afterLoss: Checkpoint | null = null;
   /** Later messages of other shards have been passed on although this was not reached. */
   overtaken: Checkpoint | null = null;

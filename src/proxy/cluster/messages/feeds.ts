@@ -19,7 +19,6 @@ export class Feeds {
   private readonly order: MessageOrder;
   /** The change of subscriptions that waits for the shards. */
   private change: { readonly adds: boolean; readonly then: () => void } | null = null;
-  private publishShard: Shard | null = null;
   private needsReview = false;
   /** A shard that is away for long must not keep the others from the client. */
   private readonly isWorthWaiting = ({ shard }: Feed): boolean =>
@@ -51,6 +50,14 @@ export class Feeds {
   /** Called when the map has changed, when a lane has ended, and each second. */
   review(): void {
     this.needsReview = true;
+    for (const feed of this.feeds.values()) {
+      // Publishers leave a shard that is away for long, as they leave one that has lost their slot.
+      const isLeft = !this.isWorthWaiting(feed);
+      if (feed.lossCount !== feed.shard.lossCount || (isLeft && !feed.isLeft && feed.shard.slotCount > 0))
+        this.order.await((feed.afterLoss = feed.checkpoint()));
+      feed.lossCount = feed.shard.lossCount;
+      feed.isLeft = isLeft;
+    }
   }
 
   /** Called before the client's commands leave. */
@@ -87,19 +94,6 @@ export class Feeds {
     order.add(feed, message);
   }
 
-  /** The map has changed. Messages that arrive before the next {@link advance} must already wait. */
-  noteMoves(): void {
-    const { publishShard } = this.routing.map;
-    for (const feed of this.feeds.values()) {
-      const { shard } = feed;
-      if (feed.lossCount === shard.lossCount && (shard !== this.publishShard || shard === publishShard))
-        continue;
-      feed.lossCount = shard.lossCount;
-      this.order.await((feed.afterLoss = feed.checkpoint()));
-    }
-    this.publishShard = publishShard;
-  }
-
   /** The client has no subscriptions any more. */
   clear(): void {
     this.order.advance(() => false);
@@ -111,7 +105,6 @@ export class Feeds {
 
   private addFeeds(): Feed[] {
     const { map, lanes } = this.routing;
-    this.publishShard ??= map.publishShard;
     return map.masters
       .filter(
         (shard) =>

@@ -97,6 +97,22 @@ it('the other shards go on while one is lost with all its nodes, and a subscribe
   expect(early.isClosed).toBe(false);
 });
 
+it('a subscriber is closed if a shard returns with messages that later ones have passed', () => {
+  const cluster = new ProxiedCluster({ settings: { maxWaitMs: 6000 } });
+  const { world } = cluster;
+  const subscriber = cluster.connect();
+  subscriber.call('SUBSCRIBE news');
+  const heal = cluster.network.partition(['m2'], ['proxy']);
+  world.call('m2', 'PUBLISH', 'news', 'earlier');
+  world.advance(5000);
+  world.call('m1', 'PUBLISH', 'news', 'later');
+  world.advance(10);
+  heal();
+  world.until(() => subscriber.isClosed);
+  expect(textsOf(subscriber)).toEqual(['later']);
+  expect(closings(cluster)).toContain('has sent older ones too late');
+});
+
 it.each([false, true])(
   'without durable nodes a slot that moves closes its subscriber only with the option: %s',
   (closeSubscribers) => {
