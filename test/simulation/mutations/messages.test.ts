@@ -158,7 +158,7 @@ testMutations([
   },
   {
     name: "the messages of a slot's new owner pass those of its former one",
-    apply: () => patch(MessageOrder, 'await', () => () => undefined),
+    apply: () => patch(MessageOrder, 'waitFor', () => () => undefined),
     plan: wholeMoves,
     timings: 8,
     rules: RULES,

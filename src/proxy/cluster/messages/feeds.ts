@@ -54,7 +54,7 @@ export class Feeds {
       // Publishers leave a shard that is away for long, as they leave one that has lost their slot.
       const isLeft = !this.isWorthWaiting(feed);
       if (feed.lossCount !== feed.shard.lossCount || (isLeft && !feed.isLeft && feed.shard.slotCount > 0))
-        this.order.await((feed.afterLoss = feed.checkpoint()));
+        this.order.waitFor((feed.afterLoss = feed.checkpoint()));
       feed.lossCount = feed.shard.lossCount;
       feed.isLeft = isLeft;
     }
@@ -89,7 +89,7 @@ export class Feeds {
       const slot = slotOf(message);
       const owner = slot === NO_SLOT ? null : routing.map.owners.of(slot);
       const former = owner === null || owner === feed.shard ? undefined : this.feeds.get(owner);
-      if (former !== undefined) order.await(former.checkpoint());
+      if (former !== undefined) order.waitFor(former.checkpoint());
     }
     order.add(feed, message);
   }

@@ -29,7 +29,7 @@ export class MessageOrder {
   }
 
   /** The further messages of other feeds follow this checkpoint. */
-  await(checkpoint: Checkpoint): void {
+  waitFor(checkpoint: Checkpoint): void {
     const last = this.stages.at(-1)?.checkpoint;
     if (last?.lane !== checkpoint.lane || last.count !== checkpoint.count)
       this.stages.push({ checkpoint, messages: [] });
