@@ -2,6 +2,7 @@
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandFlag, CommandHandler, CommandSpec } from '../server/dispatch/command.js';
+import { SUBFLOW_COUNT } from '../sharing/subflow.js';
 import { linkStateOf } from './link-states.js';
 import type { Sessions } from './sessions.js';
 import { formatToken, parseToken } from './token.js';
@@ -54,6 +55,10 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
       handler: share,
     },
     {
+      ...declare('join', 'Makes this connection a further one of a shared link.', 4, LINK_FLAGS),
+      handler: join,
+    },
+    {
       ...declare('unshare', 'Ends a shared link that its proxy has given up.', 3, LINK_FLAGS),
       handler: unshare,
     },
@@ -69,6 +74,18 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
     {
       ...declare('fence', 'Refuses the commands that follow a redirection.', 4, LINK_FLAGS),
       handler: fence,
+    },
+    {
+      ...declare(
+        'shards',
+        "Tells whether this node guards the scripts of a proxy's clients, and scans by slot.",
+        3,
+        LINK_FLAGS,
+      ),
+      handler: ({ reply }, request) =>
+        request.safeInteger(2) === 1
+          ? reply.ok()
+          : reply.error('ERR unknown version of the rules for shards'),
     },
     subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
     subcommand('end', 'Drops the session of this connection.', 2, [], refuseNotice),
@@ -155,6 +172,16 @@ function share(client: Client, request: Request): void {
   if (!MARK.test(name) || request.count > 5) client.reply.error('ERR syntax error');
   else if (request.count === 5 && request.text(4) !== client.server.runId) client.reply.error(WRONG_NODE);
   else if (answerShare(client, request)) client.server.sharedLinks.share(client, name);
+}
+
+function join(client: Client, request: Request): void {
+  const { reply, server } = client;
+  const index = request.safeInteger(3);
+  const refusal = client.needsAuthentication ? NOAUTH : server.sharedLinks.refusalFor(client);
+  if (refusal !== null) reply.error(refusal);
+  else if (!(index > 0 && index < SUBFLOW_COUNT)) reply.error('ERR syntax error');
+  else if (server.sharedLinks.join(client, request.text(2), index)) reply.ok();
+  else reply.error('ERR No such link');
 }
 
 /** It needs no right, because only the proxy knows the name. */

@@ -1,12 +1,11 @@
 /** Collects the frames of a shared link, and writes them together. */
 import type { Connection } from '../platform/platform.js';
 import { allocateBytes, copyBytes, NO_BYTES, withView, writeLatin1 } from '../resp/byte-ranges.js';
-import { Frame, HEADER_BYTES, LONGEST_DATA_BYTES, writeHeader } from './frames.js';
+import { Frame, HEADER_BYTES, LONGEST_DATA_BYTES, SHORT_DATA_BYTES, writeHeader } from './frames.js';
 
 /** More than this is written without waiting for the end of the turn. */
 const BATCH_BYTES = 2 * (HEADER_BYTES + LONGEST_DATA_BYTES);
 /** While the peer takes nothing, short frames have room of their own, so that they pass the large values which wait. */
-const SHORT_FRAME_BYTES = 4096;
 const CONGESTED_BATCH_BYTES = 2 * BATCH_BYTES;
 const FIRST_CAPACITY_BYTES = 4096;
 /**
@@ -31,7 +30,7 @@ export class FrameWriter {
   makeRoom(sizeBytes: number): boolean {
     if (this.length + sizeBytes <= BATCH_BYTES) return true;
     this.flush();
-    return this.length === 0 || (sizeBytes <= SHORT_FRAME_BYTES && this.length < CONGESTED_BATCH_BYTES);
+    return this.length === 0 || (sizeBytes <= SHORT_DATA_BYTES && this.length < CONGESTED_BATCH_BYTES);
   }
 
   data(number: number, bytes: Buffer, start: number, end: number): void {
@@ -51,6 +50,10 @@ export class FrameWriter {
 
   close(number: number): void {
     this.begin(number, Frame.Close, 0, 0);
+  }
+
+  position(number: number, position: number): void {
+    this.begin(number, Frame.Position, position, 0);
   }
 
   probe(): void {

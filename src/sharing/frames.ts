@@ -14,11 +14,16 @@ export const enum Frame {
   Close = 4,
   /** Has the number 0, because it is for the link itself. The side that has made the link sends it back. */
   Probe = 5,
+  /** The next frames of the connection come on this subflow. They follow the first `size` bytes of its data, counted modulo 2^24. */
+  Position = 6,
 }
 
 export const HEADER_BYTES = 8;
 /** A large value is cut into frames of this size, so that other connections get their turn. */
 export const LONGEST_DATA_BYTES = 64 * 1024;
+/** Output up to this size passes longer output of other connections. */
+export const SHORT_DATA_BYTES = 4096;
+export const POSITION_MASK = 0xffffff;
 export const LONGEST_ADDRESS_BYTES = 128;
 /** A number is never used twice on a link. This one is still a small integer for V8. */
 export const LAST_NUMBER = 2 ** 30 - 1;
@@ -38,12 +43,15 @@ export interface FrameHandler {
   onDataFrame(number: number, bytes: Buffer, start: number, end: number): void;
   onCreditFrame(number: number, bytes: number): void;
   onCloseFrame(number: number): void;
+  onPositionFrame(number: number, position: number): void;
   onProbeFrame(): void;
   onInvalidFrame(problem: string): void;
 }
 
 /** Cuts the input of a link into frames. It keeps no more than a header and an address. */
 export class FrameReader {
+  /** Counts the data in frames that are not short, until the owner sets it back. */
+  longDataBytes = 0;
   private readonly header = allocateBytes(HEADER_BYTES);
   private headerBytes = 0;
   /** The frame whose payload is arriving. */
@@ -97,7 +105,10 @@ export class FrameReader {
       this.handler.onCreditFrame(number, size);
     } else if (kind === Frame.Close) {
       this.handler.onCloseFrame(number);
+    } else if (kind === Frame.Position) {
+      this.handler.onPositionFrame(number, size);
     } else {
+      if (size > SHORT_DATA_BYTES) this.longDataBytes += size;
       this.number = number;
       this.missingBytes = size;
       if (kind === Frame.Open) this.address = '';
@@ -120,6 +131,8 @@ function isValid(kind: Frame, size: number): boolean {
       return size > 0 && size <= LARGEST_WINDOW_BYTES;
     case Frame.Close:
       return size === 0;
+    case Frame.Position:
+      return true;
     default:
       return false;
   }

@@ -11,7 +11,10 @@ export interface MemoryAccount {
 export class Inbox {
   private blocks: { readonly bytes: Buffer; used: number }[] = [];
 
-  constructor(private readonly account: MemoryAccount) {}
+  constructor(
+    private readonly account: MemoryAccount,
+    private readonly blockBytes = BLOCK_BYTES,
+  ) {}
 
   get isEmpty(): boolean {
     return this.blocks.length === 0;
@@ -22,7 +25,7 @@ export class Inbox {
     const copied = last === undefined ? 0 : source.copy(last.bytes, last.used, start, end);
     if (last !== undefined) last.used += copied;
     if (start + copied === end) return;
-    const bytes = allocateBytes(Math.max(BLOCK_BYTES, end - start - copied));
+    const bytes = allocateBytes(Math.max(this.blockBytes, end - start - copied));
     this.account.usedBytes += bytes.length;
     this.blocks.push({ bytes, used: source.copy(bytes, 0, start + copied, end) });
   }

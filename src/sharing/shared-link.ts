@@ -2,11 +2,11 @@
  * Carries many virtual connections over one real one, so that the commands of many clients cross the kernel together. Both ends use
  * this class. docs/internals/proxy.md describes the protocol.
  */
-import type { Connection, ConnectionHandler, Platform } from '../platform/platform.js';
+import type { Connection, ConnectionHandler, Platform, Timer } from '../platform/platform.js';
 import { allocateBytes, copyBytes, withView } from '../resp/byte-ranges.js';
-import { FrameWriter } from './frame-writer.js';
-import { FrameReader, LAST_NUMBER, LONGEST_ADDRESS_BYTES, type FrameHandler } from './frames.js';
+import { LAST_NUMBER, LONGEST_ADDRESS_BYTES, type FrameHandler } from './frames.js';
 import type { MemoryAccount } from './inbox.js';
+import { Subflow, SUBFLOW_COUNT } from './subflow.js';
 import { VirtualConnection } from './virtual-connection.js';
 
 const LONE_FRAMES = 4;
@@ -16,6 +16,10 @@ const WINDOW_GROWTH_BYTES = 32 * 1024 * 1024;
 const MOST_UNSENT_BYTES = 16 * 1024 * 1024;
 /** Shorter input is copied to a buffer whose views are kept, because making a view takes longer. */
 const COPIED_INPUT_BYTES = 1024;
+/** A process that ends closes all subflows. The others get this long for their last frames, which may tell why it has ended. */
+const LAST_FRAMES_MS = 100;
+/** The side that has accepted a further subflow shows this often that its input arrives. */
+const ACKNOWLEDGEMENT_MS = 500;
 const ADDRESS = /^(?:[0-9.]+|\[[\w:.%-]+\]):[0-9]{1,5}$/;
 
 type Ends = Pick<Connection, 'remoteAddress' | 'remotePort' | 'localAddress' | 'localPort'>;
@@ -30,9 +34,17 @@ export interface SharedLinkOwner {
 }
 
 export class SharedLink implements ConnectionHandler, FrameHandler {
-  readonly writer: FrameWriter;
+  /** It carries short output, and all frames that need no place among a connection's data. */
+  readonly first: Subflow;
   isClosed = false;
-  private readonly reader = new FrameReader(this);
+  writtenLongBytes = 0;
+  /** Counts the flushes. */
+  batch = 0;
+  /** In the order of their indexes. */
+  private subflows: readonly Subflow[];
+  /** The index of the subflow whose input is being read. */
+  private readIndex = 0;
+  private ending: Timer | null = null;
   private readonly connections = new Map<number, VirtualConnection>();
   private lastNumber = 0;
   private lastWriter = 0;
@@ -40,8 +52,6 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   /** How many frames of data in a row were for that connection, up to {@link LONE_FRAMES}. */
   private repeatedFrames = 0;
   private isFlushScheduled = false;
-  /** The connections with credit whose output waits for the link, in the order of their turns. */
-  private readonly rotation = new Set<VirtualConnection>();
   private readonly deferred: VirtualConnection[] = [];
   private readonly unestablished: VirtualConnection[] = [];
   private isSettlingScheduled = false;
@@ -58,8 +68,22 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     readonly memory: MemoryAccount,
     private readonly owner: SharedLinkOwner,
   ) {
-    this.writer = new FrameWriter(connection);
-    this.writer.isHeld = true;
+    this.first = new Subflow(0, connection, this);
+    this.first.writer.isHeld = true;
+    this.subflows = [this.first];
+  }
+
+  get opensConnections(): boolean {
+    return this.owner.onOpened === null;
+  }
+
+  /** The data of both directions that further subflows would have taken, since {@link forgetLongData}. */
+  get longDataBytes(): number {
+    return this.writtenLongBytes + this.first.reader.longDataBytes;
+  }
+
+  forgetLongData(): void {
+    this.writtenLongBytes = this.first.reader.longDataBytes = 0;
   }
 
   /** The number of open connections. */
@@ -85,50 +109,69 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     const { remoteAddress, remotePort, localAddress, localPort } = this.connection;
     this.knownEnds = { remoteAddress, remotePort, localAddress, localPort };
     this.connection.readInLargeChunks?.();
-    this.writer.isHeld = false;
+    this.first.writer.isHeld = false;
     this.settle();
     this.flush();
+  }
+
+  /** Adds a real connection. Returns null, and closes the connection, if the link has no place for it. */
+  join(index: number, connection: Connection): Subflow | null {
+    if (this.isClosed || index >= SUBFLOW_COUNT || this.subflows.some((each) => each.index === index)) {
+      connection.destroy();
+      return null;
+    }
+    const subflow = new Subflow(index, connection, this);
+    connection.readInLargeChunks?.();
+    this.subflows = [...this.subflows, subflow].sort((a, b) => a.index - b.index);
+    return subflow;
   }
 
   /** @param address that of the client for which the connection is made */
   open(address: string, handler: ConnectionHandler): VirtualConnection {
     const connection = this.add(++this.lastNumber);
     connection.handler = handler;
-    this.writer.open(connection.number, address.slice(0, LONGEST_ADDRESS_BYTES));
+    this.first.writer.open(connection.number, address.slice(0, LONGEST_ADDRESS_BYTES));
     this.scheduleFlush();
     this.unestablished.push(connection);
     this.scheduleSettling();
     return connection;
   }
 
-  probe(): void {
-    this.writer.probe();
+  probe(subflow = this.first): void {
+    subflow.writer.probe();
     this.scheduleFlush();
   }
 
   flush(): void {
+    const { subflows } = this;
     this.isFlushScheduled = false;
-    this.writer.flush();
+    this.batch = (this.batch + 1) & LAST_NUMBER;
+    for (let i = 0; i < subflows.length; i++) subflows[i].writer.flush();
   }
 
   /** Ends the link and all its connections. @param error their owners get it */
   close(error: Error, problem: string | null = null): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.reader.stop();
-    this.connection.destroy();
+    this.ending?.cancel();
+    for (const { reader, connection } of this.subflows) {
+      reader.stop();
+      connection.destroy();
+    }
     this.owner.onLinkClosed(problem);
     for (const connection of [...this.connections.values()]) connection.onPeerGone(error);
   }
 
-  // The events of the real connection.
+  // The events of the real connections.
 
   onConnect(): void {}
 
-  onData(chunk: Buffer): void {
-    this.reader.read(chunk);
-    if (this.rotation.size > 0) this.rotate();
-    if (this.writer.length > MOST_UNSENT_BYTES) this.onInvalidFrame('the peer does not read');
+  onData(chunk: Buffer, subflow = this.first): void {
+    this.readIndex = subflow.index;
+    subflow.reader.read(chunk);
+    if (subflow !== this.first && !this.opensConnections) this.acknowledge(subflow);
+    this.rotate();
+    if (this.first.writer.length > MOST_UNSENT_BYTES) this.onInvalidFrame('the peer does not read');
   }
 
   onDrain(): void {
@@ -143,6 +186,14 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   /** The peer has not closed any one of the connections on purpose, so they all get a reset. */
   onClose(error: Error | null): void {
     this.close(error ?? Object.assign(new Error('it has closed the connection'), { code: 'ECONNRESET' }));
+  }
+
+  /** Data may be lost with a subflow, so the whole link ends. */
+  onSubflowEnded(subflow: Subflow, error: Error | null): void {
+    if (this.isClosed) return;
+    subflow.hasEnded = true;
+    if (this.subflows.every(({ hasEnded }) => hasEnded)) this.onClose(error);
+    else this.ending ??= this.platform.timers.after(LAST_FRAMES_MS, () => this.onClose(error));
   }
 
   // The frames of the peer. Those for a connection that this side has closed were on their way, and are dropped.
@@ -163,8 +214,13 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   onDataFrame(number: number, bytes: Buffer, start: number, end: number): void {
     this.repeatedFrames = number === this.lastReader ? Math.min(this.repeatedFrames + 1, LONE_FRAMES) : 0;
     this.lastReader = number;
-    if (this.find(number)?.onDataFrame(bytes, start, end) === false)
-      this.onInvalidFrame(`connection ${number} has sent more than its credit`);
+    const problem = this.find(number)?.onDataFrame(this.readIndex, bytes, start, end) ?? null;
+    if (problem !== null) this.onInvalidFrame(`connection ${number} ${problem}`);
+  }
+
+  onPositionFrame(number: number, position: number): void {
+    if (this.find(number)?.onPositionFrame(this.readIndex, position) === false)
+      this.onInvalidFrame(`connection ${number} has sent too many positions`);
   }
 
   onCreditFrame(number: number, bytes: number): void {
@@ -173,11 +229,11 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   }
 
   onCloseFrame(number: number): void {
-    this.find(number)?.onPeerGone(null);
+    this.find(number)?.onCloseFrame(this.readIndex);
   }
 
   onProbeFrame(): void {
-    if (this.owner.onOpened === null) this.probe();
+    if (this.opensConnections && this.readIndex === 0) this.probe();
   }
 
   onInvalidFrame(problem: string): void {
@@ -194,13 +250,21 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
 
   /** A connection that writes twice in a row is probably the only busy one, and does not wait unless a batch has begun. */
   onWritten({ number }: VirtualConnection): void {
-    if (number === this.lastWriter && !this.isFlushScheduled) this.writer.flush();
+    if (number === this.lastWriter && !this.isFlushScheduled) this.first.writer.flush();
     else this.scheduleFlush();
     this.lastWriter = number;
   }
 
   awaitTurn(connection: VirtualConnection): void {
-    this.rotation.add(connection);
+    connection.nextSubflow.rotation.add(connection);
+  }
+
+  /** The subflow with this index, or the nearest below it. */
+  subflowUpTo(index: number): Subflow {
+    const { subflows } = this;
+    let at = subflows.length - 1;
+    while (subflows[at].index > index) at--;
+    return subflows[at];
   }
 
   /** Calls {@link VirtualConnection.settle} at the end of the turn. */
@@ -218,7 +282,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
 
   remove(connection: VirtualConnection, reservedBytes: number): void {
     this.connections.delete(connection.number);
-    this.rotation.delete(connection);
+    for (const { rotation } of this.subflows) rotation.delete(connection);
     this.spareWindowBytes += reservedBytes;
   }
 
@@ -241,13 +305,27 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     return this.connections.get(number);
   }
 
-  /** Gives each waiting connection one frame after the other, until the link is congested. */
+  /** Gives each waiting connection one frame after the other, until its subflow is congested. */
   private rotate(): void {
-    const { rotation } = this;
-    for (const connection of rotation) {
-      rotation.delete(connection);
-      if (!connection.takeTurn()) return this.awaitTurn(connection);
+    const { subflows } = this;
+    for (let i = 0; i < subflows.length; i++) {
+      const { rotation } = subflows[i];
+      if (rotation.size === 0) continue;
+      for (const connection of rotation) {
+        rotation.delete(connection);
+        if (connection.takeTurn()) continue;
+        this.awaitTurn(connection);
+        if (rotation.has(connection)) break;
+      }
     }
+  }
+
+  /** A probe may wait behind many bytes, so any input is answered. */
+  private acknowledge(subflow: Subflow): void {
+    const nowMs = this.platform.clock.monotonicMs();
+    if (nowMs - subflow.acknowledgedAtMs < ACKNOWLEDGEMENT_MS) return;
+    subflow.acknowledgedAtMs = nowMs;
+    this.probe(subflow);
   }
 
   private scheduleSettling(): void {
@@ -260,7 +338,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   }
 
   private settle(): void {
-    if (!this.writer.isHeld) for (const each of this.unestablished.splice(0)) each.onEstablished();
+    if (!this.first.writer.isHeld) for (const each of this.unestablished.splice(0)) each.onEstablished();
     for (const connection of this.deferred.splice(0)) connection.settle();
   }
 }

@@ -5,15 +5,23 @@
  * the bytes that its owner has taken. So the link itself is always read, and a paused connection stops nobody else.
  */
 import type { Connection, ConnectionHandler } from '../platform/platform.js';
-import { FIRST_WINDOW_BYTES, LARGEST_WINDOW_BYTES, LONGEST_DATA_BYTES } from './frames.js';
+import { EarlyInput } from './early-input.js';
+import {
+  FIRST_WINDOW_BYTES,
+  LARGEST_WINDOW_BYTES,
+  LONGEST_DATA_BYTES,
+  POSITION_MASK,
+  SHORT_DATA_BYTES,
+} from './frames.js';
 import { Inbox } from './inbox.js';
 import type { SharedLink } from './shared-link.js';
+import { subflowIndexFor, type Subflow } from './subflow.js';
 
 /** A window waits in the kernel before the frames of other connections. So it grows only if half of it has arrived within this time. */
 const GROWTH_MS = 50;
 
 /** The handler until the owner has set its own. */
-const NO_OWNER: ConnectionHandler = {
+export const NO_OWNER: ConnectionHandler = {
   onConnect() {},
   onData() {},
   onDrain() {},
@@ -44,6 +52,14 @@ export class VirtualConnection implements Connection {
   private queue: Buffer[] = [];
   private queueIndex = 0;
   private queueOffset = 0;
+  /** The subflow of the last data, and the position after them. */
+  private subflow: Subflow;
+  private sentPosition = 0;
+  /** The size of the present output, if it is long. A large reply is written in pieces, so those of one batch count together. */
+  private burstBytes = 0;
+  private burstBatch = 0;
+  /** Data on another subflow could pass the frame that opens the connection. */
+  private isKnownToPeer: boolean;
 
   private windowBytes = FIRST_WINDOW_BYTES;
   /** The credit that the peer has, and the input that the owner has taken since the last credit. */
@@ -52,13 +68,20 @@ export class VirtualConnection implements Connection {
   private firstTakenAtMs = 0;
   private isPaused = false;
   private inbox: Inbox | null = null;
+  /** The subflow that brings the next input, and the position of that input. */
+  private inputIndex = 0;
+  private inputPosition = 0;
+  private early: EarlyInput | null = null;
 
   /** @param shownAddress see {@link Connection.shownAddress} */
   constructor(
     readonly link: SharedLink,
     readonly number: number,
     readonly shownAddress?: string,
-  ) {}
+  ) {
+    this.subflow = link.first;
+    this.isKnownToPeer = !link.opensConnections;
+  }
 
   // Rights depend on these, so they are always those of the real connection.
 
@@ -102,10 +125,12 @@ export class VirtualConnection implements Connection {
 
   tryWrite(bytes: Buffer, length: number): number {
     if (this.phase !== Phase.Open) return length;
+    if (length > SHORT_DATA_BYTES || this.burstBytes > 0) this.measure(length);
     if (this.bufferedBytes > 0) return 0;
     let at = 0;
     for (let sent; at < length && (sent = this.sendFrame(bytes, at, length)) > 0;) at += sent;
-    if (at > 0) this.link.onWritten(this);
+    if (at > 0 && this.burstBytes === 0) this.link.onWritten(this);
+    else if (at > 0) this.link.scheduleFlush();
     return at;
   }
 
@@ -135,7 +160,7 @@ export class VirtualConnection implements Connection {
   destroy(): void {
     if (this.phase >= Phase.Closing) return;
     if (this.phase !== Phase.Orphaned) {
-      this.link.writer.close(this.number);
+      this.subflow.writer.close(this.number);
       this.link.scheduleFlush();
       this.leaveLink();
     }
@@ -155,20 +180,47 @@ export class VirtualConnection implements Connection {
     if (this.phase === Phase.Open) this.handler.onConnect();
   }
 
-  /** Returns false if the peer has sent more than its credit. */
-  onDataFrame(bytes: Buffer, start: number, end: number): boolean {
+  /** The subflow for the next data. */
+  get nextSubflow(): Subflow {
+    const { link, burstBytes } = this;
+    return burstBytes === 0 || !this.isKnownToPeer
+      ? link.first
+      : link.subflowUpTo(subflowIndexFor(burstBytes));
+  }
+
+  /** Returns what the peer has done against the protocol, or null. */
+  onDataFrame(subflowIndex: number, bytes: Buffer, start: number, end: number): string | null {
     this.allowedBytes -= end - start;
-    if (this.allowedBytes < 0) return false;
-    if (this.phase !== Phase.Open) return true;
-    if (this.isPaused || this.inbox !== null)
-      (this.inbox ??= new Inbox(this.link.memory)).append(bytes, start, end);
-    else this.deliver(this.link.viewOfInput(bytes, start, end));
+    this.isKnownToPeer = true;
+    if (this.allowedBytes < 0) return 'has sent more than its credit';
+    const run = this.early?.lastOf(subflowIndex);
+    if (run !== undefined) {
+      run.bytes.append(bytes, start, end);
+      return null;
+    }
+    if (subflowIndex !== this.inputIndex) return 'has sent data without their position';
+    this.receive(bytes, start, end);
+    if (this.early !== null) this.takeEarlyInput();
+    return null;
+  }
+
+  /** Returns false if too much input is out of order. */
+  onPositionFrame(subflowIndex: number, position: number): boolean {
+    if (!(this.early ??= new EarlyInput(this.link.memory)).begin(subflowIndex, position)) return false;
+    this.takeEarlyInput();
     return true;
+  }
+
+  onCloseFrame(subflowIndex: number): void {
+    const run = this.early?.lastOf(subflowIndex);
+    if (run === undefined) this.onPeerGone(null);
+    else run.endsWithClose = true;
   }
 
   /** Returns false for more credit than any window has. */
   onCreditFrame(bytes: number): boolean {
     this.creditBytes += bytes;
+    this.isKnownToPeer = true;
     if (this.bufferedBytes > 0) this.link.awaitTurn(this);
     return this.creditBytes <= LARGEST_WINDOW_BYTES;
   }
@@ -215,6 +267,33 @@ export class VirtualConnection implements Connection {
     this.handler.onClose(this.error);
   }
 
+  private measure(length: number): void {
+    const { batch } = this.link;
+    if (this.bufferedBytes === 0 && batch !== this.burstBatch) this.burstBytes = 0;
+    if (length <= SHORT_DATA_BYTES && this.burstBytes === 0) return;
+    this.burstBytes = Math.min(this.burstBytes + length, LARGEST_WINDOW_BYTES);
+    this.burstBatch = batch;
+    this.link.writtenLongBytes += length;
+  }
+
+  /** Takes the next input in order. */
+  private receive(bytes: Buffer, start: number, end: number): void {
+    this.inputPosition = (this.inputPosition + end - start) & POSITION_MASK;
+    if (this.phase !== Phase.Open) return;
+    if (this.isPaused || this.inbox !== null)
+      (this.inbox ??= new Inbox(this.link.memory)).append(bytes, start, end);
+    else this.deliver(this.link.viewOfInput(bytes, start, end));
+  }
+
+  private takeEarlyInput(): void {
+    for (let run; (run = this.early?.take(this.inputPosition)) !== undefined;) {
+      this.inputIndex = run.subflowIndex;
+      for (let bytes; (bytes = run.bytes.take()) !== null;) this.receive(bytes, 0, bytes.length);
+      if (run.endsWithClose) this.onPeerGone(null);
+    }
+    if (this.early?.isEmpty === true) this.early = null;
+  }
+
   private deliver(chunk: Buffer): void {
     if (this.takenBytes === 0) this.firstTakenAtMs = this.link.platform.clock.monotonicMs();
     this.takenBytes += chunk.length;
@@ -236,18 +315,22 @@ export class VirtualConnection implements Connection {
     this.windowBytes += grownBytes;
     this.allowedBytes += takenBytes + grownBytes;
     this.takenBytes = 0;
-    this.link.writer.credit(this.number, takenBytes + grownBytes);
+    this.link.first.writer.credit(this.number, takenBytes + grownBytes);
   }
 
   /** Returns the bytes that were sent. */
   private sendFrame(bytes: Buffer, start: number, end: number): number {
-    const { link } = this;
+    const subflow = this.nextSubflow;
+    const { writer } = subflow;
     const length = Math.min(end - start, this.creditBytes, LONGEST_DATA_BYTES);
-    if (length === 0 || !link.writer.makeRoom(length)) return 0;
+    if (length === 0 || !writer.makeRoom(length)) return 0;
     // Credit that goes with data costs no write of its own.
     if (8 * this.takenBytes >= this.windowBytes) this.returnCredit();
     this.creditBytes -= length;
-    link.writer.data(this.number, bytes, start, start + length);
+    if (subflow !== this.subflow) writer.position(this.number, this.sentPosition);
+    this.subflow = subflow;
+    this.sentPosition = (this.sentPosition + length) & POSITION_MASK;
+    writer.data(this.number, bytes, start, start + length);
     return length;
   }
 
@@ -262,6 +345,8 @@ export class VirtualConnection implements Connection {
   private leaveLink(): void {
     this.queue = [];
     this.bufferedBytes = this.queueIndex = 0;
+    this.early?.clear();
+    this.early = null;
     this.link.remove(this, this.windowBytes - FIRST_WINDOW_BYTES);
   }
 

@@ -6,7 +6,8 @@ import { ByteQueue } from '../framing/byte-queue.js';
 import { Output, type ReplyOutput } from '../framing/output.js';
 import { ReplyScanner } from '../framing/reply-scanner.js';
 import { INCOMPLETE, INVALID } from '../framing/scanner.js';
-import { KEEP_ALIVE_SECONDS, type ProxyLink } from '../servers/proxy-link.js';
+import { KEEP_ALIVE_SECONDS } from '../servers/link-handshake.js';
+import type { ProxyLink } from '../servers/proxy-link.js';
 import type { Term, WatchedServer } from '../servers/watched-server.js';
 import type { EndCause } from './verdicts.js';
 

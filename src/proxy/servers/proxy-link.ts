@@ -1,12 +1,12 @@
 /** The proxy's end of a shared link: logs in, asks the server for frames, and decides when the link is written and when it ends. */
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
-import { encodeCommands } from '../../resp/command-writer.js';
 import { SharedLink, type SharedLinkOwner } from '../../sharing/shared-link.js';
+import { SUBFLOW_COUNT } from '../../sharing/subflow.js';
 import type { ProxyContext } from '../context.js';
+import { LinkHandshake } from './link-handshake.js';
+import { ProxySubflow } from './proxy-subflow.js';
 import type { WatchedServer } from './watched-server.js';
 
-/** The kernel probes a silent link after two seconds, and gives it up ten seconds later. That also keeps it known to firewalls. */
-export const KEEP_ALIVE_SECONDS = 6;
 /** A link without clients is kept this long for the next one. */
 const IDLE_TICKS = 5;
 /** A link is taken for dead with one of its connections if it has been silent this long itself. */
@@ -18,37 +18,37 @@ const REFUSAL_MS = 5000;
 /** A write costs both sides more than several commands, and before a cluster each link gets only a part of a turn. */
 const MOST_BATCH_TURNS = 4;
 const FULL_BATCH_BYTES = 16 * 1024;
-const LONGEST_ANSWER_BYTES = 4096;
+/** A link gets its further connections when it carries this much long data in a second. Less delays nobody. */
+const BUSY_LONG_BYTES = 64 * 1024;
 const NAME_DIGITS = 32;
-const OK = '+OK';
 
 export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   readonly onOpened = null;
   private readonly name: string;
   private readonly link: SharedLink;
   private readonly connection: Connection;
-  /** The replies to the login and to SESSION SHARE so far; null when frames have begun. */
-  private answers: string | null = '';
-  private answerCount = 0;
-  /** The password that is tried if the server refuses the first one. */
-  private formerPassword: string | undefined;
+  private readonly subflows: ProxySubflow[] = [];
+  private handshake: LinkHandshake | null = null;
+  private hasFrames = false;
   private refusedAtMs = -Infinity;
   private isRetired = false;
   private idleTicks = 0;
   private silentTicks = 0;
+  /** The seconds since the server has last said that it has received further bytes. */
   private stillTicks = Infinity;
   /** The turns for which the present batch has waited, and its size at the end of the last one. */
   private waitedTurns = 0;
   private batchBytes = 0;
   /** A batch that grows waits for the commands that have arrived meanwhile. The loop does not sleep for that. */
   private readonly endTurn = (): void => {
-    const { length } = this.link.writer;
+    const { length } = this.link.first.writer;
     if (length > this.batchBytes && length < FULL_BATCH_BYTES && ++this.waitedTurns < MOST_BATCH_TURNS) {
       this.batchBytes = length;
       return this.onOutput();
     }
     this.waitedTurns = this.batchBytes = 0;
     this.link.flush();
+    this.addSubflows();
   };
 
   constructor(
@@ -71,7 +71,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
 
   /** Whether bytes have crossed the link in the last seconds. */
   get isMoving(): boolean {
-    return this.stillTicks <= MOVING_TICKS;
+    return this.stillTicks <= MOVING_TICKS || (this.hasFrames && this.longestSilenceTicks <= MOVING_TICKS);
   }
 
   /** Whether the server has refused this link a moment ago. */
@@ -90,7 +90,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
    */
   suspect(): void {
     this.isRetired = true;
-    if (this.silentTicks >= SILENT_TICKS) this.close('the link is dead');
+    if (this.longestSilenceTicks >= SILENT_TICKS) this.close('the link is dead');
   }
 
   /** The server has said that it has received further bytes. */
@@ -102,6 +102,13 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   tick(): void {
     this.silentTicks++;
     this.stillTicks++;
+    this.link.forgetLongData();
+    for (const [at, subflow] of this.isClosed ? [] : this.subflows.entries()) {
+      subflow.tick();
+      if (!subflow.hasFailed) continue;
+      subflow.close();
+      this.subflows[at] = new ProxySubflow(this.context, this.server, this.link, this.name, subflow.index);
+    }
     this.idleTicks = this.link.size === 0 ? this.idleTicks + 1 : 0;
     if (this.idleTicks > (this.isRetired ? 0 : IDLE_TICKS)) this.close('the link has no clients');
   }
@@ -116,22 +123,29 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   }
 
   onLinkClosed(problem: string | null): void {
-    if (this.answers === null) this.server.unshare(this.name);
+    for (const subflow of this.subflows) subflow.close();
+    if (this.hasFrames) this.server.unshare(this.name);
     if (problem !== null)
       this.context.log.warning(`Closing the shared link to ${this.server.name}: ${problem}`);
   }
 
   onConnect(): void {
-    const { password, formerPassword } = this.context.credentials;
-    this.connection.setKeepAlive(KEEP_ALIVE_SECONDS);
-    this.formerPassword = formerPassword;
-    this.askForFrames(password);
+    // A name can lead to another server than it did for the proxy's own connection.
+    const { runId } = this.server;
+    const share = ['SESSION', 'SHARE', '1', this.name, ...(runId === null ? [] : [runId])];
+    this.handshake = new LinkHandshake(this.context, this.connection, share, (refusal) => {
+      if (refusal !== null) return this.refuse(refusal);
+      this.handshake = null;
+      this.hasFrames = true;
+      this.link.start();
+    });
   }
 
   onData(chunk: Buffer): void {
-    this.silentTicks = this.stillTicks = 0;
-    if (this.answers === null) this.link.onData(chunk);
-    else this.readAnswers(this.answers + chunk.latin1Slice());
+    this.silentTicks = 0;
+    if (!this.hasFrames) return this.handshake?.read(chunk);
+    this.link.onData(chunk);
+    this.addSubflows();
   }
 
   onDrain(): void {
@@ -143,40 +157,21 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   }
 
   onClose(error: Error | null): void {
-    // A server that takes no further connection sends one error, whatever it was asked.
-    if (this.answers?.startsWith('-') === true && !this.isClosed) this.refuse(this.answers.trim());
-    else this.link.onClose(error);
+    const refusal = this.handshake?.firstError ?? null;
+    if (refusal !== null && !this.isClosed) this.refuse(refusal);
+    else this.link.onSubflowEnded(this.link.first, error);
   }
 
-  /** No frame is sent before the answer, because a server that refuses would execute the clients' bytes with the proxy's login. */
-  private askForFrames(password: string | undefined): void {
-    const { username } = this.context.credentials;
-    const login =
-      password === undefined ? [] : [['AUTH', ...(username === undefined ? [] : [username]), password]];
-    this.answers = '';
-    this.answerCount = login.length + 1;
-    // A name can lead to another server than it did for the proxy's own connection.
-    const { runId } = this.server;
-    const share = ['SESSION', 'SHARE', '1', this.name, ...(runId === null ? [] : [runId])];
-    this.connection.write(encodeCommands([...login, share]));
+  /** A reply may come on any of the link's connections, so the link is as silent as the most silent one. */
+  private get longestSilenceTicks(): number {
+    return this.subflows.reduce((most, { silentTicks }) => Math.max(most, silentTicks), this.silentTicks);
   }
 
-  private readAnswers(text: string): void {
-    const { formerPassword } = this;
-    const lines = text.split('\r\n');
-    const answer = lines[this.answerCount - 1];
-    this.answers = text;
-    if (lines.length <= this.answerCount) {
-      if (text.length > LONGEST_ANSWER_BYTES) this.refuse('its answer is too long');
-    } else if (answer === OK) {
-      this.answers = null;
-      this.link.start();
-    } else if (lines[0] !== OK && formerPassword !== undefined) {
-      this.formerPassword = undefined;
-      this.askForFrames(formerPassword);
-    } else {
-      this.refuse(answer);
-    }
+  private addSubflows(): void {
+    const { context, server, link, name } = this;
+    if (this.subflows.length > 0 || link.longDataBytes < BUSY_LONG_BYTES || link.isClosed) return;
+    for (let index = 1; index < SUBFLOW_COUNT; index++)
+      this.subflows.push(new ProxySubflow(context, server, link, name, index));
   }
 
   private refuse(reason: string): void {

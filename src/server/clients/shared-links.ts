@@ -6,7 +6,8 @@ import type { Connection, ConnectionHandler, Timer } from '../../platform/platfo
 import { encodeCommand } from '../../resp/command-writer.js';
 import { Request } from '../../resp/request.js';
 import { SharedLink, type SharedLinkOwner } from '../../sharing/shared-link.js';
-import { VirtualConnection } from '../../sharing/virtual-connection.js';
+import type { Subflow } from '../../sharing/subflow.js';
+import { NO_OWNER, VirtualConnection } from '../../sharing/virtual-connection.js';
 import type { User } from '../acl/user.js';
 import type { Server } from '../server.js';
 import type { Client } from './client.js';
@@ -27,6 +28,7 @@ export class SharedLinks {
   private readonly links = new Set<SharedLink>();
   /** The connections of the links by the names that their proxies have given them, also before the first frame. */
   private readonly named = new Map<string, Connection>();
+  private readonly started = new Map<string, SharedLink>();
   /** The links that have sent nothing since the last probe. */
   private readonly silent = new Set<SharedLink>();
   private probing: Timer | null = null;
@@ -61,14 +63,30 @@ export class SharedLinks {
   share(client: Client, name: string): void {
     const { connection } = client;
     if (connection === null) return;
-    const forget = (): void => void this.named.delete(name);
+    const forget = (): void => {
+      this.named.delete(name);
+      this.started.delete(name);
+    };
     this.named.set(name, connection);
-    connection.handler = new Entrance(client, () => this.add(connection, client.user, forget), forget);
+    connection.handler = new Entrance(client, () => this.add(connection, client.user, name, forget), forget);
+  }
+
+  /** The next input of this client is frames of a further connection of a link. Returns false if there is no such link. */
+  join(client: Client, name: string, index: number): boolean {
+    const { connection } = client;
+    const link = this.started.get(name);
+    if (connection === null || link === undefined) return false;
+    const enter = (): void => {
+      const subflow = link.join(index, connection);
+      connection.handler = subflow === null ? NO_OWNER : this.handlerOf(link, subflow);
+    };
+    connection.handler = new Entrance(client, enter, () => undefined);
+    return true;
   }
 
   /** Ends a link that its proxy has given up, and the clients on it. */
   unshare(name: string): void {
-    this.named.get(name)?.handler.onClose(null);
+    (this.started.get(name) ?? this.named.get(name)?.handler)?.onClose(null);
   }
 
   /** Called when the server is full. The clients of a dead link may hold the room that their proxy needs to report its end. */
@@ -107,13 +125,13 @@ export class SharedLinks {
   }
 
   /** No other commands would join the turn of a lone client. */
-  private read(link: SharedLink, chunk: Buffer): void {
+  private read(link: SharedLink, subflow: Subflow, chunk: Buffer): void {
     const { server } = this;
     const holdsTurnEnd = server.holdTurnEnd();
     if (link !== this.lastRead) link.noteOtherReader();
     this.lastRead = link;
     this.isReading = true;
-    link.onData(chunk);
+    link.onData(chunk, subflow);
     this.isReading = false;
     server.propagation.endSharedUnit();
     if (holdsTurnEnd) server.releaseTurnEnd(link.hasLoneReader);
@@ -128,7 +146,7 @@ export class SharedLinks {
     return user.allowsEverything || (command !== undefined && acl.check(user, command, request, 0) === null);
   }
 
-  private add(connection: Connection, user: User, onClosed: () => void): void {
+  private add(connection: Connection, user: User, name: string, onClosed: () => void): void {
     const { server } = this;
     const peer = addressOf(connection, 'remote');
     const owner: SharedLinkOwner = {
@@ -150,17 +168,22 @@ export class SharedLinks {
     };
     const link = new SharedLink(connection, server.platform, this.memory, owner);
     this.links.add(link);
-    connection.handler = {
+    this.started.set(name, link);
+    connection.handler = this.handlerOf(link, link.first);
+    link.start();
+  }
+
+  private handlerOf(link: SharedLink, subflow: Subflow): ConnectionHandler {
+    return {
       onConnect: () => undefined,
       onData: (chunk) => {
         if (this.probing !== null) this.silent.delete(link);
-        this.read(link, chunk);
+        this.read(link, subflow, chunk);
       },
       onDrain: () => link.onDrain(),
-      onEnd: () => link.onEnd(),
-      onClose: (error) => link.onClose(error),
+      onEnd: () => link.onSubflowEnded(subflow, null),
+      onClose: (error) => link.onSubflowEnded(subflow, error),
     };
-    link.start();
   }
 }
 

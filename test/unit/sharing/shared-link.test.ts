@@ -4,6 +4,7 @@ import type { Clock, Connection, ConnectionHandler, Timers } from '../../../src/
 import { SeededRandom } from '../../../src/platform/virtual/index.js';
 import { FIRST_WINDOW_BYTES, Frame, FrameReader, writeHeader } from '../../../src/sharing/frames.js';
 import { SharedLink } from '../../../src/sharing/shared-link.js';
+import type { Subflow } from '../../../src/sharing/subflow.js';
 import { SEED } from '../../support/fixed-seeds.js';
 
 const ADDRESS = '10.0.0.7:4000';
@@ -29,13 +30,13 @@ class Pipe {
 
   destroy(): void {}
 
-  deliver(from: SharedLink, to: SharedLink, mostBytes: number): void {
+  deliver(from: SharedLink, to: SharedLink, mostBytes: number, subflow = to.first): void {
     const piece = this.pieces.shift();
     if (piece === undefined) return;
     const chunk = Buffer.from(piece.subarray(0, mostBytes));
     if (chunk.length < piece.length) this.pieces.unshift(piece.subarray(chunk.length));
     this.bufferedBytes -= chunk.length;
-    to.onData(chunk);
+    to.onData(chunk, subflow);
     if (this.bufferedBytes === 0) from.onDrain();
   }
 }
@@ -63,6 +64,8 @@ class Pair {
   readonly problems: (string | null)[] = [];
   readonly links: SharedLink[];
   nowMs = 0;
+  /** The two ends of each further subflow. */
+  readonly further: { readonly pipe: Pipe; readonly subflow: Subflow }[][] = [];
   private readonly turnEnd: (() => void)[] = [];
 
   constructor() {
@@ -85,6 +88,20 @@ class Pair {
     for (const link of this.links) link.start();
   }
 
+  join(index: number): void {
+    const endAt = (link: SharedLink) => {
+      const pipe = new Pipe();
+      return { pipe, subflow: link.join(index, pipe as unknown as Connection)! };
+    };
+    this.further.push(this.links.map(endAt));
+  }
+
+  deliverFurther(at: number, mostBytes = 65_536): void {
+    const ends = this.further[at];
+    for (const side of [0, 1])
+      ends[side].pipe.deliver(this.links[side], this.links[1 - side], mostBytes, ends[1 - side].subflow);
+  }
+
   /** Returns the owners at both ends. */
   open(): [Owner, Owner] {
     const owner = new Owner();
@@ -99,7 +116,11 @@ class Pair {
   }
 
   run(): void {
-    while (this.turnEnd.length > 0 || this.pipes.some((pipe) => pipe.bufferedBytes > 0)) this.turn();
+    const pipes = [...this.pipes, ...this.further.flat().map(({ pipe }) => pipe)];
+    while (this.turnEnd.length > 0 || pipes.some((pipe) => pipe.bufferedBytes > 0)) {
+      this.turn();
+      for (const at of this.further.keys()) this.deliverFurther(at);
+    }
   }
 }
 
@@ -175,30 +196,60 @@ describe('virtual connections', () => {
     expect([String(paused.received), paused.events]).toEqual(['last', ['connect', 'error']]);
   });
 
-  it.each([1, 2, 3, 4])('deliver every byte in order under random pauses and pieces, seed %i', (seed) => {
-    const random = new SeededRandom(`${SEED} ${seed}`);
+  it('keep large and medium output apart from short output, and end after their last data', () => {
     const pair = new Pair();
-    const owners = Array.from({ length: 4 }, () => pair.open()).flat();
-    const sent = owners.map((): Buffer[] => []);
-    for (let step = 0; step < 600; step++) {
-      const index = random.integer(owners.length);
-      const { connection } = owners[index];
-      const choice = random.integer(8);
-      if (choice === 0) connection.pause();
-      else if (choice === 1) connection.resume();
-      else if (choice > 4) pair.turn(1 + random.integer(choice === 5 ? 12 : 200_000));
-      else {
-        sent[index].push(Buffer.alloc(random.integer(choice === 2 ? 200_000 : 1500), random.hex(14)));
-        connection.write(sent[index].at(-1)!);
-      }
-    }
-    for (const { connection } of owners) connection.resume();
+    for (const index of [1, 2]) pair.join(index);
+    const [[large, first], [medium, second], [short, third]] = [pair.open(), pair.open(), pair.open()];
+    for (const size of [100_000, 10]) first.connection.write(Buffer.alloc(size));
+    pair.turn();
+    first.connection.write(Buffer.from('last'));
+    first.connection.end();
+    second.connection.write(Buffer.alloc(10_000));
+    third.connection.write(Buffer.from('+OK'));
+    const sizes = (): number[] => [large, medium, short].map(({ received }) => received.length);
+    pair.turn();
+    expect([sizes(), large.events]).toEqual([[0, 0, 3], ['connect']]);
+    pair.deliverFurther(0);
+    expect(sizes()).toEqual([0, 10_000, 3]);
     pair.run();
-    expect(owners.map((owner, at) => owner.received.equals(Buffer.concat(sent[at ^ 1])))).not.toContain(
-      false,
-    );
-    expect([pair.problems, pair.memory.usedBytes]).toEqual([[], 0]);
+    expect([sizes()[0], large.events, pair.memory.usedBytes]).toEqual([
+      100_014,
+      ['connect', 'end', 'close'],
+      0,
+    ]);
   });
+
+  it.each([1, 2, 3, 4, 5, 6])(
+    'deliver every byte in order under random pauses, pieces and subflows, seed %i',
+    (seed) => {
+      const random = new SeededRandom(`${SEED} ${seed}`);
+      const pair = new Pair();
+      const owners = Array.from({ length: 4 }, () => pair.open()).flat();
+      const sent = owners.map((): Buffer[] => []);
+      for (let step = 0; step < 600; step++) {
+        const index = random.integer(owners.length);
+        const { connection } = owners[index];
+        const choice = random.integer(8);
+        if (seed > 2 && (step === 50 || step === 100))
+          pair.join(step === 50 ? 1 + (seed % 2) : 2 - (seed % 2));
+        if (pair.further.length > 0 && random.chance(0.3))
+          pair.deliverFurther(random.integer(pair.further.length), 1 + random.integer(100_000));
+        if (choice === 0) connection.pause();
+        else if (choice === 1) connection.resume();
+        else if (choice > 4) pair.turn(1 + random.integer(choice === 5 ? 12 : 200_000));
+        else {
+          sent[index].push(Buffer.alloc(random.integer([200_000, 20_000, 1500][choice - 2]), random.hex(14)));
+          connection.write(sent[index].at(-1)!);
+        }
+      }
+      for (const { connection } of owners) connection.resume();
+      pair.run();
+      expect(owners.map((owner, at) => owner.received.equals(Buffer.concat(sent[at ^ 1])))).not.toContain(
+        false,
+      );
+      expect([pair.problems, pair.memory.usedBytes]).toEqual([[], 0]);
+    },
+  );
 });
 
 describe('frames', () => {
@@ -211,6 +262,7 @@ describe('frames', () => {
     ['connection 1 cannot be opened', [frame(1, Frame.Close), frame(1, Frame.Open, ADDRESS)]],
     ['connection 2 was never opened', [frame(2, Frame.Data, 'x')]],
     ['more than its credit', [data, data, data]],
+    ['too many positions', Array.from({ length: 5000 }, () => frame(1, Frame.Position, 7))],
     ['too much credit', [frame(1, Frame.Credit, 4 * 1024 * 1024)]],
   ])('end the link with the reason: %s', (problem, frames) => {
     const pair = new Pair();
@@ -235,6 +287,7 @@ describe('frames', () => {
         chunk.subarray(start, end).forEach((byte) => (story += `${number}:${byte} `)),
       onCreditFrame: (number, size) => (story += `(credit ${number} ${size})`),
       onCloseFrame: (number) => (story += `(close ${number})`),
+      onPositionFrame: (number, position) => (story += `(position ${number} ${position})`),
       onProbeFrame: () => (story += '(probe)'),
       onInvalidFrame: (problem) => (story += `(invalid: ${problem})`),
     });

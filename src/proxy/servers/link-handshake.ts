@@ -1,0 +1,62 @@
+/**
+ * Logs in on a new connection, and asks the server to take frames on it. No frame is sent before the answer, because a server that refuses
+ * would execute the clients' bytes with the proxy's login.
+ */
+import type { Connection } from '../../platform/platform.js';
+import { encodeCommands } from '../../resp/command-writer.js';
+import type { ProxyContext } from '../context.js';
+
+/** The kernel probes a silent link after two seconds, and gives it up ten seconds later. That also keeps it known to firewalls. */
+export const KEEP_ALIVE_SECONDS = 6;
+const LONGEST_ANSWER_BYTES = 4096;
+const OK = '+OK';
+
+export class LinkHandshake {
+  /** The replies to the login and to the command so far. */
+  private answers = '';
+  private answerCount = 0;
+  /** The password that is tried if the server refuses the first one. */
+  private formerPassword: string | undefined;
+
+  /** @param onEnd gets the reason of a refusal, or null if frames begin */
+  constructor(
+    private readonly context: ProxyContext,
+    private readonly connection: Connection,
+    private readonly command: readonly string[],
+    private readonly onEnd: (refusal: string | null) => void,
+  ) {
+    const { password, formerPassword } = context.credentials;
+    connection.setKeepAlive(KEEP_ALIVE_SECONDS);
+    this.formerPassword = formerPassword;
+    this.ask(password);
+  }
+
+  /** A server that takes no further connection sends one error, whatever it was asked. Null if there is none. */
+  get firstError(): string | null {
+    return this.answers.startsWith('-') ? this.answers.trim() : null;
+  }
+
+  read(chunk: Buffer): void {
+    const { formerPassword } = this;
+    this.answers += chunk.latin1Slice();
+    const lines = this.answers.split('\r\n');
+    const answer = lines[this.answerCount - 1];
+    if (lines.length <= this.answerCount) {
+      if (this.answers.length > LONGEST_ANSWER_BYTES) this.onEnd('its answer is too long');
+    } else if (answer !== OK && lines[0] !== OK && formerPassword !== undefined) {
+      this.formerPassword = undefined;
+      this.ask(formerPassword);
+    } else {
+      this.onEnd(answer === OK ? null : answer);
+    }
+  }
+
+  private ask(password: string | undefined): void {
+    const { username } = this.context.credentials;
+    const login =
+      password === undefined ? [] : [['AUTH', ...(username === undefined ? [] : [username]), password]];
+    this.answers = '';
+    this.answerCount = login.length + 1;
+    this.connection.write(encodeCommands([...login, this.command]));
+  }
+}

@@ -1,0 +1,91 @@
+/** The proxy's end of a further connection of a shared link (sharing/subflow.ts). The link works without it until it has joined. */
+import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import type { SharedLink } from '../../sharing/shared-link.js';
+import type { Subflow } from '../../sharing/subflow.js';
+import type { ProxyContext } from '../context.js';
+import { LinkHandshake } from './link-handshake.js';
+import type { WatchedServer } from './watched-server.js';
+
+/** An attempt that has not succeeded by then is given up, and another one may begin. */
+const ATTEMPT_TICKS = 5;
+/** An earlier release does not know the command. */
+const UNKNOWN = /^-ERR unknown subcommand/i;
+
+export class ProxySubflow implements ConnectionHandler {
+  private readonly connection: Connection;
+  private handshake: LinkHandshake | null = null;
+  private subflow: Subflow | null = null;
+  private isUnknown = false;
+  /** The seconds since the last frame, or since the attempt began. */
+  private ticks = 0;
+
+  /** @param name that of the link */
+  constructor(
+    private readonly context: ProxyContext,
+    private readonly server: WatchedServer,
+    private readonly link: SharedLink,
+    private readonly name: string,
+    readonly index: number,
+  ) {
+    this.connection = context.platform.network.connect(server.address, { writesDirectly: true }, this);
+  }
+
+  /** The server answers a probe each second, so this grows only if the connection is dead. */
+  get silentTicks(): number {
+    return this.subflow === null ? 0 : this.ticks;
+  }
+
+  get hasFailed(): boolean {
+    return this.subflow === null && !this.isUnknown && this.ticks > ATTEMPT_TICKS;
+  }
+
+  /** Called each second. */
+  tick(): void {
+    this.ticks++;
+    if (this.subflow !== null) this.link.probe(this.subflow);
+  }
+
+  close(): void {
+    this.handshake = null;
+    this.connection.destroy();
+  }
+
+  onConnect(): void {
+    const command = ['SESSION', 'JOIN', this.name, String(this.index)];
+    this.handshake = new LinkHandshake(this.context, this.connection, command, (refusal) =>
+      this.onAnswer(refusal),
+    );
+  }
+
+  onData(chunk: Buffer): void {
+    if (this.subflow === null) return this.handshake?.read(chunk);
+    this.ticks = 0;
+    this.link.onData(chunk, this.subflow);
+  }
+
+  onDrain(): void {
+    if (this.subflow !== null) this.link.onDrain();
+  }
+
+  onEnd(): void {
+    this.onClose(null);
+  }
+
+  onClose(error: Error | null): void {
+    if (this.subflow !== null) this.link.onSubflowEnded(this.subflow, error);
+  }
+
+  private onAnswer(refusal: string | null): void {
+    if (refusal !== null) {
+      this.isUnknown = UNKNOWN.test(refusal);
+      this.context.log.verbose(
+        `${this.server.name} refuses a further connection for large values: ${refusal}`,
+      );
+      return this.close();
+    }
+    this.ticks = 0;
+    this.subflow = this.link.join(this.index, this.connection);
+    // The server joins the connection at its first frame.
+    if (this.subflow !== null) this.link.probe(this.subflow);
+  }
+}

@@ -1,0 +1,51 @@
+/** The input of a virtual connection that has passed earlier input on another subflow. The connection's window limits the amount. */
+import { LARGEST_WINDOW_BYTES, SHORT_DATA_BYTES } from './frames.js';
+import { Inbox, type MemoryAccount } from './inbox.js';
+import { SUBFLOW_COUNT } from './subflow.js';
+
+/** At least each second change of the subflow comes with long output, so no window holds so many runs. */
+const MOST_RUNS = (4 * LARGEST_WINDOW_BYTES) / SHORT_DATA_BYTES;
+const BLOCK_BYTES = 256;
+
+/** The frames that follow a `Position` frame on its subflow. */
+export interface Run {
+  readonly subflowIndex: number;
+  readonly position: number;
+  readonly bytes: Inbox;
+  endsWithClose: boolean;
+}
+
+export class EarlyInput {
+  private readonly runs = Array.from({ length: SUBFLOW_COUNT }, (): Run[] => []);
+  private count = 0;
+
+  constructor(private readonly account: MemoryAccount) {}
+
+  get isEmpty(): boolean {
+    return this.count === 0;
+  }
+
+  /** Returns false for more runs than a sender can have in flight. */
+  begin(subflowIndex: number, position: number): boolean {
+    const bytes = new Inbox(this.account, BLOCK_BYTES);
+    this.runs[subflowIndex].push({ subflowIndex, position, bytes, endsWithClose: false });
+    return ++this.count <= MOST_RUNS;
+  }
+
+  /** The run that the next frames of a subflow belong to, if it has to wait. */
+  lastOf(subflowIndex: number): Run | undefined {
+    return this.runs[subflowIndex].at(-1);
+  }
+
+  /** Removes the run that begins at a position. */
+  take(position: number): Run | undefined {
+    const run = this.runs.find((own) => own.at(0)?.position === position)?.shift();
+    if (run !== undefined) this.count--;
+    return run;
+  }
+
+  clear(): void {
+    for (const own of this.runs) for (const { bytes } of own.splice(0)) bytes.clear();
+    this.count = 0;
+  }
+}

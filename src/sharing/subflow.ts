@@ -1,0 +1,36 @@
+/**
+ * One real connection of a shared link. TCP delivers in order, so a short reply would wait for all bytes that the kernel holds before it.
+ * A link therefore sends long output on further connections, by its size. Each has its own place in the queues of the network.
+ */
+import type { Connection } from '../platform/platform.js';
+import { FrameWriter } from './frame-writer.js';
+import { FrameReader, SHORT_DATA_BYTES, type FrameHandler } from './frames.js';
+import type { VirtualConnection } from './virtual-connection.js';
+
+/** Subflow 0 is the link's first connection. */
+export const SUBFLOW_COUNT = 3;
+const MEDIUM_DATA_BYTES = 32 * 1024;
+
+/** The subflow for output of this size. */
+export function subflowIndexFor(sizeBytes: number): number {
+  return sizeBytes <= SHORT_DATA_BYTES ? 0 : sizeBytes <= MEDIUM_DATA_BYTES ? 1 : 2;
+}
+
+export class Subflow {
+  readonly writer: FrameWriter;
+  readonly reader: FrameReader;
+  /** The virtual connections with credit whose output waits for this subflow, in the order of their turns. */
+  readonly rotation = new Set<VirtualConnection>();
+  hasEnded = false;
+  /** When this side has last shown that it gets the subflow's input. */
+  acknowledgedAtMs = -Infinity;
+
+  constructor(
+    readonly index: number,
+    readonly connection: Connection,
+    handler: FrameHandler,
+  ) {
+    this.writer = new FrameWriter(connection);
+    this.reader = new FrameReader(handler);
+  }
+}
