@@ -7,6 +7,9 @@ import { integerAt } from './arguments.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 
 const DEFAULT_COUNT = 10;
+/** A marked cursor has at most the 14 digits that Lua prints of a number. */
+const MARK_UNIT = 2 ** 33;
+const MARK_COUNT = 11_000;
 
 export interface ScanOptions {
   count: number;
@@ -18,9 +21,21 @@ export interface ScanOptions {
   withValues: boolean;
 }
 
+/**
+ * A proxy hides a failover, after which a cursor means nothing. It marks the cursors that it sees, but not those inside a script. So the
+ * server marks these with its process, and a cursor with another mark starts the scan again. 0 for any other client.
+ */
+function cursorMarkOf({ caller, server }: Client): number {
+  if (caller === null || caller.proxiedAddress === null) return 0;
+  // The proxy takes a cursor from twice the unit on for a marked one, and so starts again if it gets this one outside a script.
+  return MARK_UNIT * (2 + (parseInt(server.runId.slice(0, 8), 16) % MARK_COUNT));
+}
+
 /** The cursor of a scan; NaN after an error. */
 export function cursorAt(client: Client, request: Request, index: number): number {
   const plain = request.safeInteger(index);
+  const mark = plain >= MARK_UNIT ? cursorMarkOf(client) : 0;
+  if (mark > 0) return plain - (plain % MARK_UNIT) === mark ? plain - mark : 0;
   if (plain >= 0) return plain;
   const cursor = parseUint64(request.text(index).replace(/^\+?0*(?=[0-9])/, ''));
   if (cursor !== null) return Number(cursor);
@@ -67,9 +82,10 @@ export function isMatch({ pattern }: ScanOptions, bytes: Buffer, start: number, 
 }
 
 /** Writes the beginning of a reply. The caller then writes `count` elements. */
-export function writeScanHead({ reply }: Client, cursor: number, count: number): void {
+export function writeScanHead(client: Client, cursor: number, count: number): void {
+  const { reply } = client;
   reply.arrayHeader(2);
-  reply.bulkInteger(cursor);
+  reply.bulkInteger(cursor === 0 ? 0 : cursorMarkOf(client) + cursor);
   reply.arrayHeader(count);
 }
 

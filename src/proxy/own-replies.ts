@@ -42,6 +42,10 @@ export const REPLY_NOT_KEPT = errorReply(
   'TRYAGAIN The reply is lost: the connection to the master broke, and the master had no room to keep the reply.',
 );
 
+export const STREAM_END_LOST = errorReply(
+  "UNBLOCKED The wait has to go on at another server, and '$' could miss entries there. The user needs the right to 'xrevrange'.",
+);
+
 export const SUBSCRIPTION_IN_TRANSACTION = errorReply(
   'ERR The replica port of a proxy takes no subscriptions inside a transaction',
 );

@@ -2,6 +2,7 @@
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import { encodeCommand } from '../../resp/command-writer.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
+import { streamEndsIn } from '../commands/stream-ends.js';
 import { SMALL_BYTES } from '../context.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { encodeReply, errorReply, NO_REPLY, OK, RESERVED_COMMAND } from '../own-replies.js';
@@ -15,19 +16,19 @@ import { Listening } from './commands/listening.js';
 import { aggregate, bulk, needsOneNode, NO_CLUSTER, notInTransaction } from './commands/replies.js';
 import { scan } from './commands/scan.js';
 import { sendSplit } from './commands/splitting.js';
-import { readFromEnds, streamEndsIn } from './commands/stream-ends.js';
+import { readFromEnds } from './commands/stream-ends.js';
 import { Transactions } from './commands/transactions.js';
 import type { Lane } from './lanes/lane.js';
 import { ANY_SHARD, Company, MESSAGE_SHARD, Part } from './order/part.js';
 
 const CONTAINERS: ReadonlySet<string> = new Set(
-  'client script function config memory slowlog acl pubsub'.split(' '),
+  'client script function config memory slowlog commandlog latency module acl pubsub'.split(' '),
 );
 const CLUSTER_COMMANDS: ReadonlySet<string> = new Set(
   'cluster asking readonly readwrite clusterscan'.split(' '),
 );
 const NODE_COMMANDS: ReadonlySet<string> = new Set(
-  'replicaof slaveof failover shutdown debug migrate restore-asking trimslots sync psync replconf script|debug'.split(
+  'replicaof slaveof failover shutdown debug migrate restore-asking trimslots sync psync replconf script|debug hotkeys client|import-source config|ckfailover'.split(
     ' ',
   ),
 );
@@ -125,7 +126,8 @@ export class Router {
     const refusal = this.refusalOf(command);
     const handler = refusal === null ? this.handlerOf(command) : undefined;
     const isQueued = transactions.isOpen && kind !== Kind.Quit && kind !== Kind.Reset && kind !== Kind.Http;
-    if (handler !== undefined && !isQueued && !routing.dispatcher.isIdle) return false;
+    const joinsPipeline = kind === Kind.BlockingRead && !isBlocking(queue.kindOf(queue.head));
+    if (handler !== undefined && !isQueued && !joinsPipeline && !routing.dispatcher.isIdle) return false;
     queue.skip();
     if (kind !== Kind.Empty) this.followReplyMode(command, refusal === null && !isQueued);
     if (kind === Kind.Empty) routing.replies.reply(number, NO_REPLY);
@@ -178,7 +180,9 @@ export class Router {
       case Kind.Monitor:
         return (job) => listening.monitor(job);
       case Kind.BlockingRead:
-        return transactions.isOpen || streamEndsIn(args).length === 0 ? undefined : readFromEnds;
+        return transactions.isOpen || streamEndsIn(args).length === 0
+          ? undefined
+          : (job) => readFromEnds(job, this.queue);
       case Kind.Watch:
         return (job) => transactions.watchKeys(job);
       case Kind.Multi:

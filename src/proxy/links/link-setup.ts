@@ -187,7 +187,7 @@ export class LinkSetup {
   private restoreActivity(): void {
     const { link, session } = this;
     const { state, queue } = this.conversation;
-    const { subscriptions, isMonitor, transaction, caching } = state;
+    const { subscriptions, transaction, caching } = state;
     // Later there is no place for SESSION OPEN before the next write.
     if ((transaction !== null || caching?.number === queue.head) && session.mayOpen(link)) {
       this.ask(ASK_FOR_MARKS, () => undefined);
@@ -195,7 +195,6 @@ export class LinkSetup {
     }
     this.restoreTracking();
     if (link.isClosed) return;
-    if (isMonitor) this.demand(['MONITOR']);
     for (const [command, channels] of Object.entries(subscriptions)) {
       for (const channel of channels) this.demand([command, channel]);
     }

@@ -6,7 +6,6 @@ import { isWord } from '../../resp/ascii.js';
 import { encodeCommand } from '../../resp/command-writer.js';
 import { cursorTagOf } from '../commands/cursors.js';
 import { changesConnection, Effect, effectOf, isBlocking, Kind } from '../commands/kinds.js';
-import { withRemainingTimeout } from '../commands/timeouts.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { isErrorReply } from '../framing/reply-scanner.js';
 import {
@@ -14,16 +13,19 @@ import {
   NO_REPLY,
   READ_ONLY_PORT,
   RESERVED_COMMAND,
+  STREAM_END_LOST,
   SUBSCRIPTION_IN_TRANSACTION,
   TRANSACTION_FAILED,
   TRANSACTION_NOT_KEPT,
 } from '../own-replies.js';
 import type { WatchedServer } from '../servers/watched-server.js';
 import type { ProxySession } from '../sessions/proxy-session.js';
+import { blockedCommandOf, type BlockedCommand } from '../state/blocked-command.js';
 import type { Conversation } from '../state/conversation.js';
 import { idInHello } from '../state/state-recorder.js';
 import { mustGuard, rewritten } from './rewriting.js';
 import type { ServerLink } from './server-link.js';
+import { askForStreamEnds } from './stream-end-query.js';
 
 const DISCARD = encodeCommand(['DISCARD']);
 const HELLO = encodeCommand(['HELLO']);
@@ -42,7 +44,10 @@ export interface SenderEvents {
 export class Sender {
   /** The state at the server after the commands that were sent. */
   isInTransaction = false;
-  hasWritten = false;
+  /** The number of the first write since the client's last WAIT, or of an earlier one; -1 before the first. */
+  private firstWrite = -1;
+  /** The XREAD for which this link has asked. */
+  private askedFor: BlockedCommand | null = null;
   /** The commands up to this kind are sent without a look. */
   private readonly lastPlainKind: Kind;
   private abort: Abort | null = null;
@@ -67,6 +72,16 @@ export class Sender {
     const { queue, state } = this.conversation;
     const number = state.blocking?.number ?? -1;
     return number >= queue.head && number < queue.sent ? queue.kindOf(number) : null;
+  }
+
+  get hasWritten(): boolean {
+    return this.firstWrite >= 0;
+  }
+
+  /** Whether the client has the reply to a write of this link that no WAIT has followed. */
+  get hasUnconfirmedWrites(): boolean {
+    const { queue, state } = this.conversation;
+    return this.firstWrite > state.lastWait && this.firstWrite < queue.head;
   }
 
   /** The numbers of the EXECs in flight in whose place DISCARD was sent. */
@@ -103,6 +118,7 @@ export class Sender {
     if (queue.head === queue.sent) this.isInTransaction = state.transaction !== null;
     // Commands after a blocking one wait here. A server would not execute them either, and so their outcome is known if the link breaks.
     while (queue.sent < queue.tail && (state.blocking === null || this.blockedKind === null)) {
+      if (this.askedFor?.needsStreamEnds === true) break;
       if (this.wantsId && queue.kindOf(queue.sent) !== Kind.Login) this.askForId();
       if (!session.prepare(link)) break;
       queue.sendUpTo(this.endOfPlainCommands(), link.output);
@@ -164,9 +180,13 @@ export class Sender {
     for (; number < queue.tail; number++) {
       const kind = queue.kindOf(number);
       if (kind > lastPlainKind || (hasSettled && queue.settled.has(number))) break;
-      if (kind !== Kind.Read) this.hasWritten = true;
+      if (kind !== Kind.Read) this.noteWrite(number);
     }
     return number;
+  }
+
+  private noteWrite(number: number): void {
+    if (this.firstWrite <= this.conversation.state.lastWait) this.firstWrite = number;
   }
 
   /** Returns false if no further command can be sent now. */
@@ -201,9 +221,11 @@ export class Sender {
     // Its EXEC would make a tunnel, in which the port cannot refuse writes.
     if (route.isReadOnly && kind === Kind.Subscription && this.isInTransaction)
       return SUBSCRIPTION_IN_TRANSACTION;
+    if (state.blocking?.number === queue.sent && state.blocking.hasLostPlace) return STREAM_END_LOST;
     if (kind !== Kind.Wait || this.isInTransaction) return null;
-    // A server would confirm the writes of this link, which are none. The writes of the earlier link may be lost.
-    const isUnconfirmed = state.hasWrittenElsewhere && !this.hasWritten;
+    // A server confirms only the writes that it has. Those of an earlier link may be lost.
+    const mayBeLost = state.doubtedTerm !== null && state.doubtedTerm !== this.link.term;
+    const isUnconfirmed = mayBeLost || (state.hasWrittenElsewhere && !this.hasWritten);
     state.hasWrittenElsewhere = false;
     if (!isUnconfirmed) return null;
     return encodeReply(isWord(argumentsOf(queue.bytesOf(queue.sent))[0], 'wait') ? ':0' : '*2\r\n:0\r\n:0');
@@ -233,12 +255,21 @@ export class Sender {
     }
     if (kind === Kind.Scan && this.movesToServerOfCursor()) return false;
     if (!session.admits(link, kind, this.isInTransaction)) return false;
-    if (effectOf(kind) !== Effect.None) this.hasWritten = true;
+    if (effectOf(kind) !== Effect.None) this.noteWrite(queue.sent);
     if (kind === Kind.Login) this.wantsId = link.clientId === null;
-    const replacement =
-      isBlocking(kind) && !this.isInTransaction
-        ? this.beginBlocking()
-        : (this.followTransaction(kind) ?? rewritten(conversation, link, kind, queue.bytesOf(queue.sent)));
+    let replacement: Buffer | null;
+    if (isBlocking(kind) && !this.isInTransaction) {
+      const nowMs = conversation.context.platform.clock.monotonicMs();
+      const blocked = blockedCommandOf(conversation, queue.sent, nowMs);
+      if (blocked.needsStreamEnds) {
+        askForStreamEnds(conversation, link, session, (this.askedFor = blocked));
+        return false;
+      }
+      replacement = blocked.send(queue.bytesOf(queue.sent), nowMs);
+    } else {
+      replacement =
+        this.followTransaction(kind) ?? rewritten(conversation, link, kind, queue.bytesOf(queue.sent));
+    }
     if (replacement === null) {
       queue.sendUpTo(queue.sent + 1, link.output);
     } else {
@@ -276,17 +307,5 @@ export class Sender {
     if (kind !== Kind.Exec || !isInTransaction || abort === null) return null;
     this.aborted.set(this.conversation.queue.sent, abort);
     return DISCARD;
-  }
-
-  /** Returns the command with the rest of its timeout, if it is sent again. */
-  private beginBlocking(): Buffer | null {
-    const { queue, state, context } = this.conversation;
-    const nowMs = context.platform.clock.monotonicMs();
-    if (state.blocking?.number !== queue.sent) {
-      state.blocking = { number: queue.sent, startedAtMs: nowMs };
-      return null;
-    }
-    const args = argumentsOf(queue.bytesOf(queue.sent));
-    return encodeCommand(withRemainingTimeout(args, nowMs - state.blocking.startedAtMs));
   }
 }

@@ -6,6 +6,7 @@ import { failUpTo, settleInFlight, type LostLink, type SessionReport } from '../
 import { noMaster } from '../own-replies.js';
 import type { WatchedServer } from '../servers/watched-server.js';
 import { ProxySession } from '../sessions/proxy-session.js';
+import { noteWaitForServer } from '../state/blocked-command.js';
 import { hasCommands, isListening, isOverLimit, type Conversation } from '../state/conversation.js';
 import { Drain } from './drain.js';
 import { Inquiry } from './inquiry.js';
@@ -115,6 +116,7 @@ export class Upstream implements LegOwner, SetupOwner {
     if (this.lost === null && this.state.phase !== 'preparing') replies.deliverSettled();
     if (this.state.phase === 'leaving' && this.state.leg.isDrained) this.lose('the client has left it');
     const { phase } = this.state;
+    if (phase !== 'closed') noteWaitForServer(this.conversation);
     if (phase === 'closed' || phase === 'leaving') return;
     if (hasCommands(this.conversation)) this.patience.startWaiting(queue.head);
     else this.patience.stopWaiting();
@@ -125,7 +127,6 @@ export class Upstream implements LegOwner, SetupOwner {
   tick(): void {
     const { state } = this;
     state.leg?.link.trim();
-    this.conversation.peer.tick();
     if (state.leg?.isOrphaned === true) this.lose('it has restarted');
     else if (state.phase === 'preparing') state.leg.watch.tick('setup');
     else if (state.phase === 'inquiring') state.inquiry.advance();
@@ -196,8 +197,7 @@ export class Upstream implements LegOwner, SetupOwner {
     this.hasBeenReady = true;
     this.patience.onLinkReady();
     leg.sender.takeOverState();
-    peer.place = leg.link;
-    peer.flushCache();
+    peer.onLinkReady(leg.link);
     this.obey(route.verdictOn(leg.link.server));
   }
 
@@ -221,10 +221,15 @@ export class Upstream implements LegOwner, SetupOwner {
     const { link } = leg;
     if (phase === 'tunnel') return this.owner.close();
     if (link.isStreaming || this.isShutdownInFlight()) return this.abandon(`${link.server.name}: ${reason}`);
+    if (state.isMonitor)
+      return this.abandon(`its MONITOR would miss commands. ${link.server.name}: ${reason}`);
+    if (peer.hasUnknownTrackers)
+      return this.abandon('the trackers that redirect to it do not use this proxy');
     replies.output.flush();
     replies.restartCommand();
     if (phase !== 'preparing') this.lost = leg.remains(cause, this.suspectEnd);
     state.hasWrittenElsewhere ||= leg.sender.hasWritten;
+    if (leg.sender.hasUnconfirmedWrites) state.doubtedTerm ??= link.term;
     this.problem = `${link.server.name}: ${reason.replace(/\.$/, '')}.`;
     this.patience.onLinkLost(queue.head);
     const mayBeOnPurpose = cause !== 'given up' && phase === 'ready' && !leg.isRefused;

@@ -104,7 +104,7 @@ export class ProxySession {
     this.sentEnd = queue.sent;
   }
 
-  /** Called after a command of the proxy was sent while none of the client was in flight. The master gives it a number. */
+  /** Counts a command of the proxy, which the master gives a number. No command of the client is in flight. */
   noteOwnCommand(): void {
     if (this.phase === 'attached') this.base--;
   }
@@ -176,9 +176,11 @@ export class ProxySession {
   /** Reads the answer to {@link question}. */
   readOutcome(link: ServerLink, reply: Buffer): SessionReport | null {
     const { opened, sentEnd } = this;
+    const { state } = this.conversation;
     if (opened === null) return null;
     const outcome = parseOutcome(reply);
     if (outcome !== null && outcome.writes < this.writes) this.reportLoss(link, this.writes - outcome.writes);
+    else if (outcome !== null && state.doubtedTerm === opened.term) state.doubtedTerm = null;
     this.writes = 0;
     return {
       term: opened.term,

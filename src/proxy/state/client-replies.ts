@@ -66,11 +66,14 @@ export class ClientReplies {
   /** Gives the client the replies that are decided and whose turn has come. */
   deliverSettled(): void {
     const { queue } = this;
+    let hasData = false;
     while (!queue.isEmpty && this.stream === null) {
       const reply = queue.takeSettled();
-      if (reply === undefined) return;
+      if (reply === undefined) break;
+      hasData ||= reply.length > 0 && !isErrorReply(reply);
       this.answer(reply, this.settledCursorTag);
     }
+    if (hasData) this.recorder.onRecoveredReplies();
   }
 
   pass(bytes: Buffer): void {

@@ -1,5 +1,7 @@
 /** The state of a client's connection at its server, as far as the server has confirmed it. Each new link gets this state. */
 import { BytesSet } from '../../resp/bytes-map.js';
+import type { Term } from '../servers/watched-server.js';
+import type { BlockedCommand } from './blocked-command.js';
 import type { Transaction } from './transaction.js';
 
 export type SubscribeCommand = 'subscribe' | 'psubscribe' | 'ssubscribe';
@@ -24,10 +26,14 @@ export class ConnectionState {
   replyMode: 'on' | 'off' | 'skip' = 'on';
   transaction: Transaction | null = null;
   isWatching = false;
-  /** The last blocking command that was sent, so that another link waits only for the rest of its timeout. */
-  blocking: { readonly number: number; readonly startedAtMs: number } | null = null;
+  /** The last blocking command whose turn has come. */
+  blocking: BlockedCommand | null = null;
   /** Whether an earlier link has had a write since the last WAIT. */
   hasWrittenElsewhere = false;
+  /** The number of the last WAIT or WAITAOF that has its reply. */
+  lastWait = -1;
+  /** The term that has answered writes since then on an earlier link; null if there were none, or the next master has them. */
+  doubtedTerm: Term | null = null;
 
   get isSubscribed(): boolean {
     const { subscribe, psubscribe, ssubscribe } = this.subscriptions;

@@ -41,6 +41,11 @@ export class StateRecorder {
     return reply;
   }
 
+  /** The client has got replies from an earlier link. No server tracks their keys. */
+  onRecoveredReplies(): void {
+    this.peer.flushCache();
+  }
+
   /** Ends the transaction whose EXEC has a reply that comes in pieces. Each change is recorded when its element has passed. */
   followExec(start: Buffer): StreamedExec | null {
     const special = this.state.transaction?.commands.filter(({ kind }) => kind > Kind.Other) ?? [];
@@ -96,6 +101,10 @@ export class StateRecorder {
         return context.scripts.add(argumentsOf(command)[2], 'SCRIPT LOAD');
       case Kind.ScriptFlush:
         return context.scripts.clear();
+      case Kind.Wait:
+        state.lastWait = queue.head;
+        state.doubtedTerm = null;
+        return;
       case Kind.Multi:
         state.transaction ??= new Transaction(context, queue.head);
         return;

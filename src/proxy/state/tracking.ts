@@ -1,6 +1,6 @@
 /**
- * Client-side caching over a change of the server. The new server does not know what a client has cached, so the client is told to
- * drop its whole cache. With REDIRECT, the receiver of the invalidations has another id on each new link.
+ * Client-side caching over a change of the server. No server knows what a client without a link has cached, so the client is told at once
+ * to drop its whole cache. With REDIRECT, the receiver of the invalidations has another id on each new link.
  */
 import { isWord } from '../../resp/ascii.js';
 import { encodeReply } from '../own-replies.js';
@@ -8,7 +8,6 @@ import type { Term, WatchedServer } from '../servers/watched-server.js';
 import type { ConnectionState } from './connection-state.js';
 
 const CHANNEL = '__redis__:invalidate';
-const TICKS_UNTIL_FLUSH = 10;
 const FLUSH_PUSH = encodeReply('>2\r\n$10\r\ninvalidate\r\n_');
 const FLUSH_MESSAGE = encodeReply(`*3\r\n$7\r\nmessage\r\n$${CHANNEL.length}\r\n${CHANNEL}\r\n$-1`);
 
@@ -40,7 +39,7 @@ export class TrackingPeer {
   isClosed = false;
   /** The id that a server has told the client; null if the client has never asked. */
   private toldId: number | null = null;
-  private unlinkedTicks = 0;
+  private hasHadTrackers = false;
   /** The clients whose invalidations are redirected to this one. */
   private readonly trackers = new Set<TrackingPeer>();
 
@@ -56,6 +55,11 @@ export class TrackingPeer {
     return this.tracking !== null || this.trackers.size > 0;
   }
 
+  /** Whether the client seems to get the invalidations of trackers elsewhere. They know it by an id that ends with its link. */
+  get hasUnknownTrackers(): boolean {
+    return this.toldId !== null && !this.hasHadTrackers && this.state.subscriptions.subscribe.has(CHANNEL);
+  }
+
   noteToldId(id: number): void {
     this.forgetToldId();
     this.toldId = id;
@@ -69,7 +73,9 @@ export class TrackingPeer {
     if (isWord(args[2], 'off')) return;
     const receiver = redirectIndex(args) < 0 ? null : (this.receiverNamedIn(args) ?? 'unknown');
     this.tracking = { commands: [...earlier, args], receiver };
-    if (receiver instanceof TrackingPeer) receiver.trackers.add(this);
+    if (!(receiver instanceof TrackingPeer)) return;
+    receiver.trackers.add(this);
+    receiver.hasHadTrackers = true;
   }
 
   endTracking(): void {
@@ -91,13 +97,15 @@ export class TrackingPeer {
     else if (tracking.receiver !== null && state.isSubscribed) events.push(FLUSH_MESSAGE);
   }
 
-  /** Called each second. No server can invalidate the cache of a client without a link, so it must not keep that for long. */
-  tick(): void {
-    this.unlinkedTicks = this.place === null ? this.unlinkedTicks + 1 : 0;
-    if (this.unlinkedTicks === TICKS_UNTIL_FLUSH) this.flushCache();
+  /** With BCAST the cache may have been filled through other connections while this one had no link. */
+  onLinkReady(place: Place): void {
+    this.place = place;
+    if (this.tracking?.commands.some((args) => args.some((word) => isWord(word, 'bcast'))) === true)
+      this.flushCache();
   }
 
   onLinkLost(): void {
+    if (this.place !== null) this.flushCache();
     this.place = null;
     for (const tracker of this.trackers) if (tracker !== this) tracker.events.onReceiverLost();
   }

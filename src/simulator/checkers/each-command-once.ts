@@ -72,7 +72,7 @@ function report(scene: Scene, rule: string, subject: string, problem: string | n
   if (problem !== null) scene.violate(rule, `${subject}: ${problem}`);
 }
 
-function keepsAllWrites({ plan, losses, served, mode, histories }: Scene): boolean {
+export function keepsAllWrites({ plan, losses, served, mode, histories }: Scene): boolean {
   if (served !== null) return !served.losses.isAnyPossible;
   if ((plan.durability?.acknowledgements ?? 0) === 0 || losses?.isPromiseExceeded === true) return false;
   return mode.hasAlwaysPromised && histories.flushes.length === 0;

@@ -4,6 +4,7 @@ import { checkAcknowledgedWrites } from './acknowledged-writes.js';
 import { checkAgreementQuorum } from './agreement-quorum.js';
 import { checkBestPlaced } from './best-placed.js';
 import { checkBestReplica } from './best-replica.js';
+import { checkBlockedReads } from './blocked-reads.js';
 import { checkChosenGroup } from './chosen-group.js';
 import { checkCleanShutdown } from './clean-shutdown.js';
 import { checkConfigEpochs } from './config-epochs.js';
@@ -85,6 +86,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkDurableWrites(scene);
   checkChosenGroup(scene);
   checkLinearizable(scene);
+  checkBlockedReads(scene);
   checkEachCommandOnce(scene);
   checkAvailability(scene);
   checkMajorityServes(scene);

@@ -129,6 +129,8 @@ export type SentinelPlan = Conditions & {
   readonly topology: PlannedSentinelGroup;
   /** The number of further clients, which reach the master through a proxy; absent: there is no proxy. */
   readonly proxyClients?: number;
+  /** One further client of the proxy waits in XREAD. */
+  readonly hasBlockedReader?: true;
 };
 export type ReplicationPlan = Conditions & {
   readonly kind: 'replication';
@@ -139,12 +141,16 @@ export type ClusterPlan = Conditions & {
   readonly topology: PlannedCluster;
   /** The number of further clients, which reach the shards through a proxy; absent: there is no proxy. */
   readonly proxyClients?: number;
+  /** One further client of the proxy waits in XREAD. */
+  readonly hasBlockedReader?: true;
 };
 export type ServedPlan = Conditions & {
   readonly kind: 'serve';
   readonly topology: PlannedMembers;
   /** The number of further clients, which use a `--proxy-only`; absent: there is none. */
   readonly proxyClients?: number;
+  /** One further client of the proxy waits in XREAD. */
+  readonly hasBlockedReader?: true;
   /** The mean pause of a further client, which changes users and settings; absent: there is none. */
   readonly changeEveryMs?: number;
   /** Each member's machine has a further client, whose pauses are checked. */

@@ -16,6 +16,7 @@ import type { AnyPlan } from '../plan/plan.js';
 import { ServedGroup } from '../serve/served-group.js';
 import type { ServedWorld } from '../serve/served-world.js';
 import type { SentChange } from '../workload/administering-client.js';
+import type { BlockedRead } from '../workload/blocked-reader.js';
 import type { ProbedKey } from '../workload/key-prober.js';
 import { OperationLog } from '../workload/operation-log.js';
 import type { ProxiedCommand } from '../workload/pipelining-client.js';
@@ -62,6 +63,8 @@ export interface SceneEvents {
   proxied: (command: ProxiedCommand) => void;
   /** A client of a cluster's proxy got the reply to a command with several keys. */
   split: (command: SplitCommand) => void;
+  /** A client of the proxy that was blocked in XREAD got entries. */
+  'blocked-read': (read: BlockedRead) => void;
   /** A client got +OK for a write. */
   acknowledged: (write: Write) => void;
   /** A client got the reply to WAIT for its latest write. */

@@ -1,6 +1,7 @@
 /** The clients of a run that know only a proxy: some that send pipelines, and a subscriber. */
 import type { HostAndPort } from '../../client/address.js';
 import type { Scene } from '../run/scene.js';
+import { BlockedReader } from './blocked-reader.js';
 import { IdleSubscriber } from './idle-subscriber.js';
 import { PipeliningClient } from './pipelining-client.js';
 import type { ProxyUser } from './proxy-user.js';
@@ -26,6 +27,10 @@ export class ProxyClients {
     );
     if (tags !== undefined)
       pipelining.push(new SplittingClient(scene, virtualWorld.createProcess('splitter'), proxy, tags));
+    if ('hasBlockedReader' in scene.plan)
+      pipelining.push(
+        new BlockedReader(scene, virtualWorld.createProcess('blocked-reader'), proxy, tags ?? ['']),
+      );
     this.pipelining = pipelining;
   }
 

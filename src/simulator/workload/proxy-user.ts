@@ -37,6 +37,10 @@ export abstract class ProxyUser implements RunClient {
   }
 
   start(): void {
+    this.think((this.link = this.connect()));
+  }
+
+  protected connect(): CommandLink {
     const onClose = (): void => this.scene.violate('proxy-errors', `the proxy has disconnected ${this.name}`);
     const link = new CommandLink(
       this.process.network,
@@ -44,9 +48,8 @@ export abstract class ProxyUser implements RunClient {
       {},
       { onConnect: () => undefined, onClose },
     );
-    this.link = link;
     logIn(this.scene, link);
-    this.think(link);
+    return link;
   }
 
   stop(): void {

@@ -13,6 +13,8 @@ import type { VisibleIds } from '../visible-ids.js';
 /** The parts of a client that its commands work on. */
 export interface Routing {
   readonly context: ProxyContext;
+  /** The client's address. */
+  readonly name: string;
   readonly map: ShardMap;
   readonly ids: VisibleIds;
   /** The id that the client sees as its own. */
@@ -56,13 +58,13 @@ export class Job {
   ) {}
 
   /** @param then gets the answers in the order of the questions, without those of movable questions whose shard has failed */
-  ask(questions: readonly Question[], then: (answers: Answer[]) => void): void {
+  ask(questions: readonly Question[], then: (answers: Answer[]) => void, company = Company.Job): void {
     const answers = new Array<Answer | null>(questions.length).fill(null);
     let missing = questions.length;
     if (missing === 0) return then([]);
     for (const [index, question] of questions.entries()) {
       const { to, args, kind, isMovable } = question;
-      const part: Part = new Part(this.number, typeof to === 'number' ? to : ANY_SHARD, Company.Job, {
+      const part: Part = new Part(this.number, typeof to === 'number' ? to : ANY_SHARD, company, {
         commands: [commandOf(args, kind)],
         onReplies: (replies, lane) => {
           if (replies.length > 0)

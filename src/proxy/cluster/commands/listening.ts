@@ -81,7 +81,10 @@ export class Listening {
     for (const shard of new Set([...map.masters, ...lanes.all.map((lane) => lane.shard)])) {
       const lane = lanes.find(shard);
       if (!shard.isAvailable) continue;
-      if (this.isMonitor && lane?.state.isMonitor !== true) ask(shard, ['monitor'], Kind.Monitor);
+      if (this.isMonitor && lane?.state.isMonitor !== true) {
+        if (job.kind !== Kind.Monitor && shard.slotCount > 0) return this.closeMonitor(shard);
+        ask(shard, ['monitor'], Kind.Monitor);
+      }
       if (lane === undefined && lanes.tracking.some((args) => hasOption(args, 'bcast')))
         ask(shard, ['ping'], Kind.Read);
       for (const family of ORDINARY) {
@@ -143,6 +146,13 @@ export class Listening {
   reset(): void {
     this.isMonitor = false;
     for (const channels of Object.values(this.wanted)) channels.clear();
+  }
+
+  /** The shard has served clients without this monitor. */
+  private closeMonitor({ server }: Shard): void {
+    const { context, name } = this.routing;
+    context.log.notice(`Closing the client ${name}: its MONITOR has missed commands of ${server.name}`);
+    this.routing.close();
   }
 
   /** Whether the client gets a message of another shard than the main one. */

@@ -52,7 +52,8 @@ export function sendSplit(
         heldBytes += reply.length;
         replies.count(reply.length);
       }
-      if (--missing > 0) return;
+      // The invalidation of a key must not pass the reply that has its value.
+      if (--missing > 0) return replies.holdMessagesFor(number);
       replies.count(-heldBytes);
       replies.reply(
         number,

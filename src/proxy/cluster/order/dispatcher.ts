@@ -7,10 +7,11 @@
 import type { Timer } from '../../../platform/platform.js';
 import { encodeCommand } from '../../../resp/command-writer.js';
 import { Effect, effectOf, isBlocking, Kind } from '../../commands/kinds.js';
+import { hasOpenEnd } from '../../commands/stream-ends.js';
 import { withRemainingTimeout } from '../../commands/timeouts.js';
 import type { ProxyContext } from '../../context.js';
 import { argumentsOf } from '../../framing/command-scanner.js';
-import { errorReply, noMaster } from '../../own-replies.js';
+import { errorReply, noMaster, STREAM_END_LOST } from '../../own-replies.js';
 import type { CommandQueue } from '../../state/command-queue.js';
 import type { Lane } from '../lanes/lane.js';
 import type { Lanes } from '../lanes/lanes.js';
@@ -114,6 +115,8 @@ export class Dispatcher {
     this.inFlight--;
     this.mustOpenFences = true;
     if (part.shard !== null) return this.answer(part, errorReply(text));
+    if (part.replacement !== null && hasOpenEnd(argumentsOf(part.replacement)))
+      return this.answer(part, STREAM_END_LOST);
     // A command that has been blocked since the last redirection has not waited for a shard.
     if (part.blockedAtMs !== null && this.nowMs - this.sentAtMs > LEAST_BLOCKED_MS) this.endTrouble();
     if (kind !== 'fenced' && this.hasExpired())

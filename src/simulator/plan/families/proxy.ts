@@ -15,7 +15,7 @@ export const proxy: Family = {
     if (plan.kind === 'replication') return plan;
     const faults = Array.from({ length: between(random, 2, 8) }, () => drawFault(random, plan));
     if (plan.kind === 'cluster') pushAll(faults, drawBreaksInMoves(random, plan));
-    return withFaults({ ...plan, proxyClients: between(random, 1, 3) }, faults);
+    return withFaults({ ...plan, proxyClients: between(random, 1, 3), hasBlockedReader: true }, faults);
   },
 };
 

@@ -170,7 +170,7 @@ const proxy: Family<ServedPlan> = {
       ]),
       ...drawTimes(random, plan),
     }));
-    return withFaults({ ...plan, proxyClients: 1 }, faults);
+    return withFaults({ ...plan, proxyClients: 1, hasBlockedReader: true }, faults);
   },
 };
 

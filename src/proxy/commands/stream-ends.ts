@@ -1,0 +1,113 @@
+/**
+ * A blocked XREAD is sent again after a break, a failover or a move of its slot. `$` and `+` would then mean a later place, and the client
+ * would miss entries. So the proxy first asks for the end of each such stream, and sends an id in their place.
+ */
+import { isWord } from '../../resp/ascii.js';
+import { elementsOf, isErrorReply } from '../framing/reply-scanner.js';
+import type { CommandQueue } from '../state/command-queue.js';
+import { Kind } from './kinds.js';
+
+/** An answer that comes later than this has waited for a server, and other clients may have added entries meanwhile. */
+const LATE_MS = 20;
+const LAST_SEQUENCE = '18446744073709551615';
+
+interface StreamEnd {
+  readonly key: string;
+  readonly idIndex: number;
+}
+
+export interface EndQuestion {
+  readonly key: string;
+  readonly args: readonly string[];
+}
+
+export interface EndAsker {
+  /** A Vedette server is asked with XREAD, which needs no further right. Redis 7.0 lacks its `+`, and 7.4 may hide the last entry. */
+  readonly isVedette: boolean;
+  /** How long the command has been due; 0 if its place is only decided by the server. */
+  waitedMs(): number;
+  /** Sends each question to the server of its key. Does not call back if the command has failed. */
+  ask(questions: readonly EndQuestion[], then: (replies: readonly Buffer[]) => void): void;
+}
+
+/** The streams of an XREAD that are read from their ends. */
+export function streamEndsIn(args: readonly string[]): StreamEnd[] {
+  const first = args.findIndex((word) => isWord(word, 'streams')) + 1;
+  const count = (args.length - first) / 2;
+  if (first === 0 || !Number.isInteger(count)) return [];
+  return args
+    .slice(first, first + count)
+    .map((key, at) => ({ key, idIndex: first + count + at }))
+    .filter(({ idIndex }) => args[idIndex] === '$' || args[idIndex] === '+');
+}
+
+/** Whether an XREAD could miss entries if it were sent again. That is so if the server has not told the end of a stream. */
+export function hasOpenEnd(args: readonly string[]): boolean {
+  return streamEndsIn(args).some(({ idIndex }) => args[idIndex] === '$');
+}
+
+/** Whether a command in flight before an XREAD may add to one of its streams. Such an entry is not new, however late it is added. */
+export function followsOwnEntry(queue: CommandQueue, number: number, args: readonly string[]): boolean {
+  const ends = streamEndsIn(args);
+  for (let earlier = queue.head; earlier < number; earlier++) {
+    const kind = queue.kindOf(earlier);
+    if (kind === Kind.Read) continue;
+    if (kind !== Kind.Write || !queue.isKept(earlier) || ends.length > 1) return true;
+    if (queue.bytesOf(earlier).includes(ends[0].key, 0, 'latin1')) return true;
+  }
+  return false;
+}
+
+/** @param then gets the command with ids. A stream whose question has failed keeps its sign, so that XREAD gives its own error. */
+export function resolveStreamEnds(
+  args: readonly string[],
+  asker: EndAsker,
+  then: (resolved: readonly string[]) => void,
+): void {
+  const ends = streamEndsIn(args);
+  const { isVedette } = asker;
+  const questions = ends.map(({ key }) => ({
+    key,
+    args: isVedette
+      ? ['XREAD', 'COUNT', '1', 'STREAMS', key, '+']
+      : ['XREVRANGE', key, '+', '-', 'COUNT', '1'],
+  }));
+  asker.ask(questions, (replies) => {
+    const resolved = [...args];
+    const filled: { readonly idIndex: number; readonly lastMs: number }[] = [];
+    for (const [at, reply] of replies.entries()) {
+      if (isErrorReply(reply)) continue;
+      const { idIndex } = ends[at];
+      const lastId = firstIdIn(isVedette ? entriesIn(reply) : reply);
+      if (lastId === null || args[idIndex] === '$') resolved[idIndex] = lastId ?? '0-0';
+      if (lastId !== null) filled.push({ idIndex, lastMs: parseInt(lastId) });
+    }
+    const waitedMs = asker.waitedMs();
+    if (waitedMs < LATE_MS || filled.length === 0) return then(resolved);
+    // The ids that a server makes have its time, so they tell which entries are newer than the command.
+    asker.ask([{ key: ends[0].key, args: ['TIME'] }], ([time]) => {
+      const [seconds, microseconds] = isErrorReply(time) ? [] : elementsOf(time).map(textIn).map(Number);
+      const nowMs = seconds * 1000 + microseconds / 1000;
+      const dueMs = Math.floor(nowMs - waitedMs);
+      for (const { idIndex, lastMs } of filled)
+        if (lastMs > dueMs && lastMs <= nowMs) resolved[idIndex] = `${dueMs}-${LAST_SEQUENCE}`;
+      then(resolved);
+    });
+  });
+}
+
+/** The entries in the reply to an XREAD of one stream. RESP3 has a map where RESP2 has pairs. */
+function entriesIn(reply: Buffer): Buffer | undefined {
+  const elements = elementsOf(reply);
+  return (elements.length === 1 ? elementsOf(elements[0]) : elements).at(1);
+}
+
+function firstIdIn(entries: Buffer | undefined): string | null {
+  const entry = entries === undefined ? undefined : elementsOf(entries).at(0);
+  const id = entry === undefined ? undefined : elementsOf(entry).at(0);
+  return id === undefined ? null : textIn(id);
+}
+
+function textIn(bulk: Buffer): string {
+  return bulk.latin1Slice(bulk.indexOf('\n') + 1, bulk.length - 2);
+}

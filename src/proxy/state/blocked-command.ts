@@ -1,0 +1,58 @@
+/** A client's blocking command. It outlives links, so that another link goes on with the same wait. */
+import { encodeCommand } from '../../resp/command-writer.js';
+import { isBlocking, Kind } from '../commands/kinds.js';
+import { followsOwnEntry, hasOpenEnd, streamEndsIn } from '../commands/stream-ends.js';
+import { withRemainingTimeout } from '../commands/timeouts.js';
+import { argumentsOf } from '../framing/command-scanner.js';
+import type { Conversation } from './conversation.js';
+
+export class BlockedCommand {
+  /** An XREAD whose `$` or `+` the proxy has to resolve before it is sent. */
+  needsStreamEnds = false;
+  /** See `followsOwnEntry`. */
+  followsOwnEntry = false;
+  /** The arguments of an XREAD, with the ids that are known; null for other commands. */
+  args: readonly string[] | null = null;
+  private wasSent = false;
+
+  constructor(
+    readonly number: number,
+    readonly startedAtMs: number,
+  ) {}
+
+  /** Whether the command would miss entries on another link. */
+  get hasLostPlace(): boolean {
+    return this.wasSent && this.args !== null && hasOpenEnd(this.args);
+  }
+
+  /** The form in which the command is sent now; null if it goes as it is. */
+  send(command: Buffer, nowMs: number): Buffer | null {
+    this.wasSent = true;
+    if (this.args === null && nowMs === this.startedAtMs) return null;
+    return encodeCommand(withRemainingTimeout(this.args ?? argumentsOf(command), nowMs - this.startedAtMs));
+  }
+}
+
+/** The record of a blocking command outside a transaction. Its time begins with the first call. */
+export function blockedCommandOf(
+  { queue, state, lane }: Conversation,
+  number: number,
+  nowMs: number,
+): BlockedCommand {
+  if (state.blocking?.number === number) return state.blocking;
+  const blocked = (state.blocking = new BlockedCommand(number, nowMs));
+  const args = queue.kindOf(number) === Kind.BlockingRead ? argumentsOf(queue.bytesOf(number)) : [];
+  if (streamEndsIn(args).length === 0) return blocked;
+  blocked.args = args;
+  // The router of a cluster has asked already.
+  blocked.needsStreamEnds = lane === null;
+  blocked.followsOwnEntry = followsOwnEntry(queue, number, args);
+  return blocked;
+}
+
+/** Called while a client has no usable link. The time of a blocking command also runs while it waits for a server. */
+export function noteWaitForServer(conversation: Conversation): void {
+  const { queue, state, context } = conversation;
+  if (!queue.isEmpty && state.transaction === null && isBlocking(queue.kindOf(queue.head)))
+    blockedCommandOf(conversation, queue.head, context.platform.clock.monotonicMs());
+}
