@@ -122,6 +122,7 @@ function evaluate(
     engine,
     name: found.sha,
     kind: 'eval',
+    origin: found,
     flags: found.flags,
     isReadOnly,
     target: found.closure,

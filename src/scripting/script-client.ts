@@ -3,7 +3,7 @@
  * user, the database and the permissions from the client that called the script.
  */
 import { Request } from '../resp/request.js';
-import { CommandWriter } from '../resp/command-writer.js';
+import { CommandWriter, requestOf } from '../resp/command-writer.js';
 import type { ProtocolVersion } from '../resp/reply-sink.js';
 import { Client } from '../server/clients/client.js';
 import { CommandFailure } from '../server/dispatch/command-failure.js';
@@ -11,22 +11,27 @@ import type { Command } from '../server/dispatch/command.js';
 import { GateRank } from '../server/dispatch/gates.js';
 import { DOES_NOT_FIT } from '../server/memory/process-memory.js';
 import type { Server } from '../server/server.js';
+import { LuaError } from './lua/error.js';
 import type { Heap } from './lua/heap.js';
+import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
 import { ReplyCollector } from './reply-collector.js';
 import { argumentBytes } from './result-writer.js';
 import type { ScriptRun } from './script-run.js';
+import { ShardGuard, type Undoer } from './shard-guard.js';
 
 const SHORT_REQUEST_BYTES = 64 * 1024;
 
 const STALE = 'ERR Can not execute the command on a stale replica.';
 
-export class ScriptClient {
+export class ScriptClient implements Undoer {
   private readonly client: Client;
   private readonly collector: ReplyCollector;
   private readonly writer = new CommandWriter();
   private readonly request = new Request();
   private run: ScriptRun | null = null;
+  /** Null unless the caller is a client of a cluster's proxy. */
+  private guard: ShardGuard | null = null;
   private readonly ruleOnGate = (rank: GateRank, command: Command): string | null =>
     rulingOf(this.run!, rank, command);
 
@@ -54,7 +59,9 @@ export class ScriptClient {
   begin(run: ScriptRun): void {
     const { client } = this;
     const caller = run.client;
+    const rules = caller.fence === null ? null : this.server.slotRules;
     this.run = run;
+    this.guard = rules === null ? null : new ShardGuard(caller, rules, run.parts.origin, this);
     client.caller = caller;
     client.tracking = caller.tracking;
     client.user = caller.user;
@@ -69,7 +76,7 @@ export class ScriptClient {
 
   /** Clears the state of the script that has ended. */
   end(): void {
-    this.run = null;
+    this.run = this.guard = null;
     this.collector.clear();
     this.writer.clear();
     this.request.clear();
@@ -107,7 +114,28 @@ export class ScriptClient {
     return collector.takeValue();
   }
 
-  /** The error of the first check that refuses the command, in Redis's order, or null. */
+  dump(key: string): string | null {
+    // The handler is called directly, because the copy is no command of the script.
+    const handler = this.server.commands.findFull('dump')?.handler ?? null;
+    if (handler === null) return null;
+    handler(this.client, requestOf(['DUMP', key]));
+    const payload = this.collector.takeValue();
+    return typeof payload === 'string' ? payload : null;
+  }
+
+  repair(words: readonly string[]): boolean {
+    const command = this.server.commands.findFull(words[0].toLowerCase());
+    if (command === undefined) return false;
+    this.server.propagation.audience = 'all';
+    this.execute(command, requestOf(words));
+    const reply = this.collector.takeValue();
+    return !(reply instanceof LuaTable && reply.getString('err') !== undefined);
+  }
+
+  /**
+   * The error of the first check that refuses the command, in Redis's order, or null.
+   * @throws LuaError if the guard ends the script
+   */
   private refusal(run: ScriptRun, command: Command | undefined, request: Request): string | null {
     if (command === undefined) return 'ERR Unknown Redis command called from script';
     if (!command.isCallable || !command.acceptsArgumentCount(request.count)) {
@@ -130,7 +158,17 @@ export class ScriptClient {
       const refused = server.gates.refusalInScript(this.client, command, request, writes, this.ruleOnGate);
       if (refused !== null) return refused;
     }
-    return server.slotRules?.scriptRefusal(caller, command, request, run) ?? null;
+    const foreign = server.slotRules?.scriptRefusal(caller, command, request, run) ?? null;
+    const { guard } = this;
+    if (guard === null) return foreign;
+    const error =
+      foreign === null ? guard.admit(command, request) : guard.onForeignKeys(command, request, foreign);
+    if (error === null) return foreign;
+    const { machine } = run.parts.engine;
+    command.rejectedCalls++;
+    const value = new LuaTable(machine.heap);
+    value.set('err', error);
+    throw new LuaError(value, machine.position(), true);
   }
 
   /** A script can name one long string thousands of times. The buffer of the request doubles as it grows. */

@@ -17,6 +17,7 @@ import type { LuaValue } from './lua/value.js';
 import { writeResult } from './result-writer.js';
 import type { ScriptEngine } from './script-engine.js';
 import type { ScriptFlags } from './script-flags.js';
+import type { ScriptOrigin } from './shard-guard.js';
 
 /** The work between two readings of the clock. It takes about a millisecond. */
 const WORK_PER_CLOCK_READ = 20_000;
@@ -33,6 +34,7 @@ export interface ScriptRunParts {
   /** The SHA-1 of a script or the name of a function, for error texts and the log. */
   readonly name: string;
   readonly kind: 'eval' | 'function';
+  readonly origin: ScriptOrigin;
   readonly flags: ScriptFlags;
   /** The script may not write: because of its flags, or because EVAL_RO, EVALSHA_RO or FCALL_RO called it. */
   readonly isReadOnly: boolean;

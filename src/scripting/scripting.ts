@@ -21,6 +21,7 @@ import { scriptCommand } from './script-commands.js';
 import { ScriptEngine } from './script-engine.js';
 import type { ScriptFlags } from './script-flags.js';
 import { ScriptRun } from './script-run.js';
+import type { ScriptOrigin } from './shard-guard.js';
 
 const BUSY_SCRIPT = 'BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.';
 const BUSY_FUNCTION =
@@ -38,6 +39,7 @@ export interface Invocation {
   readonly kind: 'eval' | 'function';
   readonly flags: ScriptFlags;
   readonly isReadOnly: boolean;
+  readonly origin: ScriptOrigin;
   readonly target: LuaFunction;
   readonly args: readonly LuaValue[];
 }
@@ -87,7 +89,7 @@ export class Scripting implements ScriptHost {
 
   /** Checks the flags of a script and runs it. The reply is written when the script ends, which may be later. */
   run(invocation: Invocation): void {
-    const { client, flags, isReadOnly, engine, name, kind, target, args } = invocation;
+    const { client, flags, isReadOnly, engine, name, kind, origin, target, args } = invocation;
     const isOutOfMemory = this.isOutOfMemory(client);
     const refusal = this.refusal(client, flags, isReadOnly, isOutOfMemory);
     if (refusal !== null) {
@@ -101,6 +103,7 @@ export class Scripting implements ScriptHost {
       client,
       name,
       kind,
+      origin,
       flags,
       isReadOnly: isReadOnly || flags.forbidsWrites,
       isOutOfMemory,

@@ -6,6 +6,7 @@ import type { WorldOptions } from '../../src/platform/virtual/index.js';
 import { Proxy } from '../../src/proxy/proxy.js';
 import type { ProxySettings } from '../../src/proxy/settings.js';
 import { keySlot } from '../../src/resp/key-slot.js';
+import { GateRank } from '../../src/server/dispatch/gates.js';
 import { ALL_STEPS, ownerOf, SlotOperator } from '../../src/simulator/run/slot-move.js';
 import { moveWholeSlots } from '../../src/simulator/run/whole-slot-move.js';
 import type { SimulatedWorld } from '../../src/simulator/world/simulated-world.js';
@@ -93,6 +94,8 @@ interface Options extends WorldOptions {
   readonly replicas?: number;
   readonly directives?: readonly string[];
   readonly settings?: Partial<ProxySettings>;
+  /** The masters tell the proxy that they neither guard scripts nor scan by slot. */
+  readonly isEarlierRelease?: boolean;
 }
 
 /** The keys `{b}`, `{c}` and `{a}` begin at m1, m2 and m3. */
@@ -102,10 +105,17 @@ export class ProxiedCluster {
   readonly logLines: string[] = [];
   private clientCount = 0;
 
-  constructor({ replicas = 2, directives = [], settings, ...options }: Options = {}) {
+  constructor({ replicas = 2, directives = [], settings, isEarlierRelease, ...options }: Options = {}) {
     const lines = [...SERVED.slice(replicas === 2 ? 0 : 1), ...directives];
     const world = (this.world = ClusterWorld.of(3, replicas, lines, { latency: 0.5, ...options }));
     if (replicas === 2) this.untilDurable();
+    for (const name of isEarlierRelease === true ? world.names : []) {
+      world.service(name).server.gates.add({
+        rank: GateRank.Admission,
+        refusal: (_, { fullName }) =>
+          fullName === 'session|shards' ? "ERR unknown subcommand 'SHARDS'" : null,
+      });
+    }
     const platform = world.virtualWorld.createProcess('proxy');
     world.virtualWorld.onLogLine = (process, line) => process === platform && this.logLines.push(line);
     const log = createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' });

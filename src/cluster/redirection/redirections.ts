@@ -6,12 +6,12 @@
  * the usual one, with the keys in one slot that this node owns and is not migrating, costs only checksums and a
  * look-up.
  */
-import { keySlot, slotOfRange } from '../../resp/key-slot.js';
+import { keySlot, SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { Command } from '../../server/dispatch/command.js';
 import { GateRank, type Gate } from '../../server/dispatch/gates.js';
-import type { ScriptSlots, SlotRules } from '../../server/dispatch/slot-rules.js';
+import type { ScriptSlots, SlotRules, SlotState } from '../../server/dispatch/slot-rules.js';
 import type { Server } from '../../server/server.js';
 import { endpointHost, endpointPort } from '../endpoint.js';
 import { isReplacedSender, REPLACED_SENDER } from '../open-slots/replaced-sender.js';
@@ -86,6 +86,31 @@ export class Redirections implements Gate, SlotRules {
 
   get nodeId(): string {
     return this.view.myself.id;
+  }
+
+  stateOf(slot: Slot): SlotState {
+    const { view } = this;
+    if (view.ownerOf(slot) !== view.myself) return view.importingFrom.has(slot) ? 'importing' : 'elsewhere';
+    if (view.slotsInDoubt?.has(slot) === true) return 'elsewhere';
+    return view.migratingTo.has(slot) ? 'migrating' : 'owned';
+  }
+
+  hasAllKeysOf(slot: Slot): boolean {
+    const { myself, migratingTo } = this.view;
+    return slot >= 0
+      ? this.stateOf(slot) === 'owned'
+      : myself.slots.size === SLOT_COUNT && migratingTo.size === 0;
+  }
+
+  redirectionFor(client: Client, slot: Slot): string {
+    const { view } = this;
+    const owner = view.ownerOf(slot);
+    const target = this.stateOf(slot) === 'migrating' ? view.migratingTo.get(slot) : undefined;
+    let text = SLOT_NOT_SERVED;
+    if (target !== undefined) text = `ASK ${slot} ${this.endpointOf(target, client)}`;
+    else if (owner !== null && owner !== view.myself && !owner.hasNoAddress)
+      text = this.movedText(slot, owner, client);
+    return withFence(client, null, text);
   }
 
   /** A blocked client of a proxy follows its keys at once. Other clients wait for the end of the move, as in Redis. */
@@ -173,6 +198,9 @@ export class Redirections implements Gate, SlotRules {
     inquiry.begin();
     const { commands } = transaction;
     for (let i = 0; i < commands.length; i++) if (!this.inquire(commands[i], transaction.requestAt(i))) break;
+    // A watched key that another node serves may have changed there. A proxy answers the redirection with null.
+    for (let key = client.fence === null ? null : client.watched; key !== null; key = key.earlier)
+      inquiry.takeKey(key.key);
     const verdict = this.verdict(client, {
       writes: commands.some(({ isWrite }) => isWrite),
       isShardPubSub: false,

@@ -5,9 +5,11 @@ import { equalBytes } from '../../resp/byte-ranges.js';
 import { rangeMatchesGlob } from '../../resp/glob.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
+import type { SlotRules } from '../../server/dispatch/slot-rules.js';
 import { typeOf } from '../../value-types/index.js';
 import { commandsWith } from '../declaration.js';
-import { cursorAt, scanOptions, writeScanHead } from '../scanning.js';
+import { cursorAt, scanOptions, writeScanHead, type ScanOptions } from '../scanning.js';
+import { FIRST_OPTION, scanSlots } from './slot-scan.js';
 
 /** The number of attempts after which RANDOMKEY on a replica may return an expired key. */
 const MAX_TRIES = 100;
@@ -87,17 +89,31 @@ function keys(client: Client, request: Request): void {
 }
 
 function scan(client: Client, request: Request): void {
+  const rules = client.fence === null ? null : client.server.slotRules;
+  if (rules !== null && request.isWord(1, 'slots')) return scanForProxy(client, request, rules);
   const cursor = cursorAt(client, request, 1);
   const options = Number.isNaN(cursor) ? null : scanOptions(client, request, 2, 'type');
   if (options === null) return;
-  const { pattern, type } = options;
   const found = new FoundKeys();
-  const next = client.database.scan(cursor, options.count, (entry) => {
-    if (!isListed(entry, pattern) || !entry.forPeek().exists) return;
-    if (type === null || isWord(type, typeOf(entry).name)) found.add(entry);
-  });
+  const next = client.database.scan(cursor, options.count, collector(options, found));
   writeScanHead(client, next, found.count);
   found.write(client);
+}
+
+function scanForProxy(client: Client, request: Request, rules: SlotRules): void {
+  const options = scanOptions(client, request, FIRST_OPTION, 'type');
+  const found = new FoundKeys();
+  if (options === null || !scanSlots(client, request, rules, options.count, collector(options, found)))
+    return;
+  client.reply.arrayHeader(found.count);
+  found.write(client);
+}
+
+function collector({ pattern, type }: ScanOptions, found: FoundKeys): (entry: Entry) => void {
+  return (entry) => {
+    if (!isListed(entry, pattern) || !entry.forPeek().exists) return;
+    if (type === null || isWord(type, typeOf(entry).name)) found.add(entry);
+  };
 }
 
 function randomkey({ database, reply, server }: Client): void {

@@ -35,6 +35,16 @@ export class SlotLists {
     return keys;
   }
 
+  /** Visits the records of a slot. The table must not change meanwhile. */
+  forEachIn(slot: number, visit: (address: number) => void): void {
+    for (
+      let address = this.newest[slot];
+      address !== NONE;
+      address = this.records.word(address, Word.OlderInSlot)
+    )
+      visit(address);
+  }
+
   /**
    * Begins a walk through the keys of a slot, in place of any earlier walk. The table may change between its steps. The walk
    * returns a key once if the key exists the whole time. It does not return keys that are added later.

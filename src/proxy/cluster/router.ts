@@ -15,6 +15,7 @@ import { isScript, NO_SLOT, slotOf, slotOfPlainCommand } from './commands/keys.j
 import { Listening } from './commands/listening.js';
 import { aggregate, bulk, needsOneNode, NO_CLUSTER, notInTransaction } from './commands/replies.js';
 import { scan } from './commands/scan.js';
+import { screenScript } from './commands/script-screen.js';
 import { sendSplit } from './commands/splitting.js';
 import { readFromEnds } from './commands/stream-ends.js';
 import { Transactions } from './commands/transactions.js';
@@ -158,6 +159,7 @@ export class Router {
     if (kind === Kind.Reserved) return RESERVED_COMMAND;
     if (CLUSTER_COMMANDS.has(name)) return NO_CLUSTER;
     if (NODE_COMMANDS.has(fullName)) return needsOneNode(fullName);
+    if (isScript(name)) return screenScript(this.routing, name, args, slotOf(name, args, kind));
     return kind === Kind.Select && args.length === 2 && /^-?[1-9][0-9]{0,8}$/.test(args[1])
       ? NO_DATABASE
       : null;

@@ -169,6 +169,7 @@ function callFunction(scripting: Scripting, client: Client, request: Request, is
     engine,
     name: found.name,
     kind: 'function',
+    origin: found.library,
     flags: found.flags,
     isReadOnly,
     target: found.callback,

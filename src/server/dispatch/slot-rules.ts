@@ -14,8 +14,16 @@ export interface ScriptSlots {
   slot: number;
 }
 
+/** `migrating`: this node owns the slot, and some of its keys may be at the target. */
+export type SlotState = 'owned' | 'migrating' | 'importing' | 'elsewhere';
+
 export interface SlotRules {
   readonly nodeId: string;
+  stateOf(slot: number): SlotState;
+  /** Whether no other node can have keys of a slot. A negative number stands for all slots. */
+  hasAllKeysOf(slot: number): boolean;
+  /** The error that sends a client to the owner of a slot, or from the owner to the target. */
+  redirectionFor(client: Client, slot: number): string;
   /** Keys have left for another node. It is called before the clients that wait for their deletion are served. */
   onKeysMoved(): void;
   /**

@@ -115,6 +115,7 @@ test.each(ORACLES)(
     );
     const slot = String(keySlot('b'));
     expect(await client.pipeline('MSET a 1 {b}old 1 c 1', 'DBSIZE')).toEqual(['OK', 3]);
+    let [cursor] = (await client.call('SCAN 0 COUNT 1')) as string[];
     await target.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', from);
     await source.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', to);
     expect(await client.pipeline('INCR {b}new', 'MULTI', 'INCR {b}new', 'EXEC', 'INCR {b}old')).toEqual([
@@ -131,6 +132,18 @@ test.each(ORACLES)(
     for (const node of [target, source]) await node.call('CLUSTER', 'SETSLOT', slot, 'NODE', to);
     expect(await client.take(2)).toEqual(['OK', 11]);
     expect(((await client.call('KEYS *')) as string[]).sort()).toEqual(['a', 'c', '{b}new', '{b}old']);
+    const found: string[] = [];
+    do {
+      const [next, keys] = (await client.call(`SCAN ${cursor} COUNT 2`)) as [string, string[]];
+      found.push(...keys);
+      cursor = next;
+    } while (cursor !== '0');
+    expect(found.sort()).toEqual(['a', 'c', '{b}new', '{b}old']);
+    expect(await client.call(['EVAL', "return redis.call('DBSIZE')", '0'])).toMatchObject({
+      text: expect.stringMatching(/^CROSSSLOT/),
+    });
+    for (const command of ['MEMORY STATS', 'LATENCY HISTOGRAM', 'LATENCY LATEST', 'FUNCTION STATS'])
+      expect(JSON.stringify(await client.call(command)), command).toMatch(/^\[(?!.*NaN)/);
   },
 );
 

@@ -21,6 +21,13 @@ import {
   union,
   withText,
 } from './replies.js';
+import {
+  joinFunctionStatistics,
+  joinHistograms,
+  joinHistories,
+  joinLatestSamples,
+  joinMemoryStatistics,
+} from './reports.js';
 
 /** A read is repeated this often while slots move under it. */
 const MOST_ROUNDS = 5;
@@ -208,6 +215,22 @@ const kill = atAvailableMasters((answers) => {
   );
 });
 
+/** Texts for people stay apart, each under the address of its master. A master that has nothing to show gives an error. */
+const texts = atAvailableMasters((answers) => {
+  const given = answers.filter(({ reply }) => !isErrorReply(reply));
+  const failure = answers.find(
+    ({ reply }) => isErrorReply(reply) && !errorTextOf(reply).startsWith('ERR No samples'),
+  );
+  if (failure !== undefined || given.length === 0) return (failure ?? answers[0]).reply;
+  const parts = given.map(({ reply, lane }) => `# ${lane?.shard.server.name}\n${textIn(reply).trimEnd()}\n`);
+  return withText(given[0].reply, parts.join('\n'));
+});
+
+/** The reply of a master that has the thing, or else that of one which lacks it. */
+const anySuccess = atAvailableMasters(
+  (answers) => (answers.find(({ reply }) => !isErrorReply(reply)) ?? answers[0]).reply,
+);
+
 /** The counts in a reply to WAIT or WAITAOF. */
 function countsIn(reply: Buffer, isAof: boolean): number[] {
   return (isAof ? elementsOf(reply) : [reply]).map(integerIn);
@@ -262,19 +285,27 @@ const TABLE: readonly (readonly [string, Handler])[] = [
   ['function|load function|flush function|restore', atEveryMaster(first)],
   ['function|delete', atEveryMaster(first, 'ERR Library not found')],
   ['script|flush', flushScripts],
-  ['script|load slowlog|reset memory|purge', atAvailable(first)],
+  ['script|load slowlog|reset commandlog|reset memory|purge', atAvailable(first)],
   ['script|exists', atAvailable(knownScripts)],
   ['script|kill function|kill', kill],
   ['lastsave', atAvailable((replies) => integer(minOf(replies.map(integerIn))))],
   ['info', info],
-  ['slowlog|get', atAvailable(newestEntries)],
-  ['slowlog|len', atAvailable(sum)],
+  ['slowlog|get commandlog|get', atAvailable(newestEntries)],
+  ['slowlog|len commandlog|len latency|reset', atAvailable(sum)],
+  ['latency|latest', atAvailable(joinLatestSamples)],
+  ['latency|history', atAvailable(joinHistories)],
+  ['latency|histogram', atAvailable(joinHistograms)],
+  ['latency|doctor latency|graph memory|doctor memory|malloc-stats', texts],
+  ['memory|stats', atAvailable(joinMemoryStatistics)],
+  ['function|stats', atAvailable(joinFunctionStatistics)],
+  ['script|show', anySuccess],
   ['acl|log', atAvailable(newestDenials)],
   ['pubsub|numpat', atAvailable((replies) => integer(maxOf(replies.map(integerIn))))],
   ['pubsub|numsub', atAvailable(subscriberCounts)],
   ['pubsub|channels pubsub|shardchannels', atAvailable(union)],
   ['pubsub|shardnumsub', atAvailable((replies) => byElement(replies, (a, b) => a + b))],
   ['config|set config|rewrite config|resetstat acl|setuser acl|deluser acl|load acl|save', atEveryNode],
+  ['module|load module|loadex module|unload', atEveryNode],
   ['wait waitaof', wait],
 ];
 

@@ -1,14 +1,16 @@
 /**
  * SCAN over the shards, one after the other. The low 21 bits of a cursor are a tag: a hash of the cluster's layout, the shard and its
- * process. A cursor whose tag fits no shard starts the scan again, so no key is missed. The proxy keeps nothing, so a scan may go on
+ * process. A cursor whose tag fits no shard starts the scan again, in an order that no later change disturbs (slot-scan.ts). The proxy keeps nothing, so a scan may go on
  * through any proxy. A cursor stays below 2^53 while that of the node is below 2^32.
  */
+import { isWord } from '../../../resp/ascii.js';
 import { Kind } from '../../commands/kinds.js';
 import { elementsOf, isErrorReply } from '../../framing/reply-scanner.js';
 import type { Shard } from '../map/shard.js';
 import { ANY_SHARD } from '../order/part.js';
 import type { Job, Routing } from './job.js';
 import { aggregate, bulk, textIn } from './replies.js';
+import { isSlotCursor, SlotScan } from './slot-scan.js';
 
 const TAG_BITS = 21n;
 const TAG_COUNT = 2 ** 21 - 1;
@@ -23,7 +25,11 @@ interface Stop {
 export function scan(job: Job): void {
   const cursor = job.args[1] ?? '';
   // A server has the error for this.
-  if (!/^[0-9]{1,30}$/.test(cursor)) return job.askOne(ANY_SHARD, true, ({ reply }) => job.end(reply));
+  if (!/^[0-9]{1,30}$/.test(cursor)) {
+    // A node would take this word for the proxy's own.
+    const args = isWord(cursor, 'slots') ? job.args.with(1, '?') : job.args;
+    return job.askOne(ANY_SHARD, true, ({ reply }) => job.end(reply), args);
+  }
   if (BigInt(cursor) === 0n) job.withFreshMap(() => step(job, 0n));
   else job.withShard(() => step(job, BigInt(cursor)));
 }
@@ -33,6 +39,10 @@ function step(job: Job, cursor: bigint): void {
   const stops = stopsOf(routing);
   const given = Number(cursor & BigInt(TAG_COUNT));
   const found = stops.findIndex(({ startTag, tag }) => given === startTag || given === tag);
+  // The cursors of other servers can have any bits.
+  const goesOnBySlot = isSlotCursor(cursor) && (found < 0 || stops[found].shard.server.isVedette);
+  if (goesOnBySlot || (found < 0 && cursor !== 0n))
+    return new SlotScan(job, goesOnBySlot ? cursor : null, () => step(job, 0n)).step();
   const index = Math.max(0, found);
   const { shard, startTag, tag } = stops[index];
   const position = given === tag ? cursor >> TAG_BITS : 0n;

@@ -1,4 +1,4 @@
-/** Learns two facts that ROLE does not tell: which node answers at a master's address, and whether its durable group has a quorum. */
+/** Learns what ROLE does not tell: which node answers at a master's address, what it can do, and whether its durable group has a quorum. */
 import { parseClusterNodes } from '../../../client/cluster-nodes.js';
 import { infoFields, type InfoFields } from '../../../client/info.js';
 import type { WatchedServer } from '../../servers/watched-server.js';
@@ -8,6 +8,8 @@ export class MasterCheck {
   /** Null until the node has answered. */
   nodeId: string | null = null;
   hasQuorum = true;
+  /** Whether the node guards scripts and scans by slot. It is known with the id. */
+  knowsProxies = false;
 
   constructor(
     private readonly server: WatchedServer,
@@ -25,6 +27,8 @@ export class MasterCheck {
       });
     }
     if (this.nodeId !== null) return;
+    if (server.isVedette)
+      server.ask(['SESSION', 'SHARDS', '1'], (reply) => (this.knowsProxies = reply === 'OK'));
     server.ask(['CLUSTER', 'NODES'], (reply) => {
       server.noteDenial('CLUSTER NODES', reply, 'It gets no commands, because it may be another node.');
       if (typeof reply !== 'string') return;

@@ -39,6 +39,8 @@ export class Shard implements Route, ServerWatcher {
   isRetired = false;
   /** Its master has kept its id over a reset, and has slots in another cluster. */
   hasLeft = false;
+  /** See `MasterCheck`. It is that of the last master while there is none. */
+  knowsProxies = false;
   /** It has a master that answers. */
   answers = false;
   /** It gets commands that any shard could take: it answers, and it has its quorum unless no shard has. */
@@ -169,6 +171,7 @@ export class Shard implements Route, ServerWatcher {
     const nextHeir = isGone ? (this.heir?.isAvailable === true ? this.heir : heir) : null;
     const hasChanged = usable !== this.usable || isAvailable !== this.isAvailable || nextHeir !== this.heir;
     if (usable !== this.usable && this.slotCount > 0) this.noteChange(usable, nowMs);
+    if (usable !== null) this.knowsProxies = this.check.knowsProxies;
     this.usable = usable;
     this.lastUsed = usable ?? this.lastUsed;
     this.answers = answers;

@@ -1,0 +1,54 @@
+/**
+ * Finds the keys of one slot in steps. A small slot takes one step. A large one is cut by the hashes of its keys, so a position stays valid
+ * however the table changes, but only in this process.
+ */
+import type { SlotLists } from './store/slot-lists.js';
+import type { KeyTable } from './store/key-table.js';
+
+/** A position stands for the upper bits of a hash. */
+export const POSITION_COUNT = 2 ** 14;
+const HASHES_PER_POSITION = 2 ** 32 / POSITION_COUNT;
+/** A slot is taken whole if it has at most this many keys more than were asked for. */
+const SLACK_KEYS = 100;
+/** A step looks at about this many keys for each that it finds, unless the slot is larger than {@link LONGEST_WALK}. */
+const MOST_LOOKS_PER_KEY = 32;
+const LONGEST_WALK = 131_072;
+const KEYS_AT_ONCE = 256;
+
+/**
+ * @param found receives the addresses of the keys
+ * @returns the next position; {@link POSITION_COUNT} at the end of the slot
+ */
+export function walkSlot(
+  table: KeyTable,
+  lists: SlotLists,
+  slot: number,
+  from: number,
+  count: number,
+  found: number[],
+): number {
+  const size = lists.countIn(slot);
+  if (size <= count + SLACK_KEYS && from === 0) {
+    lists.forEachIn(slot, (address) => found.push(address));
+    return POSITION_COUNT;
+  }
+  // A failover begins the slot again, so the steps are twice as large as they were asked for.
+  const isSparse = table.size > MOST_LOOKS_PER_KEY * size && size <= LONGEST_WALK;
+  const wanted = Math.max(2 * count, isSparse ? size / MOST_LOOKS_PER_KEY : 0);
+  const to = Math.min(POSITION_COUNT, from + Math.ceil((POSITION_COUNT * wanted) / size));
+  const take = (address: number): void => {
+    const position = Math.floor((table.hashOf(address) >>> 0) / HASHES_PER_POSITION);
+    if (position >= from && position < to) found.push(address);
+  };
+  if (((to - from) * table.size) / POSITION_COUNT > size) {
+    lists.forEachIn(slot, take);
+    return to;
+  }
+  let cursor = from * HASHES_PER_POSITION;
+  do {
+    const batch: number[] = [];
+    cursor = table.index.scan(cursor, KEYS_AT_ONCE, batch);
+    for (const address of batch) if (table.records.slot(address) === slot) take(address);
+  } while (cursor !== 0 && cursor < to * HASHES_PER_POSITION);
+  return to;
+}

@@ -1,0 +1,86 @@
+/**
+ * Refuses a script that calls a command for all shards (resp/all-shard-calls.ts), for nodes that do not guard scripts themselves. The proxy
+ * can only read the source, so it also refuses a call that the script would not have reached.
+ */
+import {
+  ALL_SLOTS,
+  allShardCallError,
+  ANY_ALL_SHARD_NAME,
+  NO_SLOTS,
+  scopeOfCall,
+  slotOfPattern,
+} from '../../../resp/all-shard-calls.js';
+import { toLowerAscii } from '../../../resp/ascii.js';
+import { errorReply } from '../../own-replies.js';
+import type { ScriptStore } from '../../script-store.js';
+import type { Routing } from './job.js';
+
+const STRING = `'[^'\\n]*'|"[^"\\n]*"`;
+/** Comments are matched so that they are skipped. Then follow the name and the second argument of a call. */
+const CALLS = new RegExp(
+  `--\\[\\[[^]*?(?:\\]\\]|$)|--.*|${STRING}|call\\s*[(,]\\s*(?:['"](${ANY_ALL_SHARD_NAME})['"](?:\\s*,\\s*['"](\\w+)['"])?|ARGV\\[(\\d+)\\]|(unpack\\(ARGV\\)))`,
+  'gi',
+);
+/** A string with a wildcard that is not appended to another. */
+const PATTERNS = /[(,=]\s*['"]([^'"\n*]*\*)/g;
+const MOST_DIGESTS = 10_000;
+
+/** By digest: the source, or the count of scripts at which the proxy did not know it. */
+const sources = new WeakMap<ScriptStore, Map<string, string | number>>();
+
+/** The error for an EVAL or one of its relatives; null if it may be sent. @param slot that of its first key; negative without one */
+export function screenScript(
+  routing: Routing,
+  name: string,
+  args: readonly string[],
+  slot: number,
+): Buffer | null {
+  const { map } = routing;
+  const shard = slot < 0 ? map.messageShard : map.owners.of(slot);
+  if (shard?.knowsProxies === true || !name.startsWith('eval') || args.length < 3) return null;
+  const source = name.startsWith('evalsha') ? sourceOf(routing, toLowerAscii(args[1])) : args[1];
+  if (source === null || map.masters.length === 1) return null;
+  const values = args.slice(3 + Number(args[2]));
+  for (const [, named, second, index, unpacked] of source.matchAll(CALLS)) {
+    const given =
+      index === undefined
+        ? values.slice(0, unpacked === undefined ? 0 : 2)
+        : values.slice(+index - 1, +index + 1);
+    const call = named === undefined ? given : [named, ...(second === undefined ? [] : [second])];
+    if (call.length === 0 || scopeOfCall(call) === NO_SLOTS) continue;
+    const called = toLowerAscii(call[0]);
+    if ((called !== 'keys' && called !== 'scan') || !staysInSlot(source, args, values, slot))
+      return errorReply(`${allShardCallError(called)} Nothing was changed.`);
+  }
+  return null;
+}
+
+/** Whether the script has a key with a hash tag, and all patterns in sight have that tag. */
+function staysInSlot(
+  source: string,
+  args: readonly string[],
+  values: readonly string[],
+  slot: number,
+): boolean {
+  if (slot < 0 || slotOfPattern(args[3]) === ALL_SLOTS) return false;
+  const literals = [...source.matchAll(PATTERNS)].map(([, pattern]) => pattern);
+  return [...literals, ...values].every((word) => !word.includes('*') || slotOfPattern(word) === slot);
+}
+
+function sourceOf({ context: { scripts, platform } }: Routing, digest: string): string | null {
+  const known = sources.get(scripts) ?? new Map<string, string | number>();
+  sources.set(scripts, known);
+  let source = known.get(digest);
+  if (typeof source !== 'string' && source !== scripts.additions) {
+    if (known.size >= MOST_DIGESTS) known.clear();
+    const found = scripts.find(digest, platform.hash);
+    // Only the calls that need a look are kept, so that the usual script costs nothing further.
+    source = found === null ? scripts.additions : mayCallAllShards(found) ? found : '';
+    known.set(digest, source);
+  }
+  return typeof source === 'string' && source !== '' ? source : null;
+}
+
+function mayCallAllShards(source: string): boolean {
+  return [...source.matchAll(CALLS)].some(([text]) => /^call/i.test(text));
+}

@@ -1,0 +1,166 @@
+/**
+ * SCAN in the order of the slots. Its cursor names a slot, so it holds over moves and failovers. A scan changes to this order when the
+ * cluster changes under it (scan.ts). It does not begin so, because large slots cost a node more in this order.
+ */
+import { pushAll } from '../../../platform/arrays.js';
+import { isWord, toLowerAscii } from '../../../resp/ascii.js';
+import { matchesGlob } from '../../../resp/glob.js';
+import { keySlot, SLOT_COUNT } from '../../../resp/key-slot.js';
+import { Kind } from '../../commands/kinds.js';
+import { beginningOf, elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
+import type { Shard } from '../map/shard.js';
+import type { Job } from './job.js';
+import { aggregate, bulk, integerIn, textIn } from './replies.js';
+
+/** The slot has 14 bits, and the place inside it (commands/generic/slot-scan.ts) 37. */
+const PLACE_BITS = 37n;
+/** No cursor of scan.ts has both of these bits, because the cursors of a Vedette node are even. */
+const LOW_MARK = 1n << 21n;
+const HIGH_MARK = 1n << 52n;
+const DEFAULT_COUNT = 10;
+/** Other nodes list a slot only as a whole. */
+const MOST_LISTED_KEYS = 100_000;
+const MOST_LISTED_SLOTS = 256;
+
+export function isSlotCursor(cursor: bigint): boolean {
+  return cursor >> 52n === 1n && (cursor & LOW_MARK) !== 0n;
+}
+
+/** One call of a client. It asks the nodes until they have looked at COUNT keys. */
+export class SlotScan {
+  private slot = 0;
+  private place = 0;
+  private visited = 0;
+  private readonly keys: Buffer[] = [];
+  private readonly options = new Map<string, string>();
+
+  /**
+   * @param cursor null to begin
+   * @param giveUp called in the place of the job's end if a node cannot list its slots
+   */
+  constructor(
+    private readonly job: Job,
+    cursor: bigint | null,
+    private readonly giveUp: () => void,
+  ) {
+    const { args } = job;
+    for (let at = 2; at < args.length; at += 2) this.options.set(toLowerAscii(args[at]), args[at + 1] ?? '');
+    if (cursor === null) return;
+    const value = (((cursor - HIGH_MARK) >> 22n) << 21n) + (cursor & (LOW_MARK - 1n));
+    this.slot = Number(value >> PLACE_BITS);
+    this.place = Number(value & ((1n << PLACE_BITS) - 1n));
+  }
+
+  /** @param width how many slots to list at a node that cannot scan them */
+  step(width = 1): void {
+    const { owners } = this.job.routing.map;
+    while (this.slot < SLOT_COUNT && owners.of(this.slot) === null) this.slot++;
+    const owner = this.slot < SLOT_COUNT ? owners.of(this.slot) : null;
+    const isEnough = this.visited >= Math.max(1, Number(this.options.get('count') ?? DEFAULT_COUNT));
+    if (owner === null || isEnough) this.end();
+    else if (owner.knowsProxies) this.scan();
+    else this.list(owner, width);
+  }
+
+  private get hasValidOptions(): boolean {
+    const isValid = ([name, value]: [string, string]): boolean =>
+      name === 'count' ? /^[1-9][0-9]*$/.test(value) : name === 'match' || name === 'type';
+    return this.job.args.length % 2 === 0 && [...this.options].every(isValid);
+  }
+
+  private end(): void {
+    const value = (BigInt(this.slot) << PLACE_BITS) + BigInt(this.place);
+    const cursor = HIGH_MARK + ((value >> 21n) << 22n) + LOW_MARK + (value & (LOW_MARK - 1n));
+    this.job.end(aggregate([bulk(this.slot === SLOT_COUNT ? '0' : String(cursor)), aggregate(this.keys)]));
+  }
+
+  /** The node redirects this command like one for a key of the slot. */
+  private scan(): void {
+    const { job, slot, place, visited } = this;
+    const args = ['SCAN', 'SLOTS', ...[slot, place, visited].map(String), ...job.args.slice(2)];
+    job.ask([{ to: slot, args, kind: Kind.Read, isMovable: false }], ([{ reply, lane }]) => {
+      // The slot has gone to a node of another kind.
+      if (lane !== null && errorTextOf(reply) === 'ERR invalid cursor') return this.listAgain(lane.shard);
+      if (isErrorReply(reply)) return job.end(reply);
+      const elements = elementsOf(reply);
+      [this.slot, this.place, this.visited] = elements.slice(0, 3).map(integerIn);
+      pushAll(this.keys, elementsOf(elements[3]));
+      this.step();
+    });
+  }
+
+  private listAgain(shard: Shard): void {
+    this.place = 0;
+    this.job.withFreshMap(() => this.list(this.job.routing.map.owners.of(this.slot) ?? shard, 1));
+  }
+
+  /** Reads whole slots with CLUSTER GETKEYSINSLOT. The result counts for the slots whose keys a fresh map shows nowhere else. */
+  private list(owner: Shard, width: number): void {
+    const { job } = this;
+    const { map } = job.routing;
+    // A node has the error for this.
+    if (!this.hasValidOptions) return this.giveUp();
+    // The cursor may be one of scan.ts for such a node.
+    if (this.place !== 0) this.slot = this.place = 0;
+    const holdersOf = (slot: number): Shard[] => [
+      map.owners.of(slot) ?? owner,
+      ...map.masters.filter(({ importing }) => importing.includes(slot)),
+    ];
+    const slots = Array.from({ length: Math.min(width, SLOT_COUNT - this.slot) }, (_, at) => this.slot + at);
+    const holders = slots.map(holdersOf);
+    const found = slots.map((): Buffer[] => []);
+    // Keys move from the owner to the target, so they are read in that order.
+    const read = (isOwner: boolean, then: () => void): void => {
+      const questions = slots.flatMap((slot, at) =>
+        (isOwner ? holders[at].slice(0, 1) : holders[at].slice(1)).map((to) => ({
+          to,
+          args: ['CLUSTER', 'GETKEYSINSLOT', String(slot), String(MOST_LISTED_KEYS)],
+          kind: Kind.Read,
+          isMovable: false,
+        })),
+      );
+      job.ask(questions, (answers) => {
+        for (const { question, reply, lane } of answers) {
+          if (lane === null) return job.end(reply);
+          if (isErrorReply(reply) || parseInt(beginningOf(reply).slice(1)) >= MOST_LISTED_KEYS)
+            return this.giveUp();
+          pushAll(found[Number(question.args[2]) - slots[0]], elementsOf(reply));
+        }
+        then();
+      });
+    };
+    const accept = (): void => {
+      const moved = slots.findIndex(
+        (slot, at) => !holdersOf(slot).every((shard) => holders[at].includes(shard)),
+      );
+      const valid = moved < 0 ? found : found.slice(0, moved);
+      const keys = valid.flat();
+      this.slot += valid.length;
+      this.visited += keys.length;
+      this.filter(keys, () => this.step(Math.min(MOST_LISTED_SLOTS, 2 * width)));
+    };
+    read(true, () => read(false, () => job.withFreshMap(accept)));
+  }
+
+  /** Applies MATCH and TYPE, as SCAN does. */
+  private filter(keys: readonly Buffer[], then: () => void): void {
+    const { job, options } = this;
+    const [pattern, type] = [options.get('match'), options.get('type')];
+    const matching = keys.filter((key) => pattern === undefined || matchesGlob(pattern, textIn(key)));
+    if (type === undefined) {
+      pushAll(this.keys, matching);
+      return then();
+    }
+    const questions = matching
+      .map(textIn)
+      .map((key) => ({ to: keySlot(key), args: ['TYPE', key], kind: Kind.Read, isMovable: false }));
+    job.ask(questions, (answers) => {
+      if (answers.some(({ reply }) => isErrorReply(reply))) return this.giveUp();
+      pushAll(
+        this.keys,
+        matching.filter((_, at) => isWord(type, errorTextOf(answers[at].reply))),
+      );
+      then();
+    });
+  }
+}
