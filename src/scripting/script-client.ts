@@ -2,6 +2,7 @@
  * The client that runs the commands of scripts. It has no connection, and its replies become Lua values. It takes the
  * user, the database and the permissions from the client that called the script.
  */
+import { ALL_SLOTS } from '../resp/all-shard-calls.js';
 import { Request } from '../resp/request.js';
 import { CommandWriter, requestOf } from '../resp/command-writer.js';
 import type { ProtocolVersion } from '../resp/reply-sink.js';
@@ -30,7 +31,7 @@ export class ScriptClient implements Undoer {
   private readonly writer = new CommandWriter();
   private readonly request = new Request();
   private run: ScriptRun | null = null;
-  /** Null unless the caller is a client of a cluster's proxy. */
+  /** Null unless the caller is a client of a cluster's proxy, and other shards have keys. */
   private guard: ShardGuard | null = null;
   private readonly ruleOnGate = (rank: GateRank, command: Command): string | null =>
     rulingOf(this.run!, rank, command);
@@ -61,7 +62,10 @@ export class ScriptClient implements Undoer {
     const caller = run.client;
     const rules = caller.fence === null ? null : this.server.slotRules;
     this.run = run;
-    this.guard = rules === null ? null : new ShardGuard(caller, rules, run.parts.origin, this);
+    this.guard =
+      rules === null || rules.hasAllKeysOf(ALL_SLOTS)
+        ? null
+        : new ShardGuard(caller, rules, run.parts.origin, this);
     client.caller = caller;
     client.tracking = caller.tracking;
     client.user = caller.user;

@@ -41,6 +41,7 @@ export function screenScript(
   const source = name.startsWith('evalsha') ? sourceOf(routing, toLowerAscii(args[1])) : args[1];
   if (source === null || map.masters.length === 1) return null;
   const values = args.slice(3 + Number(args[2]));
+  let mayList: boolean | undefined;
   for (const [, named, second, index, unpacked] of source.matchAll(CALLS)) {
     const given =
       index === undefined
@@ -49,7 +50,7 @@ export function screenScript(
     const call = named === undefined ? given : [named, ...(second === undefined ? [] : [second])];
     if (call.length === 0 || scopeOfCall(call) === NO_SLOTS) continue;
     const called = toLowerAscii(call[0]);
-    if ((called !== 'keys' && called !== 'scan') || !staysInSlot(source, args, values, slot))
+    if ((called !== 'keys' && called !== 'scan') || !(mayList ??= staysInSlot(source, args, values, slot)))
       return errorReply(`${allShardCallError(called)} Nothing was changed.`);
   }
   return null;
