@@ -81,6 +81,14 @@ export const LINES = {
       'in part',
       'proxy of a cluster: a command for [several slots or nodes](proxy.md#what-is-not-atomic) has failed at some',
     ],
+    CROSSSLOT: [
+      'no, unless it says so',
+      'proxy of a cluster: the command, or a call of its [script](proxy.md#scripts), needs several slots or shards',
+    ],
+    UNBLOCKED: [
+      'no',
+      'proxy: a blocked `XREAD` [could miss entries](clients.md#the-state-of-a-connection) at the next server',
+    ],
     READONLY: ['no', 'proxy: a write at the replica port'],
     DENIED: ['no', 'proxy: [protected mode](proxy.md#security)'],
     NOSESSION: ['unknown', 'the master does not know a session; only the proxy gets this'],
