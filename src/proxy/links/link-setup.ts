@@ -188,7 +188,7 @@ export class LinkSetup {
   private restoreActivity(): void {
     const { link, session } = this;
     const { state, queue } = this.conversation;
-    const { isMonitor, transaction, caching } = state;
+    const { transaction, caching } = state;
     let unnumbered = 0;
     // Later there is no place for SESSION OPEN before the next write.
     if ((transaction !== null || caching?.number === queue.head) && session.mayOpen(link)) {
@@ -197,7 +197,6 @@ export class LinkSetup {
     }
     this.restoreTracking();
     if (link.isClosed) return;
-    if (isMonitor) this.demand(['MONITOR']);
     unnumbered = resubscribe(this.conversation, link, {
       ask: (command, onReply) => this.ask(command, onReply),
       demand: (command) => this.demand(command),

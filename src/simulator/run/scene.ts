@@ -16,6 +16,7 @@ import type { AnyPlan } from '../plan/plan.js';
 import { ServedGroup } from '../serve/served-group.js';
 import type { ServedWorld } from '../serve/served-world.js';
 import type { SentChange } from '../workload/administering-client.js';
+import type { BlockedRead } from '../workload/blocked-reader.js';
 import type { ProbedKey } from '../workload/key-prober.js';
 import { OperationLog } from '../workload/operation-log.js';
 import type { ProxiedCommand } from '../workload/pipelining-client.js';
@@ -69,6 +70,8 @@ export interface SceneEvents {
   /** A subscriber connects to the proxy. It fills in its messages later. */
   subscribing: (subscription: Subscription) => void;
   'subscriber-closed': (name: string) => void;
+  /** A client of the proxy that was blocked in XREAD got entries. */
+  'blocked-read': (read: BlockedRead) => void;
   /** A client got +OK for a write. */
   acknowledged: (write: Write) => void;
   /** A client got the reply to WAIT for its latest write. */

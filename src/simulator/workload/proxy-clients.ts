@@ -2,6 +2,7 @@
 import type { HostAndPort } from '../../client/address.js';
 import { keepsAllMessages } from '../checkers/each-message-once.js';
 import type { Scene } from '../run/scene.js';
+import { BlockedReader } from './blocked-reader.js';
 import { IdleSubscriber } from './idle-subscriber.js';
 import { PipeliningClient } from './pipelining-client.js';
 import type { ProxyUser } from './proxy-user.js';
@@ -56,6 +57,10 @@ export class ProxyClients {
       const process = virtualWorld.createProcess('checking-subscriber');
       this.checkingSubscriber = new SubscribingClient(scene, process, proxy, tags ?? ['']);
     }
+    if ('hasBlockedReader' in scene.plan)
+      pipelining.push(
+        new BlockedReader(scene, virtualWorld.createProcess('blocked-reader'), proxy, tags ?? ['']),
+      );
     this.pipelining = pipelining;
   }
 

@@ -107,7 +107,12 @@ export class Listening {
     for (const shard of new Set([...map.masters, ...lanes.all.map((lane) => lane.shard)])) {
       const lane = lanes.find(shard);
       if (!shard.isAvailable) continue;
-      if (this.isMonitor && lane?.state.isMonitor !== true) ask(shard, ['monitor'], Kind.Monitor);
+      if (this.isMonitor && lane?.state.isMonitor !== true) {
+        // The shard has served clients without this monitor.
+        if (job.kind !== Kind.Monitor && shard.slotCount > 0)
+          return this.routing.abandon(`its MONITOR has missed commands of ${shard.server.name}`);
+        ask(shard, ['monitor'], Kind.Monitor);
+      }
       if (lane === undefined && lanes.tracking.some((args) => hasOption(args, 'bcast')))
         ask(shard, ['ping'], Kind.Read);
       if (this.feeds !== null) continue;

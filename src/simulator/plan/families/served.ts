@@ -170,7 +170,10 @@ const proxy: Family<ServedPlan> = {
       ]),
       ...drawTimes(random, plan),
     }));
-    return withFaults({ ...plan, proxyClients: 1, subscribers: 'may be closed' }, faults);
+    return withFaults(
+      { ...plan, proxyClients: 1, subscribers: 'may be closed', hasBlockedReader: true },
+      faults,
+    );
   },
 };
 
