@@ -6,7 +6,7 @@
  */
 import type { Connection, Network, Timer, Timers } from '../../platform/platform.js';
 import type { KnownNode } from '../view/node.js';
-import { BusLink, type BusLinkHandler } from './link.js';
+import { BusLink, MessageJoiner, type BusLinkHandler } from './link.js';
 
 /** The delay before the next attempt after a failed connection. (Redis: the next run of clusterCron) */
 const RETRY_MS = 100;
@@ -138,8 +138,9 @@ export class Bus implements BusLinkHandler {
     const links = [...this.unwritten];
     this.unwritten.clear();
     const limitBytes = this.parts.sendLimitBytes();
+    const joiner = new MessageJoiner();
     for (const link of links) {
-      link.flush();
+      link.flush(joiner);
       const isOverLimit = limitBytes > 0 && link.bufferedBytes > limitBytes;
       if (!isOverLimit && (link.direction === 'to' || link.bufferedBytes <= MOST_UNREAD_REPLY_BYTES))
         continue;

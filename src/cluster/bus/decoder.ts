@@ -284,14 +284,16 @@ function readEpoch(bytes: Buffer, at: number): Epoch | null {
 }
 
 function readId(bytes: Buffer, at: number): NodeId | null {
+  if (bytes[at] === 0) return null;
   const text = bytes.latin1Slice(at, at + ID_BYTES);
   return ID_FORM.test(text) ? toNodeId(text) : null;
 }
 
 /** The text up to the first zero byte; empty if it does not match `form`. */
 function readForm(bytes: Buffer, at: number, fieldBytes: number, form: RegExp): string {
-  const zeroAt = bytes.subarray(at, at + fieldBytes).indexOf(0);
-  const text = bytes.latin1Slice(at, at + (zeroAt === -1 ? fieldBytes : zeroAt));
+  let end = at;
+  while (end < at + fieldBytes && bytes[end] !== 0) end++;
+  const text = bytes.latin1Slice(at, end);
   return form.test(text) ? text : '';
 }
 

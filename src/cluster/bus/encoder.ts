@@ -28,7 +28,8 @@ import {
 /** The message in a new buffer. */
 export function encodeMessage({ header, body }: Message): Buffer {
   const extensions = 'extensions' in body ? encodeExtensions(body.extensions) : [];
-  const bytes = Buffer.alloc(HEADER_BYTES + payloadBytes(body) + totalLength(extensions));
+  // From Node's pool, because memory of its own costs more than the rest of a PUBLISH.
+  const bytes = Buffer.allocUnsafe(HEADER_BYTES + payloadBytes(body) + totalLength(extensions)).fill(0);
   writeHeader(bytes, header);
   bytes.writeUInt16BE(typeNumberOf(body.type), HeaderAt.type);
   writePayload(bytes, body);

@@ -24,6 +24,21 @@ export interface BusLinkHandler {
 /** Limit of the messages that wait for a connection. Above it the oldest are dropped. */
 const MAX_WAITING_BYTES = 1024 * 1024;
 
+/** Joins the messages of a link for one write. Broadcasts give all links the same messages, which are then copied only once. */
+export class MessageJoiner {
+  private messages: readonly Buffer[] = [];
+  private joined: Buffer | null = null;
+
+  join(messages: readonly Buffer[]): Buffer {
+    if (messages.length === 1) return messages[0];
+    const isSame =
+      messages.length === this.messages.length && messages.every((bytes, at) => bytes === this.messages[at]);
+    if (!isSame || this.joined === null) this.joined = Buffer.concat(messages);
+    this.messages = messages;
+    return this.joined;
+  }
+}
+
 export class BusLink implements ConnectionHandler {
   /** Null for a `from` link until its node is known. */
   node: KnownNode | null;
@@ -81,12 +96,12 @@ export class BusLink implements ConnectionHandler {
   }
 
   /** Writes the queued messages at once, if the link is connected. */
-  flush(): void {
-    const { queue, queuedBytes } = this;
+  flush(joiner = new MessageJoiner()): void {
+    const { queue } = this;
     if (this.isClosed || !this.isConnected || queue.length === 0) return;
     this.queue = [];
     this.queuedBytes = 0;
-    this.connection?.write(queue.length === 1 ? queue[0] : Buffer.concat(queue, queuedBytes));
+    this.connection?.write(joiner.join(queue));
   }
 
   /** Closes at once, without a call of `onClosed`. */
