@@ -254,7 +254,9 @@ export class Server {
     }));
     this.commandLogs = createCommandLogs(this.config);
     this.acl = new Acl(this);
-    this.notifications = new Notifications(this.pubsub, parts.config, this.keyspace);
+    this.notifications = new Notifications(this.pubsub, parts.config, this.keyspace, (key) =>
+      this.slotDeletion.hasKey(key),
+    );
     this.blocking = new Blocking(this);
     this.pause = new Pause(this);
     this.keyHolds = new KeyHolds(this);

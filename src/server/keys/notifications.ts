@@ -18,6 +18,8 @@ export class Notifications {
     private readonly pubsub: PubSub,
     config: ServerConfig,
     private readonly keyspace: Keyspace,
+    /** Whether a key's slot has left this node, which has not deleted the key yet. */
+    private readonly hasLeft: (key: string) => boolean,
   ) {
     config.follow(['notify-keyspace-events'], ({ 'notify-keyspace-events': classes }) => {
       keyspace.notifiedClasses = (classes & CHANNELS) === 0 ? 0 : classes;
@@ -40,8 +42,8 @@ export class Notifications {
     if (!pubsub.hasListeners && pubsub.kept?.isOn !== true) return;
     const classes = this.keyspace.notifiedClasses;
     const { key, database } = entry;
-    // The owner of a hidden slot publishes the events of its keys.
-    const isOfMove = this.isMoving || this.keyspace.hiddenSlots?.hasKey(key) === true;
+    // The owner of a hidden slot, or of one that has left, publishes the events of its keys.
+    const isOfMove = this.isMoving || this.keyspace.hiddenSlots?.hasKey(key) === true || this.hasLeft(key);
     // A read must add nothing to the replication stream.
     let origin = event === KEY_MISS ? Origin.Unkept : Origin.Kept;
     if (isOfMove && this.keyspace.slotIndex !== null) origin = Origin.Move;
