@@ -1,4 +1,5 @@
 export const RECORD: string;
+export const RECORDED_PARTS: readonly string[];
 export function ownFiles(part: string, root?: string): string[];
 export function digestOf(part: string, root?: string): string;
 export function changedParts(root?: string): string[];

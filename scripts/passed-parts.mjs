@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { PARTS, ROOT, suiteOf } from './suites.mjs';
 
 export const RECORD = 'test/passed-parts.json';
+export const RECORDED_PARTS = Object.keys(PARTS).filter((part) => PARTS[part].isOnlyForReleases !== true);
 const PAGE = /(?<=['"`])(README|docs\/[\w/-]+)\.md/g;
 
 /** The tests of a part, the pages that they name, and the sources that it guards. Files that git ignores do not count. */
@@ -33,13 +34,13 @@ export function digestOf(part, root = ROOT) {
 
 export function changedParts(root = ROOT) {
   const passed = readRecord(root);
-  return Object.keys(PARTS).filter((part) => passed[part] !== digestOf(part, root));
+  return RECORDED_PARTS.filter((part) => passed[part] !== digestOf(part, root));
 }
 
 /** @param digest the part's digest when its run began, or null if it has failed. Then it counts as changed. */
 export function recordRun(part, digest, root = ROOT) {
   const passed = { ...readRecord(root), [part]: digest };
-  const entries = Object.keys(PARTS).map((each) => [each, passed[each] ?? null]);
+  const entries = RECORDED_PARTS.map((each) => [each, passed[each] ?? null]);
   writeFileSync(join(root, RECORD), `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
 }
 

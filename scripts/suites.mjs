@@ -109,7 +109,9 @@ export const PARTS = {
   },
   'package-managers': {
     tests: ['integration/package-managers'],
-    guards: ['bin/commands/', 'scripts/prepare.mjs'],
+    guards: [],
+    // It fetches the newest release of each tool, so it can fail without any change here.
+    isOnlyForReleases: true,
   },
 };
 

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { changedParts, digestOf, RECORD, recordRun } from '../../../scripts/passed-parts.mjs';
+import { changedParts, digestOf, RECORD, RECORDED_PARTS, recordRun } from '../../../scripts/passed-parts.mjs';
 import { PARTS, ROOT, staleNames, suiteOf } from '../../../scripts/suites.mjs';
 import { textOf } from '../../support/documentation.js';
 
@@ -42,8 +42,8 @@ describe('after all parts have passed', () => {
     write('test/integration/operating-guide.test.ts', "const PAGE = 'docs/operating.md#steps';");
     write('docs/operating.md', 'first');
     execFileSync('git', ['add', '.'], { cwd: root });
-    expect(changedParts(root)).toEqual(Object.keys(PARTS));
-    for (const part of Object.keys(PARTS)) recordRun(part, digestOf(part, root), root);
+    expect(changedParts(root)).toEqual(RECORDED_PARTS);
+    for (const part of RECORDED_PARTS) recordRun(part, digestOf(part, root), root);
     return { root, write };
   }
 
