@@ -2,7 +2,7 @@
 import type { Hashing } from '../../platform/platform.js';
 import { CommandScanner } from '../../proxy/framing/command-scanner.js';
 import { INCOMPLETE, INVALID } from '../../proxy/framing/scanner.js';
-import { SESSION_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
+import { MESSAGE_RECORD_PREFIX, SESSION_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
 import { Request } from '../../resp/request.js';
 import { sha256Of } from '../format/documents.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
@@ -136,11 +136,11 @@ export class StreamScanner {
     else if (request.isWord(0, 'flushdb')) this.flushes.push({ command: 'FLUSHDB', database: this.database });
     else if (request.count === 2 && request.isWord(0, 'select')) this.select(request.text(1));
     else if (request.count > 1 && request.is(1, MARKER_KEY)) this.noteMarker();
-    // The sessions of proxies are no data. Spaces keep the offsets.
+    // The sessions of proxies and the kept messages are no data. Spaces keep the offsets.
     else if (
       request.count === 3 &&
       request.isWord(0, 'replconf') &&
-      request.startsWith(2, SESSION_RECORD_PREFIX)
+      (request.startsWith(2, SESSION_RECORD_PREFIX) || request.startsWith(2, MESSAGE_RECORD_PREFIX))
     )
       this.bytes.fill(' ', request.startOf(2), request.endOf(2));
   }

@@ -48,13 +48,16 @@ describe('the scanner of a stream', () => {
     });
   });
 
-  it('blanks the sessions of proxies, and keeps the offsets and other records', () => {
-    const scanner = new StreamScanner(new NodeHashing(), 'id', 0);
-    const withRecord = (record: string): Buffer =>
-      Buffer.concat([encodeCommand(['REPLCONF', 'CAPA', record]), streamOf('REPLCONF CAPA other')]);
-    scanner.push(withRecord('session 12 user'), 0);
-    expect(scanner.take()?.bytes).toEqual(withRecord(' '.repeat(15)));
-  });
+  it.each(['session 12 user', 'message p4 newstext'])(
+    'blanks the record %j, and keeps the offsets and other records',
+    (text) => {
+      const scanner = new StreamScanner(new NodeHashing(), 'id', 0);
+      const withRecord = (record: string): Buffer =>
+        Buffer.concat([encodeCommand(['REPLCONF', 'CAPA', record]), streamOf('REPLCONF CAPA other')]);
+      scanner.push(withRecord(text), 0);
+      expect(scanner.take()?.bytes).toEqual(withRecord(' '.repeat(text.length)));
+    },
+  );
 
   it.each(['+OK\r\n', '*1\r\n$x\r\n', '*99999999999999\r\n'])('refuses %j', (text) => {
     expect(() => new StreamScanner(new NodeHashing(), 'id', 0).push(Buffer.from(text), 0)).toThrow(
