@@ -112,7 +112,7 @@ export class Database {
    */
   expireDue(mostSteps: number): number {
     const { table } = this;
-    const { nowMs, hiddenSlots } = this.keyspace;
+    const { nowMs, hiddenSlots, hooks } = this.keyspace;
     let entry: Entry | undefined;
     let steps = 0;
     while (steps < mostSteps) {
@@ -121,9 +121,11 @@ export class Database {
       steps += 1 + due.length;
       entry ??= new Entry(this);
       for (const address of due) {
-        if (hiddenSlots?.has(table.records.slot(address)) === true)
+        entry.locateRecord(table, address);
+        // A key that is being moved expires at one end only.
+        if (hiddenSlots?.has(table.records.slot(address)) === true || hooks.isHeld(entry))
           table.expiring.lookAgain(address, nowMs + MOVE_WAIT_MS);
-        else entry.locateRecord(table, address).expire();
+        else entry.expire();
       }
     }
     return steps;

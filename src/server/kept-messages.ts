@@ -18,8 +18,8 @@ export interface KeptMessages {
   readonly isOn: boolean;
   /** Called while {@link isOn}, before PUBLISH or SPUBLISH is propagated. Returns false if the message is not kept. */
   keepPublished(client: Client, request: Request, isSharded: boolean): boolean;
-  /** The same for a keyspace event. */
-  keepEvent(channel: string, text: string): boolean;
+  /** The same for a keyspace event. @param isDoubtful see `Origin.Doubtful` */
+  keepEvent(channel: string, text: string, isDoubtful: boolean): boolean;
   /** Called before a listener's subscriptions change. */
   beforeChange(client: Client): void;
 }

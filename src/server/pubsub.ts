@@ -1,6 +1,7 @@
 /** Subscriptions to channels and patterns, and delivery of messages. */
 import { BytesMap, type BytesSet } from '../resp/bytes-map.js';
 import { isEventChannel } from '../resp/event-channels.js';
+import { DOUBTFUL_NOTICE, UNKEPT_NOTICE } from '../resp/message-notices.js';
 import { matchesGlob } from '../resp/glob.js';
 import type { Client } from './clients/client.js';
 import { writeMessage, type Message } from './clients/message.js';
@@ -16,11 +17,17 @@ export type SubscriptionKind = 'channel' | 'pattern' | 'shard';
 export const enum Origin {
   /** It is among the kept messages of this server. */
   Kept,
+  /** It is kept, and tells of the expiry of a key that may also be on the target of a move. */
+  Doubtful,
   Unkept,
   /** Another master of the cluster has published it. A proxy that subscribes there too gets it from that master. */
   OtherMaster,
   /** It is the event of a key that moves between nodes. The clients of a cluster's proxy see one server. */
   Move,
+}
+
+export function isKept(origin: Origin): boolean {
+  return origin === Origin.Kept || origin === Origin.Doubtful;
 }
 
 const WORDS = {
@@ -116,7 +123,7 @@ export class PubSub {
     if (this.patterns.size === 0) return receivers;
     const patterns = matchingPatterns(this.patterns.keys(), channel);
     // A replay on another server must have the same order.
-    if (origin === Origin.Kept && patterns.length > 1) patterns.sort();
+    if (isKept(origin) && patterns.length > 1) patterns.sort();
     for (const pattern of patterns) {
       for (const client of this.patterns.get(pattern) ?? NO_CLIENTS) {
         if (deliver(client, 'pmessage', pattern, channel, message, origin)) receivers++;
@@ -196,11 +203,12 @@ function deliver(
     return false;
   // It gets the message with its replay.
   if (listener?.isPaused === true) return true;
-  const isKept = origin === Origin.Kept;
+  let notice = isKept(origin) ? null : UNKEPT_NOTICE;
+  if (origin === Origin.Doubtful) notice = DOUBTFUL_NOTICE;
   if (client.isReplying) {
-    client.messagesAfterReply.push(() => writeMessage(client, word, pattern, channel, text, isKept));
+    client.messagesAfterReply.push(() => writeMessage(client, word, pattern, channel, text, notice));
   } else {
-    writeMessage(client, word, pattern, channel, text, isKept);
+    writeMessage(client, word, pattern, channel, text, notice);
   }
   return true;
 }

@@ -254,9 +254,10 @@ export class Server {
     }));
     this.commandLogs = createCommandLogs(this.config);
     this.acl = new Acl(this);
-    this.notifications = new Notifications(this.pubsub, parts.config, this.keyspace, (key) =>
-      this.slotDeletion.hasKey(key),
-    );
+    this.notifications = new Notifications(this.pubsub, parts.config, this.keyspace, {
+      hasLeft: (key) => this.slotDeletion.hasKey(key),
+      mayHaveCopy: (key) => this.targetCopies?.mayExist(key) === true || this.keyHolds.has(key),
+    });
     this.blocking = new Blocking(this);
     this.pause = new Pause(this);
     this.keyHolds = new KeyHolds(this);

@@ -1,5 +1,5 @@
 /** How far a subscriber has got in the messages that a durable master keeps (src/sessions/messages/). */
-import { END_NOTICE, PLACE_NOTICE, UNKEPT_NOTICE } from '../../resp/message-notices.js';
+import { DOUBTFUL_NOTICE, END_NOTICE, PLACE_NOTICE, UNKEPT_NOTICE } from '../../resp/message-notices.js';
 import { ReplyType } from '../framing/reply-scanner.js';
 
 const TWO = 50;
@@ -7,12 +7,15 @@ const TWO = 50;
 export class MessagePlace {
   /** Whether the message that is being passed on is a kept one. */
   isKept = false;
+  /** Whether it tells of an expiry that the other end of a move may publish too. */
+  isDoubtful = false;
   /** The last link has ended because its server was no master any more, and has brought all messages of that server. */
   hasEnded = false;
   /** Empty while the server keeps no messages. */
   private place = '';
   private passed = 0;
-  private isNextKept = true;
+  /** The notice about the next message. */
+  private nextNotice = '';
 
   get isKnown(): boolean {
     return this.place !== '';
@@ -28,7 +31,7 @@ export class MessagePlace {
     if (line.startsWith(PLACE_NOTICE)) {
       this.place = line.slice(PLACE_NOTICE.length);
       this.passed = 0;
-    } else if (line === UNKEPT_NOTICE) this.isNextKept = false;
+    } else if (line === UNKEPT_NOTICE || line === DOUBTFUL_NOTICE) this.nextNotice = line;
     else if (line === END_NOTICE) this.hasEnded = true;
     else return false;
     return true;
@@ -38,14 +41,15 @@ export class MessagePlace {
   count(push: Buffer): void {
     // A line of MONITOR, or an invalidation in RESP3.
     const isMessage = (push[0] as ReplyType) !== ReplyType.Simple && push[1] !== TWO;
-    this.isKept = isMessage && this.isNextKept;
-    if (isMessage) this.isNextKept = true;
+    this.isKept = isMessage && this.nextNotice !== UNKEPT_NOTICE;
+    this.isDoubtful = isMessage && this.nextNotice === DOUBTFUL_NOTICE;
+    if (isMessage) this.nextNotice = '';
     if (this.isKept) this.passed++;
   }
 
   /** @param resumes the new link continues from this place */
   onNewLink(resumes: boolean): void {
-    this.isNextKept = true;
+    this.nextNotice = '';
     this.hasEnded = false;
     if (!resumes) this.place = '';
   }

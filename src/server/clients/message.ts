@@ -11,11 +11,9 @@ export interface Message {
   readonly text: string;
 }
 
-const UNKEPT = `@${UNKEPT_NOTICE}\r\n`;
-
 /**
  * Writes a message. CLIENT REPLY suppresses replies only, so the message is written in any case.
- * @param isKept it is among the kept messages (kept-messages.ts)
+ * @param notice what a listener (kept-messages.ts) is told about the message
  */
 export function writeMessage(
   client: Client,
@@ -23,12 +21,12 @@ export function writeMessage(
   pattern: string | null,
   channel: string,
   text: string,
-  isKept: boolean,
+  notice: string | null,
 ): void {
   const { reply } = client;
   const { isMuted, pendingBytes } = reply;
   reply.isMuted = false;
-  if (!isKept && client.listener !== null) reply.raw(UNKEPT);
+  if (notice !== null && client.listener !== null) reply.raw(`@${notice}\r\n`);
   reply.pushHeader(pattern === null ? 3 : 4);
   reply.bulk(word);
   if (pattern !== null) reply.bulk(pattern);
@@ -51,7 +49,7 @@ export function writeInvalidation(client: Client, keys: readonly string[] | null
     reply.pushHeader(2);
     reply.bulk('invalidate');
   } else {
-    if (client.listener !== null) reply.raw(UNKEPT);
+    if (client.listener !== null) reply.raw(`@${UNKEPT_NOTICE}\r\n`);
     reply.pushHeader(3);
     reply.bulk('message');
     reply.bulk('__redis__:invalidate');

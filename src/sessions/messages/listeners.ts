@@ -6,7 +6,7 @@
  */
 import type { Client } from '../../server/clients/client.js';
 import { writeMessage, type Message } from '../../server/clients/message.js';
-import { END_NOTICE, PLACE_NOTICE } from '../../resp/message-notices.js';
+import { DOUBTFUL_NOTICE, END_NOTICE, PLACE_NOTICE } from '../../resp/message-notices.js';
 import { matchingPatterns } from '../../server/pubsub.js';
 import type { Server } from '../../server/server.js';
 import type { KeptMessage, MessageBacklog } from './message-backlog.js';
@@ -89,9 +89,13 @@ export class Listeners {
     const spans = backlog?.spansAfter(match[1], Number(match[2])) ?? 'its group is not durable';
     if (typeof spans === 'string') return spans;
     let skipped = 0;
-    const deliver = (word: Message['word'], pattern: string | null, { channel, text }: KeptMessage): void => {
+    const deliver = (
+      word: Message['word'],
+      pattern: string | null,
+      { channel, text, isDoubtful }: KeptMessage,
+    ): void => {
       if (skipped < passed) skipped++;
-      else writeMessage(client, word, pattern, channel, text, true);
+      else writeMessage(client, word, pattern, channel, text, isDoubtful === true ? DOUBTFUL_NOTICE : null);
     };
     const take = (message: KeptMessage): void => {
       const { subscriptions } = client;

@@ -13,6 +13,8 @@ import { Request } from '../../resp/request.js';
 
 export interface KeptMessage {
   readonly isSharded: boolean;
+  /** It tells of an expiry that the other end of a move may publish too. */
+  readonly isDoubtful?: boolean;
   readonly channel: string;
   readonly text: string;
 }
@@ -26,9 +28,13 @@ export interface Span {
 
 const MOST_MASTERS = 16;
 
-/** The text that carries a message which is no command of the stream: `message <p or s><length of the channel> <channel><text>`. */
-export function messageRecord({ isSharded, channel, text }: KeptMessage): string {
-  return `${MESSAGE_RECORD_PREFIX}${isSharded ? 's' : 'p'}${channel.length} ${channel}${text}`;
+/**
+ * The text that carries a message which is no command of the stream: `message <kind><length of the channel> <channel><text>`.
+ * The kinds are p (plain), s (sharded) and d (doubtful).
+ */
+export function messageRecord({ isSharded, isDoubtful, channel, text }: KeptMessage): string {
+  const ordinaryKind = isDoubtful === true ? 'd' : 'p';
+  return `${MESSAGE_RECORD_PREFIX}${isSharded ? 's' : ordinaryKind}${channel.length} ${channel}${text}`;
 }
 
 export class MessageBacklog {
@@ -101,6 +107,7 @@ function messageIn(request: Request): KeptMessage {
   const channelEnd = channelStart + Number(text.slice(kindAt + 1, channelStart));
   return {
     isSharded: text[kindAt] === 's',
+    isDoubtful: text[kindAt] === 'd',
     channel: text.slice(channelStart, channelEnd),
     text: text.slice(channelEnd),
   };

@@ -73,8 +73,8 @@ export class MessageKeeper implements KeptMessages {
     return true;
   }
 
-  keepEvent(channel: string, text: string): boolean {
-    return this.server.role === 'master' && this.record({ isSharded: false, channel, text });
+  keepEvent(channel: string, text: string, isDoubtful: boolean): boolean {
+    return this.server.role === 'master' && this.record({ isSharded: false, isDoubtful, channel, text });
   }
 
   beforeChange(client: Client): void {

@@ -82,6 +82,9 @@ export class Feeds {
     const feed = this.feeds.get(lane.shard);
     if (feed === undefined) return routing.replies.message(message);
     if (feed.isLate) return this.fail(feed, 'was away when the client subscribed');
+    // The event of the copy may have passed, may follow or may never come, and looks like that of a new key.
+    if (lane.state.place?.isDoubtful === true)
+      return this.fail(feed, 'has expired a key that may also be on the target of an interrupted move');
     if (feed.overtaken !== null && !feed.hasReached(feed.overtaken))
       return this.fail(feed, 'has sent older ones too late');
     if (!order.awaits(feed)) {

@@ -2,7 +2,8 @@
 import { expect, it } from 'vitest';
 import { keySlot } from '../../../../src/resp/key-slot.js';
 import { moveWholeSlots } from '../../../../src/simulator/run/whole-slot-move.js';
-import { ProxiedCluster, SERVED, type VirtualClient } from '../../../support/proxied-cluster.js';
+import { PORT } from '../../../support/cluster-world.js';
+import { ProxiedCluster, SERVED, VirtualClient } from '../../../support/proxied-cluster.js';
 import type { TestReply } from '../../../support/resp.js';
 
 function textsOf({ received }: VirtualClient): unknown[] {
@@ -111,6 +112,89 @@ it('a subscriber is closed if a shard returns with messages that later ones have
   world.until(() => subscriber.isClosed);
   expect(textsOf(subscriber)).toEqual(['later']);
   expect(closings(cluster)).toContain('has sent older ones too late');
+});
+
+/** A subscriber of expiries, and a key of m1 that expires after a second. */
+function withExpiringKey(): { cluster: ProxiedCluster; subscriber: VirtualClient } {
+  const cluster = new ProxiedCluster({ directives: ['notify-keyspace-events Ex'] });
+  const subscriber = cluster.connect();
+  subscriber.call('SUBSCRIBE __keyevent@0__:expired');
+  cluster.connect().pipeline('SET {b}first 1', 'SET b 1 PX 1000');
+  return { cluster, subscriber };
+}
+
+/** Opens the key's slot, and lets m2 store the key while its reply is held back. Returns the end of that. */
+function copyWithoutReply(cluster: ProxiedCluster, timeoutMs: number): () => void {
+  const { world } = cluster;
+  cluster.moveByKeys('b', 'm2', undefined, 2);
+  world.advance(100);
+  const operator = new VirtualClient(world, 'mover', { host: world.address('m1'), port: PORT });
+  const migrate = (key: string): string => `MIGRATE ${world.address('m2')} ${PORT} ${key} 0 ${timeoutMs}`;
+  // The connection to the target must exist before the partition.
+  expect(operator.pipeline(migrate('{b}first'))).toEqual(['OK']);
+  const heal = cluster.network.partitionOneWay(['m2'], ['m1']);
+  operator.send(migrate('b'));
+  world.advance(20);
+  expect(world.call('m2', 'CLUSTER', 'COUNTKEYSINSLOT', String(keySlot('b')))).toBe(2);
+  return heal;
+}
+
+it.each(['a MIGRATE without a reply', 'a failover of the source'])(
+  'only the subscriber of an expiry ends, and gets no second event, when %s has left the key on two shards',
+  (cause) => {
+    const { cluster, subscriber } = withExpiringKey();
+    const other = cluster.connect();
+    other.call('SUBSCRIBE news');
+    const heal = copyWithoutReply(cluster, 100);
+    if (cause === 'a failover of the source') cluster.world.losePower('m1');
+    cluster.world.advance(200);
+    heal();
+    cluster.world.until(() => subscriber.isClosed || subscriber.received.length > 1, 20_000);
+    expect(subscriber.received.length).toBeLessThan(2);
+    expect(closings(cluster)).toContain('may also be on the target of an interrupted move');
+    expect(other.isClosed).toBe(false);
+  },
+);
+
+it('a replay does not bring the second expiry of a key on two shards', () => {
+  const { cluster, subscriber } = withExpiringKey();
+  const { world } = cluster;
+  const heal = copyWithoutReply(cluster, 100);
+  world.advance(200);
+  heal();
+  cluster.network.partitionOneWay(['m1'], ['proxy']);
+  world.advance(1000);
+  world.losePower('m1');
+  world.until(() => subscriber.isClosed || subscriber.received.length > 1, 20_000);
+  expect(subscriber.received.length).toBeLessThan(2);
+  expect(closings(cluster)).toContain('may also be on the target of an interrupted move');
+});
+
+it('a key whose time ends while MIGRATE waits for the target expires once', () => {
+  const { cluster, subscriber } = withExpiringKey();
+  const heal = copyWithoutReply(cluster, 5000);
+  cluster.world.advance(1100);
+  heal();
+  cluster.world.advance(3000);
+  expect(textsOf(subscriber)).toEqual(['b']);
+  expect(subscriber.isClosed).toBe(false);
+});
+
+it('keys that expire while the former owner of their slot deletes them have one event each', () => {
+  const cluster = new ProxiedCluster({ directives: ['notify-keyspace-events Ex'] });
+  const { world } = cluster;
+  const [subscriber, writer] = [cluster.connect(), cluster.connect()];
+  subscriber.call('SUBSCRIBE __keyevent@0__:expired');
+  const keys = Array.from({ length: 300 }, (_, index) => `{b}${index}`);
+  writer.pipeline(...keys.map((key) => `SET ${key} 1 PX 1000`));
+  const { slotDeletion } = world.service('m1').server;
+  cluster.moveWhole('b', 'm2');
+  world.until(() => slotDeletion.isPending(keySlot('b')));
+  world.pause('m1');
+  world.advance(1100);
+  world.resume('m1');
+  world.advance(1000);
+  expect(textsOf(subscriber).sort()).toEqual(keys.sort());
 });
 
 it.each([false, true])(
