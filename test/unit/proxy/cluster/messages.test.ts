@@ -187,11 +187,15 @@ it('keys that expire while the former owner of their slot deletes them have one 
   subscriber.call('SUBSCRIBE __keyevent@0__:expired');
   const keys = Array.from({ length: 300 }, (_, index) => `{b}${index}`);
   writer.pipeline(...keys.map((key) => `SET ${key} 1 PX 1000`));
-  const { slotDeletion } = world.service('m1').server;
+  const { server } = world.service('m1');
   cluster.moveWhole('b', 'm2');
-  world.until(() => slotDeletion.isPending(keySlot('b')));
+  world.until(() => server.slotDeletion.isPending(keySlot('b')));
   world.pause('m1');
   world.advance(1100);
+  // Active expiry runs before the next slice of the deletion.
+  server.beginTurn();
+  server.keyspace.databases[0].expireDue(Infinity);
+  expect(server.keyspace.expiredKeys).toBeGreaterThan(0);
   world.resume('m1');
   world.advance(1000);
   expect(textsOf(subscriber).sort()).toEqual(keys.sort());
