@@ -2,28 +2,57 @@
  * Knows which parts have changed since they last passed. A clean clone has no base to compare with, so test/passed-parts.json
  * keeps a digest of the own files with which each part has passed.
  */
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
 import { PARTS, ROOT, suiteOf } from './suites.mjs';
 
 export const RECORD = 'test/passed-parts.json';
 export const RECORDED_PARTS = Object.keys(PARTS).filter((part) => PARTS[part].isOnlyForReleases !== true);
 const PAGE = /(?<=['"`])(README|docs\/[\w/-]+)\.md/g;
+const IMPORT = /(?<=from ')\.[^']+/g;
 
-/** The tests of a part, the pages that they name, and the sources that it guards. Files that git ignores do not count. */
+/** The checkout cannot tell which parts have changed. The message says why. */
+export class CheckoutError extends Error {}
+
+/**
+ * The tests of a part, the pages that they name, the sources that it guards, and the helpers in test/ that no test of each change
+ * uses. Files that git ignores do not count.
+ */
 export function ownFiles(part, root = ROOT) {
-  const listing = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
-  const paths = execFileSync('git', listing, { cwd: root, encoding: 'utf8' })
-    .split('\0')
-    .filter((path) => path !== '' && existsSync(join(root, path)));
-  const tests = paths.filter((path) => path.endsWith('.test.ts') && suiteOf(path) === part);
+  const paths = filesIn(root);
+  const testsOf = (...suites) =>
+    paths.filter((path) => path.endsWith('.test.ts') && suites.includes(suiteOf(path)));
+  const tests = testsOf(part);
   const pages = tests.flatMap((path) => readFileSync(join(root, path), 'utf8').match(PAGE) ?? []);
-  const { guards } = PARTS[part];
+  const [used, usedAnyway] = [tests, testsOf('short', 'change')].map((files) => withHelpers(files, root));
   const isOwn = (path) =>
-    tests.includes(path) || pages.includes(path) || guards.some((start) => path.startsWith(start));
-  return [...new Set(paths.filter(isOwn))].sort();
+    (used.has(path) && !usedAnyway.has(path)) ||
+    pages.includes(path) ||
+    PARTS[part].guards.some((start) => path.startsWith(start));
+  return paths.filter(isOwn).sort();
+}
+
+function filesIn(root) {
+  const listing = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
+  const { status, stdout, stderr, error } = spawnSync('git', listing, { cwd: root, encoding: 'utf8' });
+  if (status !== 0)
+    throw new CheckoutError(`The parts need a checkout of git: ${error?.message ?? stderr.trim()}`);
+  const isFile = (path) => statSync(join(root, path), { throwIfNoEntry: false })?.isFile() === true;
+  return [...new Set(stdout.split('\0'))].filter(isFile);
+}
+
+/** These files, and those of test/ that they import, also through others. */
+function withHelpers(files, root) {
+  const found = new Set(files);
+  for (const path of found) {
+    for (const name of readFileSync(join(root, path), 'utf8').match(IMPORT) ?? []) {
+      const helper = posix.join(posix.dirname(path), name.replace(/\.js$/, '.ts'));
+      if (helper.startsWith('test/') && existsSync(join(root, helper))) found.add(helper);
+    }
+  }
+  return found;
 }
 
 export function digestOf(part, root = ROOT) {
@@ -48,8 +77,10 @@ function readRecord(root) {
   const path = join(root, RECORD);
   if (!existsSync(path)) return {};
   try {
-    return JSON.parse(readFileSync(path, 'utf8'));
+    return { ...JSON.parse(readFileSync(path, 'utf8')) };
   } catch (error) {
-    throw new Error(`${RECORD} is damaged. After a merge keep either side, or delete it.`, { cause: error });
+    throw new CheckoutError(`${RECORD} is damaged. After a merge keep either side, or delete it.`, {
+      cause: error,
+    });
   }
 }

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { Argument, program } from 'commander';
-import { changedParts, digestOf, RECORD, recordRun } from './passed-parts.mjs';
+import { changedParts, CheckoutError, digestOf, RECORD, recordRun } from './passed-parts.mjs';
 import { PARTS, ROOT } from './suites.mjs';
 
 const VITEST = join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
@@ -27,7 +27,12 @@ program
     const parts = changed ? changedParts().filter((part) => wanted.includes(part)) : wanted;
     return list ? parts.forEach((part) => console.log(part)) : runAll(parts);
   });
-await program.parseAsync();
+try {
+  await program.parseAsync();
+} catch (error) {
+  if (!(error instanceof CheckoutError)) throw error;
+  program.error(error.message);
+}
 
 async function runAll(suites) {
   const sums = { passed: 0, failed: 0, skipped: 0 };

@@ -31,28 +31,24 @@ const CHANGE = [
 ];
 
 /**
- * `guards` has the beginnings of the paths that a part tests in depth. These are its own files, as are its tests and the pages
- * that they name.
+ * `guards` has the beginnings of the paths that a part tests in depth. They are among its own files (passed-parts.mjs).
  */
 export const PARTS = {
   mutations: {
     tests: ['simulation/mutations/'],
-    guards: [
-      'test/simulation/mutations/',
-      ...within('src/simulator', 'checkers/ linearizability/ scenarios/'),
-    ],
+    guards: [...within('src/simulator', 'checkers/ linearizability/ scenarios/')],
   },
   simulations: {
     tests: within('simulation', 'seeds durable operator backups serve batch guide'),
-    guards: ['src/simulator/', 'src/failover/'],
+    guards: ['src/simulator/', 'src/failover/', 'src/replication/group/', 'scripts/simulate.mjs'],
   },
   members: {
     tests: ['unit/serve/'],
-    guards: ['src/serve/', 'src/administration/', 'test/support/served-calls.ts'],
+    guards: ['src/serve/', 'src/administration/'],
   },
   procedures: {
     tests: within('integration', 'serve-procedures serve-containers serve-slips majority'),
-    guards: ['src/tool/serve/', 'test/support/served-members', 'test/support/counting-client.ts'],
+    guards: ['src/tool/serve/'],
   },
   verdicts: {
     tests: [
@@ -82,10 +78,7 @@ export const PARTS = {
       'commands/growth/growth config/start-and-run-time',
       'persistence/rdb/round-trip persistence/snapshot/snapshot-walk',
     ),
-    guards: [
-      'test/unit/commands/growth/',
-      ...within('src', 'commands/ value-types/ config/ rdb/ persistence/rdb/ persistence/snapshot'),
-    ],
+    guards: [...within('src', 'commands/ value-types/ config/ rdb/ persistence/rdb/ persistence/snapshot')],
   },
   guides: {
     tests: within(
@@ -94,7 +87,7 @@ export const PARTS = {
       'production-guide sentinel-guide service-guide tls-guide upgrade-guide',
       'guides guards cluster-procedures durability-procedures',
     ),
-    guards: ['conf/', ...within('test/support', 'documentation.ts procedures.ts shown-output.ts')],
+    guards: ['conf/'],
   },
   wine: {
     tests: ['integration/windows'],
@@ -103,8 +96,9 @@ export const PARTS = {
   installs: {
     tests: within('integration', 'package node-releases oldest-node code-cache workflow missing-programs'),
     guards: [
-      ...['package', 'bin/', 'setup/', '.github/', 'test/integration/package/'],
-      ...within('scripts', 'build node-releases try-start summary-reporter'),
+      ...['package', 'tsconfig.build.json', 'bin/', '.github/', 'test/integration/package/'],
+      ...['setup/', 'src/embedding/worker-server.ts'],
+      ...within('scripts', 'build prepare node-releases try-start summary-reporter'),
     ],
   },
   'package-managers': {

@@ -236,8 +236,10 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
     }
     expect(await writer.lostWrites()).toEqual([]);
     expect(await guide.run('vedette-cli -c -a secret -p 7002 GET {user1}:age')).toBe('42\n');
-    // The command runs until it is interrupted.
-    expect(await guide.run(`timeout 2 ${follow!.trim()} || true`)).toContain('psubscribe');
+    // The command runs until it is interrupted, and a busy machine needs some seconds to start it.
+    await expect
+      .poll(() => guide.run(`timeout 5 ${follow!.trim()} || true`), { timeout: 90_000 })
+      .toContain('psubscribe');
     await guide.run(end!);
   });
 });

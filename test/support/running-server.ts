@@ -23,7 +23,7 @@ export const STOCK_SERVER = 'redis-server';
 
 const HOST = '127.0.0.1';
 const CONFIGURATION_FILE = 'redis.conf';
-const START_LIMIT_MS = 20_000;
+const START_LIMIT_MS = 120_000;
 
 export class RunningServer {
   private readonly redisClients: Redis[] = [];

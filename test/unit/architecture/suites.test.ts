@@ -41,6 +41,10 @@ describe('after all parts have passed', () => {
     write('.gitignore', '*.log\n');
     write('test/integration/operating-guide.test.ts', "const PAGE = 'docs/operating.md#steps';");
     write('docs/operating.md', 'first');
+    write('test/integration/windows.test.ts', "export * from '../support/own.js';");
+    write('test/support/own.ts', "export * from './inner.js'; export * from './common.js';");
+    write('test/unit/resp/some.test.ts', "export * from '../../support/common.js';");
+    for (const name of ['inner', 'common']) write(`test/support/${name}.ts`, 'first');
     execFileSync('git', ['add', '.'], { cwd: root });
     expect(changedParts(root)).toEqual(RECORDED_PARTS);
     for (const part of RECORDED_PARTS) recordRun(part, digestOf(part, root), root);
@@ -57,6 +61,14 @@ describe('after all parts have passed', () => {
     rmSync(join(root, 'docs/operating.md'));
     write('src/serve/new.ts');
     expect(changedParts(root).sort()).toEqual(['guides', 'members', 'mutations']);
+  });
+
+  test('a helper belongs to a part unless a test of each change uses it', () => {
+    const { root, write } = checkout();
+    write('test/support/common.ts');
+    expect(changedParts(root)).toEqual([]);
+    write('test/support/inner.ts');
+    expect(changedParts(root)).toEqual(['wine']);
   });
 
   test('a part that has failed runs again, and a damaged record is named', () => {
