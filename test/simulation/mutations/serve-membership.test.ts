@@ -127,6 +127,7 @@ testMutations([
           },
       ),
     plan: slowReplacementInCluster,
+    timings: 4,
     rules: ['replaced-first'],
   },
   {
