@@ -1,10 +1,11 @@
 /** The commands that go to all shards, and the ways to join their replies. */
 import { maxOf, minOf } from '../../../platform/arrays.js';
 import { isEventChannel } from '../../../resp/event-channels.js';
-import { Effect, effectOf, Kind } from '../../commands/kinds.js';
+import { Effect, effectOf } from '../../commands/kinds.js';
 import { elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
 import type { Lane } from '../lanes/lane.js';
 import { ANY_SHARD } from '../order/part.js';
+import { AllKeys } from './all-keys.js';
 import { joinInfo } from './info.js';
 import type { Answer, Job } from './job.js';
 import { askOtherNodes } from './other-nodes.js';
@@ -29,8 +30,6 @@ import {
   joinMemoryStatistics,
 } from './reports.js';
 
-/** A read is repeated this often while slots move under it. */
-const MOST_ROUNDS = 5;
 const DEFAULT_ENTRY_COUNT = 10;
 /** Only words that can name a section of INFO reach the proxy's own connections. */
 const SECTION = /^\w{1,32}$/;
@@ -42,41 +41,38 @@ export type Handler = (job: Job) => void;
 const first: Join = (replies) => replies[0];
 
 /**
- * For commands about keys: each master, and those last that keys are moving to.
+ * Waits for each master that may have keys.
  * @param needlessError the error of a master that has nothing to change; it counts only if no master has another reply
  */
 function atEveryMaster(join: Join, needlessError?: string): Handler {
-  return (job) => {
-    const { map } = job.routing;
-    const round = (count: number): void => {
-      const { masters, layout } = map;
-      const importers = masters.filter(({ importing }) => importing.length > 0);
-      const ask = (isImporting: boolean, then: (answers: Answer[]) => void): void =>
-        job.ask(
-          masters
-            .filter((shard) => importers.includes(shard) === isImporting)
-            .map((to) => ({
-              to,
-              args: job.args,
-              kind: job.kind,
-              isMovable: to.slotCount === 0 && !isImporting,
-            })),
-          then,
+  return (job) =>
+    job.withFreshMap(() => {
+      const { args, kind, routing } = job;
+      const questions = routing.map.masters.map((to) => ({
+        to,
+        args,
+        kind,
+        isMovable: to.slotCount + to.importing.length === 0,
+      }));
+      job.ask(questions, (answers) => {
+        const needed = answers.filter(
+          ({ reply }) => !isErrorReply(reply) || errorTextOf(reply) !== needlessError,
         );
-      ask(false, (early) =>
-        ask(true, (late) => {
-          const answers = [...early, ...late];
-          const needed = answers.filter(
-            ({ reply }) => !isErrorReply(reply) || errorTextOf(reply) !== needlessError,
-          );
-          const reply = joined(job, needed.length > 0 ? needed : answers, join);
-          if (job.kind !== Kind.Read || isErrorReply(reply) || count === MOST_ROUNDS) return job.end(reply);
-          job.withFreshMap(() => (map.layout === layout ? job.end(reply) : round(count + 1)));
-        }),
-      );
-    };
-    job.withFreshMap(() => round(1));
-  };
+        job.end(joined(job, needed.length > 0 ? needed : answers, join));
+      });
+    });
+}
+
+function forAllKeys(join: Join): Handler {
+  return (job) => new AllKeys(job, (answers) => job.end(joined(job, answers, join))).start();
+}
+
+/** Only the last answer of each shard counts. */
+function countKeys(job: Job): void {
+  new AllKeys(job, (answers) => {
+    const last = new Map(answers.map((answer) => [answer.question.to, answer]));
+    job.end(joined(job, [...last.values()], sum));
+  }).start();
 }
 
 /** For questions about the servers, and for scripts, which a new master gets anyway. They do not wait for a shard that has failed. */
@@ -281,10 +277,11 @@ function wait(job: Job): void {
 }
 
 const TABLE: readonly (readonly [string, Handler])[] = [
-  ['dbsize', atEveryMaster(sum)],
-  ['keys', atEveryMaster(union)],
-  ['randomkey', atEveryMaster(anyKey)],
-  ['flushall flushdb save bgsave bgrewriteaof client|pause client|unpause', atEveryMaster(first)],
+  ['dbsize', countKeys],
+  ['keys', forAllKeys(union)],
+  ['randomkey', forAllKeys(anyKey)],
+  ['flushall flushdb', forAllKeys(first)],
+  ['save bgsave bgrewriteaof client|pause client|unpause', atEveryMaster(first)],
   ['function|load function|flush function|restore', atEveryMaster(first)],
   ['function|delete', atEveryMaster(first, 'ERR Library not found')],
   ['script|flush', flushScripts],

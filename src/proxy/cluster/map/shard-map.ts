@@ -13,6 +13,7 @@ import { isError } from '../../../platform/is-error.js';
 import type { Timer } from '../../../platform/platform.js';
 import type { ProxyContext } from '../../context.js';
 import { RESTING_POLL_MS } from '../../servers/watched-server.js';
+import type { Holdings } from './holdings.js';
 import { NodePoll } from './node-poll.js';
 import { Shard } from './shard.js';
 import { SlotOwners } from './slot-owners.js';
@@ -136,10 +137,17 @@ export class ShardMap {
   }
 
   /** Asks the masters of these shards for their views. Calls back when all have answered or failed. */
-  refresh(shards: readonly Shard[], callback: () => void): void {
+  refresh(shards: readonly Shard[], callback: (holdings: Holdings) => void): void {
+    const holdings = new Map<Shard, NodeView>();
     let missing = shards.length;
-    if (missing === 0) return callback();
-    for (const { server } of shards) this.poll.ask(server.address, () => --missing === 0 && callback());
+    if (missing === 0) return callback(holdings);
+    for (const shard of shards) {
+      this.poll.ask(shard.server.address, (answer) => {
+        const myself = isError(answer) ? undefined : answer.find(({ flags }) => flags.has('myself'));
+        if (myself?.id === shard.masterId && myself.masterId === null) holdings.set(shard, myself);
+        if (--missing === 0) callback(holdings);
+      });
+    }
   }
 
   /** The next cluster that answers replaces the known one. */

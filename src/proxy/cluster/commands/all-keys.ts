@@ -1,0 +1,109 @@
+/**
+ * Runs a command about all keys, such as KEYS or FLUSHALL, so that no key escapes it by a move. The masters that get keys one by one are asked
+ * last. A round counts only if the masters' holdings before and after it agree (map/holdings.ts). Otherwise another one follows, until `--max-wait`.
+ */
+import { Kind } from '../../commands/kinds.js';
+import { isErrorReply } from '../../framing/reply-scanner.js';
+import { noMaster } from '../../own-replies.js';
+import { gapIn, unsettledShards, type Holdings } from '../map/holdings.js';
+import type { Shard } from '../map/shard.js';
+import type { Answer, Job } from './job.js';
+import { partlyExecuted } from './replies.js';
+
+const PAUSE_MS = 25;
+
+export class AllKeys {
+  private readonly receivers = new Set<Shard>();
+  private readonly startMs: number;
+  /** Those of the last round of a read, and of all rounds of a write. */
+  private answers: Answer[] = [];
+
+  /** @param onAnswers gets the answers in the order of their questions; a shard can have several */
+  constructor(
+    private readonly job: Job,
+    private readonly onAnswers: (answers: readonly Answer[]) => void,
+  ) {
+    this.startMs = this.nowMs;
+  }
+
+  start(): void {
+    this.job.withShard(() => this.withHoldings((holdings) => this.round(holdings, [...holdings.keys()])));
+  }
+
+  private get nowMs(): number {
+    return this.job.routing.context.platform.clock.monotonicMs();
+  }
+
+  private get isRead(): boolean {
+    return this.job.kind === Kind.Read;
+  }
+
+  private round(before: Holdings, shards: readonly Shard[]): void {
+    const { receivers } = this;
+    for (const [shard, { importing }] of before) if (importing.size > 0) receivers.add(shard);
+    if (this.isRead) this.answers = [];
+    // A receiver that also gives keys is in both groups.
+    const givers = shards.filter((shard) => !receivers.has(shard) || before.get(shard)?.migrating.size !== 0);
+    const late = [...before.keys()].filter((shard) => receivers.has(shard));
+    const check = (after: Holdings): void => {
+      const unsettled = unsettledShards(before, after, receivers);
+      if (unsettled.length === 0) return this.onAnswers(this.answers);
+      if (this.endsByTime('Slots were moving all the time.')) return;
+      // A write is repeated only where it must be, because it also hits the keys that were made meanwhile.
+      this.round(
+        after,
+        [...after.keys()].filter((shard) => this.isRead || unsettled.includes(shard)),
+      );
+    };
+    this.ask(givers, () => this.ask(late, () => this.withHoldings(check)));
+  }
+
+  private ask(shards: readonly Shard[], then: () => void): void {
+    const { job, receivers } = this;
+    const { args, kind } = job;
+    job.ask(
+      shards.map((to) => ({ to, args, kind, isMovable: to.slotCount === 0 && !receivers.has(to) })),
+      (answers) => {
+        this.answers.push(...answers);
+        if (answers.some(({ reply }) => isErrorReply(reply))) this.onAnswers(this.answers);
+        else then();
+      },
+    );
+  }
+
+  private withHoldings(then: (holdings: Holdings) => void): void {
+    const { job } = this;
+    const { map, context } = job.routing;
+    const retry = (reason: string): void => {
+      if (this.endsByTime(reason)) return;
+      context.platform.timers.after(
+        PAUSE_MS,
+        job.later(() => this.withHoldings(then)),
+      );
+    };
+    const isReachable = ({ answers, isNew }: Shard): boolean => answers || isNew;
+    const failed = map.masters.find((shard) => shard.slotCount > 0 && !isReachable(shard));
+    if (failed !== undefined) return retry(failed.problem);
+    map.refresh(map.masters.filter(isReachable), (holdings) =>
+      job.later(() => {
+        const gap = gapIn(holdings, map.masters);
+        if (gap === null) then(holdings);
+        else retry(gap);
+      })(),
+    );
+  }
+
+  /** Returns true if the job has waited too long, and has its error. */
+  private endsByTime(reason: string): boolean {
+    const { job } = this;
+    const { settings, counters } = job.routing.context;
+    if (this.nowMs - this.startMs < settings.maxWaitMs) return false;
+    counters.expiredCommands++;
+    job.end(
+      this.isRead || this.answers.length === 0
+        ? noMaster(`within ${settings.maxWaitMs} ms`, reason)
+        : partlyExecuted([['the check that no keys have moved', reason]]),
+    );
+    return true;
+  }
+}
