@@ -172,7 +172,8 @@ export class ScriptClient implements Undoer {
     command.rejectedCalls++;
     const value = new LuaTable(machine.heap);
     value.set('err', error);
-    throw new LuaError(value, machine.position(), true);
+    // The proxy's mark must stay at the end of the error.
+    throw new LuaError(value, guard.isPostponed ? null : machine.position(), true);
   }
 
   /** A script can name one long string thousands of times. The buffer of the request doubles as it grows. */

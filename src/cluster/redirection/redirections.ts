@@ -113,6 +113,10 @@ export class Redirections implements Gate, SlotRules {
     return withFence(client, null, text);
   }
 
+  postponementFor(client: Client): string {
+    return withFence(client, null, TRY_AGAIN);
+  }
+
   /** A blocked client of a proxy follows its keys at once. Other clients wait for the end of the move, as in Redis. */
   onKeysMoved(): void {
     const { clients, blocking } = this.server;
@@ -209,9 +213,12 @@ export class Redirections implements Gate, SlotRules {
       isMigrate: false,
       isAsking: client.isAsking,
     });
-    if (verdict.kind === 'here') return null;
+    // A script may turn out to need a key of the other node, and a transaction cannot be taken back.
+    const isOpen = inquiry.target !== null || inquiry.isImporting;
+    const mustWait = isOpen && client.fence !== null && commands.some(callsScript);
+    if (verdict.kind === 'here' && !mustWait) return null;
     this.server.discardTransaction(client);
-    return verdict.text;
+    return verdict.kind === 'here' ? TRY_AGAIN : verdict.text;
   }
 
   /** Whether the command has no keys, or only keys of one slot that this node owns and is not migrating. */
@@ -285,6 +292,10 @@ function natureOf(client: Client, command: Command): RequestNature {
 
 function slotOfArgument(request: Request, index: number): Slot {
   return slotOfRange(request.buffer, request.startOf(index), request.endOf(index)) as Slot;
+}
+
+function callsScript({ spec, parent }: Command): boolean {
+  return spec.group === 'scripting' && parent === null;
 }
 
 function isMigrate({ name }: Command): boolean {

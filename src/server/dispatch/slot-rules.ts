@@ -24,6 +24,8 @@ export interface SlotRules {
   hasAllKeysOf(slot: number): boolean;
   /** The error that sends a client to the owner of a slot, or from the owner to the target. */
   redirectionFor(client: Client, slot: number): string;
+  /** The error that makes a proxy send the command again later, because the keys of its slot are on two nodes. */
+  postponementFor(client: Client): string;
   /** Keys have left for another node. It is called before the clients that wait for their deletion are served. */
   onKeysMoved(): void;
   /**
