@@ -78,6 +78,18 @@ describe('a large slot', () => {
     expect([disturbed.calls <= 3 * usual.calls, disturbed.largest < 100]).toEqual([true, true]);
   });
 
+  it('does not hold up a search for few keys by moving again and again', () => {
+    const cluster = new ProxiedCluster({ replicas: 0 });
+    const client = fill(cluster, keys);
+    const options = 'COUNT 50 MATCH *77';
+    const usual = scan(client, options);
+    const disturbed = scan(client, options, (call) => {
+      if (call % 3 === 1 && call <= 3 * usual.calls) move(cluster, 'b', 'whole');
+    });
+    expect(disturbed.keys).toEqual(usual.keys);
+    expect(disturbed.calls).toBeLessThanOrEqual(2 * usual.calls);
+  });
+
   it('misses no key while its keys leave one by one', () => {
     const cluster = new ProxiedCluster({ replicas: 0 });
     const client = fill(cluster, keys);
