@@ -260,6 +260,8 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
 
   isForcedUnsubscription(reply: Buffer): boolean {
     const { queue, state } = this;
+    // A node leaves a feed its shard channels when their slots move.
+    if (state.place !== null) return false;
     const type: ReplyType = reply[0];
     const mayBeOne = type === ReplyType.Push || (type === ReplyType.Array && state.isSubscribed);
     const confirmation = mayBeOne ? confirmationIn(reply) : null;
