@@ -5,3 +5,9 @@ export const EVENT_PREFIXES: readonly string[] = ['__keyspace@', '__keyevent@'];
 export function isEventChannel(channel: string): boolean {
   return EVENT_PREFIXES.some((prefix) => channel.startsWith(prefix));
 }
+
+/** Null if the message is no event. */
+export function keyOfEvent(channel: string, text: string): string | null {
+  if (!isEventChannel(channel)) return null;
+  return channel.startsWith('__keyspace@') ? channel.slice(channel.indexOf(':') + 1) : text;
+}

@@ -11,3 +11,5 @@ export const UNKEPT_NOTICE = '%';
 export const DOUBTFUL_NOTICE = '&';
 /** The server is no master any more, and the subscriber has all its messages. */
 export const END_NOTICE = '.';
+/** `<rank>:<count of gains>` of the further messages for slots (server/cluster-messaging.ts). */
+export const RANK_NOTICE = '$';

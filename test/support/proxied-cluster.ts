@@ -116,17 +116,24 @@ export class ProxiedCluster {
           fullName === 'session|shards' ? "ERR unknown subcommand 'SHARDS'" : null,
       });
     }
-    const platform = world.virtualWorld.createProcess('proxy');
-    world.virtualWorld.onLogLine = (process, line) => process === platform && this.logLines.push(line);
+    world.virtualWorld.onLogLine = (process, line) =>
+      process === world.virtualWorld.process('proxy') && this.logLines.push(line);
+    this.proxy = this.startProxy('proxy', settings);
+  }
+
+  startProxy(name: string, settings: Partial<ProxySettings> = {}): Proxy {
+    const { world } = this;
+    const platform = world.virtualWorld.createProcess(name);
     const log = createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' });
     const cluster = [{ host: world.address('m1'), port: PORT }];
-    this.proxy = new Proxy(
+    const proxy = new Proxy(
       platform,
       { cluster, host: '0.0.0.0', port: 6380, protectedMode: false, ...settings },
       log,
     );
-    this.proxy.start(() => undefined);
+    proxy.start(() => undefined);
     world.advance(50);
+    return proxy;
   }
 
   get network(): ClusterWorld['virtualWorld']['network'] {
@@ -137,9 +144,9 @@ export class ProxiedCluster {
     return this.world.names.filter((name) => this.world.cluster(name).view.myself.isMaster);
   }
 
-  connect(): VirtualClient {
+  connect(proxy = 'proxy'): VirtualClient {
     return new VirtualClient(this.world, `client-${++this.clientCount}`, {
-      host: this.world.address('proxy'),
+      host: this.world.address(proxy),
       port: 6380,
     });
   }
@@ -148,13 +155,16 @@ export class ProxiedCluster {
     return ownerOf(this.world, keySlot(key)) ?? '';
   }
 
-  untilDurable(): void {
+  get isDurable(): boolean {
     const { world } = this;
-    world.untilHolds(
-      () =>
-        world.isConverged() &&
-        this.masters.every((name) => world.cluster(name).replication.group.survivesFailure),
+    return (
+      world.isConverged() &&
+      this.masters.every((name) => world.cluster(name).replication.group.survivesFailure)
     );
+  }
+
+  untilDurable(): void {
+    this.world.untilHolds(() => this.isDurable);
   }
 
   /** Begins to move the slot of a key as a whole. */

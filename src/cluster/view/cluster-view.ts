@@ -58,6 +58,8 @@ export class ClusterView {
   isPausedForFailover = false;
   /** `cluster_size`: masters with at least one slot, as counted by the last evaluation of the state. */
   size = 0;
+  /** How often this node has been given slots. */
+  gainCount = 0;
 
   /** `tls-cluster`: the bus speaks TLS, and the `port` of a node is its TLS port. */
   isBusTls = false;
@@ -176,6 +178,7 @@ export class ClusterView {
 
   private beforeAssigning(owner: KnownNode | null): void {
     this.onChange();
+    if (owner === this.myself) this.gainCount++;
     if (owner?.slots.size === 0 && this.hasReplicas) owner.acceptsMigration = true;
   }
 

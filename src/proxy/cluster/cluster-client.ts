@@ -154,6 +154,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
   }
 
   onMessage(lane: Lane, bytes: Buffer): void {
+    this.hasNews = true;
     this.router.listening.onMessage(lane, bytes);
   }
 

@@ -6,7 +6,7 @@
  */
 import type { Client } from '../../server/clients/client.js';
 import { writeMessage, type Message } from '../../server/clients/message.js';
-import { DOUBTFUL_NOTICE, END_NOTICE, PLACE_NOTICE } from '../../resp/message-notices.js';
+import { DOUBTFUL_NOTICE, END_NOTICE, PLACE_NOTICE, RANK_NOTICE } from '../../resp/message-notices.js';
 import { matchingPatterns } from '../../server/pubsub.js';
 import type { Server } from '../../server/server.js';
 import type { KeptMessage, MessageBacklog } from './message-backlog.js';
@@ -30,12 +30,24 @@ export class Listeners {
     return this.clients.size === 0;
   }
 
+  has(client: Client): boolean {
+    return this.clients.has(client) && client.subscriptions !== null;
+  }
+
   /** The subscriptions of a listener are about to change. */
   add(client: Client, backlog: MessageBacklog | null): void {
     // A notice would be inside the reply to EXEC. The proxy only passes bytes on after such a transaction.
     if (this.server.dispatcher.deniesBlocking) client.listener = null;
     this.clients.add(client);
     tell(client, placeIn(backlog));
+  }
+
+  /** It applies from the next message on. A paused listener gets it with its replay. */
+  tellRankToAll(rank: string): void {
+    for (const client of this.clients) {
+      if (client.isReplying) client.messagesAfterReply.push(() => tellRank(client, rank));
+      else tellRank(client, rank);
+    }
   }
 
   tick(backlog: MessageBacklog | null): void {
@@ -112,7 +124,8 @@ export class Listeners {
     for (const span of spans) {
       // The count must not go on over the messages of two masters.
       if (span !== spans[0]) tell(client, `${span.id}:${span.start}`);
-      if (backlog?.read(span, take) === true && skipped === passed) continue;
+      if (backlog?.read(span, take, (rank) => tellRank(client, rank)) === true && skipped === passed)
+        continue;
       client.listener.isPaused = true;
       return 'it lacks messages of the former master';
     }
@@ -131,6 +144,10 @@ function tell(client: Client, place: string): void {
   if (listener === null || listener.isPaused || listener.place === place) return;
   listener.place = place;
   notify(client, PLACE_NOTICE + place);
+}
+
+export function tellRank(client: Client, rank: string): void {
+  if (client.listener?.isPaused === false) notify(client, RANK_NOTICE + rank);
 }
 
 function notify(client: Client, notice: string): void {

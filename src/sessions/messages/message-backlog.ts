@@ -27,6 +27,8 @@ export interface Span {
 }
 
 const MOST_MASTERS = 16;
+/** Begins a record with the text of a `RANK_NOTICE`. */
+export const RANK_RECORD = `${MESSAGE_RECORD_PREFIX}rank `;
 
 /**
  * The text that carries a message which is no command of the stream: `message <kind><length of the channel> <channel><text>`.
@@ -84,7 +86,11 @@ export class MessageBacklog {
   }
 
   /** Returns false if the span does not begin with a message. */
-  read({ start, end }: Span, take: (message: KeptMessage) => void): boolean {
+  read(
+    { start, end }: Span,
+    take: (message: KeptMessage) => void,
+    takeRank: (rank: string) => void,
+  ): boolean {
     const bytes = allocateBytes(end - start);
     const cursor = this.bytes.open(toOffset(start + 1));
     for (let at = 0; at < bytes.length;) at += cursor.read(bytes.length - at)!.copy(bytes, at);
@@ -92,7 +98,9 @@ export class MessageBacklog {
     const request = new Request();
     for (let at = 0; at < bytes.length; at = request.end) {
       if (!request.locate(bytes, at, bytes.length) || request.count !== 3) return false;
-      take(messageIn(request));
+      if (request.isWord(0, 'replconf') && request.startsWith(2, RANK_RECORD))
+        takeRank(request.text(2).slice(RANK_RECORD.length));
+      else take(messageIn(request));
     }
     return true;
   }

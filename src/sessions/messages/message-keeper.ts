@@ -11,15 +11,17 @@ import type { Backlog } from '../../replication/backlog.js';
 import { MESSAGE_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
 import type { Replication } from '../../replication/replication.js';
 import { CommandWriter } from '../../resp/command-writer.js';
+import { keyOfEvent } from '../../resp/event-channels.js';
 import type { Request } from '../../resp/request.js';
 import { BeforeRepliesRank } from '../../server/before-replies.js';
 import type { Client } from '../../server/clients/client.js';
+import type { ClusterMessaging } from '../../server/cluster-messaging.js';
 import { HELLO_CHANNEL } from '../../server/hello-channel.js';
 import type { KeptMessages } from '../../server/kept-messages.js';
 import type { Server } from '../../server/server.js';
 import { recordCommand } from '../records.js';
-import { Listeners } from './listeners.js';
-import { MessageBacklog, messageRecord, type KeptMessage } from './message-backlog.js';
+import { Listeners, tellRank } from './listeners.js';
+import { MessageBacklog, messageRecord, RANK_RECORD, type KeptMessage } from './message-backlog.js';
 
 const BACKLOG_RECORD = `${MESSAGE_RECORD_PREFIX}backlog`;
 /** An id begins with so many characters of its master's replication id, and ends with random ones. */
@@ -39,6 +41,8 @@ export class MessageKeeper implements KeptMessages {
   private stream: Backlog | null = null;
   private onlineReplicas = 0;
   private neededAtMs = 0;
+  /** The last rank in the backlog; empty if a listener may have been told another one. */
+  private rank = '';
   private readonly writer = new CommandWriter();
 
   constructor(
@@ -79,7 +83,13 @@ export class MessageKeeper implements KeptMessages {
 
   beforeChange(client: Client): void {
     if (this.mayKeep && this.current === null) this.begin(null);
+    const { cluster } = this.server;
+    const isNew = !this.listeners.has(client);
     this.listeners.add(client, this.ownBacklog());
+    if (cluster === null || !isNew) return;
+    const rank = rankText(cluster, null);
+    if (rank !== this.rank) this.rank = '';
+    tellRank(client, rank);
   }
 
   /** SESSION REPLAY. Returns the reason if messages may be missing. */
@@ -123,6 +133,7 @@ export class MessageKeeper implements KeptMessages {
     this.replid = this.replication.history.identity.replid;
     const id = this.replid.slice(0, REPLID_CHARACTERS) + server.platform.random.hex(8);
     this.formerId = former?.id ?? '-';
+    this.rank = '';
     former?.continueUnder(id);
     this.replace(former ?? new MessageBacklog(id, 0, this.sizeBytes));
     this.toldReplicas = null;
@@ -130,14 +141,32 @@ export class MessageKeeper implements KeptMessages {
   }
 
   private record(message: KeptMessage): boolean {
-    // No earlier place is of use after a message that the backlog cannot hold.
-    const fits = message.channel.length + message.text.length <= this.sizeBytes;
-    if (!fits) this.begin(null);
     this.announce();
-    if (!fits) return true;
-    const { buffer, length } = this.propagate(messageRecord(message));
-    this.current?.append(buffer, 0, length);
+    this.recordRank(message);
+    if (message.channel.length + message.text.length <= this.sizeBytes) {
+      this.keep(messageRecord(message));
+    } else {
+      // No earlier place is of use after a message that the backlog cannot hold.
+      this.begin(null);
+      this.announce();
+    }
     return true;
+  }
+
+  private recordRank({ isSharded, channel, text }: KeptMessage): void {
+    const { cluster } = this.server;
+    if (cluster === null) return;
+    const key = isSharded ? channel : keyOfEvent(channel, text);
+    const rank = key === null ? this.rank : rankText(cluster, key);
+    if (rank === this.rank) return;
+    this.rank = rank;
+    this.keep(RANK_RECORD + rank);
+    this.listeners.tellRankToAll(rank);
+  }
+
+  private keep(record: string): void {
+    const { buffer, length } = this.propagate(record);
+    this.current?.append(buffer, 0, length);
   }
 
   /** Returns true if replicas needed the state of the backlog: it is new, or one of them may have just started. */
@@ -201,4 +230,8 @@ export class MessageKeeper implements KeptMessages {
     }
     listeners.tick(this.ownBacklog());
   }
+}
+
+function rankText(cluster: ClusterMessaging, key: string | null): string {
+  return `${cluster.rankOf(key)}:${cluster.gainCount()}`;
 }

@@ -26,14 +26,14 @@ export class Feed {
   isLeft = false;
   /** After the shard's last loss of slots or publishers. */
   afterLoss: Checkpoint | null = null;
-  /** Later messages of other shards have been passed on although this was not reached. */
-  overtaken: Checkpoint | null = null;
   /** The client has got the confirmation of a subscription that this shard may not have had in time. */
   isLate = false;
   /** After the last change of the subscriptions. */
   latest: Checkpoint;
   /** The first one of the present lane. It stands for those of earlier lanes. */
   private first: Checkpoint;
+  /** Later messages of other shards have been passed on although these were not reached. It has the last one of each lane. */
+  private readonly overtaken = new Map<Lane, Checkpoint>();
 
   constructor(
     public lane: Lane,
@@ -51,6 +51,24 @@ export class Feed {
   get isComplete(): boolean {
     const { subscriptions } = this.lane.state;
     return FAMILIES.every((family) => subscriptions[family].size === this.wanted[family].size);
+  }
+
+  /** Whether a message that arrives now may be older than one that the client has from another shard. */
+  get isOvertaken(): boolean {
+    if (this.overtaken.size === 0) return false;
+    for (const checkpoint of this.overtaken.values()) if (!this.hasReached(checkpoint)) return true;
+    this.overtaken.clear();
+    return false;
+  }
+
+  /** A message that follows this checkpoint is passed on. */
+  overtake(checkpoint: Checkpoint): void {
+    if (!this.hasReached(checkpoint) && !this.isOvertakenAt(checkpoint))
+      this.overtaken.set(checkpoint.lane, checkpoint);
+  }
+
+  isOvertakenAt({ lane, count }: Checkpoint): boolean {
+    return (this.overtaken.get(lane)?.count ?? -1) >= count;
   }
 
   /** The next lane resumes with the subscriptions for which the place was counted. */

@@ -2,27 +2,38 @@
  * A subscriber of a durable cluster. It has all its subscriptions at every master, and gets from each the messages that were published
  * there. So each message is kept by one shard, and a failover is that of a group. A slot that moves changes no subscription.
  */
-import { isEventChannel } from '../../../resp/event-channels.js';
+import { keyOfEvent } from '../../../resp/event-channels.js';
 import { keySlot } from '../../../resp/key-slot.js';
 import { elementsOf } from '../../framing/reply-scanner.js';
 import { missedMessages } from '../../messages/resubscription.js';
 import type { Routing } from '../commands/job.js';
-import { NO_SLOT } from '../commands/keys.js';
 import { textIn } from '../commands/replies.js';
 import type { Lane } from '../lanes/lane.js';
 import type { Shard } from '../map/shard.js';
 import { Feed, type Subscriptions } from './feed.js';
-import { MessageOrder } from './message-order.js';
+import { MessageOrder, type Subject } from './message-order.js';
+
+/** A change of subscriptions that waits for the shards. */
+interface Change {
+  readonly adds: boolean;
+  readonly then: () => void;
+  /** So many messages had been held when the shards had it. None of a channel may follow the end of its subscription. */
+  heldCount?: number;
+}
 
 export class Feeds {
   private readonly feeds = new Map<Shard, Feed>();
   private readonly order: MessageOrder;
-  /** The change of subscriptions that waits for the shards. */
-  private change: { readonly adds: boolean; readonly then: () => void } | null = null;
+  private change: Change | null = null;
   private needsReview = false;
   /** A shard that is away for long must not keep the others from the client. */
-  private readonly isWorthWaiting = ({ shard }: Feed): boolean =>
-    shard.isAvailable || shard.isNew || this.routing.map.isRecovering(shard);
+  private readonly isWorthWaiting = (feed: Feed): boolean => {
+    const { shard } = feed;
+    return (
+      this.feeds.get(shard) === feed &&
+      (shard.isAvailable || shard.isNew || this.routing.map.isRecovering(shard))
+    );
+  };
 
   constructor(
     private readonly routing: Routing,
@@ -64,10 +75,12 @@ export class Feeds {
   advance(): void {
     if (this.needsReview) this.reviewFeeds();
     if (this.routing.isClosed) return;
-    this.order.advance(this.isWorthWaiting);
-    const { change, feeds } = this;
+    const { change, feeds, order } = this;
+    const contradicting = order.advance(this.isWorthWaiting);
+    if (contradicting !== null) return this.fail(contradicting, 'and another one disagree about their order');
     if (change === null) return;
     for (const feed of feeds.values()) if (!feed.hasReached(feed.latest) && this.isWorthWaiting(feed)) return;
+    if (!change.adds && order.holdsAnyOf((change.heldCount ??= order.heldCount))) return;
     this.change = null;
     for (const feed of feeds.values())
       feed.isLate ||= change.adds && !feed.hasReached(feed.latest) && feed.shard.slotCount > 0;
@@ -80,21 +93,24 @@ export class Feeds {
   onMessage(lane: Lane, message: Buffer): void {
     const { routing, order } = this;
     const feed = this.feeds.get(lane.shard);
-    if (feed === undefined) return routing.replies.message(message);
+    const { place } = lane.state;
+    if (feed === undefined || place === null) return routing.replies.message(message);
     if (feed.isLate) return this.fail(feed, 'was away when the client subscribed');
     // The event of the copy may have passed, may follow or may never come, and looks like that of a new key.
-    if (lane.state.place?.isDoubtful === true)
+    if (place.isDoubtful)
       return this.fail(feed, 'has expired a key that may also be on the target of an interrupted move');
-    if (feed.overtaken !== null && !feed.hasReached(feed.overtaken))
-      return this.fail(feed, 'has sent older ones too late');
-    if (!order.awaits(feed)) {
-      // The slot is moving here, or the map does not know yet that it has moved.
-      const slot = slotOf(message);
-      const owner = slot === NO_SLOT ? null : routing.map.owners.of(slot);
-      const former = owner === null || owner === feed.shard ? undefined : this.feeds.get(owner);
-      if (former !== undefined) order.waitFor(former.checkpoint());
-    }
-    order.add(feed, message);
+    if (feed.isOvertaken) return this.fail(feed, 'has sent older ones too late');
+    const subject = subjectOf(message);
+    if (subject === null) return order.add(feed, message);
+    const owner = routing.map.owners.of(typeof subject === 'number' ? subject : keySlot(subject));
+    // The source of a move serves the slot until it learns of the end.
+    const mayFollowOthers = place.takeNewRank() || (owner !== null && owner !== feed.shard);
+    const others = mayFollowOthers ? [...this.feeds.values()].filter((other) => other !== feed) : [];
+    order.add(feed, message, {
+      subject,
+      rank: place.rank,
+      checkpoints: others.map((other) => other.checkpoint()),
+    });
   }
 
   /** The client has no subscriptions any more. */
@@ -167,17 +183,11 @@ export class Feeds {
   }
 }
 
-/** The slot of a shard channel, or of the key of an event. */
-function slotOf(message: Buffer): number {
+function subjectOf(message: Buffer): Subject {
   // Most messages have neither the word `smessage` nor a channel with underscores.
-  if (!message.includes('\r\n__key') && message.indexOf('smessage') !== 8) return NO_SLOT;
+  if (!message.includes('\r\n__key') && message.indexOf('smessage') !== 8) return null;
   const elements = elementsOf(message);
   const channel = textIn(elements[elements.length - 2]);
   if (textIn(elements[0]) === 'smessage') return keySlot(channel);
-  if (!isEventChannel(channel)) return NO_SLOT;
-  return keySlot(
-    channel.startsWith('__keyspace@')
-      ? channel.slice(channel.indexOf(':') + 1)
-      : textIn(elements[elements.length - 1]),
-  );
+  return keyOfEvent(channel, textIn(elements[elements.length - 1]));
 }

@@ -1,82 +1,132 @@
 /**
- * Keeps the order of a subscriber's messages when their source passes from one shard to another. The link to the former shard may be
- * slow or broken, so the messages of other shards wait until that feed has reached a checkpoint.
+ * Keeps the order of a subscriber's messages when their source passes from one shard to another. Each feed has its own order. The link
+ * to a former shard may be slow or broken, so a message waits until other feeds have reached checkpoints. The messages that have
+ * arrived by then are merged by their ranks, because a slot may have moved several times.
  */
 import { exceedsLimits, type ProxyContext } from '../../context.js';
+import { Fifo } from '../order/fifo.js';
 import type { ReplyOrder } from '../order/reply-order.js';
 import type { Checkpoint, Feed } from './feed.js';
 
-/** Messages that follow a checkpoint, and the stages before this one. */
-interface Stage {
-  readonly checkpoint: Checkpoint;
-  readonly messages: Buffer[];
+/** The messages of one subject have an order. It is the slot of a shard channel, the key of an event, or null for all others. */
+export type Subject = number | string | null;
+
+/** What a message follows. */
+interface Position {
+  readonly subject: Subject;
+  /** It follows the messages of its subject that have a lower one. */
+  readonly rank: number;
+  readonly checkpoints: readonly Checkpoint[];
+}
+
+/** Of a message without a slot. Its rank comes from the losses. */
+const ORDINARY: Position = { subject: null, rank: 0, checkpoints: [] };
+
+interface HeldMessage extends Position {
+  readonly number: number;
+  readonly bytes: Buffer;
+}
+
+/** The held messages of one feed. */
+interface Queue {
+  readonly messages: Fifo<HeldMessage>;
+  readonly ranks: Map<Subject, Fifo<number>>;
 }
 
 export class MessageOrder {
-  private readonly stages: Stage[] = [];
+  /** Counts the messages that have been held. */
+  heldCount = 0;
+  private readonly queues = new Map<Feed, Queue>();
   private heldBytes = 0;
-  /** The checkpoints that were given up, until a message passes them. */
-  private givenUp: Checkpoint[] = [];
+  /** The checkpoints after which publishers may have left a shard, until they are reached or overtaken. */
+  private losses: { readonly rank: number; readonly checkpoint: Checkpoint }[] = [];
+  private lossCount = 0;
 
   constructor(
     private readonly context: ProxyContext,
     private readonly replies: ReplyOrder,
   ) {}
 
-  /** Whether messages of other shards wait for those of this feed. */
-  awaits(feed: Feed): boolean {
-    return this.stageAwaiting(feed) >= 0;
+  /** Whether one of the first so many held messages still waits. */
+  holdsAnyOf(count: number): boolean {
+    for (const { messages } of this.queues.values()) if (messages.at(0).number < count) return true;
+    return false;
   }
 
   /** The further messages of other feeds follow this checkpoint. */
   waitFor(checkpoint: Checkpoint): void {
-    const last = this.stages.at(-1)?.checkpoint;
-    if (last?.lane !== checkpoint.lane || last.count !== checkpoint.count)
-      this.stages.push({ checkpoint, messages: [] });
+    this.losses.push({ rank: this.lossCount++, checkpoint });
   }
 
-  add(feed: Feed, message: Buffer): void {
-    const { stages } = this;
-    const awaiting = this.stageAwaiting(feed);
-    const before = awaiting < 0 ? stages.length : awaiting;
-    if (before === 0) return this.pass(feed, message);
-    stages[before - 1].messages.push(Buffer.from(message));
+  add(feed: Feed, message: Buffer, { subject, rank: slotRank, checkpoints } = ORDINARY): void {
+    const { queues } = this;
+    if (queues.size + this.losses.length + checkpoints.length === 0) return this.replies.message(message);
+    this.forgetLosses();
+    const lossRank = this.losses.find(({ checkpoint }) => checkpoint.feed === feed)?.rank ?? this.lossCount;
+    const earlier = this.losses.filter(({ rank }) => rank < lossRank).map(({ checkpoint }) => checkpoint);
+    const rank = subject === null ? lossRank : slotRank;
+    const queue = queues.get(feed) ?? {
+      messages: new Fifo<HeldMessage>(),
+      ranks: new Map<Subject, Fifo<number>>(),
+    };
+    const ranks = queue.ranks.get(subject) ?? new Fifo<number>();
+    queues.set(feed, queue);
+    queue.ranks.set(subject, ranks);
+    ranks.push(rank);
+    queue.messages.push({
+      number: this.heldCount++,
+      bytes: Buffer.from(message),
+      subject,
+      rank,
+      checkpoints: [...earlier, ...checkpoints],
+    });
     this.count(message.length);
   }
 
-  /** Passes on the messages whose turn has come. @param isWorthWaiting false for a feed that may be away for long */
-  advance(isWorthWaiting: (feed: Feed) => boolean): void {
-    const { stages } = this;
-    while (stages.length > 0) {
-      const [{ checkpoint, messages }] = stages;
-      if (!checkpoint.feed.hasReached(checkpoint)) {
-        if (isWorthWaiting(checkpoint.feed) && !exceedsLimits(this.context, this.heldBytes)) return;
-        this.givenUp.push(checkpoint);
-      }
-      stages.shift();
-      for (const message of messages) {
-        this.count(-message.length);
-        this.pass(null, message);
-      }
+  /**
+   * Passes on the messages whose turn has come. Returns a feed whose ranks contradict those of another one, or null.
+   * @param isWorthWaiting false for a feed that may be away for long
+   */
+  advance(isWorthWaiting: (feed: Feed) => boolean): Feed | null {
+    const { queues } = this;
+    const isAwaited = (checkpoint: Checkpoint): boolean =>
+      !checkpoint.feed.hasReached(checkpoint) &&
+      isWorthWaiting(checkpoint.feed) &&
+      !exceedsLimits(this.context, this.heldBytes);
+    while (queues.size > 0) {
+      const ready = [...queues].filter(([, { messages }]) => !messages.at(0).checkpoints.some(isAwaited));
+      let next = ready.find(([, queue]) => !this.followsOther(queue));
+      if (next === undefined && ready.length < queues.size) break;
+      // The queues wait for each other. The rank of an ordinary message only says that its publisher may have changed the shard.
+      next ??= ready.find(([, { messages }]) => messages.at(0).subject === null);
+      if (next === undefined) return ready[0][0];
+      this.passFirst(next[0], next[1]);
     }
+    if (this.losses.length > 0) this.forgetLosses();
+    return null;
   }
 
-  /** @param feed null for a message that has waited */
-  private pass(feed: Feed | null, message: Buffer): void {
-    if (this.givenUp.length > 0) {
-      for (const checkpoint of this.givenUp)
-        if (checkpoint.feed !== feed) checkpoint.feed.overtaken = checkpoint;
-      this.givenUp = this.givenUp.filter(
-        (checkpoint) => checkpoint.feed === feed && !feed.hasReached(checkpoint),
-      );
-    }
-    this.replies.message(message);
+  private followsOther(queue: Queue): boolean {
+    const { subject, rank } = queue.messages.at(0);
+    for (const other of this.queues.values())
+      if (other !== queue && (other.ranks.get(subject)?.at(0) ?? rank) < rank) return true;
+    return false;
   }
 
-  private stageAwaiting(feed: Feed): number {
-    if (this.stages.length === 0) return -1;
-    return this.stages.findIndex(
-      ({ checkpoint }) => checkpoint.feed === feed && !feed.hasReached(checkpoint),
+  private passFirst(feed: Feed, { messages, ranks }: Queue): void {
+    const { bytes, subject, checkpoints } = messages.shift();
+    ranks.get(subject)?.shift();
+    if (ranks.get(subject)?.length === 0) ranks.delete(subject);
+    if (messages.length === 0) this.queues.delete(feed);
+    for (const checkpoint of checkpoints) checkpoint.feed.overtake(checkpoint);
+    this.count(-bytes.length);
+    this.replies.message(bytes);
+  }
+
+  private forgetLosses(): void {
+    this.losses = this.losses.filter(
+      ({ checkpoint }) =>
+        !checkpoint.feed.hasReached(checkpoint) && !checkpoint.feed.isOvertakenAt(checkpoint),
     );
   }
 
