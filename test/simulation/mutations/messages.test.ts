@@ -1,6 +1,5 @@
 /** Deliberate faults in the messages that servers keep for a proxy's subscribers, and in the proxy's use of them. */
 import { ShardMap } from '../../../src/proxy/cluster/map/shard-map.js';
-import { Feeds } from '../../../src/proxy/cluster/messages/feeds.js';
 import { MessageOrder } from '../../../src/proxy/cluster/messages/message-order.js';
 import { MessagePlace } from '../../../src/proxy/messages/message-place.js';
 import { Listeners } from '../../../src/sessions/messages/listeners.js';
@@ -17,7 +16,7 @@ import {
   sentinelScenario,
 } from '../../../src/simulator/scenarios/scenarios.js';
 import { testMutations, type Mutation } from './mutation.js';
-import { patch } from './patch.js';
+import { patch, type Patch } from './patch.js';
 
 const RULES = ['each-message-once'];
 const CONDITIONS = {
@@ -86,6 +85,18 @@ const wholeMoves = lateSource((target) =>
 const movesByKeys = lateSource((target) =>
   at(0, 0, { kind: 'slot-move', slot: MOVED_SLOT, steps: ALL_STEPS, target }),
 );
+
+/** The proxy passes each message on as it comes, from whichever shard. */
+function withoutOrder(): Patch[] {
+  return patch(
+    MessageOrder,
+    'add',
+    () =>
+      function (this: MessageOrder, _feed, message) {
+        this['replies'].message(message);
+      },
+  );
+}
 
 testMutations([
   {
@@ -158,23 +169,14 @@ testMutations([
   },
   {
     name: "the messages of a slot's new owner pass those of its former one",
-    apply: () => patch(MessageOrder, 'waitFor', () => () => undefined),
+    apply: withoutOrder,
     plan: wholeMoves,
     timings: 8,
     rules: RULES,
   },
   {
     name: 'the events of a slot that moves key by key pass those of its owner',
-    apply: () =>
-      patch(
-        Feeds,
-        'onMessage',
-        () =>
-          function (this: Feeds, lane, message) {
-            const feed = this['feeds'].get(lane.shard);
-            if (feed !== undefined) this['order'].add(feed, message);
-          },
-      ),
+    apply: withoutOrder,
     plan: movesByKeys,
     timings: 8,
     rules: RULES,
