@@ -23,11 +23,13 @@ const SHORT = [
 /** Units that run whole groups in virtual time, or much data. Each file that no name fits is in this suite too. */
 const CHANGE = [
   ...within('unit', 'backup/ cluster/ embedding/ migration/ proxy/ replication/ sentinel/ sessions/'),
-  ...within('unit/keyspace', 'slot-index'),
+  ...within('unit', 'value-types/ commands/forms-of-values keyspace/slot-index resp/request-decoder'),
+  ...within('unit/client', 'discovery cluster-discovery'),
   ...within('unit/monitoring', 'clocks evidence'),
   ...within('unit/persistence', 'damaged-input aof/log-position'),
+  ...within('unit/scripting', 'sizes'),
   ...within('unit/serve', 'members'),
-  ...within('unit/server', 'active-expiry compaction'),
+  ...within('unit/server', 'active-expiry compaction peer-text'),
 ];
 
 /**
