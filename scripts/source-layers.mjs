@@ -32,6 +32,17 @@ export const LAYERS = [
   ['index.ts'],
 ];
 
+/** The layers inside src/serve/. Its other files compose the member, and are above all of these. */
+const SERVE_LAYERS = [
+  ['times'],
+  ['model'],
+  ['decisions'],
+  ['addresses', 'folder'],
+  ['parts', 'peers'],
+  ['access', 'copies', 'repair'],
+  ['keepers'],
+];
+
 /** Folders of pure decisions, which import no other folder and no package. */
 const PURE = ['failover'];
 
@@ -50,9 +61,24 @@ export function importProblem(file, specifier) {
   const from = folderOf(file);
   if (from === null) return null;
   const to = specifier.startsWith('.') ? folderOf(resolve(dirname(file), specifier)) : specifier;
-  if (to === from) return null;
+  if (to === from) return from === 'serve' ? problemInServe(file, resolve(dirname(file), specifier)) : null;
   if (PURE.includes(from)) return `src/${from} is pure: it imports nothing from outside`;
   if (!specifier.startsWith('.') || to === null) return null;
   if (layerOf(to) < layerOf(from)) return null;
   return `src/${from} may not import src/${to}: dependencies point down (scripts/source-layers.mjs)`;
+}
+
+function problemInServe(file, imported) {
+  const [from, to] = [file, imported].map(placeInServe);
+  const unknown = [from, to].find(({ layer }) => layer === -1);
+  if (unknown !== undefined) return `src/serve/${unknown.name} has no layer (scripts/source-layers.mjs)`;
+  if (from.name === to.name || to.layer < from.layer || from.layer === SERVE_LAYERS.length) return null;
+  return `src/serve/${from.name} may not import src/serve/${to.name}: dependencies point down (scripts/source-layers.mjs)`;
+}
+
+function placeInServe(path) {
+  const [, first, ...below] = relative(SOURCE, path).split(/[\\/]/);
+  const name = first.replace(/\.[jt]s$/, '');
+  const layer = SERVE_LAYERS.findIndex((names) => names.includes(name));
+  return { name, layer: layer === -1 && below.length === 0 ? SERVE_LAYERS.length : layer };
 }

@@ -1,8 +1,8 @@
 /** A member rests when its proxy has lost the master. Its questions and reports would slow the failover down. */
 import type { Clock } from '../platform/platform.js';
 import { isPlainBesideWitness } from './decisions/stale-copy.js';
-import type { MemberList } from './member-list.js';
-import type { Group } from './report.js';
+import type { MemberList } from './model/member-list.js';
+import type { Group } from './model/report.js';
 
 const REST_MS = 1000;
 

@@ -5,18 +5,16 @@ import { decideFormation, type Formation } from './decisions/formation.js';
 import { sizeOf } from './decisions/group-size.js';
 import { firstLayout } from './decisions/layout.js';
 import { Outlook } from './decisions/outlook.js';
-import { ServeError } from './errors.js';
-import type { Folder } from './folder.js';
+import type { Folder } from './folder/folder.js';
+import { ServeError } from './model/errors.js';
+import type { Note } from './model/note-kinds.js';
+import type { Report } from './model/report.js';
+import type { Machine, MemberSettings } from './model/settings.js';
 import type { MoveIn } from './move-in.js';
-import type { Note } from './note-kinds.js';
 import type { Peers } from './peers/peers.js';
 import type { Visitors } from './peers/visitors.js';
 import type { Repair } from './repair/repair.js';
-import type { Report } from './report.js';
-import type { Machine, MemberSettings } from './settings.js';
-
-/** A member with a conflict answers for this time before it ends, so that the others see the conflict too. */
-const CONFLICT_MS = 1500;
+import { PEER_TIMEOUT_MS } from './times.js';
 
 interface FormingContext {
   readonly machine: Machine;
@@ -103,7 +101,8 @@ export class Forming {
         return [];
       }
       case 'conflict':
-        this.ending ??= machine.platform.timers.after(CONFLICT_MS, () =>
+        // The member answers a little longer, so that the others see the conflict too.
+        this.ending ??= machine.platform.timers.after(PEER_TIMEOUT_MS, () =>
           this.owner.onConflict(new ServeError('FOREIGN_DATA', formation.reason)),
         );
         return [];

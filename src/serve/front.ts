@@ -1,19 +1,18 @@
 /** `--proxy-only`: a proxy for a group whose member it is not. It gets its login from a member, and keeps nothing on disk. */
 import type { Timer } from '../platform/platform.js';
 import type { Proxy } from '../proxy/proxy.js';
-import { firstKeyring, isLater, type Keyring } from './access/keyring.js';
-import type { ServeError } from './errors.js';
-import type { MemberName } from './member-list.js';
-import { waiting, waitingFor } from './note-kinds.js';
+import { Passwords } from './access/passwords.js';
+import type { ServeError } from './model/errors.js';
+import { firstKeyring, isLater, type Keyring } from './model/keyring.js';
+import type { MemberName } from './model/member-list.js';
+import { waiting, waitingFor } from './model/note-kinds.js';
+import type { Report } from './model/report.js';
+import type { AccessSettings, Machine } from './model/settings.js';
+import { Users } from './model/users.js';
 import { Notes } from './notes.js';
 import { startGroupProxy, tellStalls } from './parts/proxy.js';
-import { Passwords } from './passwords.js';
 import { Peers } from './peers/peers.js';
-import type { Report } from './report.js';
-import type { AccessSettings, Machine } from './settings.js';
-import { Users } from './users.js';
-
-const LOOK_MS = 200;
+import { LOOK_MS } from './times.js';
 
 export class Front {
   /** A proxy stays ready through an outage, because its clients are better off waiting than being refused. */

@@ -4,11 +4,8 @@ import type { Clock } from '../platform/platform.js';
 import { shardOf } from './decisions/layout.js';
 import type { Outlook } from './decisions/outlook.js';
 import { longestHistory } from './decisions/server-start.js';
-import type { MemberName } from './member-list.js';
-import { PATIENCE_MS, QUIET_MS } from './notes.js';
-
-/** A failover has ended this long after the timeout. */
-const FAILOVER_MARGIN_MS = 5000;
+import type { MemberName } from './model/member-list.js';
+import { FAILOVER_MARGIN_MS, PROCEDURE_MS, ROUND_MS } from './times.js';
 
 interface Fellow {
   /** Its state at its last answer. */
@@ -53,9 +50,9 @@ export class GroupLog {
     }
     const nowMs = this.clock.monotonicMs();
     const silentMs = nowMs - (fellow.silentSinceMs ??= nowMs);
-    if (silentMs < QUIET_MS || fellow.logged === 'warning') return;
+    if (silentMs < ROUND_MS || fellow.logged === 'warning') return;
     const isExpected = fellow.last !== 'running' && contact.kind === 'absent';
-    if (!isExpected || silentMs >= PATIENCE_MS) {
+    if (!isExpected || silentMs >= PROCEDURE_MS) {
       const step =
         contact.kind === 'absent'
           ? 'Start it again, or check its machine and the network.'
@@ -86,7 +83,7 @@ export class GroupLog {
       [this.master, this.masterSeenMs, this.hasWarnedOfOutage] = [master, nowMs, false];
       return;
     }
-    const limitMs = this.master === null ? PATIENCE_MS : this.downAfterMs + FAILOVER_MARGIN_MS;
+    const limitMs = this.master === null ? PROCEDURE_MS : this.downAfterMs + FAILOVER_MARGIN_MS;
     if (this.hasWarnedOfOutage || nowMs - (this.masterSeenMs ??= nowMs) < limitMs) return;
     this.hasWarnedOfOutage = true;
     const cause = causeOfOutage(outlook, longestHistory(leading)?.name);

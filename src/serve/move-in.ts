@@ -4,8 +4,8 @@
  * At the operator's order the member takes over the source's users and settings. The source is made to refuse writes, and this server gets the last ones. Then it ends, and its files
  * become the data of the group.
  */
-import { FENCE } from '../administration/harmful-values.js';
 import { partsOf } from '../administration/changes.js';
+import { FENCE } from '../administration/harmful-values.js';
 import { formatAddress } from '../client/address.js';
 import { ClientConnection } from '../client/connection.js';
 import { reasonOf } from '../client/errors.js';
@@ -15,15 +15,12 @@ import { textFromBytes } from '../resp/ascii.js';
 import type { Administrator } from './access/administrator.js';
 import { accessOfSource, SOURCE_QUESTIONS, type SourceAccess } from './access/source-access.js';
 import type { KeeperContext } from './keepers/keeper.js';
-import { waiting, type Note } from './note-kinds.js';
+import { waiting, type Note } from './model/note-kinds.js';
+import type { Source } from './model/settings.js';
 import { serverLines } from './parts/configuration.js';
 import type { Part } from './parts/part.js';
 import { serverPart, type OwnServer } from './parts/views.js';
-import type { Source } from './settings.js';
-
-const TIMEOUT_MS = 5000;
-const CATCH_UP_MS = 15_000;
-const CHECK_MS = 20;
+import { LONGEST_PAUSE_MS, SOURCE_TIMEOUT_MS, URGENT_LOOK_MS } from './times.js';
 
 type Done = (refusal: string | null) => void;
 
@@ -120,7 +117,10 @@ export class MoveIn {
   private connect(): ClientConnection {
     const { address, credentials, network } = this.source;
     const { timers } = this.context.machine.platform;
-    return new ClientConnection({ timers, network }, { address, ...credentials, callTimeoutMs: TIMEOUT_MS });
+    return new ClientConnection(
+      { timers, network },
+      { address, ...credentials, callTimeoutMs: SOURCE_TIMEOUT_MS },
+    );
   }
 
   private readAccess(
@@ -165,8 +165,8 @@ export class MoveIn {
 
   private whenSaved(onFailure: Done, then: () => void): void {
     const { clock, timers } = this.context.machine.platform;
-    const endMs = clock.monotonicMs() + TIMEOUT_MS;
-    const timer = timers.every(CHECK_MS, () => {
+    const endMs = clock.monotonicMs() + SOURCE_TIMEOUT_MS;
+    const timer = timers.every(URGENT_LOOK_MS, () => {
       const { isSaved } = this.context.ledger;
       if (!isSaved && clock.monotonicMs() < endMs) return;
       timer.cancel();
@@ -206,8 +206,8 @@ export class MoveIn {
       const info = infoFields(reply);
       if (info.get('role') !== 'master')
         return done('the source is not a master, so another server takes its writes');
-      const endMs = clock.monotonicMs() + CATCH_UP_MS;
-      const timer = timers.every(CHECK_MS, () => {
+      const endMs = clock.monotonicMs() + LONGEST_PAUSE_MS;
+      const timer = timers.every(URGENT_LOOK_MS, () => {
         const own = server.view;
         const isSameHistory = own?.info.get('master_replid') === info.get('master_replid');
         const hasAll =
@@ -216,7 +216,7 @@ export class MoveIn {
           (own?.shared.offset ?? 0) >= Number(info.get('master_repl_offset'));
         if (!hasAll && clock.monotonicMs() < endMs) return;
         timer.cancel();
-        if (!hasAll) return done(`this member has not got the last writes in ${CATCH_UP_MS} ms`);
+        if (!hasAll) return done(`this member has not got the last writes in ${LONGEST_PAUSE_MS} ms`);
         server.stop(() => context.folder.save({ hasMovedIn: true }, () => done(null)));
       });
     });

@@ -1,27 +1,21 @@
 /** Logs each sentence about a lasting condition once, when it has lasted long enough to matter. */
 import type { Logger } from '../log/logger.js';
 import type { Clock } from '../platform/platform.js';
-import { wordsOf, type Note, type NoteKind } from './note-kinds.js';
-
-/** Members that start together need not report that they wait for each other. */
-export const QUIET_MS = 500;
-/** A start, a restart or a change of settings normally ends within this time. After it somebody should look. */
-export const PATIENCE_MS = 60_000;
-/** A member has begun its repair after this time, unless it needs the operator. */
-const REPAIR_MS = 10_000;
+import { wordsOf, type Note, type NoteKind } from './model/note-kinds.js';
+import { PROCEDURE_MS, RESTART_MS, ROUND_MS } from './times.js';
 
 /** The time after which a note is a notice, and that after which it is a warning. */
 const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: number]>> = {
   // See group-log.ts.
   missing: [Infinity, Infinity],
-  'lost-copies': [Infinity, QUIET_MS],
-  repairable: [Infinity, REPAIR_MS],
-  problem: [Infinity, QUIET_MS],
-  'only-copy': [QUIET_MS, PATIENCE_MS],
-  waiting: [QUIET_MS, PATIENCE_MS],
-  'lists-differ': [QUIET_MS, PATIENCE_MS],
-  'passwords-differ': [QUIET_MS, PATIENCE_MS],
-  information: [QUIET_MS, Infinity],
+  'lost-copies': [Infinity, ROUND_MS],
+  repairable: [Infinity, RESTART_MS],
+  problem: [Infinity, ROUND_MS],
+  'only-copy': [ROUND_MS, PROCEDURE_MS],
+  waiting: [ROUND_MS, PROCEDURE_MS],
+  'lists-differ': [ROUND_MS, PROCEDURE_MS],
+  'passwords-differ': [ROUND_MS, PROCEDURE_MS],
+  information: [ROUND_MS, Infinity],
 };
 
 interface Entry {

@@ -8,13 +8,13 @@ import type { Admitter } from './copies/admitter.js';
 import { decideFormation } from './decisions/formation.js';
 import { objectionToLoss } from './decisions/lost-copies.js';
 import { Outlook } from './decisions/outlook.js';
-import type { Folder } from './folder.js';
+import type { Folder } from './folder/folder.js';
 import type { Keeper } from './keepers/keeper.js';
+import { wordsOf } from './model/note-kinds.js';
+import { sentenceOf, type Report } from './model/report.js';
 import type { MoveIn } from './move-in.js';
-import { wordsOf } from './note-kinds.js';
 import type { Peers } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
-import { sentenceOf, type Report } from './report.js';
 
 /** A member at the moment of an order. */
 export interface OrderContext {

@@ -3,12 +3,9 @@ import type { Logger } from '../log/logger.js';
 import type { Clock } from '../platform/platform.js';
 import { APART_MS, type Outlook } from './decisions/outlook.js';
 import type { Condition } from './keepers/keeper.js';
-import { Lasting } from './keepers/lasting.js';
-import { PEER_TIMEOUT_MS } from './peers/peers.js';
-import type { MemberSettings } from './settings.js';
-
-/** A member stays ready for the timeout and this time, so that a failover makes no member unready. */
-const GRACE_MS = 5000;
+import { ConditionTimer } from './model/condition-timer.js';
+import type { MemberSettings } from './model/settings.js';
+import { FAILOVER_MARGIN_MS, PEER_TIMEOUT_MS } from './times.js';
 
 interface OwnState {
   readonly hasAllParts: boolean;
@@ -18,27 +15,27 @@ interface OwnState {
 
 export class Readiness {
   isReady = false;
-  private readonly lasting: Lasting<'unready' | 'cut off' | 'apart'>;
+  private readonly conditions: ConditionTimer<'unready' | 'cut off' | 'apart'>;
 
   constructor(
     clock: Clock,
     private readonly settings: MemberSettings,
     private readonly log: Logger,
   ) {
-    this.lasting = new Lasting(clock);
+    this.conditions = new ConditionTimer(clock);
   }
 
   judge(outlook: Outlook, { works, isAcknowledged }: Condition, { hasAllParts, isInDoubt }: OwnState): void {
     const { downAfterMs, list } = this.settings;
-    const isLate = this.lasting.hasHeld('unready', !works, downAfterMs + GRACE_MS);
+    const isLate = this.conditions.hasHeld('unready', !works, downAfterMs + FAILOVER_MARGIN_MS);
     // No failover helps a member without a majority. One of two members has none whenever the other restarts.
     const isInMinority = !works && !outlook.hasMajority && list.names.length > 2;
-    const isCutOff = this.lasting.hasHeld(
+    const isCutOff = this.conditions.hasHeld(
       'cut off',
       isInMinority,
       Math.max(0, downAfterMs - PEER_TIMEOUT_MS),
     );
-    const isApart = this.lasting.hasHeld('apart', !works && outlook.isApartFromMaster, APART_MS);
+    const isApart = this.conditions.hasHeld('apart', !works && outlook.isApartFromMaster, APART_MS);
     const isWell = this.isReady ? !isLate && !isCutOff && !isApart : works && isAcknowledged && !isInDoubt;
     this.set(hasAllParts && isWell && !outlook.isLeftOut);
   }

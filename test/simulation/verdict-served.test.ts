@@ -1,6 +1,6 @@
 /** After each mistake at members of `vedette serve`, the status names the cause, and its verdict comes true. */
 import { describe, expect, test } from 'vitest';
-import { ROTATION_MS } from '../../src/serve/passwords.js';
+import { ROTATION_MS } from '../../src/serve/times.js';
 import { CLIENT_MISTAKES, type ClientMistakeName } from '../../src/simulator/serve/client-mistakes.js';
 import { MISTAKES, type MistakeName } from '../../src/simulator/serve/mistakes.js';
 import { PASSWORD } from '../../src/simulator/serve/served-world.js';

@@ -15,12 +15,12 @@ import type { Instruction, ServerStatus } from '../../administration/protocol.js
 import type { Logger } from '../../log/logger.js';
 import type { Platform, Timer } from '../../platform/platform.js';
 import type { Outlook } from '../decisions/outlook.js';
-import { Lasting } from '../keepers/lasting.js';
-import { dataMembers, majorityOf, type MemberName } from '../member-list.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import { dataMembers, majorityOf, type MemberName } from '../model/member-list.js';
+import type { AccessReport } from '../model/report.js';
 import type { Part } from '../parts/part.js';
 import type { OwnServer } from '../parts/views.js';
 import type { Peers } from '../peers/peers.js';
-import type { AccessReport } from '../report.js';
 import { Commit } from './commit.js';
 import { changesByEdits, changesByLostLines, fingerprintOf, linesAbout } from './files.js';
 import type { Ledger } from './ledger.js';
@@ -67,7 +67,7 @@ export class Administrator {
   readonly turns: Turns;
   /** Null while the member has no server. */
   link: ServerLink | null = null;
-  private readonly lasting: Lasting<'alone' | 'forget'>;
+  private readonly conditions: ConditionTimer<'alone' | 'forget'>;
   private readonly commits = new Map<Commit, (problem: string | null) => void>();
   private runId = '';
   private hasTakenEdits = false;
@@ -82,7 +82,7 @@ export class Administrator {
   private hurry: Timer | null = null;
 
   constructor(private readonly context: AdministratorContext) {
-    this.lasting = new Lasting(context.platform.clock);
+    this.conditions = new ConditionTimer(context.platform.clock);
     this.turns = new Turns(context.platform.clock, context.self, context.peers);
   }
 
@@ -191,7 +191,7 @@ export class Administrator {
     if (doubt === 0 && ledger.content.isInformed && (status === null || this.hasTakenEdits)) return undefined;
     if (this.inquiry?.doubt !== doubt) {
       this.inquiry = { doubt, round: peers.beginRound() };
-      this.lasting.hasHeld('alone', false, 0);
+      this.conditions.hasHeld('alone', false, 0);
     }
     const quorum = ownQuorum(outlook);
     const heard = heardIn(outlook, this.inquiry.round);
@@ -200,7 +200,7 @@ export class Administrator {
     const isSure =
       hasAllChanges(quorum, heard) ||
       (status?.isMaster !== true && hasSureMaster(heard.slice(1))) ||
-      this.lasting.hasHeld('alone', works && isAlone && status?.isMaster === true, ALONE_MS);
+      this.conditions.hasHeld('alone', works && isAlone && status?.isMaster === true, ALONE_MS);
     if (!isSure) return undefined;
     if (!ledger.content.isInformed) ledger.update({ isInformed: true });
     if (status !== null) this.takeEdits();
@@ -327,7 +327,7 @@ export class Administrator {
 
   private forgetOld(outlook: Outlook): void {
     const { ledger, platform } = this.context;
-    if (!this.lasting.isDue('forget', true, FORGET_EVERY_MS)) return;
+    if (!this.conditions.isDue('forget', true, FORGET_EVERY_MS)) return;
     const isShared = outlook
       .agreementOn(outlook.list)
       ?.every(({ access }) => access?.appliedLedger === ledger.digest);

@@ -5,7 +5,7 @@
  * prove that it is the master. Each later master asks most members after its promotion, and so finds the change.
  */
 import type { Outlook } from '../decisions/outlook.js';
-import { majorityOf, type MemberName } from '../member-list.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
 import { hasTried, quorumsOf, type Quorum } from './quorums.js';
 
 /** The longest `durable-lease`. A former master may answer reads for this time after its successor has asked the members. */

@@ -12,7 +12,7 @@ import {
   type Subject,
 } from '../../administration/changes.js';
 import type { Hashing } from '../../platform/platform.js';
-import type { Report } from '../report.js';
+import type { Report } from '../model/report.js';
 
 /** Tells the lines of files apart, and shows no hash of a password. */
 export function fingerprintOf(hash: Hashing, [subject, words]: Assignment): string {

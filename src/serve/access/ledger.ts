@@ -4,36 +4,22 @@ import * as v from 'valibot';
 import {
   assignmentShape,
   CHANGES_FILE,
-  changesShape,
   mergeChanges,
   NO_CHANGES,
   type Assignment,
-  type Changes,
 } from '../../administration/changes.js';
 import { MEMBER_DIRECTORY } from '../../launch/member-files.js';
 import type { Logger } from '../../log/logger.js';
 import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
-import { count, hex, parseJson, type Shape } from '../../platform/json-shapes.js';
+import { parseJson, type Shape } from '../../platform/json-shapes.js';
 import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
-import { ServeError } from '../errors.js';
-import type { MemberSettings } from '../settings.js';
+import { ServeError } from '../model/errors.js';
+import type { MemberSettings } from '../model/settings.js';
+import { sharedLedgerFields, type PasswordRecord, type SharedLedger } from '../model/shared-ledger.js';
+import { RETRY_MS } from '../times.js';
 
 const PRIVATE = 0o600;
-const RETRY_MS = 1000;
-
-export interface PasswordRecord {
-  readonly hash: string;
-  /** Odd while the password is in use, and even while the group has given it up. The greater number wins. */
-  readonly version: number;
-}
-
-/** The part that members exchange. */
-export interface SharedLedger {
-  readonly changes: Changes;
-  /** Sorted by hash. */
-  readonly passwords: readonly PasswordRecord[];
-}
 
 interface Content extends SharedLedger {
   /** This copy has once had all acknowledged changes. One on a new disk must not stand in for the lost one before that. */
@@ -42,10 +28,8 @@ interface Content extends SharedLedger {
   readonly files: readonly Assignment[] | null;
 }
 
-const shared = { changes: changesShape, passwords: v.array(v.object({ hash: hex, version: count })) };
-export const sharedLedgerShape: Shape<SharedLedger> = v.object(shared);
 const contentShape: Shape<Content> = v.object({
-  ...shared,
+  ...sharedLedgerFields,
   isInformed: v.boolean(),
   files: v.nullable(v.array(assignmentShape)),
 });

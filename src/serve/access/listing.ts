@@ -8,15 +8,8 @@ import {
   type Words,
 } from '../../administration/changes.js';
 import { textFromBytes } from '../../resp/ascii.js';
-import type { Report } from '../report.js';
-
-/** Text. */
-export interface ListedChange {
-  readonly subject: string;
-  readonly value: string;
-  /** Null if the file has no such line. */
-  readonly inFile: string | null;
-}
+import type { Report } from '../model/report.js';
+import type { ListedChange } from '../model/shared-ledger.js';
 
 /** @param reports those of the members that answer. A change that equals this member's file is listed if another file differs. */
 export function listChanges(

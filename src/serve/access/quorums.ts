@@ -4,8 +4,8 @@
  * A change is stored by most members of each shard; a group is one shard. So most members of any shard have all changes among them.
  */
 import type { Outlook } from '../decisions/outlook.js';
-import { majorityOf, type MemberName } from '../member-list.js';
-import type { Report } from '../report.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
 
 export type Quorum = readonly MemberName[];
 

@@ -3,26 +3,22 @@ import type { Logger } from '../../log/logger.js';
 import type { Platform } from '../../platform/platform.js';
 import { REMOVAL_MS, withSurplusVoters } from '../decisions/group-size.js';
 import type { Outlook } from '../decisions/outlook.js';
-import type { Folder } from '../folder.js';
-import { Lasting } from '../keepers/lasting.js';
-import { majorityOf, type MemberName } from '../member-list.js';
-import type { Contacts } from '../peers/peers.js';
-import { isLater, nextStep, renewed, stampOf, type Keyring } from './keyring.js';
-
-/** A proxy that is no member asks for the secret each second. */
-const OVERLAP_MS = 2500;
-/** A member that answers and does not apply a step is left behind after this time. It catches up like one that was away. */
-const PATIENCE_MS = 10_000;
+import type { Folder } from '../folder/folder.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import type { Contacts } from '../model/contact.js';
+import { isLater, nextStep, renewed, stampOf, type Keyring } from '../model/keyring.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
+import { NEWS_MS, RESTART_MS } from '../times.js';
 
 export class SecretKeeper {
-  private readonly lasting: Lasting<'majority' | 'working'>;
+  private readonly conditions: ConditionTimer<'majority' | 'working'>;
 
   constructor(
     private readonly platform: Platform,
     private readonly folder: Folder,
     private readonly log: Logger,
   ) {
-    this.lasting = new Lasting(platform.clock);
+    this.conditions = new ConditionTimer(platform.clock);
   }
 
   /** Adopts the latest keyring of the others. Returns true if this member's own one is out of date. */
@@ -66,7 +62,7 @@ export class SecretKeeper {
     // The group may still need the vote of a member that leaves.
     const counting = withSurplusVoters(agreed ?? []);
     const works = isDue && counting.every(({ server }) => server?.counts === true);
-    if (!this.lasting.isDue('working', works, counting.length === 0 ? 0 : REMOVAL_MS)) return;
+    if (!this.conditions.isDue('working', works, counting.length === 0 ? 0 : REMOVAL_MS)) return;
     this.save(renewed(keyring, names, left.length === 0 ? null : this.platform.random.hex(64)), () => {
       if (left.length > 0)
         this.log.notice(`Changing the secret of the members, because ${left.join(' and ')} left.`);
@@ -77,8 +73,9 @@ export class SecretKeeper {
     const stamp = stampOf(this.platform.hash, keyring);
     const answering = keyring.names.flatMap((name) => outlook.reportOf(name) ?? []);
     const count = answering.filter(({ access }) => access?.appliedKeyring === stamp).length;
-    const waitMs = count < answering.length ? PATIENCE_MS : keyring.step === 'switched' ? OVERLAP_MS : 0;
-    return this.lasting.isDue(
+    // A member that does not apply a step is left behind, and catches up later. Proxies that are no members must hear of a switch.
+    const waitMs = count < answering.length ? RESTART_MS : keyring.step === 'switched' ? NEWS_MS : 0;
+    return this.conditions.isDue(
       'majority',
       outlook.hasAskedAll && count >= majorityOf(keyring.names.length),
       waitMs,

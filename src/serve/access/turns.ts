@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../platform/platform.js';
 import type { Outlook } from '../decisions/outlook.js';
-import type { MemberName } from '../member-list.js';
+import type { MemberName } from '../model/member-list.js';
 import type { Peers } from '../peers/peers.js';
 import { hasTried } from './quorums.js';
 

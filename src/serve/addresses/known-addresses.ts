@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { Addresses, ADDRESSES_FILE, MEMBER_DIRECTORY } from '../../launch/member-files.js';
 import { isNumericAddress } from '../../platform/numeric-address.js';
 import type { Platform } from '../../platform/platform.js';
-import { addressOf, type MemberName } from '../member-list.js';
-import type { Contacts } from '../peers/peers.js';
-import type { Report } from '../report.js';
-import type { MemberSettings } from '../settings.js';
+import type { Contacts } from '../model/contact.js';
+import { addressOf, type MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
+import type { MemberSettings } from '../model/settings.js';
+import { RETRY_MS } from '../times.js';
 import { localHostOf } from './listening.js';
 
-const RETRY_MS = 5000;
 const PRIVATE = 0o600;
 
 export class KnownAddresses {

@@ -1,7 +1,7 @@
 /** The addresses on which a member listens. */
 import { addressFamily, isLinkLocal, isLoopbackHost, isWildcard } from '../../platform/numeric-address.js';
 import type { Listener, Network } from '../../platform/platform.js';
-import type { AccessSettings } from '../settings.js';
+import type { AccessSettings } from '../model/settings.js';
 
 type Binding = Pick<AccessSettings, 'bindHost' | 'otherBindHosts'>;
 

@@ -12,16 +12,14 @@ import {
   type SeparatedGroup,
 } from '../decisions/admission.js';
 import type { Outlook } from '../decisions/outlook.js';
-import type { Folder } from '../folder.js';
-import { Lasting } from '../keepers/lasting.js';
-import { addressOf, describeList, isMemberName, nameAt, type MemberName } from '../member-list.js';
-import type { Note } from '../note-kinds.js';
+import type { Folder } from '../folder/folder.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import { addressOf, describeList, isMemberName, nameAt, type MemberName } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import type { Machine, MemberSettings } from '../model/settings.js';
 import { Peers, type PeersOwner } from '../peers/peers.js';
-import type { Machine, MemberSettings } from '../settings.js';
+import { GONE_MS } from '../times.js';
 import { forgetOriginal, renamedGroup, renamingIn } from './separation.js';
-
-/** Within this time the others have noticed that a member has restarted. */
-const CLONE_MS = 5000;
 
 export interface AdmitterContext {
   readonly machine: Machine;
@@ -35,7 +33,7 @@ export class Admitter {
   objection: Objection | null = null;
   notes: readonly Note[] = [];
   private readonly ownPlaces: Peers;
-  private readonly lasting: Lasting<'clone'>;
+  private readonly conditions: ConditionTimer<'clone'>;
   private formerPlaces: readonly MemberName[];
   /** The names of a folder whose release has not saved them. */
   private readonly namesInParts: readonly MemberName[];
@@ -54,7 +52,7 @@ export class Admitter {
       { timers, network: machine.network },
       { onChange: () => owner.onChange(), request },
     );
-    this.lasting = new Lasting(clock);
+    this.conditions = new ConditionTimer(clock);
     const { port } = addressOf(folder.state.name, 'clients');
     const lost = folder.state.machineAddresses?.filter(
       (each) => settings.machineAddresses?.includes(each) === false,
@@ -83,9 +81,9 @@ export class Admitter {
       return false;
     }
     if (this.objection?.kind !== 'copy') this.objection = found;
-    if (found?.kind === 'clone' && !this.lasting.hasHeld('clone', true, CLONE_MS)) this.objection = null;
+    if (found?.kind === 'clone' && !this.conditions.hasHeld('clone', true, GONE_MS)) this.objection = null;
     else if (found?.kind === 'clone') this.mustBeReached = true;
-    else this.lasting.hasHeld('clone', false, 0);
+    else this.conditions.hasHeld('clone', false, 0);
     if (found !== null || this.objection !== null) return false;
     const admission = decideAdmission(facts);
     if (admission.kind === 'wait') this.notes = admission.note === null ? [] : [admission.note];
@@ -103,7 +101,7 @@ export class Admitter {
   /** Whether a member with parts may keep them. */
   keeps(outlook: Outlook): boolean {
     const found = objectionTo(this.factsIn(outlook));
-    const isClone = this.lasting.hasHeld('clone', found?.kind === 'clone', CLONE_MS);
+    const isClone = this.conditions.hasHeld('clone', found?.kind === 'clone', GONE_MS);
     this.objection = found?.kind === 'clone' && !isClone ? null : found;
     this.mustBeReached = isClone;
     const { original } = this;

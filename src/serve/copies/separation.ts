@@ -2,9 +2,9 @@
 import { formatAddress } from '../../client/address.js';
 import { asWord } from '../../resp/ascii.js';
 import type { AdmissionFacts } from '../decisions/admission.js';
-import type { Folder } from '../folder.js';
-import { addressOf, nameAt, type MemberName, type PortKind } from '../member-list.js';
-import type { Group } from '../report.js';
+import type { Folder } from '../folder/folder.js';
+import { addressOf, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
+import type { Group } from '../model/report.js';
 
 /** The host of a former member without a successor. No name server knows this domain. */
 const NOWHERE = 'separated.invalid';

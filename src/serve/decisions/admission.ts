@@ -4,11 +4,11 @@
  * A copy of a folder has the group's secret and addresses, so its parts would serve the original group. The parts therefore start
  * only when the member has asked at the places where its original would be.
  */
-import type { Keyring } from '../access/keyring.js';
-import { describeList, majorityOf, type MemberList, type MemberName } from '../member-list.js';
-import { waiting, type Note } from '../note-kinds.js';
-import type { Contacts } from '../peers/peers.js';
-import type { Group, Report, Trouble } from '../report.js';
+import type { Contacts } from '../model/contact.js';
+import type { Keyring } from '../model/keyring.js';
+import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
+import { waiting, type Note } from '../model/note-kinds.js';
+import type { Group, Report, Trouble } from '../model/report.js';
 
 export interface AdmissionFacts {
   readonly own: Report;

@@ -4,12 +4,8 @@
  * One follower suffices, and each costs memory. Two at a time do no harm, so the members need no agreement.
  */
 import type { BackupReport } from '../../monitoring/model/backup.js';
-import type { Report } from '../report.js';
-
-/** The time in which a member hears that the one before it has begun. */
-const TURN_MS = 3000;
-/** Another member may reach a storage that the failing one cannot. */
-const RELIEF_MS = 30_000;
+import type { Report } from '../model/report.js';
+import { LONGEST_RETRY_MS, NEWS_MS } from '../times.js';
 
 type Reporter = Pick<Report, 'name' | 'phase' | 'group' | 'backup'>;
 
@@ -41,8 +37,8 @@ export function backupDuty(own: Reporter, others: readonly Reporter[]): BackupDu
   if (working.length > 0) return { kind: 'none' };
   const rank = able.filter(({ name, backup }) => name < own.name && backup.runsSinceMs === null).length;
   return running.length === 0
-    ? { kind: 'start', afterMs: rank * TURN_MS }
-    : { kind: 'relieve', afterMs: (rank + running.length) * RELIEF_MS };
+    ? { kind: 'start', afterMs: rank * NEWS_MS }
+    : { kind: 'relieve', afterMs: (rank + running.length) * LONGEST_RETRY_MS };
 }
 
 function works({ isStandby, problem }: BackupReport): boolean {

@@ -1,7 +1,7 @@
 /** The notes of a formed group's member about the other members. Pure. */
-import { describeList } from '../member-list.js';
-import { missing, type Note } from '../note-kinds.js';
-import { noteOf } from '../report.js';
+import { describeList } from '../model/member-list.js';
+import { missing, type Note } from '../model/note-kinds.js';
+import { noteOf } from '../model/report.js';
 import { differentLists } from './formation.js';
 import type { Outlook } from './outlook.js';
 

@@ -5,11 +5,11 @@
  * report the same roster. A member that has heard a run never gets an older report of that member. So an answer from before a
  * restart or the loss of a disk cannot help to found a second group.
  */
-import type { Keyring } from '../access/keyring.js';
-import { dataMembers, describeList, majorityOf, type MemberName } from '../member-list.js';
-import { waiting, waitingFor, type Note } from '../note-kinds.js';
-import type { Contacts } from '../peers/peers.js';
-import type { Group, Report } from '../report.js';
+import type { Contacts } from '../model/contact.js';
+import type { Keyring } from '../model/keyring.js';
+import { dataMembers, describeList, majorityOf, type MemberName } from '../model/member-list.js';
+import { waiting, waitingFor, type Note } from '../model/note-kinds.js';
+import type { Group, Report } from '../model/report.js';
 
 export type Formation =
   | { readonly kind: 'wait'; readonly notes: readonly Note[] }

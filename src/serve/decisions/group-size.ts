@@ -4,9 +4,9 @@
  * The operator restarts the members one by one, so lists differ for a while. A number is raised only when all new members work,
  * because the group would wait for them otherwise.
  */
-import { dataMembers, majorityOf, SHARD_SIZE, votingWitness, type MemberList } from '../member-list.js';
-import { waiting, type Note } from '../note-kinds.js';
-import type { Group, GroupSize, Report } from '../report.js';
+import { dataMembers, majorityOf, SHARD_SIZE, votingWitness, type MemberList } from '../model/member-list.js';
+import { waiting, type Note } from '../model/note-kinds.js';
+import type { Group, GroupSize, Report } from '../model/report.js';
 import type { Outlook } from './outlook.js';
 
 export function sizeOf(list: MemberList): GroupSize {

@@ -1,7 +1,7 @@
 /** Divides the members of a cluster into shards, and changes that division with the list. Pure. */
 import { SLOT_COUNT } from '../../resp/key-slot.js';
-import { addressOf, SHARD_SIZE, type MemberName } from '../member-list.js';
-import type { Layout, Report, Shard } from '../report.js';
+import { addressOf, SHARD_SIZE, type MemberName } from '../model/member-list.js';
+import type { Layout, Report, Shard } from '../model/report.js';
 
 /** Members that can fail together have the same zone. Without `--zone` that is their machine. */
 export type ZoneOf = (name: MemberName) => string;

@@ -1,8 +1,8 @@
 /** Recognises a group or a shard that has lost more copies than it can spare, and names the way on. Pure. */
 import { OUTDATED_ADVICE, outdatedTitle } from '../../monitoring/model/only-copy.js';
-import type { MemberName } from '../member-list.js';
-import type { Loss, Note } from '../note-kinds.js';
-import type { Report } from '../report.js';
+import type { MemberName } from '../model/member-list.js';
+import type { Loss, Note } from '../model/note-kinds.js';
+import type { Report } from '../model/report.js';
 import { shardOf } from './layout.js';
 import type { Outlook } from './outlook.js';
 import { longestHistory } from './server-start.js';

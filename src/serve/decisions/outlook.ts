@@ -1,7 +1,7 @@
 /** A member's picture of its group at one moment: its own report, and those of the group's other members. Pure. */
-import { describeList, majorityOf, type MemberList, type MemberName } from '../member-list.js';
-import type { Contacts } from '../peers/peers.js';
-import type { Group, Report } from '../report.js';
+import type { Contacts } from '../model/contact.js';
+import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
+import type { Group, Report } from '../model/report.js';
 
 /** The sentinels of all members lose a failed master within this time. */
 export const APART_MS = 1500;

@@ -1,6 +1,6 @@
 /** Decides when a member with damaged files may copy the data again, and who takes over from a master with a failing disk. Pure. */
-import { dataMembers, type MemberName } from '../member-list.js';
-import type { Report } from '../report.js';
+import { dataMembers, type MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
 import { shardOf } from './layout.js';
 import type { Outlook } from './outlook.js';
 import { leaderOf, longestHistory } from './server-start.js';

@@ -6,9 +6,9 @@
  */
 import { compareHistories, type HistoryPosition } from '../../failover/durable/history.js';
 import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
-import { dataMembers, votingWitness, type MemberName } from '../member-list.js';
-import { waiting, type Note } from '../note-kinds.js';
-import type { Report, ServerView } from '../report.js';
+import { dataMembers, votingWitness, type MemberName } from '../model/member-list.js';
+import { waiting, type Note } from '../model/note-kinds.js';
+import type { Report, ServerView } from '../model/report.js';
 import type { Outlook } from './outlook.js';
 
 /**

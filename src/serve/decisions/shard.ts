@@ -1,6 +1,6 @@
 /** Which node the members of a shard follow, and when its preferred member takes it back. Pure. */
 import type { NodeView } from '../../client/cluster-nodes.js';
-import type { Layout, Report, Shard } from '../report.js';
+import type { Layout, Report, Shard } from '../model/report.js';
 import { shardOf, zonesIn } from './layout.js';
 import type { Outlook } from './outlook.js';
 

@@ -5,9 +5,9 @@
  * member has not seen for a while that it misses nothing, whatever the reason. A stale copy runs only while its master does,
  * and then with priority 0, because the sentinels may notice the master's end before the member does.
  */
-import { votingWitness, type MemberList, type MemberName } from '../member-list.js';
-import { PEER_TIMEOUT_MS } from '../peers/peers.js';
-import type { Group } from '../report.js';
+import { votingWitness, type MemberList, type MemberName } from '../model/member-list.js';
+import type { Group } from '../model/report.js';
+import { PEER_TIMEOUT_MS } from '../times.js';
 import { APART_MS, type Outlook } from './outlook.js';
 import { leaderOf } from './server-start.js';
 

@@ -4,18 +4,10 @@
  * A rollout of Kubernetes stops the next member although another one is down. With a shorter list it stops the removed members
  * and the last kept one together. So the members take turns themselves.
  */
-import { majorityOf, type MemberName } from '../member-list.js';
-import type { Report } from '../report.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
+import { HEARTBEAT_MS, LONGEST_PAUSE_MS, PROCEDURE_MS, RESTART_MS } from '../times.js';
 import { isOwner } from './shard.js';
-
-/** Members that are asked at the same moment hear of each other within this time. */
-const NEWS_MS = 1000;
-/** In a group that can shrink, the requests of one rollout reach their members within this time. */
-const ROLLOUT_MS = 10_000;
-/** A member that is not ready, or alone, helps nobody. On a busy machine that may last only for a moment. */
-const USELESS_MS = 15_000;
-/** A rollout that has not stopped its next member after this time has been given up. */
-const ABANDONED_MS = 60_000;
 
 export type StopTurn =
   | { readonly kind: 'wait'; readonly reason: string }
@@ -25,7 +17,7 @@ export type StopTurn =
 /** @param others the reports of the other members that answer */
 export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn {
   const turn = turnAmongMates(own, others);
-  const rival = turn.kind === 'stop' && turn.afterMs === NEWS_MS ? rivalOf(own, others) : undefined;
+  const rival = turn.kind === 'stop' && turn.afterMs === HEARTBEAT_MS ? rivalOf(own, others) : undefined;
   return rival === undefined
     ? turn
     : { kind: 'wait', reason: `Waiting to stop until ${rival.name} has handed over.` };
@@ -38,7 +30,7 @@ export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn
 function rivalOf(own: Report, others: readonly Report[]): Report | undefined {
   const isAboutToStop = (other: Report): boolean => {
     const turn = turnAmongMates(other, [own, ...others.filter((each) => each !== other)]);
-    return other.isLeaving === true && turn.kind === 'stop' && turn.afterMs <= NEWS_MS;
+    return other.isLeaving === true && turn.kind === 'stop' && turn.afterMs <= HEARTBEAT_MS;
   };
   const goesFirst = (other: Report): boolean =>
     other.phase === 'stopping' || (other.name < own.name && isAboutToStop(other));
@@ -52,7 +44,8 @@ function turnAmongMates(own: Report, others: readonly Report[]): StopTurn {
   const endsWithAll = answering.length > 0 && running.every(({ isLeaving }) => isLeaving === true);
   // Fewer than three can never spare a member.
   if (own.phase !== 'running' || names.length < 3 || endsWithAll) return { kind: 'stop', afterMs: 0 };
-  if (!own.isReady || answering.length === 0) return { kind: 'stop', afterMs: USELESS_MS };
+  // A member that is not ready, or alone, helps nobody. On a busy machine that may last only for a moment.
+  if (!own.isReady || answering.length === 0) return { kind: 'stop', afterMs: LONGEST_PAUSE_MS };
 
   const stays = (name: MemberName): boolean =>
     running.some((other) => other.name === name && isSound(other) && other.isLeaving !== true);
@@ -68,7 +61,8 @@ function turnAmongMates(own: Report, others: readonly Report[]): StopTurn {
 
   // A removed member counts for those with the former list. It retires when all have the new one.
   const isRemoved = running.some(({ list }) => !list.names.includes(own.name));
-  return { kind: 'stop', afterMs: isRemoved ? ABANDONED_MS : names.length > 3 ? ROLLOUT_MS : NEWS_MS };
+  // In a group that can shrink, the other requests of this rollout may still come.
+  return { kind: 'stop', afterMs: isRemoved ? PROCEDURE_MS : names.length > 3 ? RESTART_MS : HEARTBEAT_MS };
 }
 
 /** A member stays ready for some seconds after its server has lost the master. */

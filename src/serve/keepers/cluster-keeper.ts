@@ -6,28 +6,23 @@ import { firstSlots, labelsIn, leavingShards, nextLayout, shardOf, zonesIn } fro
 import { lostCopiesNote, STALL_MS } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
-import { addressOf, majorityOf, type MemberName } from '../member-list.js';
-import { waiting, type Note } from '../note-kinds.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import { addressOf, majorityOf, type MemberName } from '../model/member-list.js';
+import { waiting, type Note } from '../model/note-kinds.js';
+import type { Layout, Report, Shard } from '../model/report.js';
 import { serverLines } from '../parts/configuration.js';
 import type { Part } from '../parts/part.js';
 import { startGroupProxy } from '../parts/proxy.js';
 import { serverPart, type OwnServer } from '../parts/views.js';
-import type { Layout, Report, Shard } from '../report.js';
+import { PEER_TIMEOUT_MS, RESTART_MS, RETRY_MS } from '../times.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
-import { Lasting } from './lasting.js';
 import { keepLogins } from './logins.js';
-
-/** An order that has had no effect is repeated after this time. */
-const REPEAT_MS = 1000;
-const PATIENCE_MS = 2000;
-/** The cluster must be whole for this time before a master moves back to its zone. */
-const SETTLED_MS = 10_000;
 
 export class ClusterKeeper implements Keeper {
   readonly proxy: Proxy;
   readonly witness = null;
   readonly server: Part<OwnServer>;
-  private readonly lasting: Lasting<'out' | 'stalled' | 'uneven' | 'ghosts' | 'leaving'>;
+  private readonly conditions: ConditionTimer<'out' | 'stalled' | 'uneven' | 'ghosts' | 'leaving'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
@@ -38,7 +33,7 @@ export class ClusterKeeper implements Keeper {
     // Clients of Redis Cluster do not need the proxy, so a port that is taken does not stop the member.
     const onFailure = ({ message }: Error): void => log.warning(`This member has no proxy. ${message}`);
     this.proxy = startGroupProxy(machine, settings, settings.self, users, onFailure, 'proxy');
-    this.lasting = new Lasting(context.machine.platform.clock);
+    this.conditions = new ConditionTimer(context.machine.platform.clock);
   }
 
   get hasAllParts(): boolean {
@@ -52,7 +47,7 @@ export class ClusterKeeper implements Keeper {
   }
 
   look(outlook: Outlook): Condition {
-    const { server, context, lasting } = this;
+    const { server, context, conditions } = this;
     const { own, list } = outlook;
     const layout = this.keepLayout(outlook);
     const shard = shardOf(layout, own.name);
@@ -61,9 +56,9 @@ export class ClusterKeeper implements Keeper {
     const hasHolder = mates.some(({ hasData }) => hasData);
     const isHeadless = hasHolder && mates.every((mate) => mate.server?.isLeading !== true || !mate.hasData);
     const isOut = hasHolder && mates.every((mate) => mate.server?.counts !== true);
-    const isStuck = lasting.hasHeld('out', isOut, context.settings.downAfterMs + PATIENCE_MS);
+    const isStuck = conditions.hasHeld('out', isOut, context.settings.downAfterMs + PEER_TIMEOUT_MS);
     const loss = shard !== undefined && isOut ? lostCopiesNote(outlook, shard.members, 1) : null;
-    const isStalled = lasting.hasHeld('stalled', isStuck && isHeadless, STALL_MS);
+    const isStalled = conditions.hasHeld('stalled', isStuck && isHeadless, STALL_MS);
     const lacksMasters =
       isHeadless && loss === null && own.hasData && view !== null && lacksVoters(view.nodes);
     const note =
@@ -82,7 +77,7 @@ export class ClusterKeeper implements Keeper {
       this.meet(outlook, view.nodes);
       this.forgetGhosts(outlook, view);
       if (layout !== null && shard !== undefined) this.takePlace(outlook, layout, shard, view);
-      if (lasting.isDue('uneven', isUneven, SETTLED_MS)) this.takeShardBack();
+      if (conditions.isDue('uneven', isUneven, RESTART_MS)) this.takeShardBack();
     }
 
     const isSpare = shard === undefined;
@@ -115,7 +110,7 @@ export class ClusterKeeper implements Keeper {
       isAcknowledged,
       hasLogins,
       notes,
-      mayRetire: lasting.hasHeld('leaving', isSuperseded, PATIENCE_MS),
+      mayRetire: conditions.hasHeld('leaving', isSuperseded, PEER_TIMEOUT_MS),
     };
   }
 
@@ -183,7 +178,9 @@ export class ClusterKeeper implements Keeper {
         !flags.has('handshake'),
     );
     // A FORGET of a dead master with slots would spread, and that shard would get no votes.
-    if (!this.lasting.isDue('ghosts', isWhole && knowsAllOwners(view) && ghosts.length > 0, PATIENCE_MS))
+    if (
+      !this.conditions.isDue('ghosts', isWhole && knowsAllOwners(view) && ghosts.length > 0, PEER_TIMEOUT_MS)
+    )
       return;
     for (const { id } of ghosts) this.server.order(['CLUSTER', 'FORGET', id]);
   }
@@ -235,7 +232,7 @@ export class ClusterKeeper implements Keeper {
 
   private isDue(subject: string): boolean {
     const nowMs = this.context.machine.platform.clock.monotonicMs();
-    for (const [key, atMs] of this.orderedAtMs) if (nowMs - atMs >= REPEAT_MS) this.orderedAtMs.delete(key);
+    for (const [key, atMs] of this.orderedAtMs) if (nowMs - atMs >= RETRY_MS) this.orderedAtMs.delete(key);
     if (this.orderedAtMs.has(subject)) return false;
     this.orderedAtMs.set(subject, nowMs);
     return true;

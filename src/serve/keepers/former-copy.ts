@@ -8,26 +8,26 @@ import { hasAddress } from '../../failover/durable/addresses.js';
 import { allMembers, type GroupRecord } from '../../failover/durable/group-record.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { leaderOf } from '../decisions/server-start.js';
-import { LEADERLESS_MS } from '../departure.js';
-import { addressOf, dataMembers } from '../member-list.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import { addressOf, dataMembers } from '../model/member-list.js';
 import { serverLines } from '../parts/configuration.js';
 import type { Part } from '../parts/part.js';
 import { serverPart, type OwnServer } from '../parts/views.js';
-import type { Witness } from '../witness.js';
+import { LEADERLESS_MS } from './departure.js';
 import type { KeeperContext } from './keeper.js';
-import { Lasting } from './lasting.js';
 import { keepLogins } from './logins.js';
+import type { Witness } from './witness.js';
 
 export class FormerCopy {
   private readonly server: Part<OwnServer>;
-  private readonly lasting: Lasting<'needed'>;
+  private readonly conditions: ConditionTimer<'needed'>;
 
   constructor(
     private readonly context: KeeperContext,
     private readonly witness: Witness,
   ) {
     this.server = serverPart(context, context.settings, context.users);
-    this.lasting = new Lasting(context.machine.platform.clock);
+    this.conditions = new ConditionTimer(context.machine.platform.clock);
   }
 
   get isLoading(): boolean {
@@ -37,7 +37,7 @@ export class FormerCopy {
   look(outlook: Outlook): void {
     const { server, context, witness } = this;
     const isNeeded = outlook.isLeaderless && this.mayHaveVote(witness.record);
-    if (this.lasting.isDue('needed', isNeeded, LEADERLESS_MS)) this.start(outlook);
+    if (this.conditions.isDue('needed', isNeeded, LEADERLESS_MS)) this.start(outlook);
     if (!server.isRunning) return;
     keepLogins(server, 'server', context);
     if (witness.isJoining || leaderOf(outlook)?.server?.counts !== true) return;

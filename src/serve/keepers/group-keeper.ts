@@ -11,15 +11,12 @@ import { lostCopiesNote } from '../decisions/lost-copies.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { decideServerStart, leaderOf, namedMaster, newestConfiguration } from '../decisions/server-start.js';
 import { StaleCopy } from '../decisions/stale-copy.js';
-import { addressOf, dataMembers, majorityOf, votingWitness, type MemberName } from '../member-list.js';
-import type { Note } from '../note-kinds.js';
-import {
-  MASTER_NAME,
-  savedConfiguration,
-  savedMaster,
-  sentinelLines,
-  serverLines,
-} from '../parts/configuration.js';
+import { savedConfiguration, savedMaster } from '../folder/saved-configuration.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import { addressOf, dataMembers, majorityOf, votingWitness, type MemberName } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import type { Report } from '../model/report.js';
+import { MASTER_NAME, sentinelLines, serverLines } from '../parts/configuration.js';
 import type { Part } from '../parts/part.js';
 import { startGroupProxy } from '../parts/proxy.js';
 import {
@@ -29,12 +26,10 @@ import {
   type OwnServer,
   type WatchedPart,
 } from '../parts/views.js';
-import type { Report } from '../report.js';
-import { Witness } from '../witness.js';
 import { FormerCopy } from './former-copy.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
-import { Lasting } from './lasting.js';
 import { assumeSentinelLogins, keepLogins, sentinelLogins } from './logins.js';
+import { Witness } from './witness.js';
 
 /** The time beyond the timeout that the servers have for an election. */
 const PATIENCE_MS = 2000;
@@ -53,7 +48,7 @@ export class GroupKeeper implements Keeper {
   readonly witness: Witness | null;
   private readonly formerCopy: FormerCopy | null;
   private readonly sentinel: Part<OwnSentinel>;
-  private readonly lasting: Lasting<'leaderless' | 'refused' | 'ghosts' | 'leaving'>;
+  private readonly conditions: ConditionTimer<'leaderless' | 'refused' | 'ghosts' | 'leaving'>;
   private readonly staleCopy = new StaleCopy();
   /** The `replica-priority` that the running server had before its copy was stale. */
   private priority: string | undefined;
@@ -75,7 +70,7 @@ export class GroupKeeper implements Keeper {
     this.proxy = isWitness
       ? null
       : startGroupProxy(machine, settings, settings.self, users, context.onFailure);
-    this.lasting = new Lasting(machine.platform.clock);
+    this.conditions = new ConditionTimer(machine.platform.clock);
   }
 
   get hasAllParts(): boolean {
@@ -170,7 +165,7 @@ export class GroupKeeper implements Keeper {
     const isReplaced =
       successors?.every(({ server }) => server?.counts === true) === true && list.names.length > 1;
     // The master goes last, so that it hands over to a member that stays.
-    const mayRetire = this.lasting.hasHeld(
+    const mayRetire = this.conditions.hasHeld(
       'leaving',
       isReplaced,
       leader === own ? 2 * LEAVING_MS : LEAVING_MS,
@@ -263,11 +258,15 @@ export class GroupKeeper implements Keeper {
   }
 
   private keepServer(outlook: Outlook, leader: Report | null): Note[] {
-    const { server, lasting } = this;
+    const { server, conditions } = this;
     const { settings, ledger } = this.context;
     const { own, list } = outlook;
     const { acknowledgements } = outlook.group.size;
-    const isStuck = lasting.hasHeld('leaderless', outlook.isLeaderless, settings.downAfterMs + PATIENCE_MS);
+    const isStuck = conditions.hasHeld(
+      'leaderless',
+      outlook.isLeaderless,
+      settings.downAfterMs + PATIENCE_MS,
+    );
     // An election that is possible has ended by now, and a witness would have helped. So no copy is spare.
     const spareCount =
       (leader === null || votingWitness(list) !== null) && acknowledgements > 0
@@ -301,7 +300,7 @@ export class GroupKeeper implements Keeper {
   }
 
   private keepSentinel(outlook: Outlook, leader: Report | null): void {
-    const { sentinel, context, lasting } = this;
+    const { sentinel, context, conditions } = this;
     const { own, group } = outlook;
     if (sentinel.rest !== null) return this.startSentinel(outlook, leader);
     sentinel.ensure('quorum', ['SENTINEL', 'SET', MASTER_NAME, 'quorum', String(group.size.quorum)]);
@@ -313,7 +312,7 @@ export class GroupKeeper implements Keeper {
       access?.appliedKeyring === own.access?.keyring &&
       ((server !== null && own.sentinel?.servers.includes(name) === false) ||
         (other !== null && name !== own.name && own.sentinel?.sentinels.includes(name) === false));
-    if (lasting.isDue('refused', context.folder.hasRotated && outlook.all.some(isRefused), REFUSED_MS))
+    if (conditions.isDue('refused', context.folder.hasRotated && outlook.all.some(isRefused), REFUSED_MS))
       for (const command of sentinelLogins(context.users)) sentinel.order(command);
 
     // A sentinel that is gone raises the number of votes for a failover, so it is forgotten during one too.
@@ -321,7 +320,7 @@ export class GroupKeeper implements Keeper {
       outlook.all.every(({ list }) => !(kind === 'server' ? dataMembers(list) : list.names).includes(name));
     const ghosts =
       outlook.hasMajority && outlook.hasAskedAll ? (sentinel.view?.down.filter(isGhost) ?? []) : [];
-    if (!lasting.isDue('ghosts', ghosts.length > 0, GHOST_MS)) return;
+    if (!conditions.isDue('ghosts', ghosts.length > 0, GHOST_MS)) return;
     for (const { host, port } of ghosts.map(({ name, kind }) => addressOf(name, kind)))
       sentinel.order(['SENTINEL', 'FORGET', MASTER_NAME, host, String(port)]);
   }

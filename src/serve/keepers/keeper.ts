@@ -2,14 +2,14 @@
 import type { Proxy } from '../../proxy/proxy.js';
 import type { Ledger } from '../access/ledger.js';
 import type { Outlook } from '../decisions/outlook.js';
-import type { Note } from '../note-kinds.js';
+import type { Note } from '../model/note-kinds.js';
+import type { Report } from '../model/report.js';
+import type { MemberSettings } from '../model/settings.js';
+import type { Users } from '../model/users.js';
 import type { ConfigurationFacts } from '../parts/configuration.js';
 import type { Part, PartContext } from '../parts/part.js';
 import type { OwnServer } from '../parts/views.js';
-import type { Report } from '../report.js';
-import type { MemberSettings } from '../settings.js';
-import type { Users } from '../users.js';
-import type { Witness } from '../witness.js';
+import type { Witness } from './witness.js';
 
 export interface KeeperContext extends PartContext {
   readonly settings: MemberSettings;

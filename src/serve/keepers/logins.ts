@@ -1,8 +1,8 @@
 /** Keeps the passwords that a running part accepts and uses, when those of clients or the members' secret change. */
+import type { PartKind } from '../model/settings.js';
+import type { Users } from '../model/users.js';
 import { MASTER_NAME } from '../parts/configuration.js';
 import type { Part } from '../parts/part.js';
-import type { PartKind } from '../settings.js';
-import type { Users } from '../users.js';
 import type { KeeperContext } from './keeper.js';
 
 /** Returns whether the part has the present passwords, or will start with them. */

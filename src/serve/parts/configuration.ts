@@ -1,12 +1,12 @@
 /** The configuration files of a member's server and sentinel. Pure. */
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import {
   addressFamily,
   isLoopbackHost,
   isNumericAddress,
   isWildcard,
 } from '../../platform/numeric-address.js';
-import { asWord, bytesFromText, textFromBytes } from '../../resp/ascii.js';
+import { asWord, bytesFromText } from '../../resp/ascii.js';
 import { bindHostsOf } from '../addresses/listening.js';
 import {
   addressOf,
@@ -15,21 +15,20 @@ import {
   votingWitness,
   type MemberName,
   type PortKind,
-} from '../member-list.js';
-import type { GroupSize } from '../report.js';
-import type { MemberSettings, Source } from '../settings.js';
-import type { Users } from '../users.js';
+} from '../model/member-list.js';
+import type { GroupSize } from '../model/report.js';
+import type { MemberSettings, Source } from '../model/settings.js';
+import type { Users } from '../model/users.js';
+import {
+  ELECTION_MS,
+  FAILOVER_MARGIN_MS,
+  LONGEST_WATCHDOG_PERIOD_MS,
+  PING_MS_PER_NODE,
+  ROUND_MS,
+} from '../times.js';
 
 export const MASTER_NAME = 'mymaster';
 const LEAST_FAILOVER_TIMEOUT_MS = 10_000;
-const MOST_WATCHDOG_PERIOD_MS = 2000;
-/** An election usually ends within this time after the timeout. */
-const ELECTION_MS = 1000;
-/** A failover has ended this long after the timeout. */
-const FAILOVER_MARGIN_MS = 5000;
-/** The time between two PINGs to a node. It grows in a large cluster, because each node sends to all others. */
-const LEAST_PING_MS = 500;
-const PING_MS_PER_NODE = 25;
 
 export interface ConfigurationFacts {
   readonly settings: MemberSettings;
@@ -72,7 +71,7 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
 }
 
 function nodeDefaults({ downAfterMs, list }: MemberSettings): string[] {
-  const pingMs = Math.max(LEAST_PING_MS, PING_MS_PER_NODE * list.names.length);
+  const pingMs = Math.max(ROUND_MS, PING_MS_PER_NODE * list.names.length);
   return [
     // A shard without a master must not stop the others.
     'cluster-require-full-coverage no',
@@ -84,7 +83,7 @@ function nodeDefaults({ downAfterMs, list }: MemberSettings): string[] {
 /** The proxies must know a stalled command before the failover. Other clients wait for that failover instead of getting BUSY. */
 function stallLines({ downAfterMs, list }: MemberSettings): string[] {
   return [
-    `watchdog-period ${Math.min(MOST_WATCHDOG_PERIOD_MS, Math.ceil(downAfterMs / 4))}`,
+    `watchdog-period ${Math.min(LONGEST_WATCHDOG_PERIOD_MS, Math.ceil(downAfterMs / 4))}`,
     ...(list.names.length > 2 ? [`busy-reply-threshold ${downAfterMs + FAILOVER_MARGIN_MS}`] : []),
   ];
 }
@@ -198,35 +197,6 @@ export function sentinelLines(
     ...ofMaster.map((line) => `sentinel ${line.replace(' ', ` ${MASTER_NAME} `)}`),
     ...saved.filter(isKept).map((words) => words.map(asWord).join(' ')),
   ];
-}
-
-/** The master in the file that a sentinel has left; null without a file. */
-export function savedConfiguration(
-  saved: readonly (readonly string[])[],
-): Pick<SentinelStart, 'master' | 'epoch'> | null {
-  const valuesOf = (name: string): readonly string[] | undefined =>
-    saved.find(([first, option]) => first === 'sentinel' && option === name)?.slice(3);
-  const [host, port] = valuesOf('monitor') ?? [];
-  if (host === undefined) return null;
-  return {
-    master: nameAt({ host, port: Number(port) }, 'server'),
-    epoch: Number(valuesOf('config-epoch')?.[0] ?? 0),
-  };
-}
-
-/** The master in the file that a server has left: null if it was the master itself, undefined if it was no member. */
-export function savedMaster(saved: readonly (readonly string[])[]): MemberName | null | undefined {
-  if (!saved.some(([first]) => first === 'replica-announce-ip')) return undefined;
-  const [, host, port] = saved.find(([first]) => first === 'replicaof') ?? [];
-  return host === undefined ? null : nameAt({ host, port: Number(port) }, 'server');
-}
-
-/** The manifest of the log in the file that a server has left, relative to the folder; null if the file does not tell. */
-export function savedManifestFile(saved: readonly (readonly string[])[]): string | null {
-  const [folder, name] = ['appenddirname', 'appendfilename'].map(
-    (directive) => saved.find(([first]) => first === directive)?.[1],
-  );
-  return folder === undefined || name === undefined ? null : textFromBytes(join(folder, `${name}.manifest`));
 }
 
 /**

@@ -7,12 +7,12 @@ import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Logger } from '../../log/logger.js';
 import type { Timer } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
-import { ServeError } from '../errors.js';
-import type { Folder } from '../folder.js';
-import type { Machine, PartKind, RunningProcess } from '../settings.js';
+import type { Folder } from '../folder/folder.js';
+import { ServeError } from '../model/errors.js';
+import type { Machine, PartKind, RunningProcess } from '../model/settings.js';
+import { COMMAND_TIMEOUT_MS, LOOK_MS, PROCEDURE_MS, RETRY_MS } from '../times.js';
 import type { ServerWatch } from './server-watch.js';
 
-const TIMEOUT_MS = 3000;
 const QUICK_POLL_MS = 50;
 const POLL_MS = 500;
 /** A process that has not answered for so many timeouts in a row is killed. A load still answers. See also server-watch.ts. */
@@ -22,12 +22,8 @@ const SHUT_OUT_MS = 5000;
 const SHUT_OUT = /^(WRONGPASS|NOPERM|ERR No such master)/;
 /** So many ends within the period end the member. */
 const MOST_EXITS = 5;
-const EXITS_PERIOD_MS = 60_000;
-const RESTART_STEP_MS = 200;
 /** A server needs this time at most to hand over and to wait for its replicas. A sentinel has saved each vote already. */
 const STOP_LIMITS_MS: Readonly<Record<PartKind, number>> = { server: 25_000, sentinel: 5000 };
-/** A server refuses to stop while it writes its first log, as after a full synchronisation. */
-const STOP_AGAIN_MS = 1000;
 /** The errors of a process that will accept the command later. */
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY']);
 
@@ -116,7 +112,7 @@ export class Part<View> {
         return accepted() === credentials.password ? undefined : accepted();
       },
     };
-    return new KeptConnection({ timers: platform.timers, network }, address, login, TIMEOUT_MS);
+    return new KeptConnection({ timers: platform.timers, network }, address, login, COMMAND_TIMEOUT_MS);
   }
 
   /** The process has the present passwords, or starts with them. */
@@ -149,7 +145,8 @@ export class Part<View> {
     if (state.kind === 'stopped') return callback();
     if (state.kind !== 'running') return void state.stopCallbacks.push(callback);
     const { timers } = this.context.machine.platform;
-    const repetition = timers.every(STOP_AGAIN_MS, () => state.process.kill('SIGTERM'));
+    // A server refuses to stop while it writes its first log, as after a full synchronisation.
+    const repetition = timers.every(RETRY_MS, () => state.process.kill('SIGTERM'));
     const { kind } = this.definition;
     const limit = timers.after(STOP_LIMITS_MS[kind], () => {
       this.context.log.warning(`The ${kind} has not ended in ${STOP_LIMITS_MS[kind]} ms, and is killed.`);
@@ -192,7 +189,7 @@ export class Part<View> {
         );
       callback(error === null ? (reply instanceof ReplyError ? reply.message : null) : reasonOf(error));
     };
-    this.connection.open().ask(command, answer, TIMEOUT_MS);
+    this.connection.open().ask(command, answer, COMMAND_TIMEOUT_MS);
   }
 
   private askLater(): void {
@@ -216,7 +213,7 @@ export class Part<View> {
         this.restartIfShutOut([error, ...replies]);
         this.context.onChange();
       };
-      connection.ask(question, take, TIMEOUT_MS);
+      connection.ask(question, take, COMMAND_TIMEOUT_MS);
     }
   }
 
@@ -265,10 +262,10 @@ export class Part<View> {
     const { kind } = this.definition;
     const isUnexplained = hasCrashed && !isClientsFault && this.context.mayStart(kind);
     this.exitsAtMs = [
-      ...this.exitsAtMs.filter((atMs) => atMs > nowMs - EXITS_PERIOD_MS),
+      ...this.exitsAtMs.filter((atMs) => atMs > nowMs - PROCEDURE_MS),
       ...(isUnexplained ? [nowMs] : []),
     ];
-    const notBeforeMs = hasCrashed ? nowMs + RESTART_STEP_MS * this.exitsAtMs.length : nowMs;
+    const notBeforeMs = hasCrashed ? nowMs + LOOK_MS * this.exitsAtMs.length : nowMs;
     this.state = { kind: 'stopped', sinceMs: nowMs, notBeforeMs, hasCrashed };
     this.forget();
     if (hasCrashed) this.context.log.warning(`The ${kind} has ended: ${how}.`);

@@ -3,16 +3,14 @@ import { shareOfGroup } from '../../administration/guards.js';
 import { Proxy } from '../../proxy/proxy.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import { listeningOnAll } from '../addresses/listening.js';
-import { ServeError } from '../errors.js';
-import { addressOf, dataMembers, type MemberName, type PortKind } from '../member-list.js';
-import { UNLIMITED_PROCESS } from '../process-limits.js';
-import type { Report } from '../report.js';
-import type { AccessSettings, Machine } from '../settings.js';
-import type { Users } from '../users.js';
+import { ServeError } from '../model/errors.js';
+import { addressOf, dataMembers, type MemberName, type PortKind } from '../model/member-list.js';
+import { UNLIMITED_PROCESS } from '../model/process-limits.js';
+import type { Report } from '../model/report.js';
+import type { AccessSettings, Machine } from '../model/settings.js';
+import type { Users } from '../model/users.js';
+import { COMMAND_TIMEOUT_MS } from '../times.js';
 import { MASTER_NAME } from './configuration.js';
-
-/** When all members stop together, the commands in flight get no master any more. */
-const SHUTDOWN_TIMEOUT_MS = 3000;
 
 /** @param self gives the port of this kind; it is asked first if it is a member */
 export function startGroupProxy(
@@ -45,7 +43,8 @@ export function startGroupProxy(
       maxClients: limits.proxyClients,
       maxTotalBytes: limits.proxyBytes,
       firstReservedDescriptor: limits.firstReservedDescriptor,
-      shutdownTimeoutMs: SHUTDOWN_TIMEOUT_MS,
+      // When all members stop together, the commands in flight get no master any more.
+      shutdownTimeoutMs: COMMAND_TIMEOUT_MS,
       // A directive of one machine still goes to each node.
       isSpreadByNodes: (args) =>
         shareOfGroup(toLowerAscii(args.slice(0, 2).join('|')), () => args.slice(2)) === 'all',

@@ -5,17 +5,9 @@ import type { Logger } from '../../log/logger.js';
 import { describeStall, type StallReport } from '../../monitoring/model/stall.js';
 import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
-import type { Report, ServerView } from '../report.js';
-import type { RunningProcess } from '../settings.js';
-
-/** The work of a replaced master is of no use. It gets this time all the same, because a restart has to load all data. */
-const REPLACED_MS = 5000;
-/** The others cannot replace a master while they lack a majority. Its clients wait meanwhile, and a restart ends that. */
-const UNREPLACED_MS = 15_000;
-/** Any other server may have no stand-in, and its client may still get the result. */
-const LONGEST_STALL_MS = 60_000;
-/** A stall stays in the report for this time. */
-const SHOWN_MS = 15 * 60_000;
+import type { Report, ServerView } from '../model/report.js';
+import type { RunningProcess } from '../model/settings.js';
+import { LONGEST_PAUSE_MS, LONGEST_STALL_MS, REPLACED_STALL_MS, STALL_SHOWN_MS } from '../times.js';
 
 export class ServerWatch {
   /** The last stall. */
@@ -60,7 +52,7 @@ export class ServerWatch {
   look(own: ServerView | null, mates: readonly Report[]): void {
     const { stall } = this;
     const nowMs = this.platform.clock.monotonicMs();
-    if (stall?.outcome !== 'running' && nowMs - this.noticedAtMs > SHOWN_MS) this.stall = undefined;
+    if (stall?.outcome !== 'running' && nowMs - this.noticedAtMs > STALL_SHOWN_MS) this.stall = undefined;
     if (this.process === null) return;
     if (own !== null) this.wasMaster = own.master === null;
     const command = this.read();
@@ -74,8 +66,8 @@ export class ServerWatch {
     const isReplaced =
       this.wasMaster && mates.some(({ server }) => server?.isLeading === true && server.counts);
     this.replacedAtMs = isReplaced ? Math.min(this.replacedAtMs, nowMs) : Infinity;
-    const limitMs = this.wasMaster && mates.length > 0 ? UNREPLACED_MS : LONGEST_STALL_MS;
-    if (nowMs - this.replacedAtMs < REPLACED_MS && nowMs - this.noticedAtMs < limitMs) return;
+    const limitMs = this.wasMaster && mates.length > 0 ? LONGEST_PAUSE_MS : LONGEST_STALL_MS;
+    if (nowMs - this.replacedAtMs < REPLACED_STALL_MS && nowMs - this.noticedAtMs < limitMs) return;
     const { process } = this;
     this.process = null;
     this.settle('killed');

@@ -6,10 +6,10 @@ import { parseAddress } from '../../failover/durable/group-record.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { localHostOf } from '../addresses/listening.js';
-import { addressOf, isMemberName, nameAt, type MemberName, type PortKind } from '../member-list.js';
-import type { SentinelView, ServerView } from '../report.js';
-import type { MemberSettings, PartKind } from '../settings.js';
-import type { Users } from '../users.js';
+import { addressOf, isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
+import type { SentinelView, ServerView } from '../model/report.js';
+import type { MemberSettings, PartKind } from '../model/settings.js';
+import type { Users } from '../model/users.js';
 import { MASTER_NAME } from './configuration.js';
 import { Part, type PartContext } from './part.js';
 

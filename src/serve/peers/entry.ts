@@ -1,7 +1,7 @@
 /** Decides what the sender of a request may get from a member. Pure. */
-import type { Keyring } from '../access/keyring.js';
-import { majorityOf, type MemberName } from '../member-list.js';
-import type { Report } from '../report.js';
+import type { Keyring } from '../model/keyring.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
 import type { PeerRequest } from './protocol.js';
 
 export interface EntryFacts {

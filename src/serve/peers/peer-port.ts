@@ -4,14 +4,18 @@ import { parseJson } from '../../platform/json-shapes.js';
 import type { Connection, ConnectionHandler, Timer, Timers } from '../../platform/platform.js';
 import { bytesFromText, textFromBytes, withoutLineBreaks } from '../../resp/ascii.js';
 import { ReplyReader, type WireReply } from '../../resp/reply-reader.js';
-import type { Witness } from '../witness.js';
+import { PROCEDURE_MS } from '../times.js';
 import { COMMAND, requestShape, type PeerAnswer, type PeerRequest } from './protocol.js';
 
 const LONGEST_REQUEST_BYTES = 16 * 1024;
-/** Members ask each second, and an order may take half a minute. */
-const IDLE_MS = 60_000;
 
 export type RequestHandler = (request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void) => void;
+
+/** Answers the servers that log in at this port. */
+interface Witness {
+  accepts(login: readonly string[]): boolean;
+  ask(words: readonly string[], reply: (line: string) => void): void;
+}
 
 export class PeerPort {
   private readonly visitors = new Set<Visitor>();
@@ -58,7 +62,7 @@ class Visitor implements ConnectionHandler {
     private readonly witness: () => Witness | null,
     private readonly onGone: () => void,
   ) {
-    this.idle = timers.after(IDLE_MS, () => this.onEnd());
+    this.idle = timers.after(PROCEDURE_MS, () => this.onEnd());
   }
 
   onConnect(): void {}
@@ -119,7 +123,7 @@ class Visitor implements ConnectionHandler {
     this.hasLoggedIn = true;
     this.unansweredBytes = 0;
     this.idle.cancel();
-    this.idle = this.timers.after(IDLE_MS, () => this.onEnd());
+    this.idle = this.timers.after(PROCEDURE_MS, () => this.onEnd());
   }
 }
 

@@ -6,33 +6,11 @@ import { ReplyError } from '../../client/reply.js';
 import { isError } from '../../platform/is-error.js';
 import type { Timer } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
-import { addressOf, type MemberName } from '../member-list.js';
-import type { Report } from '../report.js';
+import type { Contact, Contacts, News } from '../model/contact.js';
+import { addressOf, type MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
+import { HEARTBEAT_MS, PEER_TIMEOUT_MS, RECONNECT_MS, ROUND_MS, URGENT_LOOK_MS } from '../times.js';
 import { askMember, type PeerAnswer, type PeerRequest } from './protocol.js';
-
-const INTERVAL_MS = 1000;
-const RETRY_MS = 250;
-const ROUND_MS = 500;
-const ROUND_LOOK_MS = 20;
-export const PEER_TIMEOUT_MS = 2000;
-
-/** The latest news of another member. */
-export type Contact = News & {
-  /** The round in which the question was sent ({@link Peers.beginRound}). */
-  readonly round: number;
-};
-
-type News =
-  | { readonly kind: 'untried' }
-  | ({ readonly kind: 'answered' } & Pick<PeerAnswer, 'report' | 'secret' | 'keyring' | 'grantsTurn'>)
-  | {
-      readonly kind: 'absent' | 'wrong-password' | 'other-group' | 'removed';
-      readonly reason: string;
-      /** The member with another name that answers there. */
-      readonly found?: Report;
-    };
-
-export type Contacts = ReadonlyMap<MemberName, Contact>;
 
 export interface PeersOwner {
   request(receiver: MemberName): PeerRequest;
@@ -99,9 +77,9 @@ export class Peers {
     const look = (looksLeft: number): void => {
       if (looksLeft === 0 || [...this.links.values()].every(({ contact }) => contact.round >= round))
         callback();
-      else this.platform.timers.after(ROUND_LOOK_MS, () => look(looksLeft - 1));
+      else this.platform.timers.after(URGENT_LOOK_MS, () => look(looksLeft - 1));
     };
-    look(ROUND_MS / ROUND_LOOK_MS);
+    look(ROUND_MS / URGENT_LOOK_MS);
   }
 
   ask(name: MemberName): void {
@@ -173,7 +151,7 @@ class PeerLink {
     const contact = (this.contact = { round, ...this.newsIn(answer) });
     const isNewRun = contact.kind === 'answered' && runOf(contact) !== runOf(before);
     const delayMs =
-      this.state === 'asking-again' || isNewRun ? 0 : contact.kind === 'absent' ? RETRY_MS : INTERVAL_MS;
+      this.state === 'asking-again' || isNewRun ? 0 : contact.kind === 'absent' ? RECONNECT_MS : HEARTBEAT_MS;
     this.state = 'idle';
     this.timer = this.platform.timers.after(delayMs, () => this.ask());
     if (this.answeredStamp !== answeredStamp || !isSameNews(before, contact)) this.owner.onChange();

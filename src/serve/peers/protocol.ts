@@ -7,16 +7,15 @@
  * - `REFUSED`: the order cannot be carried out.
  */
 import * as v from 'valibot';
-import { count, hex, parseJson, type Shape } from '../../platform/json-shapes.js';
 import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
+import { count, hex, parseJson, type Shape } from '../../platform/json-shapes.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
-import { keyringShape, type Keyring } from '../access/keyring.js';
-import { sharedLedgerShape, type SharedLedger } from '../access/ledger.js';
-import type { ListedChange } from '../access/listing.js';
-import { memberName, type MemberName } from '../member-list.js';
-import { reportShape, type Report } from '../report.js';
+import { keyringShape, type Keyring } from '../model/keyring.js';
+import { memberName, type MemberName } from '../model/member-list.js';
+import { reportShape, type Report } from '../model/report.js';
+import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/shared-ledger.js';
 
 export const COMMAND = 'MEMBER';
 const ORDERS = [

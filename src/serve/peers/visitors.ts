@@ -6,16 +6,9 @@
  */
 import type { Clock } from '../../platform/platform.js';
 import type { Outlook } from '../decisions/outlook.js';
-import type { MemberName } from '../member-list.js';
-import type { Note } from '../note-kinds.js';
-
-/** A member asks each second. */
-const GONE_MS = 5000;
-/** The operator normally gives the others the new list within this time. */
-const UNLISTED_MS = 60_000;
-
-/** A member asks an absent one twice within this time. */
-const FIRST_VISIT_MS = 500;
+import type { MemberName } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import { GONE_MS, PROCEDURE_MS, ROUND_MS } from '../times.js';
 
 export class Visitors {
   private listeningSinceMs: number | null = null;
@@ -44,7 +37,7 @@ export class Visitors {
     const nowMs = this.clock.monotonicMs();
     const { claim } = this;
     if (claim === null || nowMs - claim.atMs > GONE_MS)
-      return nowMs - (this.listeningSinceMs ??= nowMs) < FIRST_VISIT_MS ? [] : null;
+      return nowMs - (this.listeningSinceMs ??= nowMs) < ROUND_MS ? [] : null;
     const text = `${claim.name} counts this member to its group, but this member lists only itself.`;
     return [{ kind: 'lists-differ', text, detail: 'Give it the same --members, or another port.' }];
   }
@@ -56,7 +49,7 @@ export class Visitors {
       if (isListed || nowMs - lastMs > GONE_MS) this.visits.delete(name);
     }
     return [...this.visits]
-      .filter(([, { firstMs }]) => nowMs - firstMs >= UNLISTED_MS)
+      .filter(([, { firstMs }]) => nowMs - firstMs >= PROCEDURE_MS)
       .map(([name]) => ({
         kind: 'problem',
         text: `${name} takes part in the group, but no other member lists it.`,

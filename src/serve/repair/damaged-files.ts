@@ -8,9 +8,9 @@ import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
 import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import { textFromBytes } from '../../resp/ascii.js';
-import type { Folder } from '../folder.js';
-import { savedManifestFile } from '../parts/configuration.js';
-import type { MemberSettings } from '../settings.js';
+import type { Folder } from '../folder/folder.js';
+import { savedManifestFile } from '../folder/saved-configuration.js';
+import type { MemberSettings } from '../model/settings.js';
 
 /** A server that cannot write does not start either, but its files are sound. */
 const FAILING_DISK = /No space left on device|Disk quota exceeded|Read-only file system|Too many open files/;

@@ -4,23 +4,16 @@ import type { Logger } from '../../log/logger.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { isCopySpare, otherCopies, successorOf } from '../decisions/repair.js';
-import type { Folder } from '../folder.js';
-import { addressOf } from '../member-list.js';
+import { DiskCheck } from '../folder/disk-check.js';
+import type { Folder } from '../folder/folder.js';
+import { addressOf } from '../model/member-list.js';
+import type { Trouble } from '../model/report.js';
+import type { Machine, MemberSettings, PartKind } from '../model/settings.js';
 import type { Part } from '../parts/part.js';
 import type { OwnServer } from '../parts/views.js';
-import type { Trouble } from '../report.js';
-import type { Machine, MemberSettings, PartKind } from '../settings.js';
+import { ELECTION_MS, LONGEST_RETRY_MS, NEWS_MS, READ_ERROR_MS, RETRY_MS } from '../times.js';
 import { DamagedFiles, type Damage } from './damaged-files.js';
-import { DiskCheck } from './disk-check.js';
 
-/** A read may fail only once, and an operator may repair a file. So the server tries again, after times that double. */
-const FIRST_RETRY_MS = 1000;
-const LONGEST_RETRY_MS = 30_000;
-/** The time from the first read to the third. */
-const LASTING_MS = 3 * FIRST_RETRY_MS;
-/** Writes wait this long at most for a successor that lacks some. */
-const HAND_OVER_MS = 1000;
-const HAND_OVER_INTERVAL_MS = 3000;
 /** A volume that is away for a moment gives this error for sound files. */
 const MAY_PASS = /Input\/output error/;
 const DENIED = /Permission denied/;
@@ -41,7 +34,7 @@ export class Repair {
   private damagedSinceMs: number;
   /** When a read has last shown the damage. */
   private confirmedAtMs = -Infinity;
-  private retryMs = FIRST_RETRY_MS;
+  private retryMs = RETRY_MS;
   private retryAtMs = 0;
   private nextHandOverMs = -Infinity;
   private isLogFailing = false;
@@ -138,7 +131,7 @@ export class Repair {
     const found = this.files.find();
     if (found === null) return true;
     if (this.damage === null) this.damagedSinceMs = this.nowMs;
-    this.retryMs = this.damage === null ? FIRST_RETRY_MS : Math.min(2 * this.retryMs, LONGEST_RETRY_MS);
+    this.retryMs = this.damage === null ? RETRY_MS : Math.min(2 * this.retryMs, LONGEST_RETRY_MS);
     this.retryAtMs = this.nowMs + this.retryMs;
     this.confirmedAtMs = this.nowMs;
     this.damage = found;
@@ -168,7 +161,7 @@ export class Repair {
     const copy = {
       promisedTerm: files.promisedTerm,
       keepsVote: !damage.paths.includes(folder.groupFilePath),
-      isLasting: this.confirmedAtMs - this.damagedSinceMs >= LASTING_MS,
+      isLasting: this.confirmedAtMs - this.damagedSinceMs >= READ_ERROR_MS,
     };
     if (MAY_PASS.test(damage.problem) && !copy.isLasting) return false;
     if (!isWitness && !isSpareNode && !isCopySpare(outlook, copy)) return false;
@@ -193,13 +186,13 @@ export class Repair {
     const master = list.isCluster ? outlook.others.find((other) => successorOf(outlook, other) === own) : own;
     const successor = master === undefined ? null : successorOf(outlook, master);
     if (successor === null || this.nowMs < this.nextHandOverMs) return;
-    this.nextHandOverMs = this.nowMs + HAND_OVER_INTERVAL_MS;
+    this.nextHandOverMs = this.nowMs + NEWS_MS;
     this.context.log.warning(`The disk of the master takes no writes, so ${successor.name} takes over.`);
     const { host, port } = addressOf(successor.name, 'server');
     server.order(
       list.isCluster
         ? ['CLUSTER', 'FAILOVER']
-        : ['FAILOVER', 'TO', host, String(port), 'TIMEOUT', String(HAND_OVER_MS)],
+        : ['FAILOVER', 'TO', host, String(port), 'TIMEOUT', String(ELECTION_MS)],
     );
   }
 

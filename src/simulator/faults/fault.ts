@@ -1,6 +1,6 @@
 /** All faults of a run, as data: kind, target, time and duration. plan/ draws them, injection.ts applies them. */
 import type { DiskOperation } from '../../platform/virtual/index.js';
-import type { PartKind } from '../../serve/settings.js';
+import type { PartKind } from '../../serve/model/settings.js';
 import type { SlotMove } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { ClientMistakeName } from '../serve/client-mistakes.js';

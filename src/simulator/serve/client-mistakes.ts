@@ -1,7 +1,7 @@
 /** Clients that stall or kill a server of a group that is in order, or take all its connections. They may hurt only themselves. */
 import { ClientConnection } from '../../client/connection.js';
 import { ReplyError } from '../../client/reply.js';
-import { CLIENT_PORT, addressOf, parseMemberName } from '../../serve/member-list.js';
+import { CLIENT_PORT, addressOf, parseMemberName } from '../../serve/model/member-list.js';
 import { makeHarmful } from '../faults/harmful-commands.js';
 import type { ServedWorld } from './served-world.js';
 

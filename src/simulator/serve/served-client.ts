@@ -7,7 +7,7 @@ import { ClientConnection } from '../../client/connection.js';
 import { ReplyError } from '../../client/reply.js';
 import type { Timer } from '../../platform/platform.js';
 import type { VirtualProcess } from '../../platform/virtual/index.js';
-import { CLIENT_PORT } from '../../serve/member-list.js';
+import { CLIENT_PORT } from '../../serve/model/member-list.js';
 import { PASSWORD, type ServedWorld } from './served-world.js';
 
 const THINK_MS = 50;

@@ -1,7 +1,7 @@
 /** Builds the members of `vedette serve` of a plan, and demands that they serve while faults stay for good. */
 import type { LogLevel } from '../../log/logger.js';
 import { maxOf } from '../../platform/arrays.js';
-import { CLIENT_PORT } from '../../serve/member-list.js';
+import { CLIENT_PORT } from '../../serve/model/member-list.js';
 import type { Procedure } from '../faults/fault.js';
 import type { Injection } from '../faults/injection.js';
 import { between } from '../plan/draw.js';

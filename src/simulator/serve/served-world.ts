@@ -5,19 +5,19 @@ import type { DataService } from '../../launch/data-server.js';
 import { createLogger, type LogLevel } from '../../log/logger.js';
 import { isError } from '../../platform/is-error.js';
 import type { VirtualProcess, VirtualWorld, WorldOptions } from '../../platform/virtual/index.js';
-import { ServeError } from '../../serve/errors.js';
 import { Front } from '../../serve/front.js';
-import { addressOf, checkedList, parseMemberName } from '../../serve/member-list.js';
 import { Member } from '../../serve/member.js';
-import { askMember, type Order } from '../../serve/peers/protocol.js';
+import { ServeError } from '../../serve/model/errors.js';
+import { addressOf, checkedList, parseMemberName } from '../../serve/model/member-list.js';
 import type {
   AccessSettings,
   Machine,
   MemberSettings,
   PartKind,
   RunningProcess,
-} from '../../serve/settings.js';
-import { passwordHash, passwordToken } from '../../serve/users.js';
+} from '../../serve/model/settings.js';
+import { passwordHash, passwordToken } from '../../serve/model/users.js';
+import { askMember, type Order } from '../../serve/peers/protocol.js';
 import type { ClockPlan } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { SimulatedWorld } from '../world/simulated-world.js';

@@ -3,7 +3,7 @@ import { ClientConnection } from '../../client/connection.js';
 import { ReplyError } from '../../client/reply.js';
 import type { Timer } from '../../platform/platform.js';
 import type { SeededRandom, VirtualProcess } from '../../platform/virtual/index.js';
-import { CLIENT_PORT } from '../../serve/member-list.js';
+import { CLIENT_PORT } from '../../serve/model/member-list.js';
 import { between, oneOf } from '../plan/draw.js';
 import type { Scene } from '../run/scene.js';
 import type { RunClient } from './client.js';

@@ -1,7 +1,7 @@
 /** A client on the machine of a member. It stays at that member's proxy and waits for each reply, so its pauses are those of the product. */
 import { ClientConnection } from '../../client/connection.js';
 import type { VirtualProcess } from '../../platform/virtual/index.js';
-import { addressOf, parseMemberName } from '../../serve/member-list.js';
+import { addressOf, parseMemberName } from '../../serve/model/member-list.js';
 import { PASSWORD, type ServedWorld } from '../serve/served-world.js';
 
 /** In a cluster this key is in the first shard. */

@@ -1,7 +1,7 @@
 /** A client of `vedette serve`. It stays at the proxy of one member until a command fails, and then tries any other one. */
 import type { ClientConnection } from '../../client/connection.js';
 import type { VirtualProcess } from '../../platform/virtual/index.js';
-import { CLIENT_PORT } from '../../serve/member-list.js';
+import { CLIENT_PORT } from '../../serve/model/member-list.js';
 import { oneOf } from '../plan/draw.js';
 import type { Scene } from '../run/scene.js';
 import { WorkloadClient } from './client.js';

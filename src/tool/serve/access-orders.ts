@@ -2,9 +2,9 @@
 import { subjectOf } from '../../administration/changes.js';
 import { directiveNameOf } from '../../config/server-config.js';
 import { bytesFromText } from '../../resp/ascii.js';
-import { ServeError } from '../../serve/errors.js';
-import { majorityOf, type MemberName } from '../../serve/member-list.js';
-import type { Report } from '../../serve/report.js';
+import { ServeError } from '../../serve/model/errors.js';
+import { majorityOf, type MemberName } from '../../serve/model/member-list.js';
+import type { Report } from '../../serve/model/report.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from './member-access.js';
 import { untilReport } from './orders.js';

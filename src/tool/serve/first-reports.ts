@@ -1,9 +1,9 @@
 /** Finds the members of a group from the names that the operator has given, although the members with these names may hang. */
 import { addressIn, partsOf } from '../../monitoring/reading/member-text.js';
 import { Survey } from '../../monitoring/reading/survey.js';
-import { ServeError } from '../../serve/errors.js';
-import { nameAt, type MemberName } from '../../serve/member-list.js';
-import type { Report } from '../../serve/report.js';
+import { ServeError } from '../../serve/model/errors.js';
+import { nameAt, type MemberName } from '../../serve/model/member-list.js';
+import type { Report } from '../../serve/model/report.js';
 import type { MemberAccess } from './member-access.js';
 import { targetOfMembers } from './member-target.js';
 

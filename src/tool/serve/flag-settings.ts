@@ -16,7 +16,7 @@ import { addressFamily, isLinkLocal, isLoopbackHost, isWildcard } from '../../pl
 import type { Platform } from '../../platform/platform.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import { bindHostsOf } from '../../serve/addresses/listening.js';
-import { ServeError } from '../../serve/errors.js';
+import { ServeError } from '../../serve/model/errors.js';
 import {
   addressOf,
   checkedList,
@@ -25,15 +25,15 @@ import {
   parseMemberName,
   type MemberList,
   type MemberName,
-} from '../../serve/member-list.js';
-import { processLimits } from '../../serve/process-limits.js';
+} from '../../serve/model/member-list.js';
+import { processLimits } from '../../serve/model/process-limits.js';
 import type {
   AccessSettings,
   Machine,
   MemberSettings,
   OperatorConfig,
   Source,
-} from '../../serve/settings.js';
+} from '../../serve/model/settings.js';
 import { listenTlsFor } from '../listen-tls.js';
 import type { ServeFlags } from './serve-command.js';
 

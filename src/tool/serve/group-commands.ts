@@ -3,7 +3,7 @@ import { Option, type Command } from 'commander';
 import type { LoginFlags } from '../../cli/logins.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
-import { parseMemberName, type MemberName } from '../../serve/member-list.js';
+import { parseMemberName, type MemberName } from '../../serve/model/member-list.js';
 import { addLoginOptions } from '../login-flags.js';
 import { Screen } from '../screen.js';
 import { addTlsOptions, type TlsFlags } from '../tls-flags.js';

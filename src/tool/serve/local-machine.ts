@@ -2,8 +2,8 @@
 import { createLogger, type Logger } from '../../log/logger.js';
 import type { Network, Platform } from '../../platform/platform.js';
 import { bytesFromText } from '../../resp/ascii.js';
-import { ServeError } from '../../serve/errors.js';
-import type { Machine, PartKind, RunningProcess } from '../../serve/settings.js';
+import { ServeError } from '../../serve/model/errors.js';
+import type { Machine, PartKind, RunningProcess } from '../../serve/model/settings.js';
 import { ProcessGuard } from '../../topologies/process-guard.js';
 import { executablePath } from '../../topologies/programs.js';
 import { platformFor } from '../tls-flags.js';

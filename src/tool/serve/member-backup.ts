@@ -2,21 +2,21 @@
  * Runs `vedette backup --follow` while it is this member's turn. It is a process of its own, because the member's process
  * serves the clients of the proxy.
  */
-import { withStorage } from '../../platform/node/storage/index.js';
-import { eventText, isWarning } from '../backup/event-text.js';
-import type { FollowerEvent, FollowerProgress } from '../../backup/following/notes.js';
 import { BackupError } from '../../backup/errors.js';
+import type { FollowerEvent, FollowerProgress } from '../../backup/following/notes.js';
 import { openPlace } from '../../backup/place.js';
 import type { Logger } from '../../log/logger.js';
 import type { BackupReport } from '../../monitoring/model/backup.js';
+import { withStorage } from '../../platform/node/storage/index.js';
 import type { Timer } from '../../platform/platform.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
 import { OBSERVER_NAME } from '../../resp/observers.js';
 import { backupDuty } from '../../serve/decisions/backup-duty.js';
-import { ServeError } from '../../serve/errors.js';
-import { Lasting } from '../../serve/keepers/lasting.js';
 import type { Member } from '../../serve/member.js';
-import type { RunningProcess } from '../../serve/settings.js';
+import { ConditionTimer } from '../../serve/model/condition-timer.js';
+import { ServeError } from '../../serve/model/errors.js';
+import type { RunningProcess } from '../../serve/model/settings.js';
+import { eventText, isWarning } from '../backup/event-text.js';
 import type { LocalMachine } from './local-machine.js';
 import type { ServeFlags } from './serve-command.js';
 
@@ -29,7 +29,7 @@ const BUFFER_MB = 32;
 
 export class MemberBackup {
   private readonly log: Logger;
-  private readonly lasting: Lasting<'start' | 'relieve'>;
+  private readonly conditions: ConditionTimer<'start' | 'relieve'>;
   private report: BackupReport;
   private process: RunningProcess | null = null;
   private timer: Timer | null = null;
@@ -45,7 +45,7 @@ export class MemberBackup {
     place: string,
   ) {
     this.log = machine.logOf('backup');
-    this.lasting = new Lasting(machine.platform.clock);
+    this.conditions = new ConditionTimer(machine.platform.clock);
     this.report = member.backup = {
       place,
       runsSinceMs: null,
@@ -88,13 +88,13 @@ export class MemberBackup {
   }
 
   private look(): void {
-    const { member, lasting } = this;
+    const { member, conditions } = this;
     const others = member.otherReports;
     for (const { backup } of others) if (backup?.place === this.report.place) this.hearOf(backup.newestMs);
     const duty = backupDuty(member.report, others);
     const afterMs = 'afterMs' in duty ? duty.afterMs : 0;
     const dues = (['start', 'relieve'] as const).map((kind) =>
-      lasting.hasHeld(kind, duty.kind === kind, afterMs),
+      conditions.hasHeld(kind, duty.kind === kind, afterMs),
     );
     if (duty.kind === 'none') {
       this.endProcess();

@@ -4,9 +4,9 @@ import { openSite, respond, type Route } from '../../monitoring/web/site.js';
 import type { HttpListener, HttpResponse } from '../../platform/http.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import { bindHostsOf } from '../../serve/addresses/listening.js';
-import { addressOf, type MemberName } from '../../serve/member-list.js';
-import type { Report } from '../../serve/report.js';
-import type { AccessSettings, Machine } from '../../serve/settings.js';
+import { addressOf, type MemberName } from '../../serve/model/member-list.js';
+import type { Report } from '../../serve/model/report.js';
+import type { AccessSettings, Machine } from '../../serve/model/settings.js';
 import { targetOfMembers } from './member-target.js';
 
 export interface Service {

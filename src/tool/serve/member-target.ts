@@ -5,8 +5,8 @@ import { RESERVED_DIRECTIVES } from '../../config/scopes.js';
 import type { MemberFiles, MemberTrouble, Placement } from '../../monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../../monitoring/reading/survey.js';
 import { textFromBytes } from '../../resp/ascii.js';
-import { addressOf, type MemberList } from '../../serve/member-list.js';
-import type { Report } from '../../serve/report.js';
+import { addressOf, type MemberList } from '../../serve/model/member-list.js';
+import type { Report } from '../../serve/model/report.js';
 import { listOfGroup, orderLine, partAddresses, PLAIN_ORDERS, rosterOf, type OrderWords } from './roster.js';
 
 export function targetOfMembers(

@@ -2,9 +2,9 @@
 import { delay } from '../../platform/delay.js';
 import { shardOf } from '../../serve/decisions/layout.js';
 import { objectionToLoss } from '../../serve/decisions/lost-copies.js';
-import { ServeError } from '../../serve/errors.js';
-import { majorityOf, type MemberName } from '../../serve/member-list.js';
-import type { Report } from '../../serve/report.js';
+import { ServeError } from '../../serve/model/errors.js';
+import { majorityOf, type MemberName } from '../../serve/model/member-list.js';
+import type { Report } from '../../serve/model/report.js';
 import type { Screen } from '../screen.js';
 import type { MemberAccess } from './member-access.js';
 

@@ -14,10 +14,15 @@ import {
 } from '../../platform/numeric-address.js';
 import type { Platform } from '../../platform/platform.js';
 import { hostsForName } from '../../serve/addresses/listening.js';
-import { ServeError } from '../../serve/errors.js';
-import { savedName } from '../../serve/folder.js';
-import { addressOf, parseMemberName, type MemberList, type MemberName } from '../../serve/member-list.js';
-import { waiting } from '../../serve/note-kinds.js';
+import { savedName } from '../../serve/folder/folder.js';
+import { ServeError } from '../../serve/model/errors.js';
+import {
+  addressOf,
+  parseMemberName,
+  type MemberList,
+  type MemberName,
+} from '../../serve/model/member-list.js';
+import { waiting } from '../../serve/model/note-kinds.js';
 import { Notes } from '../../serve/notes.js';
 import type { ServeFlags } from './serve-command.js';
 

@@ -2,9 +2,9 @@
 import type { Logger } from '../../log/logger.js';
 import type { Platform } from '../../platform/platform.js';
 import { decideStopTurn, type StopTurn } from '../../serve/decisions/stop-turn.js';
-import { Lasting } from '../../serve/keepers/lasting.js';
 import type { Member } from '../../serve/member.js';
-import { waiting } from '../../serve/note-kinds.js';
+import { ConditionTimer } from '../../serve/model/condition-timer.js';
+import { waiting } from '../../serve/model/note-kinds.js';
 import { Notes } from '../../serve/notes.js';
 
 const LOOK_MS = 100;
@@ -21,7 +21,7 @@ export function patientStop(
   limitMs: number,
   stop: () => void,
 ): () => void {
-  const lasting = new Lasting<'asked' | 'decided'>(clock);
+  const conditions = new ConditionTimer<'asked' | 'decided'>(clock);
   const notes = new Notes(clock, log);
   let hasStopped = false;
   let formerDelayMs: number | null = null;
@@ -40,11 +40,11 @@ export function patientStop(
     const isSame = delayMs !== null && delayMs === formerDelayMs;
     formerDelayMs = delayMs;
     // The report of a member that has gone silent stays until a question times out.
-    if (lasting.hasHeld('decided', isSame, delayMs ?? 0)) areReportsNew ??= member.renewReports();
+    if (conditions.hasHeld('decided', isSame, delayMs ?? 0)) areReportsNew ??= member.renewReports();
     else areReportsNew = null;
     // Without a delay all members end. One that hesitated would be left alone, and wait.
     if (areReportsNew !== null && (delayMs === 0 || areReportsNew())) return stopOnce();
-    if (lasting.hasHeld('asked', true, limitMs)) {
+    if (conditions.hasHeld('asked', true, limitMs)) {
       log.warning('The time of --stop-wait is over. Stopping, although the group may need this member.');
       return stopOnce();
     }

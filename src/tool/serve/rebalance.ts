@@ -5,10 +5,10 @@ import { formatAddress } from '../../client/address.js';
 import { delay } from '../../platform/delay.js';
 import type { Disk } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
-import { ServeError } from '../../serve/errors.js';
-import { Lasting } from '../../serve/keepers/lasting.js';
-import { addressOf, checkedList, parseMemberName, type MemberName } from '../../serve/member-list.js';
-import type { Report } from '../../serve/report.js';
+import { ConditionTimer } from '../../serve/model/condition-timer.js';
+import { ServeError } from '../../serve/model/errors.js';
+import { addressOf, checkedList, parseMemberName, type MemberName } from '../../serve/model/member-list.js';
+import type { Report } from '../../serve/model/report.js';
 import type { MemberAccess } from './member-access.js';
 import { areEmptied, planOf, type Moment } from './rebalancing-plan.js';
 import { copyFunctions } from './shard-functions.js';
@@ -75,11 +75,11 @@ export async function rebalance(
   line.words = [formatAddress(addressOf(plan.entry, 'clients'))];
   Object.assign(line.options, { weights: plan.weights, usesEmptyMasters: true, alwaysYes: true });
   const status = await runClusterManager(machine, terminal, line, { ...credentials }, null);
-  const lasting = new Lasting<'emptied'>(machine.clock);
+  const conditions = new ConditionTimer<'emptied'>(machine.clock);
   // The caller stops the leaving members if the status is 0.
   if (status === 0 && plan.leaving.length > 0)
     await waitFor('keep all members running', (reports) =>
-      lasting.hasHeld('emptied', areEmptied(reports, plan.leaving), only === 'before' ? QUIET_MS : 0)
+      conditions.hasHeld('emptied', areEmptied(reports, plan.leaving), only === 'before' ? QUIET_MS : 0)
         ? null
         : 'the shards that stay have yet to confirm all slots',
     );

@@ -1,9 +1,9 @@
 /** Decides from the members' reports whether slots may move, and to which masters. Pure. */
 import { SLOT_COUNT } from '../../resp/key-slot.js';
 import { leavingShards } from '../../serve/decisions/layout.js';
-import { ServeError } from '../../serve/errors.js';
-import { describeList, SHARD_SIZE, type MemberName } from '../../serve/member-list.js';
-import type { Report } from '../../serve/report.js';
+import { ServeError } from '../../serve/model/errors.js';
+import { describeList, SHARD_SIZE, type MemberName } from '../../serve/model/member-list.js';
+import type { Report } from '../../serve/model/report.js';
 
 /** The cluster manager's default threshold. */
 const TOLERATED_SHARE = 0.02;

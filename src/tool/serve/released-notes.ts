@@ -1,7 +1,7 @@
 /** Gives kinds and fields to the notes of 0.2.0, whose reports have only sentences. No later note needs a pattern here. Pure. */
-import { isMemberName, type MemberName } from '../../serve/member-list.js';
-import type { Loss, Note, NoteKind } from '../../serve/note-kinds.js';
-import type { Report } from '../../serve/report.js';
+import { isMemberName, type MemberName } from '../../serve/model/member-list.js';
+import type { Loss, Note, NoteKind } from '../../serve/model/note-kinds.js';
+import type { Report } from '../../serve/model/report.js';
 
 /** The first match counts. */
 const KINDS: readonly (readonly [NoteKind, RegExp])[] = [

@@ -12,9 +12,9 @@ import {
   shortName,
   type MemberList,
   type MemberName,
-} from '../../serve/member-list.js';
-import { wordsOf, type Note } from '../../serve/note-kinds.js';
-import { sentenceOf, type Report } from '../../serve/report.js';
+} from '../../serve/model/member-list.js';
+import { wordsOf, type Note } from '../../serve/model/note-kinds.js';
+import { sentenceOf, type Report } from '../../serve/model/report.js';
 import { notesOf } from './released-notes.js';
 
 /** The words around an order such as `group accept-loss a`, with which it reaches the members as this program does. */

@@ -2,8 +2,8 @@
 import { Option, type Command } from 'commander';
 import type { LogFormat, LogLevel } from '../../log/logger.js';
 import type { Platform } from '../../platform/platform.js';
-import { CLIENT_PORT } from '../../serve/member-list.js';
-import { DEFAULT_DOWN_AFTER_MS } from '../../serve/settings.js';
+import { CLIENT_PORT } from '../../serve/model/member-list.js';
+import { DEFAULT_DOWN_AFTER_MS } from '../../serve/times.js';
 import { parseDuration } from '../backup/durations.js';
 import { countFrom, portNumber } from '../option-values.js';
 

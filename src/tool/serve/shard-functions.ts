@@ -2,8 +2,8 @@
 import { ClientConnection } from '../../client/connection.js';
 import { reasonOf } from '../../client/errors.js';
 import type { Reply } from '../../client/reply.js';
-import { ServeError } from '../../serve/errors.js';
-import { addressOf, type MemberName } from '../../serve/member-list.js';
+import { ServeError } from '../../serve/model/errors.js';
+import { addressOf, type MemberName } from '../../serve/model/member-list.js';
 import type { MemberAccess } from './member-access.js';
 import type { Plan } from './rebalancing-plan.js';
 

@@ -1,6 +1,6 @@
 /** The servers and the witness of a burst on their virtual machines. `a` is the first master. */
+import { Witness } from '../../../src/serve/keepers/witness.js';
 import { PeerPort } from '../../../src/serve/peers/peer-port.js';
-import { Witness } from '../../../src/serve/witness.js';
 import { SERVER_PORT, SimulatedSentinels } from '../../../src/simulator/world/simulated-sentinels.js';
 import type { Burst } from './plans.js';
 

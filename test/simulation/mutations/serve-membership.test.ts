@@ -1,8 +1,8 @@
 /** Deliberate faults in the way that members of `vedette serve` form a group, join it and leave it. */
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
-import { Departure } from '../../../src/serve/departure.js';
 import { Outlook } from '../../../src/serve/decisions/outlook.js';
 import { ClusterKeeper } from '../../../src/serve/keepers/cluster-keeper.js';
+import { Departure } from '../../../src/serve/keepers/departure.js';
 import { FormerCopy } from '../../../src/serve/keepers/former-copy.js';
 import { GroupKeeper } from '../../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../../src/serve/keepers/keeper.js';

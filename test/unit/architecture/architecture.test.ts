@@ -48,6 +48,15 @@ describe('the source tree', () => {
     expect(problems).toEqual([]);
   });
 
+  it('has layers inside serve/ too', () => {
+    const problemOf = (file: string, specifier: string) =>
+      importProblem(join(SOURCE, 'serve', file), specifier);
+    expect(problemOf('decisions/a.ts', '../model/b.js')).toBeNull();
+    expect(problemOf('decisions/a.ts', '../keepers/b.js')).toContain('may not import');
+    expect(problemOf('keepers/a.ts', '../member.js')).toContain('may not import');
+    expect(problemOf('member.ts', './new-folder/b.js')).toContain('has no layer');
+  });
+
   // The linter checks the same for the global `process` and for timers, because that needs an analysis of
   // scopes.
   it('uses time, randomness, network, disk and processes of the machine only in src/platform/node', () => {

@@ -7,10 +7,10 @@ import { withoutSessions } from '../../../src/backup/taking/without-sessions.js'
 import { parseClusterNodes } from '../../../src/client/cluster-nodes.js';
 import type { BackupReport } from '../../../src/monitoring/model/backup.js';
 import { SnapshotFrame } from '../../../src/persistence/snapshot/snapshot-frame.js';
-import { partBytes } from '../../../src/platform/node/storage/s3.js';
 import { addressingsOf, isExcepted } from '../../../src/platform/node/storage/s3-settings.js';
+import { partBytes } from '../../../src/platform/node/storage/s3.js';
 import { backupDuty } from '../../../src/serve/decisions/backup-duty.js';
-import { parseMemberName } from '../../../src/serve/member-list.js';
+import { parseMemberName } from '../../../src/serve/model/member-list.js';
 
 describe('a checkpoint of a cluster', () => {
   /** Each node knows its own line only. Later nodes have greater epochs. */

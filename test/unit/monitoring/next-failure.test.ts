@@ -4,7 +4,7 @@ import { assess } from '../../../src/monitoring/model/assess.js';
 import type { Status } from '../../../src/monitoring/model/status.js';
 import type { Answer, Reading, Readings, Roster } from '../../../src/monitoring/reading/reading.js';
 import { scrapeTopology } from '../../../src/monitoring/web/metrics.js';
-import { shortName } from '../../../src/serve/member-list.js';
+import { shortName } from '../../../src/serve/model/member-list.js';
 import { Bench } from '../../simulation/verdict/bench.js';
 import { readingsAt, statusAt } from '../../simulation/verdict/served-experiment.js';
 import { printed } from '../../support/printed-status.js';

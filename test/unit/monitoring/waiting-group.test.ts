@@ -1,7 +1,7 @@
 /** What `vedette status` says in the first seconds of a group that waits, and when its own machine has no name server. */
 import { expect, test } from 'vitest';
-import type { Report } from '../../../src/serve/report.js';
 import { assess } from '../../../src/monitoring/model/assess.js';
+import type { Report } from '../../../src/serve/model/report.js';
 import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { readingsAt, statusAt } from '../../simulation/verdict/served-experiment.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { Addresses } from '../../../src/launch/member-files.js';
 import { KnownAddresses } from '../../../src/serve/addresses/known-addresses.js';
 import { hostsForName } from '../../../src/serve/addresses/listening.js';
-import { checkedList, parseMemberName } from '../../../src/serve/member-list.js';
-import type { MemberSettings } from '../../../src/serve/settings.js';
+import { checkedList, parseMemberName } from '../../../src/serve/model/member-list.js';
+import type { MemberSettings } from '../../../src/serve/model/settings.js';
 import { DIRECTORY, ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 

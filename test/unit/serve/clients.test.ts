@@ -2,10 +2,10 @@
 import { describe, expect, test } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
-import { processLimits } from '../../../src/serve/process-limits.js';
+import { processLimits } from '../../../src/serve/model/process-limits.js';
+import { makeHarmful } from '../../../src/simulator/faults/harmful-commands.js';
 import { ServedClient } from '../../../src/simulator/serve/served-client.js';
 import { PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
-import { makeHarmful } from '../../../src/simulator/faults/harmful-commands.js';
 
 const THREE = ['a', 'b', 'c'];
 const LIMIT_MS = 20_000;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { sizeOf } from '../../../src/serve/decisions/group-size.js';
 import { firstSlots, leavingShards, nextLayout } from '../../../src/serve/decisions/layout.js';
-import { checkedList, parseMemberName, type MemberName } from '../../../src/serve/member-list.js';
-import type { Layout } from '../../../src/serve/report.js';
+import { checkedList, parseMemberName, type MemberName } from '../../../src/serve/model/member-list.js';
+import type { Layout } from '../../../src/serve/model/report.js';
 
 /** The letter of a name is its zone. */
 const names = (text: string): MemberName[] =>

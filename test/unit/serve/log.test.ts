@@ -1,8 +1,8 @@
 /** The notes of a member, and the lines that its log takes from its parts. */
 import { expect, test } from 'vitest';
 import { createLogger } from '../../../src/log/logger.js';
-import { parseMemberName } from '../../../src/serve/member-list.js';
-import { waitingFor } from '../../../src/serve/note-kinds.js';
+import { parseMemberName } from '../../../src/serve/model/member-list.js';
+import { waitingFor } from '../../../src/serve/model/note-kinds.js';
 import { Notes } from '../../../src/serve/notes.js';
 import { damageFiles } from '../../../src/simulator/serve/damage.js';
 import { ServedWorld } from '../../../src/simulator/serve/served-world.js';

@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { Logger } from '../../../src/log/logger.js';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
-import { checkedList, parseMemberName } from '../../../src/serve/member-list.js';
+import { checkedList, parseMemberName } from '../../../src/serve/model/member-list.js';
 import { DIRECTORY } from '../../../src/simulator/serve/served-world.js';
 import { findPlace } from '../../../src/tool/serve/own-place.js';
 import type { ServeFlags } from '../../../src/tool/serve/serve-command.js';

@@ -1,11 +1,12 @@
 /** When a member gives up a password that it has heard of, and that no report has. */
 import { expect, test } from 'vitest';
 import { NodeHashing } from '../../../src/platform/node/hashing.js';
-import type { Ledger, PasswordRecord } from '../../../src/serve/access/ledger.js';
-import type { Outlook } from '../../../src/serve/decisions/outlook.js';
-import { Passwords } from '../../../src/serve/passwords.js';
-import { passwordHash } from '../../../src/serve/users.js';
 import type { Clock } from '../../../src/platform/platform.js';
+import type { Ledger } from '../../../src/serve/access/ledger.js';
+import { Passwords } from '../../../src/serve/access/passwords.js';
+import type { Outlook } from '../../../src/serve/decisions/outlook.js';
+import type { PasswordRecord } from '../../../src/serve/model/shared-ledger.js';
+import { passwordHash } from '../../../src/serve/model/users.js';
 
 const hash = new NodeHashing();
 const [OLD, NEW] = ['old', 'new'].map((password) => passwordHash(hash, password));

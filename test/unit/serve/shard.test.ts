@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { NodeView } from '../../../src/client/cluster-nodes.js';
 import type { Outlook } from '../../../src/serve/decisions/outlook.js';
 import { headOf } from '../../../src/serve/decisions/shard.js';
-import type { Shard } from '../../../src/serve/report.js';
+import type { Shard } from '../../../src/serve/model/report.js';
 
 const shard = { members: ['a', 'b', 'c'] } as unknown as Shard;
 

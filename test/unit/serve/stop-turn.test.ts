@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { decideStopTurn } from '../../../src/serve/decisions/stop-turn.js';
-import type { Report } from '../../../src/serve/report.js';
+import type { Report } from '../../../src/serve/model/report.js';
 import { patientStop } from '../../../src/tool/serve/patient-stop.js';
 import { formed } from '../../support/served-calls.js';
 

@@ -1,7 +1,7 @@
 /** `vedette group accept-loss` before a member that gives prepared reports. */
 import { expect, it } from 'vitest';
 import { createNodePlatform } from '../../../src/platform/node/index.js';
-import type { MemberName } from '../../../src/serve/member-list.js';
+import type { MemberName } from '../../../src/serve/model/member-list.js';
 import type { Screen } from '../../../src/tool/screen.js';
 import type { MemberAccess } from '../../../src/tool/serve/member-access.js';
 import { acceptLoss } from '../../../src/tool/serve/orders.js';

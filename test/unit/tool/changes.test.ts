@@ -1,6 +1,6 @@
 /** `vedette group changes` before a member that gives a prepared report. */
 import { expect, it } from 'vitest';
-import type { MemberName } from '../../../src/serve/member-list.js';
+import type { MemberName } from '../../../src/serve/model/member-list.js';
 import type { Screen } from '../../../src/tool/screen.js';
 import { changes } from '../../../src/tool/serve/access-orders.js';
 import type { MemberAccess } from '../../../src/tool/serve/member-access.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { parseMemberName, type MemberName } from '../../../src/serve/member-list.js';
-import type { Report } from '../../../src/serve/report.js';
+import { parseMemberName, type MemberName } from '../../../src/serve/model/member-list.js';
+import type { Report } from '../../../src/serve/model/report.js';
 import { areEmptied, planOf } from '../../../src/tool/serve/rebalancing-plan.js';
 
 const shardOf = (shard: number): MemberName[] =>

@@ -1,6 +1,6 @@
 /** Failovers with a second trouble at a moment that drawn faults seldom hit. */
 import { ClientConnection } from '../../../client/connection.js';
-import { CLIENT_PORT } from '../../../serve/member-list.js';
+import { CLIENT_PORT } from '../../../serve/model/member-list.js';
 import { SHARD_SIZE } from '../../plan/server-names.js';
 import type { Steps } from './steps.js';
 

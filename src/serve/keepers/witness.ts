@@ -2,22 +2,22 @@
  * The vote of a member without data (failover/durable/witness.ts). The servers ask it at the port for peers, as they ask each other.
  */
 import { dirname, join } from 'node:path';
-import { formatAnswer } from '../failover/durable/answer.js';
-import { DiskPace } from '../failover/durable/disk-pace.js';
+import { formatAnswer } from '../../failover/durable/answer.js';
+import { DiskPace } from '../../failover/durable/disk-pace.js';
 import {
   compareRecords,
   hasMember,
   membershipsOf,
   type GroupRecord,
-} from '../failover/durable/group-record.js';
-import type { PersistentState } from '../failover/durable/persistent-state.js';
-import type { MemberId } from '../failover/durable/term.js';
-import { parseVoteRequest, type VoteRequest } from '../failover/durable/voter.js';
-import { newWitness, witnessAfter, witnessAnswer } from '../failover/durable/witness.js';
-import { systemErrorText } from '../platform/system-errors.js';
-import { GroupFile, GroupFileError } from '../replication/group/group-file.js';
-import type { KeeperContext } from './keepers/keeper.js';
-import { votingWitness } from './member-list.js';
+} from '../../failover/durable/group-record.js';
+import type { PersistentState } from '../../failover/durable/persistent-state.js';
+import type { MemberId } from '../../failover/durable/term.js';
+import { parseVoteRequest, type VoteRequest } from '../../failover/durable/voter.js';
+import { newWitness, witnessAfter, witnessAnswer } from '../../failover/durable/witness.js';
+import { systemErrorText } from '../../platform/system-errors.js';
+import { GroupFile, GroupFileError } from '../../replication/group/group-file.js';
+import { votingWitness } from '../model/member-list.js';
+import type { KeeperContext } from './keeper.js';
 
 /** Takes a line of RESP, without its end. */
 type Reply = (line: string) => void;

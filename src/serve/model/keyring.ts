@@ -7,7 +7,7 @@
 import * as v from 'valibot';
 import { count, hex, type Shape } from '../../platform/json-shapes.js';
 import type { Hashing } from '../../platform/platform.js';
-import { memberName, type MemberName } from '../member-list.js';
+import { memberName, type MemberName } from './member-list.js';
 
 export const STEPS = ['settled', 'offered', 'switched'] as const;
 export type Step = (typeof STEPS)[number];

@@ -5,28 +5,24 @@
  * When no member that answers has a password any more, the group gives it up, and an old file does not bring it back. It returns when
  * it is written into the file of a running member, or when most members have it.
  */
-import type { Platform } from '../platform/platform.js';
-import type { Ledger, PasswordRecord } from './access/ledger.js';
-import type { Outlook } from './decisions/outlook.js';
-import { Lasting } from './keepers/lasting.js';
-import { majorityOf, type MemberName } from './member-list.js';
-import type { Report } from './report.js';
-import type { AccessSettings } from './settings.js';
-import { passwordHash, passwordToken } from './users.js';
+import type { Platform } from '../../platform/platform.js';
+import type { Outlook } from '../decisions/outlook.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
+import type { AccessSettings } from '../model/settings.js';
+import type { PasswordRecord } from '../model/shared-ledger.js';
+import { passwordHash, passwordToken } from '../model/users.js';
+import { NEWS_MS, RESTART_MS, ROTATION_MS } from '../times.js';
+import type { Ledger } from './ledger.js';
 
-/** A Kubernetes Secret reaches all pods within this time. */
-export const ROTATION_MS = 120_000;
-/** The passwords of a silent member stay for this time, which covers its restart, unless the others have removed them. */
-const KEPT_MS = 10_000;
-/** The news of a new or returned password can arrive before the report of the member that has it. */
-const RETURN_MS = 3000;
 /** The hash of no password. An empty list would let everybody in. */
 const NOBODY = '0'.repeat(64);
 
 export class Passwords {
   /** For longer than a rotation takes, the group has accepted a password that only some members have. */
   areDisputed = false;
-  private readonly lasting: Lasting<'disputed'>;
+  private readonly conditions: ConditionTimer<'disputed'>;
   private readonly others = new Map<
     MemberName,
     { readonly hashes: readonly string[]; readonly heardAtMs: number }
@@ -45,7 +41,7 @@ export class Passwords {
     private readonly ledger: Ledger | null,
   ) {
     this.formerOwnHashes = this.ownHashes;
-    this.lasting = new Lasting(platform.clock);
+    this.conditions = new ConditionTimer(platform.clock);
   }
 
   /** A member needs them several times at each look, so they are computed only for new passwords. */
@@ -86,7 +82,8 @@ export class Passwords {
     for (const { name, passwordHashes } of outlook.others)
       this.others.set(name, { hashes: passwordHashes, heardAtMs: nowMs });
     for (const [name, { heardAtMs }] of this.others)
-      if (nowMs - heardAtMs > KEPT_MS) this.others.delete(name);
+      // The passwords of a silent member stay during its restart, unless the others have removed them.
+      if (nowMs - heardAtMs > RESTART_MS) this.others.delete(name);
     this.ledger?.notePasswords(this.newRecords(outlook, nowMs));
     const { all } = outlook;
     const inUse = all.flatMap(({ passwordHashes }) => passwordHashes).filter((hash) => !this.isGivenUp(hash));
@@ -95,7 +92,7 @@ export class Passwords {
       ({ passwordHashes, access }) =>
         access?.hasOldPassword !== true && inUse.some((hash) => !passwordHashes.includes(hash)),
     );
-    this.areDisputed = this.lasting.hasHeld('disputed', differ, ROTATION_MS);
+    this.areDisputed = this.conditions.hasHeld('disputed', differ, ROTATION_MS);
   }
 
   private newRecords(outlook: Outlook, nowMs: number): PasswordRecord[] {
@@ -119,7 +116,8 @@ export class Passwords {
         return false;
       }
       if (!this.missedSinceMs.has(key)) this.missedSinceMs.set(key, nowMs);
-      return wasOwn || nowMs - (this.missedSinceMs.get(key) ?? nowMs) >= RETURN_MS;
+      // The news of a new or returned password can arrive before the report of the member that has it.
+      return wasOwn || nowMs - (this.missedSinceMs.get(key) ?? nowMs) >= NEWS_MS;
     };
     return [
       ...ownHashes

@@ -1,25 +1,25 @@
 /** The folder of a member: its own state in `member/`, and the files of its server. */
 import * as v from 'valibot';
-import { count, hex, parseJson, type Shape } from '../platform/json-shapes.js';
+import { count, hex, parseJson, type Shape } from '../../platform/json-shapes.js';
 import { basename, dirname, join } from 'node:path';
-import { parseState } from '../failover/durable/persistent-state.js';
-import type { Logger } from '../log/logger.js';
-import { textOfReplacedFile } from '../platform/in-place-replacement.js';
-import type { Disk, Platform } from '../platform/platform.js';
-import { isSystemError, systemErrorText } from '../platform/system-errors.js';
-import { GroupFile } from '../replication/group/group-file.js';
-import { splitWords } from '../resp/ascii.js';
-import { firstKeyring, keyringShape, type Keyring } from './access/keyring.js';
-import { ServeError } from './errors.js';
-import { memberName, type MemberName } from './member-list.js';
-import { savedMaster } from './parts/configuration.js';
-import { failsAsWhole } from './repair/disk-check.js';
-import { groupShape, type Group } from './report.js';
-import type { MemberSettings, PartKind } from './settings.js';
+import { parseState } from '../../failover/durable/persistent-state.js';
+import type { Logger } from '../../log/logger.js';
+import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
+import type { Disk, Platform } from '../../platform/platform.js';
+import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
+import { GroupFile } from '../../replication/group/group-file.js';
+import { splitWords } from '../../resp/ascii.js';
+import { firstKeyring, keyringShape, type Keyring } from '../model/keyring.js';
+import { ServeError } from '../model/errors.js';
+import { memberName, type MemberName } from '../model/member-list.js';
+import { failsAsWhole } from './disk-check.js';
+import { groupShape, type Group } from '../model/report.js';
+import type { MemberSettings, PartKind } from '../model/settings.js';
+import { savedMaster } from './saved-configuration.js';
+import { RETRY_MS } from '../times.js';
 
 const FORMAT = 1;
 const PRIVATE = 0o600;
-const RETRY_MS = 1000;
 const GROUP_FILE = 'durable-group.json';
 const LOG_FILE = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
 

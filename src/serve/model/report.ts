@@ -1,8 +1,8 @@
 /** The description that a member gives of itself to the others. All decisions of a member rest on these reports. */
 import * as v from 'valibot';
-import { count, hex, type Shape } from '../platform/json-shapes.js';
-import type { BackupReport } from '../monitoring/model/backup.js';
-import { STALL_OUTCOMES, type StallReport } from '../monitoring/model/stall.js';
+import type { BackupReport } from '../../monitoring/model/backup.js';
+import { STALL_OUTCOMES, type StallReport } from '../../monitoring/model/stall.js';
+import { count, hex, type Shape } from '../../platform/json-shapes.js';
 import { memberName, type MemberList, type MemberName } from './member-list.js';
 import { noteShape, type Note } from './note-kinds.js';
 

@@ -1,13 +1,11 @@
 /** The operator's settings of a member. They may change between starts; the state is in the folder (folder.ts). */
-import type { HostAndPort } from '../client/address.js';
-import type { Credentials } from '../client/credentials.js';
-import type { LogFormat, Logger, LogLevel } from '../log/logger.js';
-import type { Network, Platform } from '../platform/platform.js';
-import type { TlsServerSettings } from '../platform/tls.js';
+import type { HostAndPort } from '../../client/address.js';
+import type { Credentials } from '../../client/credentials.js';
+import type { LogFormat, Logger, LogLevel } from '../../log/logger.js';
+import type { Network, Platform } from '../../platform/platform.js';
+import type { TlsServerSettings } from '../../platform/tls.js';
 import type { MemberList, MemberName } from './member-list.js';
 import type { ProcessLimits } from './process-limits.js';
-
-export const DEFAULT_DOWN_AFTER_MS = 3000;
 
 /** The settings that a proxy without a member needs too. */
 export interface AccessSettings {

@@ -4,14 +4,14 @@
  * The master takes a vote away only after its server has gone. If the master fails just then, the others may need that vote. So
  * the member has left only when their records are without it, and returns if they have no master before that.
  */
-import type { Logger } from '../log/logger.js';
-import type { Clock } from '../platform/platform.js';
-import { REMOVAL_MS, withSurplusVoters } from './decisions/group-size.js';
-import type { Outlook } from './decisions/outlook.js';
-import type { Folder } from './folder.js';
-import { Lasting } from './keepers/lasting.js';
-import type { MemberName } from './member-list.js';
-import type { Report } from './report.js';
+import type { Logger } from '../../log/logger.js';
+import type { Clock } from '../../platform/platform.js';
+import { REMOVAL_MS, withSurplusVoters } from '../decisions/group-size.js';
+import type { Outlook } from '../decisions/outlook.js';
+import type { Folder } from '../folder/folder.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import type { MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
 
 /** A hand-over leaves the group without a master for less than this time. */
 export const LEADERLESS_MS = 1000;
@@ -29,14 +29,14 @@ export class Departure {
   /** The members of the list for which this member has last ended its parts. */
   successors: readonly MemberName[] = [];
   private step: Step = 'staying';
-  private readonly lasting: Lasting<'leaderless' | 'working'>;
+  private readonly conditions: ConditionTimer<'leaderless' | 'working'>;
 
   constructor(
     clock: Clock,
     private readonly folder: Folder,
     private readonly log: Logger,
   ) {
-    this.lasting = new Lasting(clock);
+    this.conditions = new ConditionTimer(clock);
   }
 
   get isUnderWay(): boolean {
@@ -77,8 +77,8 @@ export class Departure {
     const masters = counting.flatMap(({ name, server }) => outlook.reportOf(server?.master ?? name) ?? []);
     const leaders = masters.filter(({ server }) => server?.isLeading === true);
     const works = leaders.some((leader) => reports.includes(leader) && leader.server?.counts === true);
-    if (this.lasting.isDue('working', works, REMOVAL_MS)) this.release();
-    if (this.lasting.isDue('leaderless', counting.length > 0 && leaders.length === 0, LEADERLESS_MS))
+    if (this.conditions.isDue('working', works, REMOVAL_MS)) this.release();
+    if (this.conditions.isDue('leaderless', counting.length > 0 && leaders.length === 0, LEADERLESS_MS))
       this.stay('The others have no master, and this member still has a vote, so it returns.');
   }
 

@@ -1,7 +1,7 @@
 /** Measures how long conditions have held, so that a member acts only on those that the group does not mend by itself. */
 import type { Clock } from '../../platform/platform.js';
 
-export class Lasting<Subject extends string> {
+export class ConditionTimer<Subject extends string> {
   private readonly sinceMs = new Map<Subject, number>();
 
   constructor(private readonly clock: Clock) {}

@@ -1,6 +1,6 @@
 /** A note tells of something that a member waits for or objects to. The log and `vedette status` treat it by its kind and fields. Pure. */
 import * as v from 'valibot';
-import type { Shape } from '../platform/json-shapes.js';
+import type { Shape } from '../../platform/json-shapes.js';
 import { memberName, type MemberName } from './member-list.js';
 
 const NOTE_KINDS = [

@@ -3,9 +3,8 @@ import { join } from 'node:path';
 import { MEMBER_DIRECTORY } from '../../launch/member-files.js';
 import type { Disk, Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
+import { DISK_CHECK_MS, LOOK_MS } from '../times.js';
 
-const INTERVAL_MS = 2000;
-const URGENT_INTERVAL_MS = 200;
 /** More than the files that the parts need for their start. */
 const BYTES = Buffer.alloc(16 * 1024, 'x');
 const PRIVATE = 0o600;
@@ -45,7 +44,7 @@ export class DiskCheck {
   /** @param isUrgent a part has ended or reports an error */
   look(isUrgent: boolean): void {
     const { disk, clock } = this.platform;
-    const intervalMs = isUrgent ? URGENT_INTERVAL_MS : INTERVAL_MS;
+    const intervalMs = isUrgent ? LOOK_MS : DISK_CHECK_MS;
     if (this.endedAtMs === null || clock.monotonicMs() - this.endedAtMs < intervalMs) return;
     this.endedAtMs = null;
     disk.open(this.path, 'write', (openError, file) => {

@@ -2,11 +2,11 @@
  * The users with which the parts of members log in. Their passwords follow from the group's secret, which a member gets when it
  * joins. So the password of clients can change without touching a link between members.
  */
-import { OWN_USER_PREFIX } from '../administration/protocol.js';
-import type { Credentials } from '../client/credentials.js';
-import type { Hashing } from '../platform/platform.js';
-import { bytesFromText } from '../resp/ascii.js';
-import type { Keyring } from './access/keyring.js';
+import { OWN_USER_PREFIX } from '../../administration/protocol.js';
+import type { Credentials } from '../../client/credentials.js';
+import type { Hashing } from '../../platform/platform.js';
+import { bytesFromText } from '../../resp/ascii.js';
+import type { Keyring } from './keyring.js';
 import type { PartKind } from './settings.js';
 
 export type User = 'replica' | 'sentinel' | 'proxy' | 'member';

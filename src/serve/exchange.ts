@@ -1,23 +1,28 @@
 /** A member's side of protocol.ts: the content of its requests and answers, and the use of the answers that it gets. */
-import { ClientConnection } from '../../client/connection.js';
-import { ReplyError } from '../../client/reply.js';
-import { isError } from '../../platform/is-error.js';
-import type { Administrator } from '../access/administrator.js';
-import { firstKeyring, stampOf } from '../access/keyring.js';
-import type { Ledger } from '../access/ledger.js';
-import { membersIn } from '../access/secret-keeper.js';
-import type { Folder } from '../folder.js';
-import { addressOf, type MemberName } from '../member-list.js';
-import type { Passwords } from '../passwords.js';
-import type { Report } from '../report.js';
-import type { Machine, MemberSettings } from '../settings.js';
-import type { Users } from '../users.js';
-import { decideEntry } from './entry.js';
-import type { Peers } from './peers.js';
-import { askMember, type Order, type OrderDone, type PeerAnswer, type PeerRequest } from './protocol.js';
-import { Visitors } from './visitors.js';
-
-const PROOF_MS = 1500;
+import { ClientConnection } from '../client/connection.js';
+import { ReplyError } from '../client/reply.js';
+import { isError } from '../platform/is-error.js';
+import type { Administrator } from './access/administrator.js';
+import type { Ledger } from './access/ledger.js';
+import type { Passwords } from './access/passwords.js';
+import { membersIn } from './access/secret-keeper.js';
+import type { Folder } from './folder/folder.js';
+import { firstKeyring, stampOf } from './model/keyring.js';
+import { addressOf, type MemberName } from './model/member-list.js';
+import type { Report } from './model/report.js';
+import type { Machine, MemberSettings } from './model/settings.js';
+import type { Users } from './model/users.js';
+import { decideEntry } from './peers/entry.js';
+import type { Peers } from './peers/peers.js';
+import {
+  askMember,
+  type Order,
+  type OrderDone,
+  type PeerAnswer,
+  type PeerRequest,
+} from './peers/protocol.js';
+import { Visitors } from './peers/visitors.js';
+import { PEER_TIMEOUT_MS } from './times.js';
 
 interface ExchangeContext {
   readonly machine: Machine;
@@ -125,10 +130,15 @@ export class Exchange {
       { timers: platform.timers, network },
       { address: addressOf(name, 'peers') },
     );
-    askMember(connection, { ...this.request(), sender: null, order: 'prove-lead' }, PROOF_MS, (answer) => {
-      connection.close();
-      callback(!isError(answer) && answer.report.name === name);
-    });
+    askMember(
+      connection,
+      { ...this.request(), sender: null, order: 'prove-lead' },
+      PEER_TIMEOUT_MS,
+      (answer) => {
+        connection.close();
+        callback(!isError(answer) && answer.report.name === name);
+      },
+    );
   }
 
   answer(request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void): void {

@@ -1,6 +1,6 @@
 /** The list of members that the operator gives, and the ports that follow from a member's name. Pure. */
 import * as v from 'valibot';
-import { formatAddress, parseAddress, type HostAndPort } from '../client/address.js';
+import { formatAddress, parseAddress, type HostAndPort } from '../../client/address.js';
 import { ServeError } from './errors.js';
 
 /** `host:port`, with the port for clients. */

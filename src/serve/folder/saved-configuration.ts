@@ -1,0 +1,33 @@
+/** Reads the configuration files that the parts of a member have left. Pure. */
+import { join } from 'node:path';
+import { textFromBytes } from '../../resp/ascii.js';
+import { nameAt, type MemberName } from '../model/member-list.js';
+
+/** The master in the file that a sentinel has left; null without a file. */
+export function savedConfiguration(
+  saved: readonly (readonly string[])[],
+): { readonly master: MemberName; readonly epoch: number } | null {
+  const valuesOf = (name: string): readonly string[] | undefined =>
+    saved.find(([first, option]) => first === 'sentinel' && option === name)?.slice(3);
+  const [host, port] = valuesOf('monitor') ?? [];
+  if (host === undefined) return null;
+  return {
+    master: nameAt({ host, port: Number(port) }, 'server'),
+    epoch: Number(valuesOf('config-epoch')?.[0] ?? 0),
+  };
+}
+
+/** The master in the file that a server has left: null if it was the master itself, undefined if it was no member. */
+export function savedMaster(saved: readonly (readonly string[])[]): MemberName | null | undefined {
+  if (!saved.some(([first]) => first === 'replica-announce-ip')) return undefined;
+  const [, host, port] = saved.find(([first]) => first === 'replicaof') ?? [];
+  return host === undefined ? null : nameAt({ host, port: Number(port) }, 'server');
+}
+
+/** The manifest of the log in the file that a server has left, relative to the folder; null if the file does not tell. */
+export function savedManifestFile(saved: readonly (readonly string[])[]): string | null {
+  const [folder, name] = ['appenddirname', 'appendfilename'].map(
+    (directive) => saved.find(([first]) => first === directive)?.[1],
+  );
+  return folder === undefined || name === undefined ? null : textFromBytes(join(folder, `${name}.manifest`));
+}

@@ -1,0 +1,27 @@
+/** The latest news of another member. */
+import type { Keyring } from './keyring.js';
+import type { MemberName } from './member-list.js';
+import type { Report } from './report.js';
+
+export type Contact = News & {
+  /** The round in which the question was sent (`Peers.beginRound`). */
+  readonly round: number;
+};
+
+export type News =
+  | { readonly kind: 'untried' }
+  | {
+      readonly kind: 'answered';
+      readonly report: Report;
+      readonly secret: string | null;
+      readonly keyring?: Keyring;
+      readonly grantsTurn?: boolean;
+    }
+  | {
+      readonly kind: 'absent' | 'wrong-password' | 'other-group' | 'removed';
+      readonly reason: string;
+      /** The member with another name that answers there. */
+      readonly found?: Report;
+    };
+
+export type Contacts = ReadonlyMap<MemberName, Contact>;

@@ -1,0 +1,68 @@
+/** All times of a member. Before adding one, look for an event that does the job, or for a time with the same reason. */
+
+// The member's own work
+
+/** A member checks this often how long its conditions have lasted. */
+export const LOOK_MS = 200;
+/** It checks this often while a client or an operator waits. */
+export const URGENT_LOOK_MS = 20;
+/** A read, a write or an order that has failed is repeated after this time. */
+export const RETRY_MS = 1000;
+/** Dear work that fails again and again, such as a load or a backup, is tried at least this often. */
+export const LONGEST_RETRY_MS = 30_000;
+/** A read may fail only once. A file counts as damaged after the third try, which comes after this time. */
+export const READ_ERROR_MS = 3 * RETRY_MS;
+/** A server without clients does not notice a full or read-only disk, so the member tries a write this often. */
+export const DISK_CHECK_MS = 2000;
+
+// Other members
+
+/** Members hear of each other at least this often. */
+export const HEARTBEAT_MS = 1000;
+/** An absent member is asked this often. */
+export const RECONNECT_MS = 250;
+/** Members that run have reached each other after this time, also if they have started together. */
+export const ROUND_MS = 2 * RECONNECT_MS;
+/** A member that has not answered for this time is absent. */
+export const PEER_TIMEOUT_MS = 2000;
+/** After this time each member and proxy has heard of a change, or takes its source for absent. */
+export const NEWS_MS = HEARTBEAT_MS + PEER_TIMEOUT_MS;
+/** After this time no report tells of a run that has ended. */
+export const GONE_MS = NEWS_MS + PEER_TIMEOUT_MS;
+
+// Failovers
+
+/** The default of `--down-after`. It covers a server that is busy with one long command. */
+export const DEFAULT_DOWN_AFTER_MS = 3000;
+/** An election or a hand-over usually takes less than this time. */
+export const ELECTION_MS = 1000;
+/** A failover has ended this long after the timeout, also on a busy machine. */
+export const FAILOVER_MARGIN_MS = 5000;
+/** A member lets clients wait this long at most, if it can end their wait: by killing a stuck master, or by giving up a take-over. */
+export const LONGEST_PAUSE_MS = 15_000;
+/** The time between two PINGs to a node grows in a large cluster, because each node sends to all others. */
+export const PING_MS_PER_NODE = 25;
+
+// The server
+
+/** The member's own server answers a command within this time. */
+export const COMMAND_TIMEOUT_MS = 3000;
+/** The source of `--replicate-from` may be busy and far away. */
+export const SOURCE_TIMEOUT_MS = 5000;
+/** The server names a command that it is stuck in after this time, however long the timeout is. */
+export const LONGEST_WATCHDOG_PERIOD_MS = 2000;
+/** The command of a replaced master is of no use. It gets this time all the same, because a restart has to load all data. */
+export const REPLACED_STALL_MS = 5000;
+/** A stuck server that stops no group gets this time, because its client may still get the result. */
+export const LONGEST_STALL_MS = 60_000;
+
+// The operator
+
+/** A member restarts, or begins its repair, within this time. So a rollout has no longer gap. */
+export const RESTART_MS = 10_000;
+/** A start, a rollout or an order normally ends within this time. After it somebody should look. */
+export const PROCEDURE_MS = 60_000;
+/** A Kubernetes Secret reaches all pods within this time. */
+export const ROTATION_MS = 120_000;
+/** A stall stays in the report until an operator has had time to look. */
+export const STALL_SHOWN_MS = 15 * 60_000;
