@@ -63,3 +63,7 @@ export function unless(...codes: readonly string[]): (error: unknown) => null {
     throw error;
   };
 }
+
+export function isConnectionReset(error: Error | null): boolean {
+  return error !== null && 'code' in error && error.code === 'ECONNRESET';
+}

@@ -22,6 +22,7 @@ const FACTS: ServerFacts = {
   offset: 0,
   term: undefined,
   acknowledgedOffset: 0,
+  isMasterRefusing: false,
   isSynchronising: false,
   masterSilentMs: Infinity,
   electionTimeoutMs: 0,

@@ -52,6 +52,8 @@ export interface GroupAnswer {
   /** The server has discarded its dataset, and loads a snapshot. */
   readonly isLoading?: boolean;
   readonly isWitness?: boolean;
+  /** The connection of the record's master to this witness is open. */
+  readonly isMasterConnected?: boolean;
   /** The last `syncedOffset` that the master of the record has told this witness (voter.ts). */
   readonly masterSyncedOffset?: number;
   /** The witness has got another job, and votes only until the group can spare it. */
@@ -149,6 +151,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     isRestored: fields.isRestored === true,
     isRecovering: fields.isRecovering === true,
     isLoading: fields.isLoading === true,
+    isMasterConnected: fields.isMasterConnected === true || undefined,
     isWitness: fields.isWitness === true,
     isLeaving: fields.isLeaving === true || undefined,
     isEmpty: fields.isEmpty === true || undefined,

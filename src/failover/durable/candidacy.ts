@@ -196,7 +196,8 @@ export class Candidacy {
     }
     if (!isMasterLost(decision.record)) return poll.isComplete ? defeat({ kind: 'master-in-contact' }) : null;
     if (this.cause === 'leaderless') {
-      if (!poll.isComplete) return null;
+      if (this.lookout.isUrgent(step.nowMs) ? search.awaitsPresentVoter(step, poll) : !poll.isComplete)
+        return null;
       if (!needsMaster(decision.record)) return defeat({ kind: 'master-in-contact' }, poll);
       const objection = this.lookout.objection(step, own, peers);
       if (objection !== null) return defeat(objection, poll);

@@ -309,7 +309,7 @@ export class GroupMachine {
   #stayReplica(step: Step, { why, master }: Defeat): void {
     this.#endCandidacy(step);
     const isWorking = why.kind === 'outbid' && why.isMaster;
-    this.lookout.noteLook(step, isWorking);
+    this.lookout.noteLook(step, isWorking, why);
     if (step.facts.electionTimeoutMs === 0) {
       if (isWorking && master !== null)
         followMissedMaster(step, this.answer(step), master, this.follower.refusal);

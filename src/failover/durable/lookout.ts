@@ -4,6 +4,7 @@
  * With `durable-election-timeout` this timer alone is responsible for finding a master. Without it a replica takes over only
  * where sentinels and operators have chosen a server that cannot win, or would do so after restarts.
  */
+import { nextQuestionMs } from '../early-suspicion.js';
 import { answersFor, type GroupAnswer } from './answer.js';
 import { membershipsOf, type GroupRecord } from './group-record.js';
 import { compareHistories } from './history.js';
@@ -32,14 +33,24 @@ export class Lookout {
   /** The last sign of a master. A server that has just started has had none. */
   #contactAtMs = -Infinity;
   #deferredSinceMs = Infinity;
+  #refusedSinceMs: number | null = null;
 
   awaitsCandidate(nowMs: number, savingDelayMs = 0): boolean {
     return nowMs - this.promisedAtMs < CANDIDATE_MS + savingDelayMs;
   }
 
   /** Whether this replica, or master that does not lead, knows of no working master and of no candidate. */
-  hasLostMaster({ nowMs, facts }: Pick<Step, 'nowMs' | 'facts'>): boolean {
-    if (this.awaitsCandidate(nowMs)) return false;
+  hasLostMaster(step: Pick<Step, 'nowMs' | 'facts'>): boolean {
+    if (this.awaitsCandidate(step.nowMs)) return false;
+    return (step.facts.electionTimeoutMs > 0 && step.facts.isMasterRefusing) || this.#hasTimedOut(step);
+  }
+
+  /** The master's port has just begun to refuse connections. The other voters are about to notice that. */
+  isUrgent(nowMs: number): boolean {
+    return nowMs - (this.#refusedSinceMs ?? -Infinity) < QUICK_LOOK_MS;
+  }
+
+  #hasTimedOut({ nowMs, facts }: Pick<Step, 'nowMs' | 'facts'>): boolean {
     if (facts.master === null || this.#contactAtMs === -Infinity) return true;
     const silentMs = Math.min(facts.masterSilentMs, nowMs - this.#contactAtMs);
     return facts.electionTimeoutMs > 0 && silentMs >= facts.electionTimeoutMs - AGREEMENT_MS;
@@ -52,6 +63,8 @@ export class Lookout {
     if (isClusterNode || (isLinkUp && electionTimeoutMs === 0)) this.lookAtMs = Infinity;
     else if (isLinkUp) this.lookAtMs = this.#contactAtMs + electionTimeoutMs;
     else this.lookAtMs = Math.min(this.lookAtMs, nowMs + intervalMs(facts));
+    if (!facts.isMasterRefusing || electionTimeoutMs === 0) this.#refusedSinceMs = null;
+    else if (this.#refusedSinceMs === null) this.lookAtMs = this.#refusedSinceMs = nowMs;
     if (masterSilentMs < HEARTBEAT_MS) this.#deferredSinceMs = Infinity;
   }
 
@@ -62,9 +75,12 @@ export class Lookout {
   }
 
   /** A poll has ended without a victory. */
-  noteLook({ nowMs, facts }: Step, hasFoundMaster: boolean): void {
+  noteLook({ nowMs, facts }: Step, hasFoundMaster: boolean, why: SuccessionRefusal): void {
     if (hasFoundMaster) this.noteMaster(nowMs);
     this.lookAtMs = nowMs + (hasFoundMaster ? SLOW_LOOK_MS : intervalMs(facts));
+    // A voter may have answered just before it lost the master too.
+    if (why.kind === 'master-in-contact' && this.isUrgent(nowMs) && !this.awaitsCandidate(nowMs))
+      this.lookAtMs = nextQuestionMs(this.#refusedSinceMs ?? nowMs, nowMs);
     // A link that is up and silent is looked at again after the same pause.
     if (facts.isLinkUp)
       this.#contactAtMs = Math.max(this.#contactAtMs, nowMs + QUICK_LOOK_MS / 2 - facts.electionTimeoutMs);
@@ -86,7 +102,11 @@ export class Lookout {
     const isMasterGone =
       wiped.includes(record.master) ||
       [own, ...peers].some((each) => answersFor(each, record.master) && each.hasLostMaster === true);
-    if (step.facts.electionTimeoutMs > 0) return isMasterGone || haveLostMaster(record, [own, ...peers]);
+    // A firewall can refuse one replica. Before the timeout a witness agrees only if its own connection has ended.
+    const agreeing = peers.filter(
+      ({ isMasterConnected }) => isMasterConnected !== true || this.#hasTimedOut(step),
+    );
+    if (step.facts.electionTimeoutMs > 0) return isMasterGone || haveLostMaster(record, [own, ...agreeing]);
     // Sentinels that have sent all others here take this server for the master, so they never order it to become one.
     const isTakenForMaster =
       wiped.includes(record.master) && peers.length > 0 && peers.every(({ masterId }) => masterId === own.id);

@@ -69,6 +69,14 @@ export class MemberSearch {
     );
   }
 
+  /** Whether the poll waits for a voter that the last master has not recorded as away. */
+  awaitsPresentVoter({ facts }: Step, poll: Poll): boolean {
+    const present = this.#others.filter(({ id }) => !this.record.away.includes(id));
+    return addressesOf(this.record, present, facts.master?.host ?? null).some((each) =>
+      poll.isAwaiting(each),
+    );
+  }
+
   /** Allows new rounds with hints, and returns the time at which they are to begin. */
   postpone(): number {
     this.#hintRoundsLeft = HINT_ROUNDS;

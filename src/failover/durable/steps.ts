@@ -76,6 +76,8 @@ export interface ServerFacts {
   /** The master that this server follows; null for a master. */
   readonly master: MemberAddress | null;
   readonly isLinkUp: boolean;
+  /** The link has worked, and now the master's port refuses connections. */
+  readonly isMasterRefusing: boolean;
   /** This replica receives or loads a snapshot. */
   readonly isSynchronising: boolean;
   /** The time since the last bytes of this master's stream or snapshot; Infinity if there were none. */

@@ -421,6 +421,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     this.driver.send({ kind: 'record-received', record });
   }
 
+  onMasterRefused(): void {
+    this.look();
+  }
+
   onHandshake(): void {
     this.driver.send({ kind: 'handshake-begun' });
   }

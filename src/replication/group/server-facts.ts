@@ -36,6 +36,7 @@ export function readFacts(
     acknowledgements: values['min-replicas-to-acknowledge'],
     master: link,
     isLinkUp: link?.isUp === true,
+    isMasterRefusing: link?.isRefused === true,
     isSynchronising: link?.stateName === 'sync',
     masterSilentMs: nowMs - (link?.lastStreamMs ?? -Infinity),
     offset: sources.offset(),

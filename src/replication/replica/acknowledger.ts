@@ -13,6 +13,8 @@ export interface AcknowledgingMember {
   readonly hasOlderMaster: boolean;
   /** This server is about to send an acknowledgement. */
   onAcknowledge(): void;
+  /** The master's port has begun to refuse connections. */
+  onMasterRefused(): void;
 }
 
 export class Acknowledger {

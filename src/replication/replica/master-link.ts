@@ -9,7 +9,7 @@
 import type { CatchUpSource } from '../../failover/durable/steps.js';
 import { isNumericAddress } from '../../platform/numeric-address.js';
 import type { Connection } from '../../platform/platform.js';
-import { systemErrorText } from '../../platform/system-errors.js';
+import { isConnectionRefused, isConnectionReset, systemErrorText } from '../../platform/system-errors.js';
 import { encodeCommands } from '../../resp/command-writer.js';
 import type { Server } from '../../server/server.js';
 import type { Offset, ReplicationId } from '../identity.js';
@@ -61,6 +61,8 @@ export interface LinkProblem {
 }
 
 export class MasterLink {
+  /** The stream has worked, and now the master's port refuses connections. A dying process may still accept one, and then ends it. */
+  isRefused = false;
   private state: LinkState = { kind: 'waiting', timer: null };
   private readonly attempts: Attempts;
   /** The next snapshot is requested without the stream beside it, which needs no spool on disk. */
@@ -338,15 +340,18 @@ export class MasterLink {
   /** @internal */
   onClosed(connection: Connection, error: Error | null): void {
     const { state } = this;
+    const isMaster = !this.isCatchingUp;
     switch (state.kind) {
       case 'connecting':
         if (state.connection === connection) {
           this.disconnect(`Error condition on socket for SYNC: ${describe(error)}`);
+          if (isMaster && (isConnectionRefused(error) || isConnectionReset(error))) this.noteRefused();
         }
         return;
       case 'handshake':
         if (state.connection === connection) {
           this.disconnect(`Master did not respond to command during SYNC handshake: ${describe(error)}`);
+          if (isMaster) this.noteRefused();
         }
         return;
       case 'transfer':
@@ -370,7 +375,15 @@ export class MasterLink {
     }
   }
 
+  private noteRefused(): void {
+    if (this.isRefused || this.lastDataMs === -Infinity) return;
+    this.isRefused = true;
+    this.server.beginTurn();
+    this.owner.member.onMasterRefused();
+  }
+
   private receiveLines(state: LinkState & { kind: 'handshake' }, chunk: Buffer): void {
+    if (!this.isCatchingUp) this.isRefused = false;
     let position = 0;
     while (this.state === state) {
       const end = chunk.indexOf(LF, position);

@@ -18,9 +18,7 @@ import { systemErrorText } from '../../platform/system-errors.js';
 import { GroupFile, GroupFileError } from '../../replication/group/group-file.js';
 import { votingWitness } from '../model/member-list.js';
 import type { KeeperContext } from './keeper.js';
-
-/** Takes a line of RESP, without its end. */
-type Reply = (line: string) => void;
+import type { Caller } from '../peers/peer-port.js';
 
 export class Witness {
   private readonly file: GroupFile;
@@ -28,10 +26,13 @@ export class Witness {
   /** The state on disk. */
   private state: PersistentState;
   /** The first request waits for a write, and the others for their turn. */
-  private readonly requests: { readonly words: readonly string[]; readonly reply: Reply }[] = [];
+  private readonly requests: { readonly words: readonly string[]; readonly caller: Caller }[] = [];
   private hasWarned = false;
   /** Only in memory, because it changes each second. */
   private masterSyncedOffset: number | undefined;
+
+  /** The connection on which the master has last sent its record. */
+  private masterConnection: Caller | null = null;
 
   /** A former witness goes on voting, because its server has no vote before it has copied the data. Null for other members. */
   static of(context: KeeperContext): Witness | null {
@@ -67,21 +68,23 @@ export class Witness {
   }
 
   /** Answers REPLCONF PREPARE. */
-  ask(words: readonly string[], reply: Reply): void {
-    if (this.requests.push({ words, reply }) === 1) this.answerNext();
+  ask(words: readonly string[], caller: Caller): void {
+    if (this.requests.push({ words, caller }) === 1) this.answerNext();
   }
 
   private answerNext(): void {
     if (this.requests.length === 0) return;
-    const { words, reply } = this.requests[0];
+    const { words, caller } = this.requests[0];
     const finish = (line: string): void => {
       this.requests.shift();
-      reply(line);
+      caller.reply(line);
       this.answerNext();
     };
     const request = words[1] === 'PREPARE' ? parseVoteRequest(words.slice(2)) : null;
     if (request === null) return finish('-ERR A witness only votes');
     const next = witnessAfter(this.state, request.term, request.leading, () => this.newId());
+    if (request.leading !== null && request.leading.master === next.record?.master)
+      this.masterConnection = caller;
     if (next === this.state) return finish(this.answer(request));
     const { clock } = this.context.machine.platform;
     const beganMs = clock.monotonicMs();
@@ -103,7 +106,7 @@ export class Witness {
       this.masterSyncedOffset = syncedOffset;
     const { isLeaving, masterSyncedOffset, pace } = this;
     const unsaved = { isLeaving: isLeaving || undefined, masterSyncedOffset, slowSaveMs: pace.slowSaveMs };
-    return `+${formatAnswer({ ...unsaved, ...witnessAnswer(state) })}`;
+    return `+${formatAnswer({ isMasterConnected: this.masterConnection?.isGone === false, ...unsaved, ...witnessAnswer(state) })}`;
   }
 
   /** An old copy of the file could let a stale server lead. Without a file the witness gets a new id, which the master has to admit. */

@@ -9,12 +9,19 @@ import { COMMAND, requestShape, type PeerAnswer, type PeerRequest } from './prot
 
 const LONGEST_REQUEST_BYTES = 16 * 1024;
 
+/** The connection of a server. */
+export interface Caller {
+  readonly isGone: boolean;
+  /** Takes a line of RESP, without its end. */
+  reply(line: string): void;
+}
+
 export type RequestHandler = (request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void) => void;
 
 /** Answers the servers that log in at this port. */
 interface Witness {
   accepts(login: readonly string[]): boolean;
-  ask(words: readonly string[], reply: (line: string) => void): void;
+  ask(words: readonly string[], caller: Caller): void;
 }
 
 export class PeerPort {
@@ -48,9 +55,9 @@ export class PeerPort {
 /** One connection. A member has one request at a time. */
 class Visitor implements ConnectionHandler {
   hasLoggedIn = false;
+  isGone = false;
   private readonly reader = new ReplyReader();
   private unansweredBytes = 0;
-  private isGone = false;
   private idle: Timer;
   /** Set when a server has logged in. */
   private voter: Witness | null = null;
@@ -93,9 +100,13 @@ class Visitor implements ConnectionHandler {
     this.onGone();
   }
 
+  reply(line: string): void {
+    this.write(`${line}\r\n`);
+  }
+
   private takesFromServer(words: readonly string[]): boolean {
     if (this.voter !== null) {
-      this.voter.ask(words, (line) => this.write(`${line}\r\n`));
+      this.voter.ask(words, this);
       return true;
     }
     const witness = words[0] === 'AUTH' ? this.witness() : null;

@@ -44,6 +44,7 @@ import { checkStandstill } from './standstill.js';
 import { checkStreamPrefix } from './stream-prefix.js';
 import { checkWaitPromise } from './wait-promise.js';
 import { checkWholeSlots } from './whole-slots.js';
+import { checkWorkingMaster } from './working-master.js';
 import { checkWritableSuccessor } from './writable-successor.js';
 import { checkAvailability } from './availability.js';
 
@@ -93,6 +94,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkAvailability(scene);
   checkMajorityServes(scene);
   checkShortPauses(scene);
+  checkWorkingMaster(scene);
   checkOneGroup(scene);
   checkLastingChanges(scene);
 }

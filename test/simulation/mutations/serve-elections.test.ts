@@ -47,6 +47,25 @@ function resetAndLostMaster(seed: string): ServedPlan {
 
 testMutations([
   {
+    name: 'a witness agrees with a refused replica, although its own connection to the master is open',
+    apply: () =>
+      patch(
+        Poll,
+        'take',
+        (original) =>
+          function (this: Poll, nowMs, address, result, peerHost) {
+            const answer = typeof result === 'string' ? result : { ...result, isMasterConnected: false };
+            original.call(this, nowMs, address, answer, peerHost);
+          },
+      ),
+    plan: (seed) =>
+      servedScenario(seed, [at(700, 1000, { kind: 'firewall', target: 'node-1', rejected: ['node-2'] })], {
+        shape: 'witness',
+        downAfterMs: 2000,
+      }),
+    rules: ['working-master'],
+  },
+  {
     name: 'replicas that reach their master ignore the reports of the voters',
     apply: () => patch(FailureDetector, 'joinVoters' as never, (() => () => undefined) as never),
     plan: masterForReplicasOnly,
