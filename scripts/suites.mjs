@@ -52,6 +52,10 @@ export const PARTS = {
     tests: within('integration', 'serve-procedures serve-containers serve-slips majority'),
     guards: ['src/tool/serve/'],
   },
+  upgrades: {
+    tests: ['upgrade/'],
+    guards: within('src', 'serve/ administration/ failover/durable/ replication/group/'),
+  },
   verdicts: {
     tests: [
       ...within('simulation', 'verdict verdict/ verdict-seeds verdict-served'),

@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pidsFrom } from '../support/served-members.mjs';
-import { buildCheckout, buildCommit, findCommit, UsageError } from './against/builds.mjs';
+import { buildCheckout, buildCommit, findCommit, UsageError } from '../support/builds.mjs';
 import { LOADS } from './against/loads.mjs';
 import { measure } from './against/rounds.mjs';
 import { compare, LEAST_ROUNDS } from './against/verdict.mjs';

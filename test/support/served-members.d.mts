@@ -9,6 +9,8 @@ export interface ServedMember {
 export class ServedMembers {
   readonly directory: string;
   readonly port: number;
+  /** The `vedette` of the next starts and commands. */
+  program: string;
   environment: Record<string, string>;
   readonly members: Map<number, ServedMember>;
   constructor(port: number);

@@ -1,11 +1,11 @@
 /** Finds a commit, and builds it and the checkout. A build is `{ name, bin }`, with the folder of its executables. */
 import { execFile } from 'node:child_process';
-import { mkdirSync, readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Its message tells the user all, so it is shown without a stack. */
 export class UsageError extends Error {}
@@ -44,12 +44,29 @@ async function idOf(name) {
 
 /** The commit gets the dependencies of its own lock file. */
 export async function buildCommit(commit, folder) {
-  mkdirSync(folder);
+  mkdirSync(folder, { recursive: true });
   await git('archive', '--output', `${folder}.tar`, commit);
   await runIn(folder, 'tar', '-xf', `${folder}.tar`);
+  rmSync(`${folder}.tar`);
   const flags = ['--ignore-scripts', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund'];
   await runIn(folder, 'npm', 'ci', ...flags);
   return build(commit, folder);
+}
+
+/** The folder of the last release. It is built at the first call, and kept for later runs. */
+export async function builtRelease() {
+  const commit = await findCommit();
+  const folder = join(ROOT, 'node_modules', '.cache', 'vedette', `release-${commit}`);
+  if (existsSync(folder)) return folder;
+  // Several test files may build it at the same time.
+  const unfinished = `${folder}.${process.pid}`;
+  try {
+    await buildCommit(commit, unfinished);
+    if (!existsSync(folder)) renameSync(unfinished, folder);
+  } finally {
+    rmSync(unfinished, { recursive: true, force: true });
+  }
+  return folder;
 }
 
 export function buildCheckout() {

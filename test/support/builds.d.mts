@@ -1,0 +1,1 @@
+export function builtRelease(): Promise<string>;

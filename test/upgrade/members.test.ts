@@ -1,0 +1,118 @@
+/** A group of the last release is upgraded member by member, while a client without retries writes. */
+import { describe, expect, test } from 'vitest';
+import { fieldsOf } from '../../src/client/reply.js';
+import { connect, THREE } from '../support/served-calls.js';
+import { MixedGroup } from './mixed-group.js';
+
+const SENTINEL_PORT = 26379;
+
+function namedMaster(group: MixedGroup, host: string) {
+  const fields = fieldsOf(group.ask(host, SENTINEL_PORT, 'SENTINEL', 'MASTER', 'mymaster'));
+  return { host: fields?.get('ip'), epoch: Number(fields?.get('config-epoch')) };
+}
+
+function untilAllNameMaster(group: MixedGroup, hosts = group.hosts): void {
+  group.until(() => hosts.every((host) => namedMaster(group, host).host === group.master));
+}
+
+function survivesItsMaster(group: MixedGroup): void {
+  const { master } = group;
+  group.worldOf(master).kill(master);
+  group.expectAllWrites();
+}
+
+describe.each([
+  ['three members', THREE],
+  ['two members and a witness', { members: ['a', 'b'], witnesses: ['c'] }],
+])('%s', (_, options) => {
+  test.each(['abc', 'cba', 'bac'])('are upgraded in the order %s, and no epoch falls', (order) => {
+    const group = new MixedGroup(options);
+    for (const host of order) {
+      const before = group.hosts.map((each) => namedMaster(group, each));
+      group.restart(host);
+      untilAllNameMaster(group);
+      for (const [index, each] of group.hosts.entries()) {
+        const { epoch, host: master } = namedMaster(group, each);
+        expect(epoch).toBeGreaterThanOrEqual(before[index].epoch + Number(master !== before[index].host));
+      }
+    }
+    survivesItsMaster(group);
+  });
+
+  test.each([
+    ['b', 'kill'],
+    ['c', 'losePower'],
+    ['bc', 'kill'],
+    ['ac', 'losePower'],
+    ['ab', 'kill'],
+  ] as const)('go on when %s are upgraded and the master fails (%s)', (upgraded, fault) => {
+    const group = new MixedGroup(options);
+    for (const host of upgraded) group.restart(host);
+    const { master } = group;
+    const world = group.worldOf(master);
+    world[fault](master);
+    group.expectAllWrites();
+    untilAllNameMaster(
+      group,
+      group.hosts.filter((host) => host !== master),
+    );
+    group.start(master, world);
+    group.untilReady();
+    for (const host of group.hosts) if (!upgraded.includes(host)) group.restart(host);
+    group.expectAllWrites();
+  });
+
+  test('lose nothing when the master dies while another member restarts for its upgrade', () => {
+    const group = new MixedGroup(options);
+    group.stop('c');
+    group.released.kill('a');
+    group.start('c', group.current);
+    group.expectAllWrites();
+  });
+
+  test('replace a lost disk during the upgrade', () => {
+    const group = new MixedGroup(options);
+    group.restart('a');
+    const { master } = group;
+    group.released.loseDisk(master);
+    group.untilWritten();
+    group.start(master, group.current);
+    group.untilReady();
+    for (const host of group.hosts) if (group.worldOf(host) === group.released) group.restart(host);
+    survivesItsMaster(group);
+  });
+
+  test('can go back before the last member is upgraded', () => {
+    const group = new MixedGroup(options);
+    for (const host of 'ab') group.restart(host);
+    for (const host of 'ab') group.restart(host, group.released);
+    survivesItsMaster(group);
+  });
+
+  test('keep the changes of users that are made between the steps', () => {
+    const group = new MixedGroup(options);
+    let revoked = 'nobody';
+    for (const host of 'bac') {
+      expect(group.ask('a', 6379, 'ACL', 'SETUSER', host, 'on', '>word')).toBe('OK');
+      expect(group.ask('b', 6379, 'ACL', 'DELUSER', revoked)).toBe(Number(revoked !== 'nobody'));
+      group.restart(host);
+      for (const member of options.members) {
+        const ask = connect(group.current, member, 16379);
+        expect([ask('AUTH', revoked, 'word'), ask('AUTH', host, 'word')]).toEqual(['WRONGPASS', 'OK']);
+      }
+      revoked = host;
+    }
+    group.expectAllWrites();
+  });
+});
+
+test('a cluster is upgraded, although a master fails meanwhile', () => {
+  const group = new MixedGroup({ members: [...'abcdefghi'], isCluster: true });
+  for (const host of 'aeibf') group.restart(host);
+  const { master } = group;
+  survivesItsMaster(group);
+  group.start(master, group.worldOf(master));
+  group.untilReady();
+  for (const host of 'gcdh') group.restart(host);
+  survivesItsMaster(group);
+});
