@@ -23,6 +23,7 @@ import { CHANGES_FILE, changesShape, subjectOf, type Assignment } from './change
 import { Doubt } from './doubt.js';
 import { GroupValues } from './group-values.js';
 import { isOfGroup, isHiddenFrom, isOwnPart, refusalOf, shareOfGroup } from './guards.js';
+import { MemberView } from './member-view.js';
 import {
   instructionShape,
   LONGEST_WAIT_MS,
@@ -48,6 +49,7 @@ export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolea
 }
 
 export class ServedServer implements Administration {
+  readonly view: MemberView;
   private readonly doubt: Doubt;
   private readonly batches: Batches;
   private readonly inquiry: ReplicaInquiry;
@@ -78,6 +80,7 @@ export class ServedServer implements Administration {
     );
     this.doubt.begin('start');
     server.administration = this;
+    this.view = new MemberView(server, replication);
     server.commands.registerUnlisted({
       name: MEMBER_COMMAND,
       summary: 'Exchanges users and settings with the member of this server.',
@@ -139,6 +142,7 @@ export class ServedServer implements Administration {
     const { reply } = client;
     client.noEvict = true;
     client.hideArgument(2);
+    if (request.isWord(1, 'view')) return this.view.answer(client, request);
     if (request.isWord(1, 'wait')) return this.wait(client, request.safeInteger(2));
     if (request.isWord(1, 'changes')) return this.tellChanges(client);
     const instruction = parseJson(textFromBytes(request.text(2)), instructionShape);

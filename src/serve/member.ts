@@ -47,7 +47,7 @@ import { Peers, type PeersOwner } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
 import { Readiness } from './readiness.js';
 import { Repair } from './repair/repair.js';
-import { LOOK_MS } from './times.js';
+import { HEARTBEAT_MS, LOOK_MS } from './times.js';
 
 export class Member {
   /** Set while the member waits for its turn to stop, for the report. */
@@ -84,6 +84,8 @@ export class Member {
   /** Set if the last look has failed at a file. */
   private folderTrouble: Trouble | null = null;
   private isLookScheduled = false;
+  /** At the last look all listed members were there and ready. */
+  private isSettled = false;
   private hasEnded = false;
 
   /**
@@ -271,7 +273,6 @@ export class Member {
           );
         if (this.phase === 'stopping') return listener.close();
         this.listener = listener;
-        this.timer = platform.timers.every(LOOK_MS, () => this.look());
         this.look();
       },
     );
@@ -320,8 +321,19 @@ export class Member {
     });
   }
 
+  /** Events cause most looks. The timer is for conditions that must last, and for the file of a stuck server. */
   private look(): void {
     if (this.hasEnded) return;
+    this.isSettled = false;
+    this.work();
+    this.timer?.cancel();
+    if (this.phase === 'stopping') return;
+    // The proxies must learn the command of a stuck master before the failover.
+    const settledMs = Math.max(LOOK_MS, Math.min(HEARTBEAT_MS, this.settings.downAfterMs / 3));
+    this.timer = this.machine.platform.timers.after(this.isSettled ? settledMs : LOOK_MS, () => this.look());
+  }
+
+  private work(): void {
     this.administer();
     if (this.phase === 'stopping') return this.exchange.announce();
     this.watchServer();
@@ -399,6 +411,8 @@ export class Member {
     const condition = keeper.look(outlook);
     if (condition.hasLogins) this.noteLogins(outlook);
     this.secretKeeper.look(outlook);
+    this.isSettled =
+      condition.works && outlook.agreementOn(settings.list)?.every(({ isReady }) => isReady) === true;
     repair.look(outlook, keeper.server, keeper.hasAllParts);
     this.tell([
       ...condition.notes,

@@ -41,7 +41,6 @@ export class MoveIn {
     const { server, context, source } = this;
     if (server.rest !== null && !this.isTakingOver)
       server.start(serverLines(context.configurationFacts(), { kind: 'follower', source }, false));
-    server.isUrgent = this.isTakingOver || !this.isCurrent;
     const name = formatAddress(source.address);
     const info = server.view?.info;
     if (info?.get('master_link_status') === 'down' && info.get('master_sync_in_progress') === '0')
@@ -214,7 +213,7 @@ export class MoveIn {
           this.isCurrent &&
           isSameHistory &&
           (own?.shared.offset ?? 0) >= Number(info.get('master_repl_offset'));
-        if (!hasAll && clock.monotonicMs() < endMs) return;
+        if (!hasAll && clock.monotonicMs() < endMs) return server.renewView();
         timer.cancel();
         if (!hasAll) return done(`this member has not got the last writes in ${LONGEST_PAUSE_MS} ms`);
         server.stop(() => context.folder.save({ hasMovedIn: true }, () => done(null)));

@@ -88,6 +88,14 @@ export class ClusterView {
     return this.nodesById.values();
   }
 
+  /** Changes with the state of the cluster, and with the role, health, link or number of slots of a node. */
+  get fingerprint(): string {
+    let text = String(this.serving);
+    for (const { id, membership, master, health, hasNoAddress, isLinked, slots } of this.nodes)
+      text += ` ${id} ${membership} ${master?.id} ${health} ${hasNoAddress} ${isLinked} ${slots.size}`;
+    return text;
+  }
+
   get nodeCount(): number {
     return this.nodesById.size;
   }

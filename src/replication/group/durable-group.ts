@@ -59,6 +59,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   /** Before its start the server has not read its file, and must not describe itself. */
   hasStarted = false;
   expectsReplicas = false;
+  /** Called after each event of the state machine, before its actions. */
+  readonly stepListeners: (() => void)[] = [];
   private readonly driver: GroupDriver;
   private readonly machine: GroupMachine;
   /** The file says where the server has stopped. This part must finish after those that save the data. */
@@ -512,6 +514,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   private noteStep(): void {
     if (!this.isReportingProgress && this.isEnabled) this.context.onChange();
+    for (const listener of this.stepListeners) listener();
     this.checkFinalWait();
   }
 

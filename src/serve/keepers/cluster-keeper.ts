@@ -85,8 +85,6 @@ export class ClusterKeeper implements Keeper {
     const isAcknowledged = outlook.others.every(
       ({ server: other }) => other === null || knows(view?.nodes ?? [], other.node?.id),
     );
-    // A member that is ready need not see each new one at once. All would poll together, just when the machines are busy.
-    server.isUrgent = !(works && (isAcknowledged || own.isReady));
     // A spare stays ready for some seconds after it has got a place, although it may still be copying the data.
     const fillsPlace = ({ name, isReady, server: other }: Report): boolean =>
       isReady && (shardOf(layout, name) === undefined || other?.counts === true);

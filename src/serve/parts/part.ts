@@ -1,4 +1,5 @@
 /** One process of a member, its server or its sentinel: starts it from a file, talks to it, and notices its end. */
+import { MEMBER_COMMAND } from '../../administration/protocol.js';
 import type { HostAndPort } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
@@ -10,13 +11,13 @@ import { systemErrorText } from '../../platform/system-errors.js';
 import type { Folder } from '../folder/folder.js';
 import { ServeError } from '../model/errors.js';
 import type { Machine, PartKind, RunningProcess } from '../model/settings.js';
-import { COMMAND_TIMEOUT_MS, LOOK_MS, PROCEDURE_MS, RETRY_MS } from '../times.js';
+import { COMMAND_TIMEOUT_MS, HEARTBEAT_MS, LOOK_MS, PROCEDURE_MS, RETRY_MS } from '../times.js';
 import type { ServerWatch } from './server-watch.js';
 
 const QUICK_POLL_MS = 50;
 const POLL_MS = 500;
 /** A process that has not answered for so many timeouts in a row is killed. A load still answers. See also server-watch.ts. */
-const MOST_TIMEOUTS = 20;
+const MOST_TIMEOUTS = 15;
 /** A process that shuts its member out for this time is restarted, because it then gets its users and its master from a new file. */
 const SHUT_OUT_MS = 5000;
 const SHUT_OUT = /^(WRONGPASS|NOPERM|ERR No such master)/;
@@ -68,6 +69,8 @@ export class Part<View> {
   private starts = 0;
   private state: State;
   private readonly connection: KeptConnection;
+  /** The question for the view blocks the other connection. This one is open only while it is needed. */
+  private readonly orders: KeptConnection;
   private poll: Timer | null = null;
   private timeouts = 0;
   private shutOutAtMs = Infinity;
@@ -83,6 +86,7 @@ export class Part<View> {
     private readonly definition: PartDefinition<View>,
   ) {
     this.connection = this.connect();
+    this.orders = this.connect();
     this.state = { kind: 'stopped', sinceMs: this.nowMs, notBeforeMs: 0, hasCrashed: false };
   }
 
@@ -170,6 +174,7 @@ export class Part<View> {
     this.order(command, (problem) => {
       sent.isAccepted = problem === null;
       if (problem !== null && this.applied.get(subject) === sent) this.applied.delete(subject);
+      if (problem === null) this.context.onChange();
     });
     return false;
   }
@@ -182,17 +187,25 @@ export class Part<View> {
   /** Sends a command. A refusal is logged once. */
   order(command: readonly string[], callback: (problem: string | null) => void = () => undefined): void {
     if (!this.isRunning) return callback(`the ${this.definition.kind} does not run`);
+    const connection = this.orders.open();
     const answer = (error: Error | null, reply: Reply): void => {
       if (reply instanceof ReplyError && !TEMPORARY.has(reply.code))
         this.complain(
           `The ${this.definition.kind} refuses ${command.slice(0, 2).join(' ')}: ${reply.message}`,
         );
       callback(error === null ? (reply instanceof ReplyError ? reply.message : null) : reasonOf(error));
+      if (!connection.hasQuestions) connection.close();
     };
-    this.connection.open().ask(command, answer, COMMAND_TIMEOUT_MS);
+    connection.ask(command, answer, COMMAND_TIMEOUT_MS);
+  }
+
+  /** Makes the server tell its view now, although only its offset may have changed. */
+  renewView(): void {
+    this.order([MEMBER_COMMAND, 'VIEW', '0']);
   }
 
   private askLater(): void {
+    if (this.view !== null && this.definition.kind === 'server') return this.ask();
     const delayMs = this.isUrgent || this.view === null ? QUICK_POLL_MS : POLL_MS;
     this.poll = this.context.machine.platform.timers.after(delayMs, () => this.ask());
   }
@@ -213,7 +226,7 @@ export class Part<View> {
         this.restartIfShutOut([error, ...replies]);
         this.context.onChange();
       };
-      connection.ask(question, take, COMMAND_TIMEOUT_MS);
+      connection.ask(question, take, HEARTBEAT_MS + COMMAND_TIMEOUT_MS);
     }
   }
 
@@ -283,6 +296,7 @@ export class Part<View> {
     this.shutOutAtMs = Infinity;
     this.poll?.cancel();
     this.connection.close();
+    this.orders.close();
     this.applied.clear();
   }
 

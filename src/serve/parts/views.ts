@@ -1,8 +1,9 @@
 /** The questions that a member asks its own server and sentinel, and the meaning of the replies. */
+import { MEMBER_COMMAND } from '../../administration/protocol.js';
 import { parseClusterNodes, rangesOf, type NodeView } from '../../client/cluster-nodes.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
 import { fieldsOf, type Reply } from '../../client/reply.js';
-import { parseAddress } from '../../failover/durable/group-record.js';
+import { parseAddress, parseRecord, type GroupRecord } from '../../failover/durable/group-record.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { localHostOf } from '../addresses/listening.js';
@@ -10,13 +11,18 @@ import { addressOf, isMemberName, nameAt, type MemberName, type PortKind } from 
 import type { SentinelView, ServerView } from '../model/report.js';
 import type { MemberSettings, PartKind } from '../model/settings.js';
 import type { Users } from '../model/users.js';
+import { HEARTBEAT_MS } from '../times.js';
 import { MASTER_NAME } from './configuration.js';
 import { Part, type PartContext } from './part.js';
 
 /** A server's part of the report, and the facts that only its own member needs. */
 export interface OwnServer {
   readonly shared: ServerView;
+  /** Stays the same while only offsets change. */
+  readonly revision: number;
+  /** The fields of INFO replication and CLUSTER INFO, and the state of the AOF. */
   readonly info: InfoFields;
+  readonly record: GroupRecord | null;
   /** The replicas that are connected, by the names that they would have as members. */
   readonly replicas: readonly MemberName[];
   /** The members that the last election lacked. The server's record may be later than the member's list. */
@@ -45,7 +51,7 @@ export function serverPart(context: PartContext, settings: MemberSettings, users
     address: ownAddress(settings, isCluster ? 'clients' : 'server'),
     credentials: users.loginOf('member'),
     questions: [
-      ['INFO', 'replication', 'persistence'],
+      [MEMBER_COMMAND, 'VIEW', String(HEARTBEAT_MS)],
       ...(isCluster
         ? [
             ['CLUSTER', 'NODES'],
@@ -75,7 +81,9 @@ function ownAddress(settings: MemberSettings, kind: PortKind): { host: string; p
   return { host: localHostOf(settings), port: addressOf(settings.self, kind).port };
 }
 
-function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): OwnServer | null {
+function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): OwnServer | null {
+  if (!Array.isArray(viewReply)) return null;
+  const [revision, infoReply, recordText] = viewReply;
   const info = new Map([...infoFields(infoReply), ...infoFields(clusterInfo)]);
   const nodes = typeof nodesReply === 'string' ? parseClusterNodes(nodesReply) : [];
   const myself = nodes.find(({ flags }) => flags.has('myself'));
@@ -117,7 +125,8 @@ function readServer([infoReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     .flatMap((text) => parseAddress(text) ?? [])
     .map((address) => nameAt(address, kind))
     .filter(isMemberName);
-  return { shared, info, replicas, awaited, nodes };
+  const record = typeof recordText === 'string' && recordText !== '' ? parseRecord(recordText) : null;
+  return { shared, revision: Number(revision), info, record, replicas, awaited, nodes };
 }
 
 export function slotCount(node: NodeView): number {

@@ -5,7 +5,14 @@ import type { Connection, ConnectionHandler, Timer, Timers } from '../../platfor
 import { bytesFromText, textFromBytes, withoutLineBreaks } from '../../resp/ascii.js';
 import { ReplyReader, type WireReply } from '../../resp/reply-reader.js';
 import { PROCEDURE_MS } from '../times.js';
-import { COMMAND, requestShape, type PeerAnswer, type PeerRequest } from './protocol.js';
+import {
+  COMMAND,
+  requestShape,
+  withOffset,
+  type PeerAnswer,
+  type PeerRequest,
+  type SentAnswer,
+} from './protocol.js';
 
 const LONGEST_REQUEST_BYTES = 16 * 1024;
 
@@ -58,6 +65,7 @@ class Visitor implements ConnectionHandler {
   isGone = false;
   private readonly reader = new ReplyReader();
   private unansweredBytes = 0;
+  private sentReport = '';
   private idle: Timer;
   /** Set when a server has logged in. */
   private voter: Witness | null = null;
@@ -86,7 +94,7 @@ class Visitor implements ConnectionHandler {
     if (command === null && this.reader.problem === null) return;
     const request = command === null || this.reader.next() !== null ? null : requestOf(command);
     if (request === null) this.answer(new ReplyError('ERR This port is for the members of `vedette serve`.'));
-    else this.handler(request, (answer) => this.answer(answer));
+    else this.handler(request, (answer) => this.answer(answer, request.hasReport));
   }
 
   onEnd(): void {
@@ -116,7 +124,7 @@ class Visitor implements ConnectionHandler {
     return true;
   }
 
-  private answer(answer: PeerAnswer | ReplyError): void {
+  private answer(answer: PeerAnswer | ReplyError, hasReport = false): void {
     if (answer instanceof ReplyError) {
       this.connection.write(
         Buffer.from(`-${bytesFromText(withoutLineBreaks(answer.message))}\r\n`, 'latin1'),
@@ -124,7 +132,11 @@ class Visitor implements ConnectionHandler {
       this.connection.end();
       return;
     }
-    const body = bytesFromText(JSON.stringify(answer));
+    const text = JSON.stringify(withOffset(answer.report, 0));
+    const isKnown = hasReport && text === this.sentReport;
+    this.sentReport = text;
+    const sent: SentAnswer = isKnown ? { ...answer, report: answer.report.server?.offset ?? 0 } : answer;
+    const body = bytesFromText(JSON.stringify(sent));
     this.write(`$${body.length}\r\n${body}\r\n`);
   }
 

@@ -1,4 +1,4 @@
-/** Asks the other members for their reports: each second, and at once when either side has changed. */
+/** Asks the other members for their reports when either side has changed, and for a sign of life between the changes. */
 import type { ClientPlatform } from '../../client/connection.js';
 import { reasonOf } from '../../client/errors.js';
 import { KeptConnection } from '../../client/kept-connection.js';
@@ -131,8 +131,12 @@ class PeerLink {
     this.state = 'asking';
     this.timer.cancel();
     const round = this.round();
-    askMember(this.connection.open(), this.owner.request(this.name), PEER_TIMEOUT_MS, (answer) =>
-      this.take(answer, round),
+    askMember(
+      this.connection.open(),
+      this.owner.request(this.name),
+      PEER_TIMEOUT_MS,
+      (answer) => this.take(answer, round),
+      this.contact.kind === 'answered' ? this.contact.report : undefined,
     );
   }
 

@@ -41,6 +41,8 @@ export interface PeerRequest {
   /** The sending member, and a text that changes with its report. The receiver asks back if the text is new. */
   readonly sender: { readonly name: MemberName; readonly stamp: string } | null;
   readonly order: Order | null;
+  /** The sender has the last report of this connection. While only the offset changes, the answer has that in its place. */
+  readonly hasReport?: boolean;
   /** The user or directive of the order `revert`. */
   readonly subject?: string;
   /** The sender's own keyring and ledger. The answer has the receiver's if they differ. */
@@ -76,6 +78,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   wantsSecret: v.boolean(),
   sender: v.nullable(v.object({ name: memberName, stamp: v.string() })),
   order: v.nullable(v.picklist(ORDERS)),
+  hasReport: v.optional(v.boolean()),
   subject: v.optional(v.string()),
   keyring: v.optional(v.object({ origin: hex, serial: count, stamp: hex })),
   ledger: v.optional(hex),
@@ -83,8 +86,11 @@ export const requestShape: Shape<PeerRequest> = v.object({
   wantsTurn: v.optional(v.boolean()),
 });
 
-const answerShape: Shape<PeerAnswer> = v.object({
-  report: reportShape,
+/** An answer as it is sent. */
+export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: Report | number };
+
+const answerShape: Shape<SentAnswer> = v.object({
+  report: v.union([count, reportShape]),
   stamp: v.string(),
   secret: v.nullable(hex),
   outcome: v.nullable(v.string()),
@@ -97,19 +103,31 @@ const answerShape: Shape<PeerAnswer> = v.object({
   remarks: v.optional(v.array(v.string())),
 });
 
+export function withOffset(report: Report, offset: number): Report {
+  return { ...report, server: report.server && { ...report.server, offset } };
+}
+
+/** @param known the last report that this connection has brought, if any */
 export function askMember(
   connection: ClientConnection,
   request: PeerRequest,
   timeoutMs: number,
   callback: (answer: PeerAnswer | Error) => void,
+  known?: Report,
 ): void {
   connection.ask(
-    [COMMAND, bytesFromText(JSON.stringify(request))],
+    [COMMAND, bytesFromText(JSON.stringify({ hasReport: known && true, ...request }))],
     (error, reply) => {
       if (error !== null) return callback(error);
       if (reply instanceof ReplyError) return callback(reply);
       const answer = typeof reply === 'string' ? parseJson(textFromBytes(reply), answerShape) : null;
-      callback(answer ?? new ClientError('BAD_ANSWER', 'Its answer is not that of a member'));
+      const sent = answer?.report;
+      const report = typeof sent === 'number' ? known && withOffset(known, sent) : sent;
+      callback(
+        answer && report
+          ? { ...answer, report }
+          : new ClientError('BAD_ANSWER', 'Its answer is not that of a member'),
+      );
     },
     timeoutMs,
   );

@@ -1,0 +1,110 @@
+/**
+ * Tells the member of this server its role, its leader, its record and its reason for waiting when they change.
+ *
+ * `MEMBER VIEW ms` is postponed until the view differs from the last one on its connection, or for that time at most. The reply
+ * has the number of changes so far, the fields in the form of INFO, and the record. Commands behind it run in the same turn.
+ */
+import { formatRecord } from '../failover/durable/group-record.js';
+import type { Timer } from '../platform/platform.js';
+import { writeGroupFields } from '../replication/group/group-section.js';
+import type { Replication } from '../replication/replication.js';
+import type { Request } from '../resp/request.js';
+import type { Client } from '../server/clients/client.js';
+import { InfoWriter } from '../server/info.js';
+import type { Server } from '../server/server.js';
+
+/** The offset moves with each write, so it only travels along. */
+const OFFSET = /^durable_history_offset:.*/m;
+
+export class MemberView {
+  /** Set in cluster mode. The member asks for the nodes behind this command. */
+  cluster: { readonly fingerprint: string } | null = null;
+  private revision = 0;
+  private told: { readonly client: Client; readonly server: string; readonly group: string } | null = null;
+  private waiting: { readonly client: Client; readonly timer: Timer; isOver: boolean } | null = null;
+
+  constructor(
+    private readonly server: Server,
+    private readonly replication: Replication,
+  ) {
+    replication.group.stepListeners.push(() => this.check());
+    server.cronTasks.push(() => {
+      if (this.serverState !== this.told?.server) this.check();
+    });
+    server.closeListeners.push(() => this.waiting?.timer.cancel());
+  }
+
+  /** Runs the postponed command again at the end of this turn, when the state is consistent. */
+  private check(): void {
+    if (this.waiting !== null) this.server.resumeLater(this.waiting.client);
+  }
+
+  answer(client: Client, request: Request): void {
+    const { told, waiting, serverState, groupState } = this;
+    const hasChanged = told?.client !== client || told.server !== serverState || told.group !== groupState;
+    if (!hasChanged && waiting?.isOver !== true) return this.postpone(client, request);
+    // A question on another connection ends the wait.
+    if (waiting?.client !== client) this.check();
+    waiting?.timer.cancel();
+    this.waiting = null;
+    this.told = { client, server: serverState, group: groupState };
+    if (hasChanged) this.revision++;
+    const { reply } = client;
+    reply.arrayHeader(3);
+    reply.integer(this.revision);
+    reply.bulk(this.fields);
+    reply.bulk(this.recordText);
+  }
+
+  private postpone(client: Client, request: Request): void {
+    client.postponed = request.keep();
+    if (this.waiting !== null) return;
+    const timer = this.server.platform.timers.after(Math.max(0, request.safeInteger(2) || 0), () => {
+      waiting.isOver = true;
+      this.check();
+    });
+    const waiting = { client, timer, isOver: false };
+    this.waiting = waiting;
+  }
+
+  private get fields(): string {
+    const status = this.server.persistenceStatus;
+    const info = new InfoWriter();
+    info.field('run_id', this.server.runId);
+    info.field('loading', status.loading?.isAsync === false);
+    info.field('aof_rewrite_in_progress', status.aofRewriteInProgress);
+    info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
+    info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
+    return this.server.info.render(['replication']) + info.toString();
+  }
+
+  private get recordText(): string {
+    const { record } = this.replication.group;
+    return record === null ? '' : formatRecord(record);
+  }
+
+  private get groupState(): string {
+    const info = new InfoWriter();
+    writeGroupFields(info, this.replication.group, this.server.role === 'master');
+    return info.toString().replace(OFFSET, '') + this.recordText;
+  }
+
+  /** The facts that can change without a step of the group. They are few, because the periodic work compares them. */
+  private get serverState(): string {
+    const status = this.server.persistenceStatus;
+    const { role, replicas, priority, group } = this.replication;
+    return [
+      status.loading === null,
+      status.aofRewriteInProgress || status.aofRewriteScheduled,
+      status.aofLastWriteOk,
+      role?.link.host,
+      role?.link.port,
+      role?.link.isUp,
+      role?.progress === null,
+      replicas.count,
+      priority,
+      group.hasStarted,
+      this.cluster?.fingerprint,
+    ].join();
+  }
+}
