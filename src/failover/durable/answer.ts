@@ -2,6 +2,7 @@
  * The description that a server gives of itself, and its text. It is the reply to a candidate, and the introduction of
  * a replica and its master in the handshake. The optional fields are unknown to older releases, which ignore them.
  */
+import { readDeclaration, type Declaration } from './declaration.js';
 import {
   formatAddress,
   formatRecord,
@@ -84,6 +85,8 @@ export interface GroupAnswer {
   readonly masterAddress?: MemberAddress;
   /** In the introduction of a replica: `durable-peers` and `durable-witness`. */
   readonly listed?: readonly MemberAddress[];
+  /** From the replica or the witness of a member of `vedette serve` that knows rules 3. */
+  readonly declaration?: Declaration;
   readonly dissolved?: readonly DissolvedGroup[];
   /** The addresses of the candidates that have asked this server, and of the replicas to which it had no master to offer. */
   readonly visitors?: readonly MemberAddress[];
@@ -167,6 +170,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     masterAddress: parseAddress(fields.masterAddress) ?? undefined,
     visitors: parseAddresses(visitors)?.slice(0, MOST_VISITORS),
     listed: parseAddresses(listed),
+    declaration: readDeclaration(fields.declaration),
     dissolved: Array.isArray(dissolved) ? dissolved.flatMap(parseDissolved) : undefined,
   };
 }

@@ -1,8 +1,8 @@
 /** The record with which a master of a durable group begins its term. */
-import { bestAddress, isSameAddress } from './addresses.js';
 import type { Victory } from './candidacy.js';
 import { hasMember, type GroupMember, type GroupRecord, type Membership } from './group-record.js';
 import type { MemberState } from './member-state.js';
+import type { VoterPolicy } from './membership-change.js';
 import type { ServerFacts } from './steps.js';
 import { termAfter } from './term.js';
 
@@ -35,8 +35,10 @@ function withOwnId({ acknowledgements, members }: Membership, { id, persistent }
 export function successorRecord(
   member: MemberState,
   facts: ServerFacts,
-  { record, term, manner, voters, ownAddresses }: Victory,
+  victory: Victory,
+  policy: VoterPolicy,
 ): GroupRecord {
+  const { record, term, manner } = victory;
   const { id } = member;
   const { acknowledgements, members } = record;
   // A master's own copy always counts.
@@ -50,18 +52,16 @@ export function successorRecord(
   // A member whose machine this server has replaced would only raise the number of answers that the next candidate needs.
   // It still counts among the old members, so nothing is lost if it turns out to be alive.
   const isPredecessor = (each: GroupMember): boolean =>
-    member.isOwn(each.id) || ownAddresses.some((own) => isSameAddress(own, bestAddress(record, each)));
+    member.isOwn(each.id) || policy.isPredecessor(victory, facts, each);
   // A server without replicas does not know its own address.
-  const recorded = members.find((each) => isPredecessor(each) && each.host !== '');
-  const self = { ...(recorded ?? facts.address), id };
+  const recorded = members.find(
+    (each) => isPredecessor(each) && each.host !== '' && !record.witnesses.includes(each.id),
+  );
+  const self = { ...(recorded ?? facts.address), id, name: record.list && facts.declaration?.name };
   if (manner === 'alone')
     return { ...next, members: [self], former: null, witnesses: [], away: [], since: null };
   const others = members.filter((each) => !isPredecessor(each));
-  // A server at a new address replaces a member that has not voted. A member that was only late joins again.
-  const isSurplus = others.length === members.length && others.length > 2 * acknowledgements;
-  const replaced = isSurplus
-    ? others.find((each) => ![...voters, ...record.witnesses].includes(each.id))
-    : undefined;
+  const replaced = others.length === members.length ? policy.displacedBy(victory) : undefined;
   const kept = others.filter((each) => each !== replaced);
   return { ...next, members: [self, ...kept], former: { acknowledgements, members } };
 }

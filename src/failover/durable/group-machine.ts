@@ -16,6 +16,7 @@ import { formatAddress, type GroupRecord } from './group-record.js';
 import { Leader } from './leader.js';
 import { intervalMs, Lookout } from './lookout.js';
 import { MemberState } from './member-state.js';
+import { VOTER_POLICY } from './policies/voters.js';
 import { Poller } from './poll.js';
 import { followLeader, followMissedMaster } from './redirection.js';
 import type {
@@ -433,7 +434,7 @@ export class GroupMachine {
       this.#campaignAsMaster(step, false);
       return;
     }
-    const record = successorRecord(member, step.facts, role.victory);
+    const record = successorRecord(member, step.facts, role.victory, VOTER_POLICY);
     const { isForced } = role;
     const { voters } = role.victory;
     if (role.victory.manner === 'member') this.#becomeLeader(step, record, isForced, voters);

@@ -7,6 +7,7 @@
  * Members change in two steps, as in Raft's joint consensus. A joint record names the old and the new members, and every
  * decision needs a quorum of both. When the joint record is committed, a second record names the new members alone.
  */
+import { readNameList, type NameList } from './declaration.js';
 import { readHistory, writtenHistory, type HistoryPosition } from './history.js';
 import { isObject, parseJsonObject } from './json-object.js';
 import {
@@ -32,6 +33,14 @@ export interface GroupMember extends MemberAddress {
   readonly id: MemberId;
   /** The server's address without the proxy or NAT, if it is another one. */
   readonly local?: MemberAddress;
+  /** In a record with a list: the name that the voter has declared. */
+  readonly name?: string;
+}
+
+/** The last agreed wish (policies/declared-voters.ts). */
+export interface VoterList extends NameList {
+  /** The voters that lists have dropped, the latest first. They get no vote as applicants. */
+  readonly dismissed: readonly MemberId[];
 }
 
 export interface Membership {
@@ -53,6 +62,8 @@ export interface GroupRecord extends Membership {
   readonly former: Membership | null;
   /** 1 while a member may run an older release, which reads none of the following fields. */
   readonly rules: 1 | 2;
+  /** A record with a list has rules 3: its voters are declared. */
+  readonly list?: VoterList;
   /** The members without data. */
   readonly witnesses: readonly MemberId[];
   /** The members whose acknowledgements do not count. They still vote. */
@@ -83,6 +94,11 @@ export function hasMember({ members }: Membership, id: MemberId): boolean {
   return members.some((member) => member.id === id);
 }
 
+/** Whether `min-replicas-to-acknowledge` asks for more than the record. With a list the setting only follows the record. */
+export function lacksSetting({ list, acknowledgements }: GroupRecord, setting: number): boolean {
+  return list === undefined && acknowledgements < setting;
+}
+
 interface WrittenMembership {
   readonly acknowledgements: number;
   readonly members: readonly string[];
@@ -101,7 +117,14 @@ export function formatRecord(record: GroupRecord): string {
     ...(former === null ? {} : { former: written(former) }),
     ...(rules === 1 ? {} : { rules }),
     ...(since === null ? {} : { witnesses, away, since: writtenHistory(since) }),
+    list: writtenList(record),
   });
+}
+
+/** All of rules 3 is in one field, which 0.3.0 ignores. That release would read a 3 in the record's own `rules` as 1. */
+function writtenList(record: GroupRecord): object | undefined {
+  const voters = Object.fromEntries(allMembers(record).map(({ id, name }) => [id, name]));
+  return record.list && { rules: 3, ...record.list, voters };
 }
 
 /** Null for any text that {@link formatRecord} does not write. */
@@ -109,8 +132,10 @@ export function parseRecord(text: string): GroupRecord | null {
   const fields = parseJsonObject(text);
   if (fields === null) return null;
   const { group, term, version, master, former } = fields;
-  const membership = readMembership(fields);
-  const formerMembership = former === undefined ? null : readMembership(former);
+  const listFields = isObject(fields.list) ? fields.list : {};
+  const list = readNameList(listFields);
+  const membership = readMembership(fields, listFields.voters);
+  const formerMembership = former === undefined ? null : readMembership(former, listFields.voters);
   const ids = { group: parseMemberId(group), master: parseMemberId(master) };
   const readTerm = parseTerm(term);
   if (membership === null || ids.group === null || ids.master === null || readTerm === null) return null;
@@ -126,6 +151,7 @@ export function parseRecord(text: string): GroupRecord | null {
     witnesses: parseMemberIds(fields.witnesses),
     away: parseMemberIds(fields.away),
     since: readHistory(fields.since),
+    list: list && { dismissed: parseMemberIds(listFields.dismissed), ...list },
   };
 }
 
@@ -156,14 +182,16 @@ function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-function readMembership(value: unknown): Membership | null {
+function readMembership(value: unknown, names: unknown): Membership | null {
   if (!isObject(value) || !isCount(value.acknowledgements) || !Array.isArray(value.members)) return null;
   const members: GroupMember[] = [];
   for (const text of value.members as unknown[]) {
     const member = typeof text === 'string' ? parseMember(text) : null;
     if (member === null) return null;
     const local = isObject(value.local) ? parseAddress(value.local[member.id]) : null;
-    members.push(local === null ? member : { ...member, local });
+    const name = isObject(names) ? names[member.id] : undefined;
+    const named = typeof name === 'string' ? { name, ...member } : member;
+    members.push(local === null ? named : { local, ...named });
   }
   return { acknowledgements: value.acknowledgements, members };
 }

@@ -5,8 +5,15 @@
  * older record, and lead without asking the members that have the acknowledged writes. Nothing is acknowledged before a record of this
  * term is committed, and until a later one is, each write must satisfy both.
  */
-import { hasAddress, haveOwnAddresses, isSameAddress, listedAddresses } from './addresses.js';
-import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
+import { haveOwnAddresses, isSameAddress } from './addresses.js';
+import {
+  allMembers,
+  hasMember,
+  lacksSetting,
+  membershipsOf,
+  type GroupMember,
+  type GroupRecord,
+} from './group-record.js';
 import type { HistoryPosition } from './history.js';
 import type { MemberState } from './member-state.js';
 import {
@@ -16,6 +23,7 @@ import {
   SHORT_ABSENCE_MS,
   type MembershipFacts,
 } from './membership-change.js';
+import { VOTER_POLICY } from './policies/voters.js';
 import type { Poller } from './poll.js';
 import {
   onlyCopyOf,
@@ -71,7 +79,6 @@ export class Leader {
   #recordOffset = Infinity;
   /** The revision of the persistent state that has the proposal, or else the present record. */
   #revision: number;
-  /** The last record of this term that is committed. */
   #committed: GroupRecord | null = null;
   /** A raised setting that too few replicas are there to record. It holds all the same, because the operator wants no write with fewer copies. */
   #unrecordedAcknowledgements = 0;
@@ -123,6 +130,11 @@ export class Leader {
     return this.#record.witnesses.some((id) => this.#witnesses.present(this.#record).includes(id));
   }
 
+  /** The last record of this term that is committed. */
+  get committed(): GroupRecord | null {
+    return this.#committed;
+  }
+
   get #isCommitted(): boolean {
     return this.#committed === this.#record;
   }
@@ -153,8 +165,7 @@ export class Leader {
   survivesFailure(nowMs: number, facts: ServerFacts): boolean {
     const record = this.#record;
     const isSettled = this.#isCommitted && record.former === null && this.member.proposal === null;
-    if (!isSettled || record.acknowledgements < facts.acknowledgements || !haveOwnAddresses(record))
-      return false;
+    if (!isSettled || lacksSetting(record, facts.acknowledgements) || !haveOwnAddresses(record)) return false;
     const working = this.#present(facts.replicas, nowMs).filter(
       ({ introduction, countedOffset, hasSavedRecords }) =>
         hasMember(record, introduction.id) &&
@@ -191,7 +202,10 @@ export class Leader {
       if (this.#replicas.needsRecord) this.#append(step);
     }
     this.mustCampaign = this.#quorumCheck.hasFoundLaterTerm(this.#record) || this.#isStranded(present);
-    const hasNewcomer = present.some(({ introduction }) => !hasMember(this.#record, introduction.id));
+    const hasNewcomer = present.some(
+      ({ introduction }) =>
+        !hasMember(this.#record, introduction.id) && VOTER_POLICY.mayJoin(this.#record, introduction),
+    );
     const hasReturned = present.some(({ introduction }) => this.#record.away.includes(introduction.id));
     this.needsNewMembers = (hasNewcomer || hasReturned) && !this.#canAcknowledge(idsOf(present));
     this.awaitsAcknowledgement =
@@ -331,10 +345,12 @@ export class Leader {
     const record = this.#record;
     const confirmations = this.#confirmations(this.#withWitness(present));
     const couldCommit = hasQuorum(record, record, confirmations) || (this.#isCommitted && this.#isOnlyCopy);
+    const answers = [...present.map(({ introduction }) => introduction), ...this.#witnesses.answers(record)];
+    const choice = VOTER_POLICY.choice(step.facts, answers);
     if (!this.#isCommitted)
-      return couldCommit || record === this.firstRecord ? null : revertedRecord(record, facts);
-    if (record.former !== null) return nextRecord(record, facts);
-    return couldCommit && !this.#isGathering(step, facts) ? nextRecord(record, facts) : null;
+      return couldCommit || record === this.firstRecord ? null : revertedRecord(record, facts, choice);
+    if (record.former !== null) return nextRecord(record, facts, choice);
+    return couldCommit && !this.#isGathering(step, facts) ? nextRecord(record, facts, choice) : null;
   }
 
   /** A change that the present replicas cannot commit would block all later changes, and no later master could take it back. */
@@ -344,7 +360,9 @@ export class Leader {
     return hasQuorum(next, next, this.#confirmations(this.#withWitness(present)));
   }
 
-  #isGathering({ nowMs }: Step, { replicas, witness, listedCount }: MembershipFacts): boolean {
+  #isGathering(step: Step, { replicas, witness }: MembershipFacts): boolean {
+    const { nowMs } = step;
+    const listedCount = VOTER_POLICY.expectedCount(step.facts);
     const count = replicas.length + (witness === null ? 1 : 2);
     const isPartial = this.#record.members.length === 1 && count > 1 && count < listedCount;
     this.#gatheringSinceMs =
@@ -432,24 +450,14 @@ export class Leader {
   #membershipFacts({ nowMs, facts }: Step, present: readonly ReplicaLink[]): MembershipFacts {
     // A replica with a new id replaces its former one in one change, when it has the data again.
     const returning = formerIdsOf(facts.replicas.filter((replica) => !this.#replicas.isCounted(replica)));
-    const listed = listedAddresses(facts);
-    const lists = [listed, ...present.map(({ introduction }) => introduction.listed ?? [])];
-    const members = allMembers(this.#record);
-    const isUnlisted = (member: GroupMember): boolean =>
-      !hasAddress(listed, member) || this.#witnesses.isLeaving(member.id);
-    const witness = this.#witnesses.wanted(this.#record);
-    const replicas = this.#admitted(present).map(asMember);
-    const placed = [...members, ...replicas, ...(witness === null ? [] : [witness])];
-    const isWanted = (member: GroupMember): boolean =>
-      lists.every((list) => hasAddress(list, member) || this.#witnesses.isChangingJob(member, list, placed));
+    const self = this.#self(facts);
+    const recorded = this.#record.members.find(({ id }) => id === self.id);
     return {
-      self: this.#self(facts),
-      replicas,
-      witness,
+      self: self.host === '' ? (recorded ?? self) : self,
+      formerIds: this.member.formerIds,
+      replicas: this.#admitted(present).map(asMember),
+      witness: this.#witnesses.wanted(this.#record),
       expected: [...this.expected, ...this.reconnecting(nowMs).map(([id]) => id)],
-      listedCount: facts.peers.length === 0 ? Infinity : listed.length + 1,
-      unlisted: facts.peers.length === 0 ? [] : members.filter(isUnlisted).map(({ id }) => id),
-      wanted: members.filter(isWanted).map(({ id }) => id),
       hasOlderReplica: present.some(({ introduction }) => introduction.rules !== 2),
       acknowledged:
         facts.acknowledgedOffset > this.#startOffset

@@ -136,6 +136,7 @@ export class MemberState {
       boundForMs: facts.boundForMs,
       leaseMs: facts.leaseMs,
       priority: facts.priority,
+      declaration: facts.declaration,
       formerIds,
       inheritedIds: this.#inheritedIds,
       isRecovering: !this.isWhole,

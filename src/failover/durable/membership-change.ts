@@ -1,5 +1,7 @@
-/** Which servers the master of a durable group wants as voters, which of their copies count, and the record that comes next. */
-import { areAskedAlike, countSameAddresses, hasAddress, isSameLocation } from './addresses.js';
+/** The next record of a durable group: the steps towards the voters that the policy has chosen, and the copies that count. */
+import { isSameLocation } from './addresses.js';
+import type { GroupAnswer } from './answer.js';
+import type { Victory } from './candidacy.js';
 import {
   allMembers,
   hasMember,
@@ -10,6 +12,7 @@ import {
 } from './group-record.js';
 import type { HistoryPosition } from './history.js';
 import { hasWitness } from './quorum.js';
+import type { ServerFacts } from './steps.js';
 import type { MemberId } from './term.js';
 
 /**
@@ -28,6 +31,7 @@ export const LONG_ABSENCE_MS = 60_000;
 export interface MembershipFacts {
   /** The master. */
   readonly self: GroupMember;
+  readonly formerIds: readonly MemberId[];
   /** The replicas that have a record of this term and respond. */
   readonly replicas: readonly GroupMember[];
   /** The configured witness, if it responds. Any other one goes when the group can spare it. */
@@ -40,37 +44,54 @@ export interface MembershipFacts {
   readonly retired: ReadonlySet<MemberId>;
   /** `min-replicas-to-acknowledge` */
   readonly acknowledgements: number;
-  /** How many voters the operator has listed; Infinity without a list. */
-  readonly listedCount: number;
-  /** The members that the operator has taken off that list. */
-  readonly unlisted: readonly MemberId[];
-  /** The members in the lists of the master and of all its replicas. No change of the list takes them away, so they keep their votes. */
-  readonly wanted: readonly MemberId[];
   /** One of the replicas runs an older release. */
   readonly hasOlderReplica: boolean;
   /** No write beyond this place has been acknowledged. */
   readonly acknowledged: HistoryPosition;
 }
 
+export type Voters = Membership & Pick<GroupRecord, 'list'>;
+
+/** The voters that are to follow those of a record that is not joint. */
+export type VoterChoice = (record: GroupRecord, facts: MembershipFacts) => Voters;
+
+export interface VoterPolicy {
+  /** The number of voters for which a new group waits; Infinity if it is unknown. */
+  expectedCount(server: ServerFacts): number;
+  /** False for a replica that can never get a vote. */
+  mayJoin(record: GroupRecord, replica: GroupAnswer): boolean;
+  /** @param answers those of the replicas and witnesses that respond */
+  choice(server: ServerFacts, answers: readonly GroupAnswer[]): VoterChoice;
+  /** Whether a server that was elected without a vote of its own has come in the place of this voter. */
+  isPredecessor(victory: Victory, server: ServerFacts, voter: GroupMember): boolean;
+  /** The voter that makes room for such a server if it has no predecessor. */
+  displacedBy(victory: Victory): GroupMember | undefined;
+}
+
 /** The record after a committed one; null if nothing has to change. */
-export function nextRecord(record: GroupRecord, facts: MembershipFacts): GroupRecord | null {
-  const changed = withNextMembers(record, facts);
+export function nextRecord(
+  record: GroupRecord,
+  facts: MembershipFacts,
+  choose: VoterChoice,
+): GroupRecord | null {
+  const changed =
+    record.former === null ? withVoters(record, choose(record, facts)) : { ...record, former: null };
   const next = withCounting(record, changed ?? record, facts);
   const isSame = changed === null && next.rules === record.rules && next.away.join() === record.away.join();
   return isSame ? null : { ...next, version: record.version + 1 };
 }
 
-function withNextMembers(record: GroupRecord, facts: MembershipFacts): GroupRecord | null {
-  if (record.former !== null) return { ...record, former: null };
-  const wanted = wantedMembership(record, facts);
+function withVoters(record: GroupRecord, wanted: Voters): GroupRecord | null {
   if (!isSameMembership(wanted, record)) {
     const former = { acknowledgements: record.acknowledgements, members: record.members };
     return { ...record, ...wanted, former };
   }
-  // A new address changes no quorum, so it needs no joint record.
-  const hasMoved = (member: GroupMember): boolean =>
-    record.members.some((old) => old.id === member.id && !isSameLocation(old, member));
-  return wanted.members.some(hasMoved) ? { ...record, ...wanted } : null;
+  // A new address, name or list changes no quorum, so it needs no joint record.
+  const isRecorded = (member: GroupMember): boolean =>
+    record.members.some(
+      (old) => old.id === member.id && old.name === member.name && isSameLocation(old, member),
+    );
+  return wanted.list === record.list && wanted.members.every(isRecorded) ? null : { ...record, ...wanted };
 }
 
 /** An absent copy stops counting only while writes can go on without it. Until then the next failure would need its answer. */
@@ -100,64 +121,17 @@ function withCounting(before: GroupRecord, members: GroupRecord, facts: Membersh
  * still wants the same. Only the master that wrote the joint record may take it back. A later master cannot know whether
  * the change was completed on a member that it has not heard from.
  */
-export function revertedRecord(joint: GroupRecord, facts: MembershipFacts): GroupRecord | null {
+export function revertedRecord(
+  joint: GroupRecord,
+  facts: MembershipFacts,
+  choose: VoterChoice,
+): GroupRecord | null {
   const { former } = joint;
-  if (former === null || isSameMembership(wantedMembership(former, facts), joint)) return null;
+  if (former === null || isSameMembership(choose({ ...joint, ...former, former: null }, facts), joint))
+    return null;
   const isKept = (id: MemberId): boolean => hasMember(former, id);
   const [witnesses, away] = [joint.witnesses.filter(isKept), joint.away.filter(isKept)];
   return { ...joint, ...former, version: joint.version + 1, former: null, witnesses, away };
-}
-
-/** Each absent member raises the number of answers that a candidate needs, so it is removed if it can be spared. */
-function wantedMembership(present: Membership, facts: MembershipFacts): Membership {
-  const { replicas, retired, acknowledgements } = facts;
-  const recordedSelf = present.members.find(({ id }) => id === facts.self.id);
-  const self = facts.self.host === '' ? (recordedSelf ?? facts.self) : facts.self;
-  const connected = [self, ...replicas, ...(facts.witness === null ? [] : [facts.witness])];
-  const absentMs = ({ id }: GroupMember): number => facts.absentMs.get(id) ?? 0;
-  // The address only chooses which absent member goes first. The change needs the same quorums as any other.
-  const isVacated = (member: GroupMember): boolean =>
-    connected.some((server) => isSameLocation(server, member));
-  // A retired id stays while the group is too small without it. That must not be one whose successor becomes a member,
-  // because a later master can learn only from a newcomer at its address that the id is retired.
-  const rank = (member: GroupMember): number =>
-    (retired.has(member.id) ? 3 : 0) +
-    connected.reduce((most, server) => Math.max(most, countSameAddresses(server, member)), 0);
-  const absent = present.members
-    .filter(({ id }) => !connected.some((server) => server.id === id))
-    .sort((a, b) => rank(b) - rank(a) || absentMs(b) - absentMs(a));
-  const hasNewcomer = connected.some(({ id }) => !hasMember(present, id));
-  const canAcknowledge = connected.length > acknowledgements;
-  // A raised setting is no reason to keep a retired id, because the group has not shrunk.
-  const leastSize = Math.min(acknowledgements + 1, present.members.length);
-  const kept: GroupMember[] = [];
-  let size = connected.length + absent.length;
-  for (const [index, member] of absent.entries()) {
-    const others = [...connected, ...kept, ...absent.slice(index + 1)];
-    const isTwin = others.some((other) => areAskedAlike([member, ...others], member, other));
-    const isSurplus = size > 2 * acknowledgements + 1;
-    const isReplaced = hasNewcomer || isVacated(member) || facts.unlisted.includes(member.id);
-    const surplusLimitMs = isReplaced ? 0 : SHORT_ABSENCE_MS;
-    const isUnwanted = size > facts.listedCount || isTwin;
-    const limitMs = isSurplus ? surplusLimitMs : isUnwanted ? LONG_ABSENCE_MS : Infinity;
-    const keepsVote = facts.wanted.includes(member.id) && !hasAddress(connected, member);
-    const isSpared = retired.has(member.id)
-      ? size > leastSize || isVacated(member)
-      : !keepsVote && canAcknowledge && absentMs(member) >= limitMs;
-    if (isSpared) size--;
-    else kept.push(member);
-  }
-  return { acknowledgements: acknowledgementsFor(size, facts), members: [...connected, ...kept] };
-}
-
-/**
- * With too few acknowledgements for its size, a group needs more than a majority for an election. A listed group has so many
- * voters only while its list changes, and a majority must serve then too.
- */
-function acknowledgementsFor(size: number, facts: MembershipFacts): number {
-  const { acknowledgements, listedCount, replicas } = facts;
-  if (listedCount === Infinity) return acknowledgements;
-  return Math.max(acknowledgements, Math.min(Math.floor((size - 1) / 2), replicas.length));
 }
 
 function isSameMembership(a: Membership, b: Membership): boolean {

@@ -1,5 +1,6 @@
 /** The inputs and outputs of the state machine of a durable group (group-machine.ts). */
 import type { GroupAnswer } from './answer.js';
+import type { Declaration } from './declaration.js';
 import type { GroupRecord, MemberAddress } from './group-record.js';
 import type { PersistentState } from './persistent-state.js';
 import type { MemberId, Term } from './term.js';
@@ -105,6 +106,8 @@ export interface ServerFacts {
   readonly leaseMs: number;
   readonly peers: readonly MemberAddress[];
   readonly witness: MemberAddress | null;
+  /** Only under `vedette serve`. */
+  readonly declaration?: Declaration;
   /** How far the final work of a shutdown has got with the data files; null at other times. */
   readonly stop: 'saving' | 'saved' | null;
   /** False during a hand-over, in which the new master must reach the end of the stream. */

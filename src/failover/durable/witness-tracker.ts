@@ -5,6 +5,7 @@
  * could commit no record, not even the one that replaces it.
  */
 import { hasAddress, isSameAddress } from './addresses.js';
+import type { GroupAnswer } from './answer.js';
 import {
   compareRecords,
   witnessesIn,
@@ -47,23 +48,9 @@ export class WitnessTracker {
     return found === undefined ? null : { id: found.answer.id, ...found.address };
   }
 
-  isLeaving(id: MemberId): boolean {
-    return this.#answers.some(({ answer }) => answer.id === id && answer.isLeaving === true);
-  }
-
-  /**
-   * Whether a list has this voter's machine at another port, as when a copy is to become the witness or the witness a copy. The
-   * machine keeps its vote until it gets the new one.
-   * @param placed the addresses that have a vote, or get it now
-   */
-  isChangingJob(
-    voter: GroupMember,
-    list: readonly MemberAddress[],
-    placed: readonly MemberAddress[],
-  ): boolean {
-    const isComing = (address: MemberAddress): boolean =>
-      address.host === voter.host && !hasAddress(placed, address);
-    return this.addresses.length > 0 && list.some(isComing);
+  /** The answers of the witnesses that follow this master. */
+  answers(record: GroupRecord): GroupAnswer[] {
+    return this.#following(record).map(({ answer }) => answer);
   }
 
   /** The witnesses that respond, and follow this master. */

@@ -9,6 +9,7 @@ import type { GroupMachine } from '../../failover/durable/group-machine.js';
 import {
   witnessesIn,
   hasMember,
+  lacksSetting,
   membershipsOf,
   type GroupRecord,
   type MemberAddress,
@@ -134,7 +135,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     if (!this.isEnabled) return Infinity;
     const { member, leader } = this.machine;
     const isWithholding =
-      leader !== null && (!leader.isEstablished || leader.record.acknowledgements < this.acknowledgements);
+      leader !== null && (!leader.isEstablished || lacksSetting(leader.record, this.acknowledgements));
     return isWithholding ? 0 : member.limitOffset(this.context.aof);
   }
 

@@ -116,6 +116,7 @@ export class Group {
     (server.leading = draftLeading(leading)).proposal = proposal;
     const next = withServer(state, master, server);
     next.changes++;
+    this.checkVotes(next, proposal);
     next.leftOut |= bitsOf(proposal.away);
     return proposal.former === null ? this.append(next, master) : next;
   }
@@ -154,6 +155,7 @@ export class Group {
     if (record === null) return null;
     let next = this.promise(state, voters);
     checkSuccessor(next, candidate, record);
+    this.checkVotes(next, record);
     next.servers.forEach((earlier, place) => {
       if (earlier.leading === null) return;
       const server = draftServer(earlier);
@@ -214,6 +216,17 @@ export class Group {
     return this.rules
       .conditionsOf(record!, leading)
       .every(({ replicas, needed }) => replicas.filter((place) => running & bit(place)).length >= needed);
+  }
+
+  /** A name that most of the first three voters wish for keeps its vote, and a group never has fewer than three. */
+  private checkVotes(state: Draft<State>, { members, list }: GroupRecord): void {
+    if (list === undefined) return;
+    const first = this.rules.declarations.slice(0, 3);
+    const isWished = (name: string): boolean =>
+      first.filter(({ wish }) => wish.names.includes(name)).length > 1;
+    const lost = first.find(({ name }) => isWished(name) && !members.some((voter) => voter.name === name));
+    if (lost !== undefined) state.violation = `${lost.name} loses its vote, although most voters list it`;
+    if (members.length < 3) state.violation = 'a member loses its vote before its successor has one';
   }
 
   private caughtUp(before: Server, { promised, record, stream }: Server, delivery: Delivery): Server {

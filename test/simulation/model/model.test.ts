@@ -1,6 +1,6 @@
 /** Searches the model of a durable group. `VEDETTE_MODEL_TRACES=1` prints the numbers of states and the counterexamples. */
 import { describe, expect, it } from 'vitest';
-import type { ProgressRule, SafetyRule } from './rules.js';
+import type { ListRule, ProgressRule, SafetyRule } from './rules.js';
 import { search, type Bounds, type Outcome } from './search.js';
 
 const THREE: Bounds = {
@@ -22,6 +22,20 @@ const ALL_FAULTS: Bounds['faults'] = [
   'failed candidate',
   'long absence',
 ];
+
+const AGREED: Bounds = { ...SPARE, declarations: ['A:ABD', 'B:ABD', 'C:ABC', 'D:ABD'] };
+const DISPUTED: Bounds = { ...SPARE, declarations: ['A:ABD', 'B:ABC', 'C:ABC', 'D:ABD'] };
+const D_FOLLOWS = 'D follows A, and confirms';
+const RECORD = ['B follows A, and confirms', 'C follows A, and confirms', D_FOLLOWS];
+const HEARS_ALL = 'A hears BCD, and saves a record';
+const NEW_LIST = [D_FOLLOWS, HEARS_ALL, ...RECORD];
+const JOINT = [HEARS_ALL, 'A appends its proposal'];
+const NEW_VOTER = [...JOINT, ...RECORD, HEARS_ALL, ...RECORD];
+
+const LIST_REMOVALS: Readonly<Record<ListRule, Bounds>> = {
+  'absence takes no vote': { ...DISPUTED, writes: 0, changes: 1 },
+  'a list needs agreement': { ...DISPUTED, opening: NEW_LIST, writes: 0, changes: 4 },
+};
 
 const SEARCHES: Readonly<Record<string, Bounds>> = {
   'three copies, two restarts': { ...THREE, faults: ALL_FAULTS, restarts: 2, changes: 2 },
@@ -51,6 +65,40 @@ const SEARCHES: Readonly<Record<string, Bounds>> = {
     servers: ['copy', 'copy', 'witness', 'spare'],
     faults: ['lost disk'],
     restarts: 1,
+    changes: 2,
+  },
+  'two wishes, of which the master has that of the minority': {
+    ...DISPUTED,
+    opening: [D_FOLLOWS, ...JOINT],
+    writes: 0,
+    changes: 3,
+  },
+  'a fault while a listed member gets its vote': {
+    ...AGREED,
+    opening: [...NEW_LIST, ...JOINT],
+    faults: ['kill', 'lost disk'],
+    restarts: 1,
+    changes: 2,
+  },
+  'a fault while a dropped member loses its vote': {
+    ...AGREED,
+    opening: [...NEW_LIST, ...NEW_VOTER, ...JOINT],
+    faults: ['kill', 'lost disk'],
+    restarts: 1,
+    changes: 4,
+  },
+  'an election while a dropped member loses its vote': {
+    ...AGREED,
+    opening: [...NEW_LIST, ...NEW_VOTER, ...JOINT, 'A executes a write'],
+    elections: 1,
+    changes: 4,
+  },
+  'an empty folder under a listed name': {
+    ...SPARE,
+    declarations: ['A:ABC', 'B:ABC', 'C:ABC', 'C:ABC'],
+    opening: ['C loses its disk'],
+    faults: ['lost disk', 'kill'],
+    restarts: 2,
     changes: 2,
   },
 };
@@ -134,6 +182,13 @@ describe('the rules of a durable group', () => {
     'wait for ever without the rule: %s',
     (rule, bounds) => {
       expect(printed(rule, search(bounds, rule)).counterexample?.violation).toMatch(/cannot serve/);
+    },
+  );
+
+  it.each(Object.entries(LIST_REMOVALS) as [ListRule, Bounds][])(
+    'take a vote without the rule: %s',
+    (rule, bounds) => {
+      expect(printed(rule, search(bounds, rule, false)).counterexample?.violation).toMatch(/loses its vote/);
     },
   );
 

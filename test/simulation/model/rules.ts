@@ -1,7 +1,8 @@
 /** The product's rules, applied to the model's servers. One of them can be taken out. */
 import type { GroupAnswer } from '../../../src/failover/durable/answer.js';
+import type { Declaration } from '../../../src/failover/durable/declaration.js';
 import { successorRecord } from '../../../src/failover/durable/first-record.js';
-import { allMembers, type GroupRecord } from '../../../src/failover/durable/group-record.js';
+import { allMembers, hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
 import { NO_HISTORY, storedTerm } from '../../../src/failover/durable/history.js';
 import { isClaimTrue, type LogClaim } from '../../../src/failover/durable/log-claim.js';
 import { MemberState } from '../../../src/failover/durable/member-state.js';
@@ -10,7 +11,11 @@ import {
   revertedRecord,
   SHORT_ABSENCE_MS,
   type MembershipFacts,
+  type VoterChoice,
 } from '../../../src/failover/durable/membership-change.js';
+import { declaredVoters } from '../../../src/failover/durable/policies/declared-voters.js';
+import { guessedVoters } from '../../../src/failover/durable/policies/guessed-voters.js';
+import { VOTER_POLICY } from '../../../src/failover/durable/policies/voters.js';
 import {
   hasQuorum,
   isCommitted,
@@ -39,7 +44,10 @@ import {
   type State,
 } from './state.js';
 
-export type Rule = SafetyRule | ProgressRule;
+export type Rule = SafetyRule | ProgressRule | ListRule;
+
+/** Without such a rule a member loses its vote against the wishes. */
+export type ListRule = 'absence takes no vote' | 'a list needs agreement';
 
 /** Without such a rule the group waits where it must serve. */
 export type ProgressRule =
@@ -80,6 +88,8 @@ export class Rules {
   constructor(
     private readonly policy: Policy,
     private readonly removed: Rule | null,
+    /** By place; empty for single programs. */
+    readonly declarations: readonly Declaration[],
   ) {}
 
   has(rule: Rule): boolean {
@@ -122,6 +132,7 @@ export class Rules {
       const absent = allMembers(record).filter(({ id }) => !((present | bit(master)) & bitsOf([id])));
       const facts: MembershipFacts = {
         self: memberAt(master),
+        formerIds: [],
         replicas: responding('copy').map(memberAt),
         witness: responding('witness').map(memberAt).at(0) ?? null,
         absentMs: new Map(
@@ -133,13 +144,16 @@ export class Rules {
         expected: [],
         retired: new Set(),
         acknowledgements: record.acknowledgements,
-        listedCount: 2 * record.acknowledgements + 1,
-        unlisted: [],
-        wanted: [],
         hasOlderReplica: false,
         acknowledged: historyOf(acknowledged),
       };
-      const next = recordAfter(record, committed === record, facts, confirmationsOf(present));
+      const next = recordAfter(
+        record,
+        committed === record,
+        facts,
+        this.choiceOf(master, present),
+        confirmationsOf(present),
+      );
       return (
         next && knownRecord(this.has('members change by a joint record') ? next : { ...next, former: null })
       );
@@ -172,16 +186,22 @@ export class Rules {
       const history = historyOf(servers[candidate].stream + (isEarly ? '' : term));
       const facts: Partial<ServerFacts> = {
         address: memberAt(candidate),
+        declaration: this.declarations.at(candidate),
         term: storedTerm({ term: history.term, group: decision.record.group }),
         offset: history.offset,
       };
-      const record = successorRecord(member, facts as ServerFacts, {
-        ...decision,
-        kind: 'won',
-        term: termOf(term),
-        voters: answering.map(idOf),
-        ownAddresses: [],
-      });
+      const record = successorRecord(
+        member,
+        facts as ServerFacts,
+        {
+          ...decision,
+          kind: 'won',
+          term: termOf(term),
+          voters: answering.map(idOf),
+          ownAddresses: [],
+        },
+        VOTER_POLICY,
+      );
       return knownRecord(record);
     });
   }
@@ -214,6 +234,20 @@ export class Rules {
         return draftServer({ ...witness, promised: promised.number, record });
       },
     );
+  }
+
+  private choiceOf(master: Place, present: number): VoterChoice {
+    const { declarations } = this;
+    const declarants = declarations.flatMap(({ name }, place) => {
+      const { wish } = declarations[this.has('a list needs agreement') ? place : master];
+      return (present | bit(master)) & bit(place) ? [{ id: idOf(place), formerIds: [], name, wish }] : [];
+    });
+    return (record, facts) => {
+      const declared = declaredVoters(record, facts, declarants);
+      const guessed = guessedVoters(record, facts);
+      if (declared === null || this.has('absence takes no vote')) return declared ?? guessed;
+      return { ...declared, members: declared.members.filter(({ id }) => hasMember(guessed, id)) };
+    };
   }
 
   private claimOf({ isRecovering, stoppedAt }: Server): LogClaim | null {
@@ -257,12 +291,13 @@ function recordAfter(
   record: GroupRecord,
   isSettled: boolean,
   facts: MembershipFacts,
+  choice: VoterChoice,
   present: Confirmations,
 ): GroupRecord | null {
   const couldCommit = hasQuorum(record, record, present);
-  if (!isSettled) return couldCommit || record.version === 1 ? null : revertedRecord(record, facts);
-  if (record.former !== null) return nextRecord(record, facts);
-  const next = couldCommit ? nextRecord(record, facts) : null;
+  if (!isSettled) return couldCommit || record.version === 1 ? null : revertedRecord(record, facts, choice);
+  if (record.former !== null) return nextRecord(record, facts, choice);
+  const next = couldCommit ? nextRecord(record, facts, choice) : null;
   return next !== null && hasQuorum(next, next, present) ? next : null;
 }
 

@@ -29,6 +29,8 @@ export type Fault = Restart | 'lost disk' | 'failed candidate' | 'long absence' 
 export interface Bounds {
   /** A is the first master. A spare server is empty, and joins when it has followed a master. */
   readonly servers: readonly ('copy' | 'witness' | 'spare')[];
+  /** Under `vedette serve`: each server's name and wish, as `D:ABD`. The first record lists its own voters. */
+  readonly declarations?: readonly string[];
   readonly policy: Policy;
   readonly faults: readonly Fault[];
   /**
@@ -65,7 +67,11 @@ interface Visit {
 
 /** @param removed the rule that is taken out */
 export function search(bounds: Bounds, removed: Rule | null = null, checksProgress = true): Outcome {
-  const group = new Group(new Rules(bounds.policy, removed), bounds.policy);
+  const declarations = (bounds.declarations ?? []).map(([name, , ...names]) => ({
+    name,
+    wish: { names, version: 0 },
+  }));
+  const group = new Group(new Rules(bounds.policy, removed, declarations), bounds.policy);
   const progress = new Progress(group);
   const steps = stepsOf(bounds, group, progress);
   let first: Visit = { state: firstState(bounds), step: null, before: null };
@@ -75,7 +81,7 @@ export function search(bounds: Bounds, removed: Rule | null = null, checksProgre
     if (step === undefined || !state) throw new Error(`"${text}" is not a possible step`);
     first = { state, step, before: first };
   }
-  const isSymmetric = bounds.servers[1] === bounds.servers[2];
+  const isSymmetric = bounds.servers[1] === bounds.servers[2] && declarations.length === 0;
   const seen = new Set([keyOf(first.state, isSymmetric)]);
   const queue = [first];
   for (const before of queue) {
@@ -111,7 +117,7 @@ function withLongAway(state: State, place: Place): State {
 }
 
 /** A leads a settled group in term 1. */
-function firstState({ servers }: Bounds): State {
+function firstState({ servers, declarations }: Bounds): State {
   const voters = [...servers.keys()].filter((place) => servers[place] !== 'spare');
   const witnesses = voters.filter((place) => servers[place] === 'witness').map(idOf);
   const record = knownRecord({
@@ -120,7 +126,8 @@ function firstState({ servers }: Bounds): State {
     version: 1,
     master: idOf(0),
     acknowledgements: (voters.length - 1) / 2,
-    members: voters.map(memberAt),
+    members: voters.map((place) => ({ ...memberAt(place), name: declarations && nameOf(place) })),
+    list: declarations && { names: voters.map(nameOf), version: 0, dismissed: [] },
     former: null,
     rules: 2,
     witnesses,

@@ -98,15 +98,23 @@ const recordNumbers = new Map<GroupRecord, number>();
 const serversByText = new Map<string, Known>();
 
 export function describeRecord(record: GroupRecord): string {
-  const { term, version, master, former, away, witnesses, since } = record;
-  const names = ({ members }: Membership): string => namesIn(bitsOf(members.map(({ id }) => id)));
+  const { term, version, master, former, away, witnesses, since, list } = record;
+  const names = ({ members }: Membership): string => members.map(describeVoter).sort().join('');
   return [
     `${term.number}.${version} of ${nameOf(placeOf(master))}`,
     `${record.acknowledgements + 1} of ${names(record)}${former === null ? '' : ` and of ${names(former)}`}`,
     ...(witnesses.length === 0 ? [] : [`witness ${namesIn(bitsOf(witnesses))}`]),
     ...(away.length === 0 ? [] : [`away ${namesIn(bitsOf(away))}`]),
     ...(since === null ? [] : [`since ${since.term.number}:${since.offset}`]),
+    ...(list === undefined
+      ? []
+      : [`list ${list.names.join('')} without ${namesIn(bitsOf(list.dismissed)) || '-'}`]),
   ].join(', ');
+}
+
+function describeVoter({ id, name }: GroupMember): string {
+  const own = nameOf(placeOf(id));
+  return (name ?? own) === own ? own : `${own}(as ${name})`;
 }
 
 export function knownRecord(record: GroupRecord): GroupRecord {

@@ -105,16 +105,6 @@ testMutations([
     rules: ['majority-serves'],
   },
   {
-    name: 'a dead member loses its vote because it is to get another job',
-    apply: () => patch(WitnessTracker, 'isChangingJob', () => () => false),
-    plan: (seed) => ({
-      ...witnessChange(seed),
-      trials: [at(0, 0, { kind: 'procedure', name: 'a new job for a dead member' })],
-    }),
-    timings: 4,
-    rules: ['majority-serves'],
-  },
-  {
     name: 'a member of a cluster leaves while its successor copies the data',
     apply: () =>
       patch(

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { GroupMember } from '../../../../src/failover/durable/group-record.js';
 import { nextRecord } from '../../../../src/failover/durable/membership-change.js';
+import { guessedVoters } from '../../../../src/failover/durable/policies/guessed-voters.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';
 
 const at = (host: string) => ({ host, port: 6379 });
@@ -9,9 +10,7 @@ const at = (host: string) => ({ host, port: 6379 });
 const USUAL = {
   witness: null,
   expected: [],
-  listedCount: Infinity,
-  unlisted: [],
-  wanted: [],
+  formerIds: [],
   hasOlderReplica: false,
 };
 
@@ -36,15 +35,19 @@ describe.each(Object.entries(LOCATIONS))('both needed replicas were replaced %s'
   ])('the successor of member %i joins first, so member %i stays (setting %i)', (replaced, kept, setting) => {
     const record = { ...recordOf(2, 1), acknowledgements: 2, members: [server(0), server(1), server(2)] };
     const successor = server(replaced, 3);
-    const next = nextRecord(record, {
-      self: server(0),
-      replicas: [successor],
-      ...USUAL,
-      acknowledged: { term: record.term, offset: 0 },
-      absentMs: new Map(),
-      retired: new Set([memberId(1), memberId(2)]),
-      acknowledgements: setting,
-    });
+    const next = nextRecord(
+      record,
+      {
+        self: server(0),
+        replicas: [successor],
+        ...USUAL,
+        acknowledged: { term: record.term, offset: 0 },
+        absentMs: new Map(),
+        retired: new Set([memberId(1), memberId(2)]),
+        acknowledgements: setting,
+      },
+      guessedVoters,
+    );
     expect(next?.members).toEqual([server(0), successor, server(kept)]);
   });
 });
@@ -60,17 +63,21 @@ it.each([
     { id: memberId(4), ...at(host), local: at('172.17.0.2') },
   ];
   const record = { ...recordOf(2, 1), acknowledgements: 2, members: [self, ...replicas, ...absent] };
-  const next = nextRecord(record, {
-    self,
-    replicas,
-    ...USUAL,
-    acknowledged: { term: record.term, offset: 0 },
-    absentMs: new Map([
-      [memberId(3), absentMs + 1000],
-      [memberId(4), absentMs],
-    ]),
-    retired: new Set(),
-    acknowledgements: 2,
-  });
+  const next = nextRecord(
+    record,
+    {
+      self,
+      replicas,
+      ...USUAL,
+      acknowledged: { term: record.term, offset: 0 },
+      absentMs: new Map([
+        [memberId(3), absentMs + 1000],
+        [memberId(4), absentMs],
+      ]),
+      retired: new Set(),
+      acknowledgements: 2,
+    },
+    guessedVoters,
+  );
   expect(next?.members.slice(3).map(({ id }) => id)).toEqual(kept.map(memberId));
 });

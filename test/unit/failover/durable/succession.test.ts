@@ -12,6 +12,11 @@ import {
   SHORT_ABSENCE_MS,
   type MembershipFacts,
 } from '../../../../src/failover/durable/membership-change.js';
+import {
+  guessedVoters,
+  NO_HINTS,
+  type PeerHints,
+} from '../../../../src/failover/durable/policies/guessed-voters.js';
 import { NO_HISTORY } from '../../../../src/failover/durable/history.js';
 import { forOlderCandidate } from '../../../../src/failover/durable/older-releases/answers.js';
 import { isCommitted, requirementsOf } from '../../../../src/failover/durable/quorum.js';
@@ -292,40 +297,48 @@ describe('The members of a durable group', () => {
     replicas: [],
     witness: null,
     expected: [],
-    listedCount: Infinity,
-    unlisted: [],
-    wanted: [],
+    formerIds: [],
     hasOlderReplica: false,
     acknowledged: { term: FIRST, offset: 70 },
     absentMs: new Map(),
     retired: new Set(),
     acknowledgements: 1,
   };
-  const idsAfter = (before: GroupRecord, changes: Partial<MembershipFacts>): MemberId[] | undefined =>
-    nextRecord(before, { ...facts, ...changes })?.members.map((one) => one.id);
+  const guessedRecord = (
+    before: GroupRecord,
+    given: MembershipFacts & Partial<PeerHints>,
+  ): GroupRecord | null =>
+    nextRecord(before, given, () => guessedVoters(before, given, { ...NO_HINTS, ...given }));
+  const idsAfter = (
+    before: GroupRecord,
+    changes: Partial<MembershipFacts & PeerHints>,
+  ): MemberId[] | undefined => guessedRecord(before, { ...facts, ...changes })?.members.map((one) => one.id);
 
   it('change in two steps', () => {
     const two = record([A, B]);
     const replicas = [member(B), member(C)];
-    const first = nextRecord(two, { ...facts, replicas });
+    const first = guessedRecord(two, { ...facts, replicas });
     expect(first).toMatchObject({ version: 4, former: { members: two.members } });
     expect(first?.members.map((one) => one.id)).toEqual([A, B, C]);
-    const second = nextRecord(first!, { ...facts, replicas });
+    const second = guessedRecord(first!, { ...facts, replicas });
     expect(second).toMatchObject({ version: 5, former: null });
-    expect(nextRecord(second!, { ...facts, replicas })).toBeNull();
+    expect(guessedRecord(second!, { ...facts, replicas })).toBeNull();
   });
 
   it('stay voters while they are away, and their copies stop counting if writes can go on', () => {
     const replicas = [member(B)];
-    const after = (absentMs: number, changes: Partial<MembershipFacts> = {}): GroupRecord | null =>
-      nextRecord(THREE, { ...facts, replicas, absentMs: new Map([[C, absentMs]]), ...changes });
+    const after = (
+      absentMs: number,
+      changes: Partial<MembershipFacts & PeerHints> = {},
+    ): GroupRecord | null =>
+      guessedRecord(THREE, { ...facts, replicas, absentMs: new Map([[C, absentMs]]), ...changes });
     expect(after(SHORT_ABSENCE_MS - 1)).toBeNull();
     const without = { ...THREE, version: 4, away: [C], since: { term: FIRST, offset: 70 } };
     expect(after(SHORT_ABSENCE_MS)).toEqual(without);
     expect(after(LONG_ABSENCE_MS)).toEqual(without);
     expect(after(LONG_ABSENCE_MS, { replicas: [] })).toBeNull();
     expect(after(LONG_ABSENCE_MS, { hasOlderReplica: true })).toMatchObject({ rules: 1, away: [] });
-    expect(nextRecord(without, { ...facts, replicas: [member(B), member(C)] })).toEqual({
+    expect(guessedRecord(without, { ...facts, replicas: [member(B), member(C)] })).toEqual({
       ...THREE,
       version: 5,
     });
@@ -357,16 +370,16 @@ describe('The members of a durable group', () => {
 
   it('stay as they were if the master does not want an incomplete change any more', () => {
     const replicas = [member(B)];
-    const joint = nextRecord(THREE, { ...facts, replicas, acknowledgements: 2 })!;
-    expect(revertedRecord(joint, { ...facts, replicas, acknowledgements: 2 })).toBeNull();
-    expect(revertedRecord(joint, { ...facts, replicas })).toEqual({ ...THREE, version: 5 });
+    const joint = guessedRecord(THREE, { ...facts, replicas, acknowledgements: 2 })!;
+    expect(revertedRecord(joint, { ...facts, replicas, acknowledgements: 2 }, guessedVoters)).toBeNull();
+    expect(revertedRecord(joint, { ...facts, replicas }, guessedVoters)).toEqual({ ...THREE, version: 5 });
   });
 
   it('get their master with its address as soon as that is known', () => {
     const unknown = { ...THREE, members: [{ ...member(A), host: '' }, member(B), member(C)] };
     const replicas = [member(B), member(C)];
-    expect(nextRecord(unknown, { ...facts, replicas })?.members).toContainEqual(member(A));
-    expect(nextRecord(unknown, { ...facts, self: { ...member(A), host: '' }, replicas })).toBeNull();
+    expect(guessedRecord(unknown, { ...facts, replicas })?.members).toContainEqual(member(A));
+    expect(guessedRecord(unknown, { ...facts, self: { ...member(A), host: '' }, replicas })).toBeNull();
   });
 
   it('are written and read without a change, and other text is refused', () => {

@@ -1,0 +1,145 @@
+/**
+ * The voters of a group or shard of `vedette serve`. The record has a list of names, and each name has one vote.
+ *
+ * 1. The list changes only by an agreed wish.
+ * 2. A listed member keeps its vote until another server declares its name or has its file.
+ * 3. A member that the list has dropped loses its vote when all listed members have theirs.
+ * 4. A new member that the list lacks is an *applicant*. It votes while it runs, because the others must restart to get their new
+ *    wish, and may have no majority meanwhile without it.
+ */
+import type { Declaration, NameList } from '../declaration.js';
+import { hasMember, type GroupMember, type GroupRecord, type VoterList } from '../group-record.js';
+import { SHORT_ABSENCE_MS, type MembershipFacts, type Voters } from '../membership-change.js';
+import type { MemberId } from '../term.js';
+
+/** A dismissed member ends its server when it learns of that, so only the latest ones can still ask for a vote. */
+const KEPT_DISMISSED_IDS = 16;
+
+/** The master, or a replica or witness that responds. An outside replica has no declaration, and so is none. */
+export interface Declarant extends Declaration {
+  readonly id: MemberId;
+  readonly formerIds: readonly MemberId[];
+}
+
+/** A write and an election then both need about half of the voters. */
+export function acknowledgementsOf(voterCount: number): number {
+  return Math.max(1, Math.floor((voterCount - 1) / 2));
+}
+
+/** Null while the record has no list and cannot get one. A new list gets a record of its own, before any vote changes. */
+export function declaredVoters(
+  record: GroupRecord,
+  facts: MembershipFacts,
+  declarants: readonly Declarant[],
+): Voters | null {
+  const named = (voter: GroupMember): GroupMember => ({
+    ...voter,
+    name: [...declarants, ...record.members].find(({ id }) => id === voter.id)?.name,
+  });
+  const voters = record.members.map(named);
+  const list = nextList(record.list, voters, declarants);
+  if (list === undefined) return null;
+  if (list !== record.list) return { acknowledgements: record.acknowledgements, members: voters, list };
+
+  const { self, witness, replicas } = facts;
+  const isDismissed = ({ id }: GroupMember): boolean =>
+    [id, ...formerIdsOf(id, declarants)].some((each) => list.dismissed.includes(each));
+  const mayVote = (server: GroupMember): boolean =>
+    server.name !== undefined &&
+    (isListed(list, server) ||
+      hasName(voters, server.name) ||
+      (server.id !== witness?.id && !isDismissed(server)));
+  // The first server of a name gets its vote. A member that becomes the witness runs its server until the witness has it.
+  const present = [
+    self,
+    ...(witness === null ? [] : [witness]),
+    ...replicas.filter(({ id }) => hasMember(record, id)),
+    ...replicas.filter(({ id }) => !hasMember(record, id)),
+  ]
+    .map(named)
+    .filter((server) => server.id === self.id || mayVote(server))
+    .filter(({ name }, index, all) => !hasName(all.slice(0, index), name));
+
+  const isAway = ({ id }: GroupMember): boolean => (facts.absentMs.get(id) ?? 0) >= SHORT_ABSENCE_MS;
+  const responding = voters.filter(({ id }) => !facts.absentMs.has(id));
+  const isSpare = (voter: GroupMember): boolean => {
+    if (isListed(list, voter) || voter.id === self.id) return false;
+    if (isAway(voter)) return hasAll(list, voters);
+    return (voter.name === undefined || isDismissed(voter)) && hasAll(list, responding);
+  };
+  const members = withoutReplaced(voters, present, list, declarants).filter((voter) => !isSpare(voter));
+  // A group that has lost voters, as by ACCEPT-LOSS, still owes each write the copies of its list.
+  const owed = Math.min(record.acknowledgements, acknowledgementsOf(list.names.length));
+  return { acknowledgements: Math.max(acknowledgementsOf(members.length), owed), members, list };
+}
+
+/** The present servers, and the other voters that none of them replaces. */
+function withoutReplaced(
+  voters: readonly GroupMember[],
+  present: readonly GroupMember[],
+  list: VoterList,
+  declarants: readonly Declarant[],
+): GroupMember[] {
+  const presentIds = present.flatMap(({ id }) => [id, ...formerIdsOf(id, declarants)]);
+  const others = voters.filter(({ id }) => !presentIds.includes(id));
+  // Two members may have swapped their folders. The first one to return must not take both votes.
+  const surplus = present.length + others.length - Math.min(voters.length, list.names.length);
+  const replaced = others.filter(({ name }) => hasName(present, name)).filter((_, index) => index < surplus);
+  return [...present, ...others.filter((voter) => !replaced.includes(voter))];
+}
+
+function nextList(
+  list: VoterList | undefined,
+  voters: readonly GroupMember[],
+  declarants: readonly Declarant[],
+): VoterList | undefined {
+  const listed = voters.filter((voter) => list === undefined || isListed(list, voter));
+  const wish = agreedWish(list, listed, declarants);
+  if (wish === undefined || isSameList(wish, list)) return list;
+  // A member that has not declared itself may run the release before this rule, and could never get a vote.
+  if (list === undefined && !hasAll(wish, declarants)) return undefined;
+  const dropped = listed.filter((voter) => !isListed(wish, voter)).map(({ id }) => id);
+  return { dismissed: [...dropped, ...(list?.dismissed ?? [])].slice(0, KEPT_DISMISSED_IDS), ...wish };
+}
+
+/** A wish is agreed if all its own members have it, or else most listed voters. A layout was agreed before it got its version. */
+function agreedWish(
+  list: VoterList | undefined,
+  listed: readonly GroupMember[],
+  declarants: readonly Declarant[],
+): NameList | undefined {
+  // No other member can confirm a list of one.
+  const wishes = [list ?? [], declarants.map(({ wish }) => wish)]
+    .flat()
+    .filter(({ names }) => names.length > 1);
+  const latest = wishes.toSorted((a, b) => b.version - a.version).at(0);
+  if (latest?.version !== 0) return latest;
+  const supporters = (wish: NameList): Declarant[] =>
+    declarants.filter((each) => isSameList(each.wish, wish));
+  const countVotes = (wish: NameList): number =>
+    listed.filter(({ name }) => hasName(supporters(wish), name)).length;
+  return (
+    wishes.find((wish) => hasAll(wish, supporters(wish))) ??
+    wishes.find((wish) => countVotes(wish) > listed.length / 2)
+  );
+}
+
+function formerIdsOf(id: MemberId, declarants: readonly Declarant[]): readonly MemberId[] {
+  return declarants.find((each) => each.id === id)?.formerIds ?? [];
+}
+
+function isSameList(a: NameList, b: NameList | undefined): boolean {
+  return a.names.join() === b?.names.join();
+}
+
+function isListed({ names }: NameList, { name }: GroupMember): boolean {
+  return name !== undefined && names.includes(name);
+}
+
+function hasName(servers: readonly Pick<GroupMember, 'name'>[], name: string | undefined): boolean {
+  return name !== undefined && servers.some((each) => each.name === name);
+}
+
+function hasAll({ names }: NameList, servers: readonly Pick<GroupMember, 'name'>[]): boolean {
+  return names.every((name) => hasName(servers, name));
+}
