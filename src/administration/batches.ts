@@ -12,9 +12,8 @@ import { LateReply } from '../server/clients/late-reply.js';
 import type { Server } from '../server/server.js';
 import type { Assignment, Subject, Words } from './changes.js';
 import type { Instruction, ServerStatus } from './protocol.js';
+import { CLIENT_WAIT_MS } from './times.js';
 
-/** The member answers sooner, unless it hangs. */
-const PATIENCE_MS = 10_000;
 const NOT_MADE =
   'TRYAGAIN The change was not made, because the member of this server does not answer. Restart the member that `vedette status` names';
 const NOT_CONFIRMED =
@@ -35,14 +34,14 @@ export class Batches {
   private batch: Batch | null = null;
   private waiting = new Set<Client>();
   private readonly refused = new WeakMap<Client, string>();
-  private patience: Timer | null = null;
+  private timeout: Timer | null = null;
 
   constructor(
     private readonly server: Server,
     private readonly onChange: () => void,
   ) {
     server.clientCloseListeners.push((client) => this.waiting.delete(client));
-    server.closeListeners.push(() => this.patience?.cancel());
+    server.closeListeners.push(() => this.timeout?.cancel());
   }
 
   get status(): Pick<ServerStatus, 'wantedBatch' | 'isOpen' | 'batch'> {
@@ -62,7 +61,7 @@ export class Batches {
     if (this.batch?.invited.delete(client) === true) return false;
     client.postponed = request.keep();
     this.waiting.add(client);
-    if (this.waiting.size === 1) this.bePatient();
+    if (this.waiting.size === 1) this.restartTimeout();
     this.onChange();
     return true;
   }
@@ -97,7 +96,7 @@ export class Batches {
     if (outcome?.batch === this.number && this.batch?.isOpen === false) {
       this.finish(outcome.problem);
       this.batch = null;
-      this.bePatient();
+      this.restartTimeout();
     }
     if (turn?.batch === this.number + 1 && this.batch === null) {
       const clients = this.resumeWaiting(turn.refusal);
@@ -120,7 +119,7 @@ export class Batches {
     const batch: Batch = { invited, assignments: new Map(), finishes: [], isOpen: true };
     this.batch = batch;
     this.number++;
-    this.bePatient();
+    this.restartTimeout();
     // The server has scheduled the end of this turn already, and the invited commands run there.
     this.server.platform.timers.endOfTurn(() => {
       batch.isOpen = false;
@@ -136,10 +135,10 @@ export class Batches {
   }
 
   /** No client waits for ever. The results of a batch stay until the member has taken them. */
-  private bePatient(): void {
-    this.patience?.cancel();
-    this.patience = this.server.platform.timers.after(PATIENCE_MS, () => {
-      this.patience = null;
+  private restartTimeout(): void {
+    this.timeout?.cancel();
+    this.timeout = this.server.platform.timers.after(CLIENT_WAIT_MS, () => {
+      this.timeout = null;
       this.server.beginTurn();
       this.finish(NOT_CONFIRMED);
       this.resumeWaiting(NOT_MADE);

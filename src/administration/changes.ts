@@ -1,14 +1,11 @@
 /**
  * The changes of users and settings that a group has made by command. Each member has a copy, and copies are merged: for each
- * user and directive the latest change wins. Pure.
+ * user and directive the latest change wins (change-log.ts). Pure.
  */
 import * as v from 'valibot';
-import { count, type Shape } from '../platform/json-shapes.js';
+import { count, hex, type Shape } from '../platform/json-shapes.js';
 
-/** The file of a member with its copy, in `member/`. */
-export const CHANGES_FILE = 'changes.json';
-
-/** `user NAME` or `setting NAME`, as bytes. */
+/** `user NAME` or `setting NAME`, as bytes. `file NAME` describes the file of `--config` of a member. */
 export type Subject = string;
 
 /** The rules of a user with hashed passwords, or the value of a directive as one word. A user without words does not exist. */
@@ -28,11 +25,20 @@ export interface Change {
   readonly overrides: readonly string[];
 }
 
+export type NewChange = Pick<Change, 'subject' | 'words' | 'overrides'>;
+
 export interface Changes {
   /** All members have had the changes up to this version. So one that is missing here has been forgotten on purpose. */
   readonly horizon: number;
-  /** Sorted by subject. */
   readonly list: readonly Change[];
+  /** The list lacks changes that the reader has already. With a new horizon it has all tombstones that stay below it. */
+  readonly isPartial?: boolean;
+}
+
+/** A moment in the history of one member's copy. A run may reuse the sequence numbers that a crash has lost. */
+export interface Position {
+  readonly run: string;
+  readonly sequence: number;
 }
 
 export const NO_CHANGES: Changes = { horizon: 0, list: [] };
@@ -41,7 +47,9 @@ const words = v.array(v.string());
 
 export const assignmentShape: Shape<Assignment> = v.strictTuple([v.string(), words]);
 
-export const changesShape: Shape<Changes> = v.object({
+export const positionShape: Shape<Position> = v.object({ run: hex, sequence: count });
+
+export const changesFields = {
   horizon: count,
   list: v.array(
     v.object({
@@ -52,9 +60,11 @@ export const changesShape: Shape<Changes> = v.object({
       overrides: words,
     }),
   ),
-});
+  isPartial: v.optional(v.boolean()),
+};
+export const changesShape: Shape<Changes> = v.object(changesFields);
 
-export function subjectOf(kind: 'user' | 'setting', name: string): Subject {
+export function subjectOf(kind: 'user' | 'setting' | 'file', name: string): Subject {
   return `${kind} ${name}`;
 }
 
@@ -63,67 +73,6 @@ export function partsOf(subject: Subject): { readonly kind: string; readonly nam
   return { kind: subject.slice(0, blank), name: subject.slice(blank + 1) };
 }
 
-export function bySubject({ list }: Changes): Map<Subject, Change> {
-  return new Map(list.map((change) => [change.subject, change]));
-}
-
 export function isSameWords(a: Words | null | undefined, b: Words | null | undefined): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
-}
-
-/** The order of the arguments does not matter. */
-export function mergeChanges(a: Changes, b: Changes): Changes {
-  const latest = new Map<Subject, Change>();
-  for (const [own, other] of [
-    [a, b],
-    [b, a],
-  ]) {
-    const others = bySubject(other);
-    for (const change of own.list) {
-      const rival = others.get(change.subject);
-      const isForgotten =
-        rival === undefined && change.version <= other.horizon && own.horizon < other.horizon;
-      if (!isForgotten && (rival === undefined || !isLater(rival, change)))
-        latest.set(change.subject, change);
-    }
-  }
-  const list = [...latest.values()].sort((x, y) => (x.subject < y.subject ? -1 : 1));
-  return { horizon: Math.max(a.horizon, b.horizon), list };
-}
-
-/** Adds changes that are later than all known ones. */
-export function withChanges(
-  changes: Changes,
-  added: readonly Pick<Change, 'subject' | 'words' | 'overrides'>[],
-  author: string,
-  nowMs: number,
-): Changes {
-  const known = bySubject(changes);
-  const list = added.map(({ subject, words, overrides }) => {
-    const version = Math.max(Math.floor(nowMs), changes.horizon + 1, (known.get(subject)?.version ?? 0) + 1);
-    return { subject, words, version, author, overrides };
-  });
-  return mergeChanges(changes, { horizon: changes.horizon, list });
-}
-
-/**
- * Forgets old changes that leave no trace, because a secret store makes and deletes users all day. All members must have these changes.
- * @param isInFile whether the file of a member has a line about this subject
- */
-export function withoutTraceless(
-  changes: Changes,
-  horizon: number,
-  isInFile: (subject: Subject) => boolean,
-): Changes {
-  const list = changes.list.filter(
-    ({ subject, words, version, overrides }) =>
-      version > horizon ||
-      (words !== null && (words.length > 0 || overrides.length > 0 || isInFile(subject))),
-  );
-  return horizon <= changes.horizon || list.length === changes.list.length ? changes : { horizon, list };
-}
-
-function isLater(a: Change, b: Change): boolean {
-  if (a.version !== b.version) return a.version > b.version;
-  return a.author === b.author ? JSON.stringify(a) > JSON.stringify(b) : a.author > b.author;
 }

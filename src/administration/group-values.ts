@@ -6,10 +6,9 @@ import { DEFAULT_USER } from '../server/acl/acl.js';
 import type { Client } from '../server/clients/client.js';
 import { toLowerAscii } from '../resp/ascii.js';
 import type { Server } from '../server/server.js';
+import { ChangeLog } from './change-log.js';
 import {
-  bySubject,
   isSameWords,
-  mergeChanges,
   NO_CHANGES,
   partsOf,
   subjectOf,
@@ -31,7 +30,7 @@ export class GroupValues {
   /** Those of its directives whose values CONFIG SET would refuse. */
   readonly harmful: readonly Subject[];
   private readonly atStart: ReadonlyMap<Subject, Words>;
-  changes = NO_CHANGES;
+  readonly changes = new ChangeLog(NO_CHANGES);
 
   constructor(
     private readonly server: Server,
@@ -68,16 +67,12 @@ export class GroupValues {
 
   /** Merges these changes with the known ones, and applies the new ones. */
   take(changes: Changes): void {
-    const before = bySubject(this.changes);
-    this.changes = mergeChanges(this.changes, changes);
-    // One directive can change another, so a server that starts applies them in the order in which they were made.
-    const inOrder = this.changes.list.toSorted((a, b) => a.version - b.version);
-    for (const { subject, words, version, author } of inOrder) {
-      const known = before.get(subject);
-      before.delete(subject);
-      if (known?.version !== version || known.author !== author) this.apply(subject, words);
-    }
-    for (const forgotten of before.keys()) this.apply(forgotten, null);
+    // One directive can change another, so all servers apply them in the order in which they were made.
+    const inOrder = this.changes
+      .merge(changes, 0)
+      .sort((a, b) => (a.after?.version ?? 0) - (b.after?.version ?? 0) || (a.subject < b.subject ? -1 : 1));
+    for (const { subject, before, after } of inOrder)
+      if (after !== undefined || before?.words !== null) this.apply(subject, after?.words ?? null);
   }
 
   /** The reason why this server would not take a value; null if it would. */

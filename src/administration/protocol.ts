@@ -2,23 +2,30 @@
  * The command with which a member talks to its own server.
  *
  * - `MEMBER TELL json` carries an {@link Instruction}, and the reply is a {@link ServerStatus}. An instruction may be repeated.
- * - `MEMBER WAIT revision` replies when the status has another revision, or after {@link LONGEST_WAIT_MS}.
- * - `MEMBER CHANGES ALL` comes from a master in doubt. The reply is the server's {@link Changes}, or an error on a new disk.
+ * - `MEMBER WAIT revision` replies when the status has another revision, at the next TELL on its connection, or after `LONGEST_WAIT_MS`.
+ * - `MEMBER CHANGES ALL` comes from a master whose gate stays closed. The reply is the server's {@link Changes}, or an error on a new disk.
  */
 import * as v from 'valibot';
 import { count, type Shape } from '../platform/json-shapes.js';
-import { assignmentShape, changesShape, type Assignment, type Changes } from './changes.js';
+import {
+  assignmentShape,
+  changesShape,
+  positionShape,
+  type Assignment,
+  type Changes,
+  type Position,
+} from './changes.js';
 
 export const MEMBER_COMMAND = 'member';
-export const LONGEST_WAIT_MS = 2000;
 /** The users with which the parts of members log in begin with this. */
 export const OWN_USER_PREFIX = 'vedette-';
 
 export interface Instruction {
   /** The run to which the numbers below refer. A server tells its files to a member that does not know its run. */
   readonly runId: string;
-  readonly ledger?: { readonly digest: string; readonly changes: Changes };
-  /** The server has all changes that were acknowledged before this doubt began. */
+  /** The changes after the position in the server's status. */
+  readonly ledger?: { readonly digest: string; readonly position?: Position; readonly changes: Changes };
+  /** The server has all changes that were acknowledged before this closing of its gate. */
   readonly confirms?: number;
   /** The member hears too few others, so a replica may miss changes. */
   readonly isCutOff?: boolean;
@@ -37,7 +44,9 @@ export interface ServerStatus {
   readonly revision: number;
   /** The digest of the last ledger. */
   readonly digest: string;
-  /** The number of the present doubt, or 0. */
+  /** The server has the member's changes up to here. */
+  readonly position?: Position;
+  /** `AccessGate.closing`, under the name that a member of 0.3.0 reads. */
   readonly doubt: number;
   readonly isMaster: boolean;
   /** The number of the next batch, if commands wait for it. */
@@ -59,7 +68,7 @@ const assignments = v.array(assignmentShape);
 
 export const instructionShape: Shape<Instruction> = v.object({
   runId: text,
-  ledger: v.optional(v.object({ digest: text, changes: changesShape })),
+  ledger: v.optional(v.object({ digest: text, position: v.optional(positionShape), changes: changesShape })),
   confirms: v.optional(count),
   isCutOff: v.optional(v.boolean()),
   turn: v.optional(v.object({ batch: count, refusal: v.nullable(text) })),
@@ -72,6 +81,7 @@ export const statusShape: Shape<ServerStatus> = v.object({
   runId: text,
   revision: count,
   digest: text,
+  position: v.optional(positionShape),
   doubt: count,
   isMaster: v.boolean(),
   wantedBatch: v.nullable(count),

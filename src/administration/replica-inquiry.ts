@@ -1,5 +1,5 @@
 /**
- * Ends the doubt of a master whose member hangs, or does not reach the other members. The master asks its replicas for their changes.
+ * Opens the gate of a master whose member hangs, or does not reach the other members. The master asks its replicas for their changes.
  * Most servers have applied a change before it is acknowledged, so the replicas that can acknowledge a write have all that it lacks.
  */
 import { sameAddress } from '../client/address.js';
@@ -9,13 +9,11 @@ import { openPeerLink } from '../replication/peer-link.js';
 import type { Replication } from '../replication/replication.js';
 import { textFromBytes } from '../resp/ascii.js';
 import type { Server } from '../server/server.js';
+import type { AccessGate } from './access-gate.js';
 import { changesShape, type Changes } from './changes.js';
-import type { Doubt } from './doubt.js';
 import { isOwnPart } from './guards.js';
 import { MEMBER_COMMAND } from './protocol.js';
-
-/** The member has this time to end the doubt, and then each round of questions has it. */
-const ROUND_MS = 1000;
+import { REACTION_MS } from './times.js';
 
 export class ReplicaInquiry {
   private links: CommandLink[] = [];
@@ -25,7 +23,7 @@ export class ReplicaInquiry {
   constructor(
     private readonly server: Server,
     private readonly replication: Replication,
-    private readonly doubt: Doubt,
+    private readonly gate: AccessGate,
     private readonly take: (changes: Changes) => void,
   ) {
     server.closeListeners.push(() => this.close());
@@ -34,12 +32,12 @@ export class ReplicaInquiry {
   /** @param isInformed this server's own changes count: it is not on a new disk */
   tick(isInformed: boolean): void {
     const { server } = this;
-    const number = this.replication.group.isLeading ? this.doubt.number : 0;
+    const number = this.replication.group.isLeading ? this.gate.closing : 0;
     const isNew = number !== this.number;
     if (!isNew && (number === 0 || server.steadyNowMs < this.dueAtMs)) return;
     this.close();
     this.number = number;
-    this.dueAtMs = server.steadyNowMs + ROUND_MS;
+    this.dueAtMs = server.steadyNowMs + REACTION_MS;
     if (!isNew) this.ask(number, server.config.values['min-replicas-to-acknowledge'] + Number(!isInformed));
   }
 
@@ -59,7 +57,7 @@ export class ReplicaInquiry {
         if (changes === null) return;
         server.beginTurn();
         this.take(changes);
-        if (++count === neededCount) this.doubt.confirm(number);
+        if (++count === neededCount) this.gate.open(number);
       });
   }
 

@@ -8,7 +8,6 @@ import { formatAddress } from '../client/address.js';
 import type { OtherLines } from '../config/config-file.js';
 import type { ConfigLine } from '../config/errors.js';
 import { directiveNameOf } from '../config/server-config.js';
-import { textOfReplacedFile } from '../platform/in-place-replacement.js';
 import { parseJson } from '../platform/json-shapes.js';
 import { isSystemError, systemErrorText } from '../platform/system-errors.js';
 import type { Replication } from '../replication/replication.js';
@@ -18,28 +17,24 @@ import type { Administration } from '../server/administration.js';
 import type { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
 import type { Server } from '../server/server.js';
+import { AccessGate } from './access-gate.js';
 import { Batches } from './batches.js';
-import { CHANGES_FILE, changesShape, subjectOf, type Assignment } from './changes.js';
-import { Doubt } from './doubt.js';
+import { CHANGES_FILE, changesLineFields, parseChangesFile } from './changes-file.js';
+import { subjectOf, type Assignment, type Position } from './changes.js';
 import { GroupValues } from './group-values.js';
 import { isOfGroup, isHiddenFrom, isOwnPart, refusalOf, shareOfGroup } from './guards.js';
 import { MemberView } from './member-view.js';
 import {
   instructionShape,
-  LONGEST_WAIT_MS,
   MEMBER_COMMAND,
   OWN_USER_PREFIX,
   type Instruction,
   type ServerStatus,
 } from './protocol.js';
 import { ReplicaInquiry } from './replica-inquiry.js';
+import { LONGEST_WAIT_MS, REACTION_MS, STANDSTILL_MS } from './times.js';
 
-/** The others wait two seconds for a member before they go on without it. */
-const STANDSTILL_MS = 1500;
-/** A setting can cut the member's connection. After this silence the server reads the member's file, which may take that setting back. */
-const SILENCE_MS = 1000;
-
-const fileShape = v.object({ changes: changesShape, isInformed: v.boolean() });
+const lineShape = v.object(changesLineFields);
 
 /** A member of an earlier release may start a server of this one, and would never confirm it. Only later members have this rule. */
 export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolean {
@@ -50,7 +45,7 @@ export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolea
 
 export class ServedServer implements Administration {
   readonly view: MemberView;
-  private readonly doubt: Doubt;
+  private readonly gate: AccessGate;
   private readonly batches: Batches;
   private readonly inquiry: ReplicaInquiry;
   /** This copy has once had all acknowledged changes. */
@@ -58,7 +53,9 @@ export class ServedServer implements Administration {
   /** Null before the start. */
   private values: GroupValues | null = null;
   private digest = '';
+  private position: Position | undefined;
   private revision = 0;
+  private waitingClient: Client | null = null;
   private endWait: (() => void) | null = null;
   private waitEndMs = 0;
   private toldAtMs = -Infinity;
@@ -73,12 +70,12 @@ export class ServedServer implements Administration {
       this.revision++;
       this.endWait?.();
     };
-    this.doubt = new Doubt(server, onChange);
+    this.gate = new AccessGate(server, onChange);
     this.batches = new Batches(server, onChange);
-    this.inquiry = new ReplicaInquiry(server, replication, this.doubt, (changes) =>
+    this.inquiry = new ReplicaInquiry(server, replication, this.gate, (changes) =>
       this.values?.take(changes),
     );
-    this.doubt.begin('start');
+    this.gate.close('start');
     server.administration = this;
     this.view = new MemberView(server, replication);
     server.commands.registerUnlisted({
@@ -100,17 +97,17 @@ export class ServedServer implements Administration {
   }
 
   roleChanged(): void {
-    this.doubt.begin(this.server.role === 'master' ? 'promotion' : 'absence');
+    this.gate.close(this.server.role === 'master' ? 'promotion' : 'absence');
   }
 
   intercept(client: Client, command: Command, request: Request): string | boolean {
-    const { doubt, server } = this;
+    const { gate, server } = this;
     if (server.role !== 'master') this.noticeStandstill();
-    if (doubt.number === 0 && !command.isAdmin && client.transaction === null) return false;
+    if (gate.closing === 0 && !command.isAdmin && client.transaction === null) return false;
     if (isOwnPart(client)) return false;
     const refusal = command.isAdmin ? refusalOf(client, command, request) : null;
     if (refusal !== null) return refusal;
-    const verdict = doubt.number !== 0 && doubt.intercept(client, command, request);
+    const verdict = gate.closing !== 0 && gate.intercept(client, command, request);
     if (verdict !== false) return verdict;
     return isChange(client, command, request) && this.batches.intercept(client, request);
   }
@@ -145,6 +142,7 @@ export class ServedServer implements Administration {
     if (request.isWord(1, 'view')) return this.view.answer(client, request);
     if (request.isWord(1, 'wait')) return this.wait(client, request.safeInteger(2));
     if (request.isWord(1, 'changes')) return this.tellChanges(client);
+    if (client === this.waitingClient) this.endWait?.();
     const instruction = parseJson(textFromBytes(request.text(2)), instructionShape);
     if (instruction === null) reply.error('ERR Invalid instruction');
     else if (this.values === null) reply.error('LOADING The server is starting');
@@ -155,7 +153,7 @@ export class ServedServer implements Administration {
     const { values } = this;
     if (values !== null) this.readFile(values);
     if (values === null || !this.isInformed) reply.error('LOADING This server has not got the changes yet');
-    else reply.bulk(bytesFromText(JSON.stringify(values.changes)));
+    else reply.bulk(bytesFromText(JSON.stringify(values.changes.all())));
   }
 
   /** The reply is held, because a blocked client would show in INFO. */
@@ -163,9 +161,10 @@ export class ServedServer implements Administration {
     this.endWait?.();
     if (revision === this.revision) {
       const release = client.holdReplies();
+      this.waitingClient = client;
       this.waitEndMs = this.server.steadyNowMs + LONGEST_WAIT_MS;
       this.endWait = () => {
-        this.endWait = null;
+        this.endWait = this.waitingClient = null;
         release();
       };
     }
@@ -173,23 +172,25 @@ export class ServedServer implements Administration {
   }
 
   private follow(instruction: Instruction, values: GroupValues): ServerStatus {
-    const { server, doubt, batches } = this;
+    const { server, gate, batches } = this;
     const { ledger, confirms, isCutOff, trial, keptReplicas } = instruction;
     const isKnown = instruction.runId === server.runId;
     this.toldAtMs = server.steadyNowMs;
-    if (ledger !== undefined) {
+    if (isKnown && ledger !== undefined) {
       values.take(ledger.changes);
       this.digest = ledger.digest;
+      this.position = ledger.position;
     }
-    if (isKnown && confirms !== undefined) doubt.confirm(confirms);
-    if (isCutOff === true && server.role !== 'master') doubt.begin('absence');
+    if (isKnown && confirms !== undefined) gate.open(confirms);
+    if (isCutOff === true && server.role !== 'master') gate.close('absence');
     if (isKnown) batches.follow(instruction);
     if (keptReplicas !== undefined) this.dismissReplicas(keptReplicas);
     return {
       runId: server.runId,
       revision: this.revision,
       digest: this.digest,
-      doubt: doubt.number,
+      position: this.position,
+      doubt: gate.closing,
       isMaster: server.role === 'master',
       ...batches.status,
       files: isKnown ? undefined : values.files,
@@ -208,21 +209,21 @@ export class ServedServer implements Administration {
   private tick(): void {
     const { server, values } = this;
     if (server.role !== 'master') this.noticeStandstill();
+    const isMemberSilent = server.steadyNowMs - this.toldAtMs > LONGEST_WAIT_MS + REACTION_MS;
     // A member that hangs brings no change, and the others go on without it.
-    if (server.role !== 'master' && server.steadyNowMs - this.toldAtMs > LONGEST_WAIT_MS + SILENCE_MS)
-      this.doubt.begin('absence');
-    this.isInformed ||= this.doubt.number === 0;
+    if (server.role !== 'master' && isMemberSilent) this.gate.close('absence');
+    this.isInformed ||= this.gate.closing === 0;
     this.inquiry.tick(this.isInformed);
     this.tickedAtMs = server.steadyNowMs;
     if (server.steadyNowMs >= this.waitEndMs) this.endWait?.();
-    if (values !== null && this.endWait === null && server.steadyNowMs - this.toldAtMs > SILENCE_MS)
-      this.readFile(values);
+    // A setting can cut the member's connection, and the file may take that setting back.
+    if (values !== null && isMemberSilent) this.readFile(values);
   }
 
   private noticeStandstill(): void {
     if (this.server.steadyNowMs - this.tickedAtMs <= STANDSTILL_MS) return;
     this.tickedAtMs = this.server.steadyNowMs;
-    this.doubt.begin('absence');
+    this.gate.close('absence');
   }
 
   /** The member reports a damaged file, and sends its changes anyway. */
@@ -234,9 +235,11 @@ export class ServedServer implements Administration {
     this.fileVersion = version;
     try {
       if (platform.disk.statusSync(path) === null) return;
-      const file = parseJson(textOfReplacedFile(platform.disk.readFileSync(path)).toString(), fileShape);
-      if (file !== null) values.take(file.changes);
-      this.isInformed ||= file?.isInformed === true;
+      const file = parseChangesFile(platform.disk.readFileSync(path), lineShape);
+      if (file === null) return;
+      values.take(file.changes.all());
+      this.position = file.runs.at(-1);
+      this.isInformed ||= file.isInformed;
     } catch (error) {
       if (!isSystemError(error)) throw error;
       log.warning(bytesFromText(`Cannot read ${path}: ${systemErrorText(error)}`));

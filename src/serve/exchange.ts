@@ -90,9 +90,12 @@ export class Exchange {
     return `${runId} ${this.revision} ${name === undefined ? '' : peers.runOf(name)}`;
   }
 
-  /** @param receiver undefined unless the request is one of the regular ones */
-  request(receiver?: MemberName): PeerRequest {
-    const { machine, settings, folder, users, passwords, ledger, administrator } = this.context;
+  /**
+   * @param receiver undefined unless the request is one of the regular ones
+   * @param wantsLedger the answer will come to {@link take}
+   */
+  request(receiver?: MemberName, wantsLedger = false): PeerRequest {
+    const { machine, settings, folder, users, passwords, administrator } = this.context;
     const { group, names } = folder.state;
     const { keyring } = folder;
     return {
@@ -107,21 +110,21 @@ export class Exchange {
         serial: keyring.serial,
         stamp: stampOf(machine.platform.hash, keyring),
       },
-      ledger: ledger.digest,
+      ...administrator.ledgerExchange.request(wantsLedger ? receiver : undefined),
       isNew: names === undefined && !folder.state.wasListed,
-      wantsTurn: administrator.turns.isWanted,
+      wantsTurn: administrator.wantsTurn,
     };
   }
 
   take(answer: PeerAnswer): PeerAnswer {
     const { machine, folder } = this.context;
-    const { report, ledger, secret } = answer;
+    const { secret } = answer;
     const { group } = folder.state;
-    if (group === null || report.group?.id !== group.id) return answer;
-    if (ledger !== undefined) this.context.ledger.merge(ledger);
+    if (group === null || answer.report.group?.id !== group.id) return answer;
+    const report = this.context.administrator.ledgerExchange.take(answer);
     const keyring = answer.keyring ?? (secret === null ? null : firstKeyring(machine.platform.hash, secret));
     // Another secret of the same origin is an earlier or later one, and no sign of a separation.
-    return keyring?.origin === folder.keyring.origin ? { ...answer, secret: null } : answer;
+    return { ...answer, report, secret: keyring?.origin === folder.keyring.origin ? null : secret };
   }
 
   askLeads(name: MemberName, callback: (leads: boolean) => void): void {
@@ -142,7 +145,7 @@ export class Exchange {
   }
 
   answer(request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void): void {
-    const { machine, settings, folder, users, passwords, ledger, administrator, peers } = this.context;
+    const { machine, settings, folder, users, passwords, administrator, peers } = this.context;
     const { group } = folder.state;
     const { keyring } = folder;
     const { hash } = machine.platform;
@@ -159,19 +162,21 @@ export class Exchange {
     });
     if ('refusal' in entry) return reply(new ReplyError(entry.refusal));
     const { isFellow, getsKeyring, getsSecret } = entry;
-    const hasOtherLedger = request.ledger !== undefined && request.ledger !== ledger.digest;
     const grantsTurn =
-      isFellow && sender !== null && administrator.turns.onRequest(sender.name, request.wantsTurn === true);
+      isFellow && sender !== null && administrator.queue.ask(sender.name, request.wantsTurn === true);
     const answer: OrderDone = (refusal, results) =>
       reply(
         refusal !== null
           ? new ReplyError(`REFUSED ${refusal}`)
           : {
-              report: this.owner.report(),
               stamp: this.stampFor(sender?.name),
               secret: getsSecret ? keyring.secret : null,
               keyring: getsKeyring && request.keyring?.stamp !== stampOf(hash, keyring) ? keyring : undefined,
-              ledger: isFellow && hasOtherLedger ? ledger.shared : undefined,
+              ...administrator.ledgerExchange.answer(
+                request,
+                isFellow ? sender?.name : undefined,
+                this.owner.report(),
+              ),
               grantsTurn,
               outcome: order === null ? null : 'OK',
               ...results,

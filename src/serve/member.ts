@@ -4,7 +4,6 @@
  * All work happens in {@link Member.look}, from the present reports. Nothing is remembered but the folder's state and how long
  * conditions have lasted, so a member can be killed at any moment.
  */
-import { partsOf } from '../administration/changes.js';
 import { formatAddress } from '../client/address.js';
 import type { Logger } from '../log/logger.js';
 import type { Listener, Timer } from '../platform/platform.js';
@@ -120,7 +119,11 @@ export class Member {
     const owner = this.peersOwner();
     this.peers = new Peers(
       { timers: platform.timers, network },
-      { ...owner, take: (answer) => this.exchange.take(answer) },
+      {
+        ...owner,
+        request: (receiver) => this.exchange.request(receiver, true),
+        take: (answer) => this.exchange.take(answer),
+      },
     );
     this.administrator = new Administrator({
       platform,
@@ -201,19 +204,12 @@ export class Member {
       typedNotes: this.notes.all,
       knowsWitnesses: true,
       access: this.accessReport,
-      changedSettings: this.changedSettings,
+      changedSettings: this.ledger.changedSettings,
       backup: this.backup,
       stall: this.serverWatch.stall,
       ...parts,
       hasData: parts.hasData && !this.repair.isDamaged,
     };
-  }
-
-  private get changedSettings(): string[] {
-    return this.ledger.content.changes.list.flatMap(({ subject, words }) => {
-      const { kind, name } = partsOf(subject);
-      return kind === 'setting' && words !== null ? [name] : [];
-    });
   }
 
   private get accessReport(): AccessReport {
@@ -292,7 +288,7 @@ export class Member {
       this.administrator.close();
       this.hasEnded = true;
       this.peers.watch([]);
-      this.onEnd(error);
+      this.ledger.close(() => this.onEnd(error));
     };
     const parts = this.keeper ?? this.forming.moveIn;
     if (parts === null) finish();

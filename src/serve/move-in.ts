@@ -72,10 +72,10 @@ export class MoveIn {
       for (const remark of remarks) this.context.log.warning(remark);
       const goOn = (): void => (fences ? this.fence(connection, finish) : this.catchUp(connection, finish));
       // An earlier attempt may have brought users that the source has deleted since.
-      const former = this.context.ledger.content.changes.list.filter(
-        ({ subject }) => !assignments.some(([each]) => each === subject),
-      );
-      this.administrator.record([
+      const { ledger } = this.context;
+      const brought = new Map(assignments);
+      const former = ledger.changes.all().list.filter(({ subject }) => !brought.has(subject));
+      ledger.record([
         ...former.map(({ subject }) => ({ subject, words: null, overrides: [] })),
         ...assignments.map(([subject, words]) => ({ subject, words, overrides: [] })),
       ]);

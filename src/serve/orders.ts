@@ -35,8 +35,8 @@ export function carryOut(context: OrderContext, order: Order, subject: string, d
   const { report, keeper, folder, peers, administrator } = context;
   if (order === 'prove-lead') return proveLead(administrator, done);
   if (order === 'list-changes') {
-    const { changes, files } = context.ledger.content;
-    return done(null, { changes: listChanges(changes, files ?? [], [report, ...peers.reports]) });
+    const { changes, files } = context.ledger;
+    return done(null, { changes: listChanges(changes.all(), files ?? [], [report, ...peers.reports]) });
   }
   context.log.notice(`The operator orders ${order}.`);
   if (!context.isRunning || folder.pending !== null)

@@ -56,6 +56,13 @@ export const REPLACED_STALL_MS = 5000;
 /** A stuck server that stops no group gets this time, because its client may still get the result. */
 export const LONGEST_STALL_MS = 60_000;
 
+// Users and settings
+
+/** A change waits this long for its turn, and then for its confirmation. Clients often give up after five seconds. */
+export const CHANGE_TIMEOUT_MS = 4500;
+/** A deleted user is remembered for this time at least, which covers the differences between clocks. */
+export const TOMBSTONE_MS = 3_600_000;
+
 // The operator
 
 /** A member restarts, or begins its repair, within this time. So a rollout has no longer gap. */

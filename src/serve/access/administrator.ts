@@ -1,49 +1,36 @@
 /**
- * A member's share in the users and settings of its group. It brings the ledger to its server, ends the server's doubts
- * (administration/doubt.ts), and takes the server's changes to the group.
+ * A member's share in the users and settings of its group. It brings the ledger to its server, opens the server's gate
+ * (administration/access-gate.ts), and takes the server's changes to the group.
  */
-import {
-  bySubject,
-  isSameWords,
-  withChanges,
-  withoutTraceless,
-  type Assignment,
-  type Change,
-  type Subject,
-} from '../../administration/changes.js';
+import type { Assignment, Subject } from '../../administration/changes.js';
 import type { Instruction, ServerStatus } from '../../administration/protocol.js';
 import type { Logger } from '../../log/logger.js';
 import type { Platform, Timer } from '../../platform/platform.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { dataMembers, majorityOf, type MemberName } from '../model/member-list.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { AccessReport } from '../model/report.js';
 import type { Part } from '../parts/part.js';
 import type { OwnServer } from '../parts/views.js';
 import type { Peers } from '../peers/peers.js';
+import { CHANGE_TIMEOUT_MS, NEWS_MS, TOMBSTONE_MS, URGENT_LOOK_MS } from '../times.js';
+import { ChangeQueue, orderingMember } from './change-queue.js';
 import { Commit } from './commit.js';
-import { changesByEdits, changesByLostLines, fingerprintOf, linesAbout } from './files.js';
+import { ConfigFiles } from './config-files.js';
+import { LedgerExchange } from './ledger-exchange.js';
 import type { Ledger } from './ledger.js';
 import {
   hasAllChanges,
   hasSilentReplica,
-  hasSureMaster,
+  hasOpenMaster,
   hasTried,
   heardIn,
+  leaderOf,
   ownQuorum,
+  quorumsOf,
   type Quorum,
 } from './quorums.js';
 import { ServerLink } from './server-link.js';
-import { Turns } from './turns.js';
-
-/** While clients wait, the member looks this often. */
-const HURRY_MS = 25;
-/** A server that has worked for this time without most members, as after `accept-loss`, goes on with what the others have. */
-const ALONE_MS = 3000;
-const TURN_LIMIT_MS = 4500;
-/** A deleted user is remembered for this time at least, which covers the differences between clocks. */
-const REMEMBERED_MS = 3_600_000;
-const FORGET_EVERY_MS = 600_000;
 
 export interface AdministratorContext {
   readonly platform: Platform;
@@ -64,26 +51,31 @@ type Work =
   | { readonly kind: 'done'; readonly batch: number; readonly problem: string | null };
 
 export class Administrator {
-  readonly turns: Turns;
+  readonly queue: ChangeQueue;
+  readonly ledgerExchange: LedgerExchange;
+  /** From the first waiting command of a batch until its confirmation. */
+  wantsTurn = false;
   /** Null while the member has no server. */
   link: ServerLink | null = null;
   private readonly conditions: ConditionTimer<'alone' | 'forget'>;
   private readonly commits = new Map<Commit, (problem: string | null) => void>();
+  private readonly files: ConfigFiles;
   private runId = '';
   private hasTakenEdits = false;
   private work: Work | null = null;
-  /** The round of questions that began after a doubt. Before its first doubt a member asks in order to be informed. */
-  private inquiry: { readonly doubt: number; readonly round: number } | null = null;
+  /** The round of questions that began after a closing of the gate. Before the first one a member asks in order to be informed. */
+  private inquiry: { readonly closing: number; readonly round: number } | null = null;
   private keptReplicas: readonly string[] | undefined;
-  private fingerprints: { readonly of: unknown; readonly list: AccessReport['files'] } = {
-    of: null,
-    list: null,
-  };
-  private hurry: Timer | null = null;
+  /** The other member for whose grant of the turn this one waits. */
+  private awaited: MemberName | null = null;
+  private nextLook: Timer | null = null;
 
   constructor(private readonly context: AdministratorContext) {
-    this.conditions = new ConditionTimer(context.platform.clock);
-    this.turns = new Turns(context.platform.clock, context.self, context.peers);
+    const { platform, self, ledger, log } = context;
+    this.conditions = new ConditionTimer(platform.clock);
+    this.queue = new ChangeQueue(platform.clock);
+    this.ledgerExchange = new LedgerExchange(platform, ledger);
+    this.files = new ConfigFiles(platform.hash, self, ledger, log);
   }
 
   get isInDoubt(): boolean {
@@ -91,21 +83,15 @@ export class Administrator {
   }
 
   get report(): Pick<AccessReport, 'appliedLedger' | 'isInformed' | 'isInDoubt' | 'files'> {
-    const { ledger, platform } = this.context;
+    const { ledger } = this.context;
     const { link } = this;
-    const { files, isInformed } = ledger.content;
-    if (files !== this.fingerprints.of)
-      this.fingerprints = {
-        of: files,
-        list: files?.map((line) => [line[0], fingerprintOf(platform.hash, line)] as const) ?? null,
-      };
-    // A server that starts is in doubt.
+    // A server starts with a closed gate.
     const isApplied = link === null || link.server.run === 0 || link.status?.digest === ledger.digest;
     return {
       appliedLedger: ledger.isSaved && isApplied ? ledger.digest : null,
-      isInformed,
+      isInformed: ledger.isInformed,
       isInDoubt: this.isInDoubt,
-      files: this.fingerprints.list,
+      files: this.files.own,
     };
   }
 
@@ -113,8 +99,7 @@ export class Administrator {
   attach(server: Part<OwnServer> | null): void {
     if (server !== (this.link?.server ?? null)) {
       this.link?.close();
-      this.link =
-        server && new ServerLink(server, this.context.platform.timers, () => this.context.onChange());
+      this.link = server && new ServerLink(server, () => this.context.onChange());
     }
     this.link?.refresh();
     const runId = this.link?.status?.runId ?? '';
@@ -122,7 +107,7 @@ export class Administrator {
     this.runId = runId;
     this.hasTakenEdits = false;
     this.work = this.inquiry = null;
-    this.turns.release();
+    this.releaseTurn();
   }
 
   /** @param outlook null before the member has a group */
@@ -131,6 +116,8 @@ export class Administrator {
     const { ledger } = context;
     const status = link?.status ?? null;
     const confirms = outlook === null ? status?.doubt : this.inquire(outlook, status);
+    this.awaited = null;
+    this.queue.ask(context.self, this.wantsTurn);
     if (status !== null) this.advance(outlook, status);
     if (outlook !== null) {
       this.lookAtCommits(outlook);
@@ -141,9 +128,13 @@ export class Administrator {
     const isCutOff = outlook !== null && status?.doubt === 0 && !status.isMaster && isCutOffIn(outlook);
     const instruction: Omit<Instruction, 'runId'> = {
       ledger:
-        status?.digest === ledger.digest
+        status === null || status.digest === ledger.digest
           ? undefined
-          : { digest: ledger.digest, changes: ledger.content.changes },
+          : {
+              digest: ledger.digest,
+              position: ledger.position,
+              changes: ledger.changesAfter(status.position),
+            },
       confirms: confirms || undefined,
       isCutOff: isCutOff || undefined,
       turn: work?.kind === 'deciding' ? work : undefined,
@@ -162,35 +153,29 @@ export class Administrator {
     this.keptReplicas = addresses;
   }
 
-  /** Adds changes to the ledger, from where they spread. */
-  record(added: readonly Pick<Change, 'subject' | 'words' | 'overrides'>[]): void {
-    const { ledger, self, platform } = this.context;
-    ledger.update({ changes: withChanges(ledger.content.changes, added, self, platform.clock.nowMs()) });
-  }
-
   /** Takes a change back, also while the servers let nobody in. The callback gets the problem, or null. */
   revert(outlook: Outlook, subject: Subject, done: (problem: string | null) => void): void {
     if (!outlook.hasMajority) return done('most members do not answer, so nothing was changed');
-    if ((bySubject(this.context.ledger.content.changes).get(subject)?.words ?? null) === null)
+    if ((this.context.ledger.changes.get(subject)?.words ?? null) === null)
       return done(`the group has no change of the ${subject}`);
     this.context.log.notice(`Taking back the change of the ${subject}.`);
-    this.record([{ subject, words: null, overrides: [] }]);
+    this.context.ledger.record([{ subject, words: null, overrides: [] }]);
     this.commit(done);
   }
 
   close(): void {
     this.attach(null);
-    this.hurry?.cancel();
+    this.nextLook?.cancel();
   }
 
-  /** Returns the doubt that can be confirmed now. */
+  /** Returns the closing of the gate that can end now. */
   private inquire(outlook: Outlook, status: ServerStatus | null): number | undefined {
     const { ledger, peers } = this.context;
-    const doubt = status?.doubt ?? 0;
-    // A server that has ended its doubt by itself has not compared its file with the changes.
-    if (doubt === 0 && ledger.content.isInformed && (status === null || this.hasTakenEdits)) return undefined;
-    if (this.inquiry?.doubt !== doubt) {
-      this.inquiry = { doubt, round: peers.beginRound() };
+    const closing = status?.doubt ?? 0;
+    // A server that has opened its gate by itself has not compared its file with the changes.
+    if (closing === 0 && ledger.isInformed && (status === null || this.hasTakenEdits)) return undefined;
+    if (this.inquiry?.closing !== closing) {
+      this.inquiry = { closing, round: peers.beginRound() };
       this.conditions.hasHeld('alone', false, 0);
     }
     const quorum = ownQuorum(outlook);
@@ -199,44 +184,28 @@ export class Administrator {
     const isAlone = !hasSilentReplica(quorum, heard, this.link?.server.view?.replicas ?? []);
     const isSure =
       hasAllChanges(quorum, heard) ||
-      (status?.isMaster !== true && hasSureMaster(heard.slice(1))) ||
-      this.conditions.hasHeld('alone', works && isAlone && status?.isMaster === true, ALONE_MS);
+      (status?.isMaster !== true && hasOpenMaster(heard.slice(1))) ||
+      // A master that works without most members, as after `accept-loss`, goes on with the changes that the others have.
+      this.conditions.hasHeld('alone', works && isAlone && status?.isMaster === true, NEWS_MS);
     if (!isSure) return undefined;
-    if (!ledger.content.isInformed) ledger.update({ isInformed: true });
-    if (status !== null) this.takeEdits();
+    ledger.noteInformed();
+    const lines = this.link?.files;
+    if (status !== null && lines && !this.hasTakenEdits) this.files.takeFile(outlook, lines, status.harmful);
     this.hasTakenEdits = status !== null;
-    return doubt;
-  }
-
-  private takeEdits(): void {
-    const { ledger, platform, log } = this.context;
-    const { changes, files: before } = ledger.content;
-    const files = this.link?.files ?? null;
-    if (files === null || isSameWords(files.flat(2), before?.flat(2))) return;
-    const all = before === null ? [] : changesByEdits(platform.hash, changes, before, files);
-    const edits = all.filter(({ subject }) => this.link?.status?.harmful.includes(subject) !== true);
-    for (const edit of all) {
-      if (edits.includes(edit))
-        log.notice(`The file of --config has changed the ${edit.subject} for the group.`);
-      else log.warning(`The group keeps its ${edit.subject}, because the value in --config would harm it.`);
-    }
-    // One write has both, so an edit is neither lost nor repeated.
-    ledger.update({ files, changes: withChanges(changes, edits, this.context.self, platform.clock.nowMs()) });
+    return closing;
   }
 
   private takeLostLines(outlook: Outlook): void {
-    const { ledger, platform, log, self } = this.context;
-    const names = dataMembers(outlook.list);
-    if (names.toSorted()[0] !== self) return;
-    const { changes } = ledger.content;
-    const deletions = changesByLostLines(
-      changes,
-      names.map((name) => outlook.reportOf(name)),
+    const leader = leaderOf(outlook, quorumsOf(outlook)[0]);
+    if (leader === this.context.self && this.isLedgerShared(outlook))
+      this.files.deleteUsersOfLostLines(outlook);
+  }
+
+  private isLedgerShared(outlook: Outlook): boolean {
+    const { digest } = this.context.ledger;
+    return (
+      outlook.agreementOn(outlook.list)?.every(({ access }) => access?.appliedLedger === digest) === true
     );
-    if (deletions.length === 0) return;
-    for (const { subject } of deletions)
-      log.notice(`No file of --config has the ${subject} any more, so it is deleted.`);
-    ledger.update({ changes: withChanges(changes, deletions, self, platform.clock.nowMs()) });
   }
 
   private advance(outlook: Outlook | null, status: ServerStatus): void {
@@ -246,17 +215,17 @@ export class Administrator {
     if (batch !== null && (work === null || work.batch < batch.number)) {
       this.commitBatch(outlook, batch.number, batch.assignments);
     } else if (work === null && wantedBatch !== null) {
-      this.turns.want();
+      this.wantsTurn = true;
       this.work = { kind: 'asking', batch: wantedBatch, round: context.peers.beginRound(), sinceMs: nowMs };
       this.advance(outlook, status);
     } else if (work?.kind === 'asking') {
       const obstacle = this.obstacleToTurn(outlook, work.round);
-      if (obstacle?.isFinal === false && nowMs - work.sinceMs < TURN_LIMIT_MS) return;
+      if (obstacle?.isFinal === false && nowMs - work.sinceMs < CHANGE_TIMEOUT_MS) return;
       const refusal = obstacle && `TRYAGAIN The change was not made, because ${obstacle.reason}`;
       this.work = { kind: 'deciding', batch: work.batch, refusal };
-      if (refusal !== null) this.turns.release();
+      if (refusal !== null) this.releaseTurn();
     } else if (work === null && !isOpen) {
-      this.turns.release();
+      this.releaseTurn();
     }
   }
 
@@ -265,39 +234,40 @@ export class Administrator {
     round: number,
   ): { reason: string; isFinal: boolean } | null {
     if (outlook === null) return { reason: 'the group is not formed yet', isFinal: true };
-    const older = outlook.others.find(({ access }) => access === undefined);
-    if (older !== undefined)
-      return {
-        reason: `${older.name} runs an earlier release, and would lose it. Finish the upgrade first`,
-        isFinal: true,
-      };
     const quorum = ownQuorum(outlook);
     const heard = heardIn(outlook, round);
     if (!hasAllChanges(quorum, heard)) {
       const silent = quorum.filter((name) => !heard.some((report) => report.name === name));
       return { reason: `too few members answer; missing are ${silent.join(', ')}`, isFinal: false };
     }
-    return this.turns.isGranted(outlook, round)
+    const leader = orderingMember(outlook, this.ledgerExchange.olderMembers);
+    if (leader === undefined) return { reason: 'no member with a master answers', isFinal: false };
+    return this.hasTurnFrom(leader, outlook, round)
       ? null
       : { reason: 'other members are making changes', isFinal: false };
   }
 
+  private hasTurnFrom(leader: MemberName, { contacts }: Outlook, round: number): boolean {
+    if (leader === this.context.self) return this.queue.ask(leader, true);
+    this.awaited = leader;
+    const contact = contacts.get(leader);
+    return contact?.kind === 'answered' && contact.round >= round && contact.grantsTurn === true;
+  }
+
+  private releaseTurn(): void {
+    if (!this.wantsTurn) return;
+    this.wantsTurn = false;
+    this.queue.ask(this.context.self, false);
+    this.context.peers.askAll();
+  }
+
   private commitBatch(outlook: Outlook | null, batch: number, assignments: readonly Assignment[]): void {
-    const known = bySubject(this.context.ledger.content.changes);
-    const reports = outlook?.all ?? [];
-    this.record(
-      assignments.map(([subject, words]) => {
-        const overrides = [
-          ...new Set([...(known.get(subject)?.overrides ?? []), ...linesAbout(subject, reports)]),
-        ];
-        return { subject, words, overrides };
-      }),
-    );
+    this.files.takeCommands(outlook, assignments);
     const work = { kind: 'committing', batch } as const;
     this.work = work;
     this.commit((problem) => {
       if (this.work !== work) return;
-      this.turns.release();
+      this.releaseTurn();
       this.work = { kind: 'done', batch, problem: problem && `INCOMPLETE ${problem}` };
     });
   }
@@ -308,10 +278,7 @@ export class Administrator {
       name === context.self && this.link !== null
         ? this.link.askLeads(callback)
         : context.askLeads(name, callback);
-    this.commits.set(
-      new Commit(context.platform.clock.monotonicMs(), context.peers.beginRound(), askLeads),
-      done,
-    );
+    this.commits.set(new Commit(context.platform.clock.monotonicMs(), askLeads), done);
     context.onChange();
   }
 
@@ -327,20 +294,19 @@ export class Administrator {
 
   private forgetOld(outlook: Outlook): void {
     const { ledger, platform } = this.context;
-    if (!this.conditions.isDue('forget', true, FORGET_EVERY_MS)) return;
-    const isShared = outlook
-      .agreementOn(outlook.list)
-      ?.every(({ access }) => access?.appliedLedger === ledger.digest);
-    if (isShared !== true) return;
-    const horizon = Math.floor(platform.clock.nowMs() - REMEMBERED_MS);
-    const isInFile = (subject: Subject): boolean => linesAbout(subject, outlook.all).length > 0;
-    ledger.update({ changes: withoutTraceless(ledger.content.changes, horizon, isInFile) });
+    if (!this.conditions.hasHeld('forget', true, TOMBSTONE_MS) || !this.isLedgerShared(outlook)) return;
+    this.conditions.hasHeld('forget', false, 0);
+    const linesAbout = this.files.linesIn(outlook);
+    ledger.forget(
+      Math.floor(platform.clock.nowMs() - TOMBSTONE_MS),
+      (subject) => linesAbout(subject).length > 0,
+    );
   }
 
   private lookAgainSoon(): void {
-    this.hurry ??= this.context.platform.timers.after(HURRY_MS, () => {
-      this.hurry = null;
-      this.turns.askAgain();
+    this.nextLook ??= this.context.platform.timers.after(URGENT_LOOK_MS, () => {
+      this.nextLook = null;
+      if (this.awaited !== null) this.context.peers.ask(this.awaited);
       this.context.onChange();
     });
   }
@@ -349,7 +315,7 @@ export class Administrator {
 function isCutOffIn(outlook: Outlook): boolean {
   const quorum = ownQuorum(outlook);
   const count = quorum.filter((name) => outlook.reportOf(name) !== undefined).length;
-  return count < majorityOf(quorum.length) && !hasSureMaster(outlook.others);
+  return count < majorityOf(quorum.length) && !hasOpenMaster(outlook.others);
 }
 
 function describeLack(lacking: readonly Quorum[], isCluster: boolean): string {

@@ -2,34 +2,22 @@
  * Waits until the group has a change. The change spreads as all news does: the others hear that the ledger differs, and fetch it.
  *
  * A shard has the change when all its members have stored and applied it. If one is missing, most must have, and then one of them must
- * prove that it is the master. Each later master asks most members after its promotion, and so finds the change.
+ * prove that it is the master. A later master is promoted after that one's lease. It then asks most members, and so finds the change.
  */
 import type { Outlook } from '../decisions/outlook.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
-import { hasTried, quorumsOf, type Quorum } from './quorums.js';
-
-/** The longest `durable-lease`. A former master may answer reads for this time after its successor has asked the members. */
-const LEASE_MS = 250;
-/** The time for members that answer, but whose server does not. */
-const STRAGGLER_MS = 2000;
-/** Clients often give up after five seconds. */
-const LIMIT_MS = 4500;
-
-interface Progress {
-  majoritySinceMs: number;
-  isAsking: boolean;
-  isProved: boolean;
-}
+import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS } from '../times.js';
+import { leaderOf, quorumsOf, type Quorum } from './quorums.js';
 
 export class Commit {
   /** The digests of this member's ledger since the change. A member that reports one of them has the change. */
   private readonly digests = new Set<string>();
   private readonly holders = new Set<MemberName>();
-  private readonly progress = new Map<string, Progress>();
+  /** The masters that were asked whether they lead, after most members of their shards had the change. */
+  private readonly proofs = new Map<MemberName, 'asked' | 'given'>();
 
   constructor(
     private readonly beganMs: number,
-    private readonly round: number,
     private readonly askLeads: (name: MemberName, callback: (leads: boolean) => void) => void,
   ) {}
 
@@ -38,39 +26,28 @@ export class Commit {
     this.digests.add(digest);
     for (const { name, access } of outlook.all)
       if (this.digests.has(access?.appliedLedger ?? '')) this.holders.add(name);
-    const lacking = quorumsOf(outlook).filter((quorum) => !this.hasChange(outlook, quorum, nowMs));
-    const isAwaited = outlook.all.some(({ name, access }) => access !== undefined && !this.holders.has(name));
-    if (isAwaited && nowMs - this.beganMs < STRAGGLER_MS) return null;
+    // A member that answers is left behind if its disk or its server is too slow. A silent one is not awaited at all.
+    const isAwaited = outlook.all.some(({ name }) => !this.holders.has(name));
+    if (isAwaited && nowMs - this.beganMs < PEER_TIMEOUT_MS) return null;
+    const lacking = quorumsOf(outlook).filter((quorum) => !this.hasChange(outlook, quorum));
     const isHopeless = (quorum: Quorum): boolean =>
-      hasTried(outlook, quorum, this.round) &&
+      outlook.hasAskedAll &&
       quorum.filter((name) => this.holders.has(name) || outlook.reportOf(name) !== undefined).length <
         majorityOf(quorum.length);
-    return lacking.every(isHopeless) || nowMs - this.beganMs >= LIMIT_MS ? lacking : null;
+    return lacking.every(isHopeless) || nowMs - this.beganMs >= CHANGE_TIMEOUT_MS ? lacking : null;
   }
 
-  private hasChange(outlook: Outlook, quorum: Quorum, nowMs: number): boolean {
+  private hasChange(outlook: Outlook, quorum: Quorum): boolean {
     const holders = quorum.filter((name) => this.holders.has(name));
     if (holders.length === quorum.length) return true;
     if (holders.length < majorityOf(quorum.length)) return false;
-    const progress = this.progress.get(quorum.join()) ?? {
-      majoritySinceMs: nowMs,
-      isAsking: false,
-      isProved: false,
-    };
-    this.progress.set(quorum.join(), progress);
-    const master = holders.find((name) => outlook.reportOf(name)?.server?.isLeading === true);
-    if (
-      master !== undefined &&
-      !progress.isProved &&
-      !progress.isAsking &&
-      nowMs - progress.majoritySinceMs >= LEASE_MS
-    ) {
-      progress.isAsking = true;
-      this.askLeads(master, (leads) => {
-        progress.isAsking = false;
-        progress.isProved = leads;
-      });
+    const { proofs } = this;
+    if (holders.some((name) => proofs.get(name) === 'given')) return true;
+    const master = leaderOf(outlook, holders);
+    if (master !== undefined && !proofs.has(master)) {
+      proofs.set(master, 'asked');
+      this.askLeads(master, (leads) => (leads ? proofs.set(master, 'given') : proofs.delete(master)));
     }
-    return progress.isProved;
+    return false;
   }
 }

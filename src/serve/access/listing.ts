@@ -19,15 +19,17 @@ export function listChanges(
 ): ListedChange[] {
   const lines = new Map(files);
   const disputed = differingSubjects(reports);
-  return list.flatMap(({ subject, words }) => {
-    const line = lines.get(subject);
-    if (words === null || (isSameWords(words, line ?? []) && !disputed.includes(subject))) return [];
-    return {
-      subject: textFromBytes(subject),
-      value: describe(subject, words),
-      inFile: line === undefined ? null : describe(subject, line),
-    };
-  });
+  return list
+    .toSorted((a, b) => (a.subject < b.subject ? -1 : 1))
+    .flatMap(({ subject, words }) => {
+      const line = lines.get(subject);
+      if (words === null || (isSameWords(words, line ?? []) && !disputed.includes(subject))) return [];
+      return {
+        subject: textFromBytes(subject),
+        value: describe(subject, words),
+        inFile: line === undefined ? null : describe(subject, line),
+      };
+    });
 }
 
 /** The users and directives about which the files of these members disagree. */

@@ -130,7 +130,7 @@ export class Passwords {
   }
 
   private get records(): readonly PasswordRecord[] {
-    return this.ledger?.content.passwords ?? [];
+    return this.ledger?.passwords ?? [];
   }
 
   /** The passwords in the settings of the members. */

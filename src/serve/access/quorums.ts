@@ -19,6 +19,15 @@ export function ownQuorum(outlook: Outlook): Quorum {
   return quorums.find((names) => names.includes(outlook.own.name)) ?? quorums[0];
 }
 
+/** The one of these members that answers and whose server leads. A former leader may not know of its successor yet. */
+export function leaderOf(outlook: Outlook, names: Quorum): MemberName | undefined {
+  const termOf = (name: MemberName): number => outlook.reportOf(name)?.server?.term ?? 0;
+  return names
+    .filter((name) => outlook.reportOf(name)?.server?.isLeading === true)
+    .sort((a, b) => termOf(b) - termOf(a))
+    .at(0);
+}
+
 /** The members that have answered in this round or a later one, and this member. */
 export function heardIn({ own, others, contacts }: Outlook, round: number): Report[] {
   return [own, ...others.filter(({ name }) => (contacts.get(name)?.round ?? 0) >= round)];
@@ -29,15 +38,15 @@ export function hasTried({ own, contacts }: Outlook, names: Quorum, round: numbe
   return names.every((name) => name === own.name || (contacts.get(name)?.round ?? 0) >= round);
 }
 
-/** Whether the ledgers of these members together have all acknowledged changes. An earlier release has acknowledged none. */
+/** Whether the ledgers of these members together have all acknowledged changes. */
 export function hasAllChanges(quorum: Quorum, heard: readonly Report[]): boolean {
   const reports = heard.filter(({ name }) => quorum.includes(name));
   const informed = reports.filter(({ access }) => access?.isInformed !== false);
   return reports.length === quorum.length || informed.length >= majorityOf(quorum.length);
 }
 
-/** Whether one of these members has a working master that is in no doubt. */
-export function hasSureMaster(heard: readonly Report[]): boolean {
+/** Whether one of these members has a working master whose gate is open. */
+export function hasOpenMaster(heard: readonly Report[]): boolean {
   return heard.some(
     ({ server, access }) => server?.isLeading === true && server.counts && access?.isInDoubt !== true,
   );

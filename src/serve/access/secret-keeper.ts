@@ -42,8 +42,6 @@ export class SecretKeeper {
   /** `vedette group rotate-secret`. The callback gets the reason against it, or null when the change has begun. */
   rotate(outlook: Outlook, done: (refusal: string | null) => void): void {
     const { keyring } = this.folder;
-    const older = outlook.others.find(({ access }) => access === undefined);
-    if (older !== undefined) return done(`${older.name} runs an earlier release; upgrade it first`);
     if (!outlook.hasMajority) return done('most members do not answer');
     if (keyring.step !== 'settled') return done('the secret is changing already; try again');
     this.log.notice('Changing the secret of the members.');

@@ -1,43 +1,36 @@
 /** A member's link to its own server, for users and settings (administration/protocol.ts). It has one instruction under way at a time. */
 import type { Assignment } from '../../administration/changes.js';
 import {
-  LONGEST_WAIT_MS,
   MEMBER_COMMAND,
   statusShape,
   type Instruction,
   type ServerStatus,
 } from '../../administration/protocol.js';
+import { LONGEST_WAIT_MS } from '../../administration/times.js';
 import type { KeptConnection } from '../../client/kept-connection.js';
 import { parseJson } from '../../platform/json-shapes.js';
-import type { Timer, Timers } from '../../platform/platform.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
 import { askLeads } from '../parts/lead-proof.js';
 import type { Part } from '../parts/part.js';
 import type { OwnServer } from '../parts/views.js';
-
-const TIMEOUT_MS = 3000;
-const RETRY_MS = 50;
+import { COMMAND_TIMEOUT_MS } from '../times.js';
 
 export class ServerLink {
   /** Null until the running process has answered. */
   status: ServerStatus | null = null;
   /** The users and directives of `--config`, as the latest process has read them. */
   files: readonly Assignment[] | null = null;
-  private readonly telling: KeptConnection;
-  private readonly waiting: KeptConnection;
+  private readonly connection: KeptConnection;
   private run = 0;
-  private isTelling = false;
-  private isWaiting = false;
-  private isOutdated = true;
-  private retry: Timer | null = null;
+  /** `telling-again`: a further instruction has come meanwhile. */
+  private state: 'idle' | 'waiting' | 'telling' | 'telling-again' = 'idle';
+  private hasFailed = false;
 
   constructor(
     readonly server: Part<OwnServer>,
-    private readonly timers: Timers,
     private readonly onChange: () => void,
   ) {
-    this.telling = server.connect();
-    this.waiting = server.connect();
+    this.connection = server.connect();
   }
 
   /** Forgets the status of a process that has ended. */
@@ -45,24 +38,25 @@ export class ServerLink {
     if (this.run === this.server.run) return;
     this.run = this.server.run;
     this.status = null;
-    this.isOutdated = true;
   }
 
-  /** Sends an instruction if it has any content, or the status may be outdated. Does nothing while another one is under way. */
+  /** Sends an instruction if it has any content, or the status may be outdated. While another one is under way, the owner is called after that. */
   tell(instruction: Omit<Instruction, 'runId'>, onTold: () => void): void {
-    const { run, status } = this;
-    if (run === 0 || this.isTelling || this.retry !== null) return;
-    if (!this.isOutdated && Object.values(instruction).every((value) => value === undefined))
-      return this.wait();
-    this.isTelling = true;
-    this.isOutdated = false;
-    this.send({ ...instruction, runId: status?.runId ?? '' }, (answer) => {
-      this.isTelling = false;
-      if (answer === null || run !== this.server.run) return this.tryLater();
+    const { run, status, state } = this;
+    const hasContent = Object.values(instruction).some((value) => value !== undefined);
+    if (run === 0 || (state !== 'idle' && !hasContent)) return;
+    this.state = state === 'idle' || state === 'waiting' ? 'telling' : 'telling-again';
+    if (this.state === 'telling-again') return;
+    this.send({ runId: status?.runId ?? '', ...instruction }, (answer) => {
+      if (answer === null || run !== this.server.run || run !== this.run) return this.fail();
+      const isNews =
+        hasContent || this.state === 'telling-again' || JSON.stringify(answer) !== JSON.stringify(status);
+      this.hasFailed = false;
       this.status = answer;
       this.files = answer.files ?? this.files;
+      this.wait(answer.revision);
       onTold();
-      this.onChange();
+      if (isNews) this.onChange();
     });
   }
 
@@ -81,44 +75,38 @@ export class ServerLink {
 
   close(): void {
     this.run = 0;
-    this.retry?.cancel();
-    this.telling.close();
-    this.waiting.close();
+    this.connection.close();
   }
 
   private send(instruction: Instruction, callback: (status: ServerStatus | null) => void): void {
-    this.telling
+    this.connection
       .open()
       .ask(
         [MEMBER_COMMAND, 'TELL', bytesFromText(JSON.stringify(instruction))],
         (_error, reply) =>
           callback(typeof reply === 'string' ? parseJson(textFromBytes(reply), statusShape) : null),
-        TIMEOUT_MS,
+        COMMAND_TIMEOUT_MS,
       );
   }
 
-  private wait(): void {
-    if (this.isWaiting || this.status === null) return;
-    this.isWaiting = true;
-    this.waiting.open().ask(
-      [MEMBER_COMMAND, 'WAIT', String(this.status.revision)],
+  private wait(revision: number): void {
+    this.state = 'waiting';
+    this.connection.open().ask(
+      [MEMBER_COMMAND, 'WAIT', String(revision)],
       (_error, reply) => {
-        this.isWaiting = false;
-        if (reply !== 'OK') return this.tryLater();
-        this.isOutdated = true;
-        this.onChange();
+        if (this.state !== 'waiting') return;
+        if (reply !== 'OK') return this.fail();
+        this.state = 'idle';
+        this.tell({}, () => undefined);
       },
-      LONGEST_WAIT_MS + TIMEOUT_MS,
+      LONGEST_WAIT_MS + COMMAND_TIMEOUT_MS,
     );
   }
 
-  /** The part logs why its server does not answer. */
-  private tryLater(): void {
-    this.isOutdated = true;
-    if (this.run === 0) return;
-    this.retry ??= this.timers.after(RETRY_MS, () => {
-      this.retry = null;
-      this.onChange();
-    });
+  /** The first try after a failure comes at once, and further ones with the member's looks. The part logs why its server does not answer. */
+  private fail(): void {
+    this.state = 'idle';
+    if (!this.hasFailed) this.onChange();
+    this.hasFailed = true;
   }
 }

@@ -282,7 +282,7 @@ export class GroupKeeper implements Keeper {
     server.ensure('mode', ['CONFIG', 'SET', 'min-replicas-to-acknowledge', String(acknowledgements)]);
     // Without durable mode nothing else stops a master that the majority is about to replace.
     const isCutOff = acknowledgements === 0 && list.witnesses.length > 0 && !outlook.hasMajority;
-    const changed = ledger.content.changes.list.find(({ subject }) => subject === LEAST_REPLICAS)?.words;
+    const changed = ledger.changes.get(LEAST_REPLICAS)?.words;
     const leastReplicas = Math.max(
       Number(changed?.[0] ?? settings.config.minReplicasToWrite),
       isCutOff ? 1 : 0,

@@ -16,11 +16,11 @@ export interface SharedLedger {
   readonly passwords: readonly PasswordRecord[];
 }
 
-export const sharedLedgerFields = {
+export const passwordsShape = v.array(v.object({ hash: hex, version: count }));
+export const sharedLedgerShape: Shape<SharedLedger> = v.object({
   changes: changesShape,
-  passwords: v.array(v.object({ hash: hex, version: count })),
-};
-export const sharedLedgerShape: Shape<SharedLedger> = v.object(sharedLedgerFields);
+  passwords: passwordsShape,
+});
 
 /** Text. */
 export interface ListedChange {

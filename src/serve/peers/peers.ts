@@ -167,8 +167,8 @@ class PeerLink {
       // A name may be outdated, or a second name of a listed machine.
       if (report.name !== this.name)
         return { kind: 'absent', reason: `it leads to the member ${report.name}`, found: report };
-      const { secret, keyring, grantsTurn } = this.owner.take?.(answer) ?? answer;
-      return { kind: 'answered', report, secret, keyring, grantsTurn };
+      const { report: kept, secret, keyring, grantsTurn } = this.owner.take?.(answer) ?? answer;
+      return { kind: 'answered', report: kept, secret, keyring, grantsTurn };
     }
     const code = answer instanceof ReplyError ? answer.code : '';
     if (code === 'WRONGPASS') return { kind: 'wrong-password', reason: 'it has another password' };

@@ -7,6 +7,7 @@
  * - `REFUSED`: the order cannot be carried out.
  */
 import * as v from 'valibot';
+import { positionShape, type Position } from '../../administration/changes.js';
 import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
@@ -48,6 +49,9 @@ export interface PeerRequest {
   /** The sender's own keyring and ledger. The answer has the receiver's if they differ. */
   readonly keyring?: Pick<Keyring, 'origin' | 'serial'> & { readonly stamp: string };
   readonly ledger?: string;
+  /** The position of the sender's ledger, and that up to which it has the receiver's (access/ledger-exchange.ts). */
+  readonly position?: Position;
+  readonly cursor?: Position;
   /** The sender has joined, and the others have never listed it. */
   readonly isNew?: boolean;
   readonly wantsTurn?: boolean;
@@ -61,6 +65,8 @@ export interface PeerAnswer {
   readonly outcome: string | null;
   readonly keyring?: Keyring;
   readonly ledger?: SharedLedger;
+  /** The sender's next cursor; null if it does not get the ledger. */
+  readonly position?: Position | null;
   readonly grantsTurn?: boolean;
   /** The result of the order `list-changes`. */
   readonly changes?: readonly ListedChange[];
@@ -82,6 +88,8 @@ export const requestShape: Shape<PeerRequest> = v.object({
   subject: v.optional(v.string()),
   keyring: v.optional(v.object({ origin: hex, serial: count, stamp: hex })),
   ledger: v.optional(hex),
+  position: v.optional(positionShape),
+  cursor: v.optional(positionShape),
   isNew: v.optional(v.boolean()),
   wantsTurn: v.optional(v.boolean()),
 });
@@ -96,6 +104,7 @@ const answerShape: Shape<SentAnswer> = v.object({
   outcome: v.nullable(v.string()),
   keyring: v.optional(keyringShape),
   ledger: v.optional(sharedLedgerShape),
+  position: v.nullish(positionShape),
   grantsTurn: v.optional(v.boolean()),
   changes: v.optional(
     v.array(v.object({ subject: v.string(), value: v.string(), inFile: v.nullable(v.string()) })),

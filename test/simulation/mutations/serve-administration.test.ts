@@ -2,6 +2,7 @@
 import { NO_CHANGES } from '../../../src/administration/changes.js';
 import { ReplicaInquiry } from '../../../src/administration/replica-inquiry.js';
 import { Commit } from '../../../src/serve/access/commit.js';
+import { LedgerFile } from '../../../src/serve/access/ledger-file.js';
 import { Ledger } from '../../../src/serve/access/ledger.js';
 import { Admitter } from '../../../src/serve/copies/admitter.js';
 import { StallWatch } from '../../../src/server/dispatch/stall-watch.js';
@@ -23,30 +24,14 @@ testMutations([
     apply: () =>
       all(
         patch(Commit, 'look', () => () => []),
-        patch(
-          Ledger,
-          'merge',
-          (original) =>
-            function (this: Ledger, shared) {
-              original.call(this, { ...shared, changes: NO_CHANGES });
-            },
-        ),
+        patch(Ledger, 'changesAfter', () => () => NO_CHANGES),
       ),
     plan: (seed) => withChanges(seed, at(500, 1000, { kind: 'kill', target: 'node-1' })),
     rules: ['lasting-changes'],
   },
   {
     name: 'a member does not save the changes of users and settings',
-    apply: () =>
-      patch(
-        Ledger,
-        'update',
-        (original) =>
-          function (this: Ledger, change) {
-            Object.assign(this, { path: '/elsewhere.json' });
-            original.call(this, change);
-          },
-      ),
+    apply: () => patch(LedgerFile, 'append', () => (_line, done) => done(true)),
     plan: (seed) =>
       withChanges(
         seed,
@@ -55,7 +40,7 @@ testMutations([
     rules: ['lasting-changes'],
   },
   {
-    name: 'a master in doubt ignores the changes of its replicas',
+    name: 'a master with a closed gate ignores the changes of its replicas',
     apply: () =>
       patch(
         ReplicaInquiry,

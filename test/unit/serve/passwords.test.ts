@@ -16,7 +16,7 @@ function memberWithRecord(): (atMs: number, hashesOfSecond: string[]) => string[
   let nowMs = 0;
   let noted: readonly PasswordRecord[] = [];
   const ledger = {
-    content: { passwords: [OLD, NEW].map((each) => ({ hash: each, version: 1 })) },
+    passwords: [OLD, NEW].map((each) => ({ hash: each, version: 1 })),
     notePasswords: (records: readonly PasswordRecord[]) => (noted = records),
   };
   const clock = { monotonicMs: () => nowMs } as Clock;

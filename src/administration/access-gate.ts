@@ -1,5 +1,5 @@
 /**
- * A server is in doubt while it may lack a change that its group has acknowledged: after its start, after its promotion, and as a
+ * A server's gate is closed while it may lack a change that its group has acknowledged: after its start, after its promotion, and as a
  * replica that was cut off. Commands that depend on users and settings wait until its member has asked the others.
  */
 import type { Timer } from '../platform/platform.js';
@@ -11,16 +11,16 @@ import type { Command } from '../server/dispatch/command.js';
 import type { Server } from '../server/server.js';
 import { isOwnPart } from './guards.js';
 import { OWN_USER_PREFIX } from './protocol.js';
+import { CLIENT_WAIT_MS } from './times.js';
 
-/** A member that cannot reach a majority confirms a working server within this time. Later commands get an error at once. */
-const HOLD_MS = 8000;
 const REFUSAL = 'LOADING This member has not got the users and settings of its group yet';
 
-export class Doubt {
-  /** 0 without a doubt. */
-  number = 0;
+export class AccessGate {
+  /** The number of the present closing; 0 while the gate is open. */
+  closing = 0;
   private count = 0;
   private isPromoted = false;
+  /** After this timer commands get an error at once. */
   private holding: Timer | null = null;
   private readonly waiting = new Set<Client>();
 
@@ -32,21 +32,21 @@ export class Doubt {
     server.closeListeners.push(() => this.holding?.cancel());
   }
 
-  begin(cause: 'start' | 'promotion' | 'absence'): void {
-    if (cause === 'absence' && this.number !== 0) return;
-    this.number = ++this.count;
+  close(cause: 'start' | 'promotion' | 'absence'): void {
+    if (cause === 'absence' && this.closing !== 0) return;
+    this.closing = ++this.count;
     this.isPromoted = cause === 'promotion';
     this.holding?.cancel();
-    this.holding = this.server.platform.timers.after(HOLD_MS, () => {
+    this.holding = this.server.platform.timers.after(CLIENT_WAIT_MS, () => {
       this.dismissListeners();
       this.release();
     });
     this.onChange();
   }
 
-  confirm(number: number): void {
-    if (number !== this.number) return;
-    this.number = 0;
+  open(closing: number): void {
+    if (closing !== this.closing) return;
+    this.closing = 0;
     this.release();
   }
 
