@@ -3,6 +3,7 @@ import type { GroupAnswer } from '../../src/failover/durable/answer.js';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
 import type { GroupRecord } from '../../src/failover/durable/group-record.js';
 import { storedTerm } from '../../src/failover/durable/history.js';
+import { policiesOf } from '../../src/failover/durable/policies/index.js';
 import type {
   AskResult,
   GroupAction,
@@ -63,7 +64,7 @@ export class DrivenMachine {
   private last: GroupOutput = { persist: null, actions: [] };
 
   constructor(facts: Partial<ServerFacts> = {}, seed = 'group machine') {
-    this.machine = new GroupMachine(new SeededRandom(seed));
+    this.machine = new GroupMachine(new SeededRandom(seed), policiesOf);
     this.facts = { ...FACTS, ...facts };
   }
 

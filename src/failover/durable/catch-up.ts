@@ -4,9 +4,9 @@
  *
  * A longer history has every write of a shorter one that a master can have acknowledged. So a whole copy stays whole.
  */
-import { formatAddress, type GroupRecord } from './group-record.js';
+import type { GroupRecord } from './group-record.js';
 import { compareHistories, storedTerm, type HistoryPosition } from './history.js';
-import { DEFERRAL_MS } from './lookout.js';
+import { DEFERRAL_MS } from './election-timer.js';
 import type { MemberState } from './member-state.js';
 import type { AddressedAnswer } from './poll.js';
 import type { Step } from './steps.js';
@@ -24,8 +24,10 @@ export class CatchUp {
   constructor(private readonly member: MemberState) {}
 
   /** This server has lost an election because of the one that is `ahead`. */
-  noteDefeat({ nowMs, facts, actions }: Step, { address, answer }: AddressedAnswer): void {
-    const { history, record, isFollowing, hasLostMaster, isIncumbent, priority } = answer;
+  noteDefeat(step: Step, ahead: AddressedAnswer): void {
+    const { nowMs, facts, policy, actions } = step;
+    const { address, answer } = ahead;
+    const { history, record, isFollowing, hasLostMaster, isIncumbent } = answer;
     const isApart = isIncumbent !== true && (!isFollowing || hasLostMaster === true);
     if (
       !isApart ||
@@ -39,12 +41,7 @@ export class CatchUp {
       return;
     }
     if (nowMs - this.#seen.sinceMs < DEFERRAL_MS) return;
-    if (facts.master === null) {
-      // Only a replica can copy. A master keeps its role if the other server may still replace it.
-      const reason = `The replica ${formatAddress(address)} has later writes, and must not take over. Following it.`;
-      if (priority === 0 && !facts.isClusterNode) actions.push({ do: 'follow', master: address, reason });
-      return;
-    }
+    if (facts.master === null) return policy.followLongerReplica(step, ahead);
     this.#seen = { history, sinceMs: nowMs };
     this.#ordered = { record, wasWhole: this.member.isWhole, wasRestored: this.member.isRestored };
     const term = storedTerm({ term: history.term, group: record.group });

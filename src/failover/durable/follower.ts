@@ -6,18 +6,11 @@
  */
 import { isSameAddress } from './addresses.js';
 import type { GroupAnswer } from './answer.js';
-import {
-  followingRefusal,
-  hasDissolved,
-  isOtherGroup,
-  masterBehind,
-  type FollowingRefusal,
-} from './following.js';
+import { follow, followingRefusal, hasDissolved, isOtherGroup, type FollowingRefusal } from './following.js';
 import type { GroupMember, GroupRecord } from './group-record.js';
 import { compareHistories } from './history.js';
 import type { MemberState } from './member-state.js';
 import { isFormed } from './quorum.js';
-import { follow } from './redirection.js';
 import type { ServerFacts, Step } from './steps.js';
 import { compareTerms, type MemberId } from './term.js';
 
@@ -78,8 +71,8 @@ export class Follower {
     const master = isDissolved && introduction.record === null ? null : introduction;
     const self = { ...own, record: member.record, promised: member.promised };
     const isSuccessor = master?.id === this.#successorId;
-    const { isClusterNode, master: followed } = step.facts;
-    const behind = master === null || isClusterNode ? null : masterBehind(self, master);
+    const { master: followed } = step.facts;
+    const behind = master === null ? null : step.policy.masterBehind(self, master);
     // A replica has the master's address. It may follow this server, and such a ring would never look for a master.
     const isMasterGone =
       !isSuccessor && behind !== null && followed !== null && isSameAddress(behind, followed);

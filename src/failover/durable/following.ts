@@ -1,8 +1,16 @@
 /** The rules for which master a member of a durable group may follow. */
 import { answersFor, type GroupAnswer } from './answer.js';
-import { allMembers, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
+import {
+  allMembers,
+  formatAddress,
+  type MemberAddress,
+  membershipsOf,
+  type GroupMember,
+  type GroupRecord,
+} from './group-record.js';
 import { answersNeeded, hasFormed, isFormed } from './quorum.js';
 import { compareTerms } from './term.js';
+import type { Step } from './steps.js';
 
 /** Why a member of a durable group does not follow a master. A replica that follows gives up its own data. */
 export type FollowingRefusal =
@@ -49,6 +57,11 @@ export function masterBehind(own: GroupAnswer, upstream: GroupAnswer): GroupMemb
   return master === undefined || master.host === '' ? null : master;
 }
 
+export function follow({ actions }: Step, { host, port }: MemberAddress): void {
+  const reason = `The master of this durable group is ${formatAddress({ host, port })}. Following it.`;
+  actions.push({ do: 'follow', master: { host, port }, reason });
+}
+
 function wasMemberBefore(own: GroupAnswer, later: GroupRecord): boolean {
   const { record } = own;
   if (record?.group !== later.group || compareTerms(record.term, later.term) >= 0) return false;
@@ -68,20 +81,20 @@ export function hasDissolved(master: GroupAnswer, { record, promised }: GroupAns
 
 /**
  * Whether a master that has never acknowledged a write stands aside, because a replica has the data of another group.
- * @param visitors the replicas that have come to this master lately
+ * @param recentReplicas the replicas that have come to this master lately
  * @param isForced the operator has chosen this master's data, for example over those of a replica that has missed the end of its group
  */
 export function yieldsToOtherGroup(
   own: GroupAnswer,
   replica: GroupAnswer,
-  visitors: readonly GroupAnswer[],
+  recentReplicas: readonly GroupAnswer[],
   isForced: boolean,
 ): boolean {
   const other = replica.record;
   if (other === null || (own.record !== null && hasFormed(own.record))) return false;
   // A group that is too small may have shrunk, or may have been given up at once. Only an empty master yields to it.
   if (own.isEmpty === true) return hasFormed(other) || !hasLedAlone(replica);
-  return hasFormed(other) && !isForced && !isAbandoned(other, [own, ...visitors]);
+  return hasFormed(other) && !isForced && !isAbandoned(other, [own, ...recentReplicas]);
 }
 
 /** Whether so many of a group's members are among these servers and have left it, that the others can elect no master. */

@@ -3,28 +3,29 @@
  * come out (steps.ts). This file has the roles and the transitions between them.
  *
  * A server leads only after it has won an election (candidacy.ts), or when it begins a new group. That holds whether an
- * operator, a sentinel or the cluster has ordered the promotion, or its own timer (lookout.ts).
+ * operator, a sentinel or the cluster has ordered the promotion, or its own policy (policy.ts).
  */
 import type { GroupAnswer } from './answer.js';
 import { Candidacy, type Defeat, type Victory } from './candidacy.js';
 import { CatchUp } from './catch-up.js';
-import { Encounters } from './encounters.js';
+import { ElectionTimer } from './election-timer.js';
 import { foundingRecord, successorRecord } from './first-record.js';
 import { Follower } from './follower.js';
 import { hasDissolved, yieldsToOtherGroup } from './following.js';
-import { formatAddress, type GroupRecord } from './group-record.js';
+import type { GroupRecord } from './group-record.js';
+import { invariant } from './invariant.js';
 import { Leader } from './leader.js';
-import { intervalMs, Lookout } from './lookout.js';
 import { MemberState } from './member-state.js';
-import { VOTER_POLICY } from './policies/voters.js';
+import type { Campaign, Core, MasterOccasion, Policy } from './policy.js';
 import { Poller } from './poll.js';
-import { followLeader, followMissedMaster } from './redirection.js';
+import { SeenPeers } from './seen-peers.js';
 import type {
-  CampaignCause,
+  CampaignRequest,
   GroupAction,
   GroupEvent,
   GroupOutput,
   GroupRandom,
+  Moment,
   ServerFacts,
   Step,
 } from './steps.js';
@@ -32,8 +33,6 @@ import { describeSuccessionRefusal, lacksAnswers, type SuccessionRefusal } from 
 import { compareTerms, forcedTermAfter, NO_TERM, type MemberId, type Term } from './term.js';
 import { Voter } from './voter.js';
 
-/** A deposed master waits for one to two of these periods before it campaigns, so that its successor can take over. */
-const RETRY_MS = 1000;
 /** An empty master waits this long after the last visit of a replica that has data. Then it begins a new group. */
 const STAND_ASIDE_MS = 20_000;
 /** A replica that was ordered to lead says for this time that another member has more of the data. */
@@ -88,11 +87,12 @@ const STEPS_DOWN: GroupAction = {
 const FOLLOWER: Role = { kind: 'follower' };
 const DEPOSED: Role = { kind: 'deposed' };
 
-export class GroupMachine {
+export class GroupMachine implements Core {
   readonly member: MemberState;
   readonly follower: Follower;
   readonly voter: Voter;
-  readonly lookout = new Lookout();
+  readonly timer = new ElectionTimer();
+  readonly policyFor: (facts: ServerFacts) => Policy;
   /** Why the last attempt to become master was refused; null after a success. */
   refusal: SuccessionRefusal | null = null;
   #role: Role = FOLLOWER;
@@ -110,17 +110,19 @@ export class GroupMachine {
   #lacksAnswers = false;
   /** This master has stepped down, and has neither led nor followed since. */
   #hasSteppedDown = false;
-  readonly #encounters = new Encounters();
-  /** When this replica last refused an order to lead because of a longer history; null if that is long ago. */
-  #behindAtMs: number | null = null;
+  readonly #seen = new SeenPeers();
   /** The promise for which a replica has last ignored this master. */
-  #visitorsPromise = NO_TERM;
+  #replicaPromise = NO_TERM;
 
-  constructor(private readonly random: GroupRandom) {
+  constructor(
+    readonly random: GroupRandom,
+    policiesOf: (core: Core) => (facts: ServerFacts) => Policy,
+  ) {
     this.member = new MemberState(random);
     this.follower = new Follower(this.member);
     this.voter = new Voter(this.member);
     this.#catchUp = new CatchUp(this.member);
+    this.policyFor = policiesOf(this);
   }
 
   get refusalText(): string {
@@ -139,59 +141,73 @@ export class GroupMachine {
 
   /** An election is under way, or its winner is about to lead. */
   get isCampaigning(): boolean {
-    return this.#candidacy?.isOnlyLooking === false || this.#role.kind === 'saving';
+    return this.#candidacy?.isTentative === false || this.#role.kind === 'saving';
+  }
+
+  get isElected(): boolean {
+    return this.#role.kind === 'elected';
   }
 
   /** When the machine needs the event `look` at the latest. */
   get wakeAtMs(): number {
     const roleMs =
-      this.#candidacy?.wakeAtMs ??
-      Math.min(this.#campaignAtMs, this.leader?.wakeAtMs ?? this.lookout.lookAtMs);
+      this.#candidacy?.wakeAtMs ?? Math.min(this.#campaignAtMs, this.leader?.wakeAtMs ?? this.timer.pollAtMs);
     return Math.min(roleMs, this.#poller.wakeAtMs, this.member.saves.wakeAtMs);
   }
 
-  answer(step: Pick<Step, 'nowMs' | 'facts'>): GroupAnswer {
-    const { facts } = step;
+  answer(moment: Moment): GroupAnswer {
+    const { facts } = moment;
     return {
       isMaster: this.leader !== null,
-      hasLostMaster: facts.isClusterNode ? facts.hasLostMaster : this.#hasLostMaster(step),
+      hasLostMaster: this.policyFor(facts).hasLostMaster(moment),
       isUnable: (this.leader?.isUnable ?? this.#hasSteppedDown) || undefined,
       isEmpty: facts.isEmpty || undefined,
-      wasBehind: this.#behindAtMs !== null,
+      wasBehind: this.timer.behindAtMs !== null,
       masterId: this.follower.masterId,
-      dissolved: this.#encounters.dissolved,
+      dissolved: this.#seen.dissolved,
       ...this.member.describe(facts),
     };
   }
 
-  #hasLostMaster(step: Pick<Step, 'nowMs' | 'facts'>): boolean {
-    if (this.leader !== null) return this.leader.isUnable;
-    return !this.isCampaigning && this.lookout.hasLostMaster(step);
-  }
-
   step(event: GroupEvent, nowMs: number, facts: ServerFacts): GroupOutput {
-    const step: Step = { nowMs, facts, actions: [] };
-    if (this.#hasStarted) this.#followSetting(step);
+    const step: Step = { nowMs, facts, policy: this.policyFor(facts), actions: [] };
+    if (this.#hasStarted) this.#followSetting(step, 'doubt');
     this.#handle(step, event);
     this.#advance(step, LINK_EVENTS.has(event.kind));
+    this.#checkInvariants();
     const { member } = this;
     return { persist: member.saves.beginWrite(nowMs) ? member.persistent : null, actions: step.actions };
   }
 
+  #checkInvariants(): void {
+    const { member, leader } = this;
+    invariant(this.#isEnabled || this.#role.kind === 'follower', 'a server has a role only in durable mode');
+    invariant(this.#isEnabled || this.#candidacy === null, 'a server campaigns only in durable mode');
+    invariant(
+      this.#candidacy !== null || this.#requests.length === 0,
+      'each caller learns the end of its campaign',
+    );
+    if (leader === null) return invariant(member.proposal === null, 'only a leader proposes a record');
+    invariant(leader.record.master === member.id, 'a leader keeps its id');
+    invariant(this.#isPromised(leader.record.term), 'a leader has promised no other term');
+  }
+
   #handle(step: Step, event: GroupEvent): void {
     const { member, follower } = this;
-    const { facts } = step;
+    const { facts, policy } = step;
     switch (event.kind) {
       case 'started':
+        invariant(!this.#hasStarted, 'the file is read once');
         this.#hasStarted = true;
         member.restore(event, facts);
-        return this.#start(step);
+        policy.onStarted?.(step);
+        return this.#followSetting(step, 'start');
       case 'look':
         return;
       case 'persisted':
         return this.#notePersisted(step, event.error);
       case 'campaign':
-        return this.#takeRequest(step, event.request, event.cause);
+        return this.#takeRequest(step, event);
       case 'loss-accepted':
         return this.#acceptLoss(step);
       case 'promoted':
@@ -201,16 +217,13 @@ export class GroupMachine {
       case 'left':
         return this.#leave(step);
       case 'vote-requested':
-        if (this.voter.takeRequest(step, event.request, event.term)) this.lookout.promisedAtMs = step.nowMs;
+        if (this.voter.takeRequest(step, event.request, event.term)) this.timer.promisedAtMs = step.nowMs;
         return;
       case 'leader-announced':
-        // Servers with a list of their peers know every place at which a master can be.
-        if (this.leader === null && !facts.isLinkUp && facts.peers.length === 0)
-          member.noteAnnouncement(event.record, event.peerHost);
-        return this.#noteLeader(step, event.record, event.peerHost);
-      case 'candidate-seen':
-        if (this.leader === null && facts.peers.length === 0) member.noteVisitor(event.address);
+        if (this.#isEnabled) policy.onLeaderAnnounced(step, event.record, event.peerHost);
         return;
+      case 'candidate-seen':
+        return policy.onCandidateSeen(step, event.address);
       case 'answered':
         return this.#poller.take(step, event.poll, event.address, event.result, event.peerHost);
       case 'appended':
@@ -223,19 +236,18 @@ export class GroupMachine {
       case 'master-introduced':
         if (!this.#isEnabled) return;
         follower.takeIntroduction(step, this.answer(step), event.master);
-        return this.#encounters.noteGroup(event.master?.record ?? null);
+        return this.#seen.noteGroup(event.master?.record ?? null);
       case 'successor-introduced':
         if (this.#isEnabled) follower.takeSuccessor(step, this.answer(step), event.successor);
         return;
       case 'replica-introduced':
         this.#noteReplica(step, event.replica);
-        if (this.#isEnabled) this.#encounters.noteGroup(event.replica.record);
+        if (this.#isEnabled) this.#seen.noteGroup(event.replica.record);
         return;
       case 'dataset-discarded':
         return member.noteDatasetDiscarded();
       case 'synchronised':
-        // The server's own timer asks no more, so nothing else would end this reason.
-        if (facts.electionTimeoutMs > 0) this.refusal = null;
+        policy.onSynchronised?.();
         return follower.noteSynchronised(step);
       case 'caught-up':
         return this.#catchUp.noteSynchronised(step);
@@ -246,18 +258,18 @@ export class GroupMachine {
   #advance(step: Step, isInsideLink: boolean): void {
     const { member } = this;
     if (member.saves.noteTime(step.nowMs)) step.actions.push(STALLED);
-    if (step.nowMs >= (this.#behindAtMs ?? Infinity) + BEHIND_MS) this.#behindAtMs = null;
+    if (step.nowMs >= (this.timer.behindAtMs ?? Infinity) + BEHIND_MS) this.timer.behindAtMs = null;
     if (!isInsideLink) this.#poller.advance(step);
-    this.#lookForMaster(step, isInsideLink);
+    this.#watchMaster(step, isInsideLink);
     if (this.#candidacy === null) this.leader?.advance(step);
     // A master that hands over could acknowledge nothing. It would only take the group away from those that can.
     if (!step.facts.mayAppend && step.nowMs >= this.#campaignAtMs)
-      this.#campaignAtMs = step.nowMs + intervalMs(step.facts);
+      this.#campaignAtMs = step.nowMs + step.policy.pollIntervalMs;
     if (
       this.#candidacy === null &&
       (this.leader?.mustCampaign === true || step.nowMs >= this.#campaignAtMs)
     ) {
-      this.#campaignAsMaster(step, this.leader === null);
+      this.#campaignAsMaster(step, this.leader === null ? 'retry' : 'doubt');
     }
     if (!isInsideLink) this.#advanceCandidacy(step);
     if (this.leader?.mustStepDown === true) {
@@ -276,66 +288,19 @@ export class GroupMachine {
     this.voter.advance(step, () => this.answer(step));
   }
 
-  /** With `durable-election-timeout` a restarted master asks like any other server, and its clients do not wait for that. */
-  #start(step: Step): void {
-    const { electionTimeoutMs, acknowledgements, master } = step.facts;
-    if (electionTimeoutMs === 0 || acknowledgements === 0 || this.member.record === null)
-      return this.#followSetting(step);
-    this.#isEnabled = true;
-    if (master === null) this.#becomeDeposed(step, 0);
-    else this.lookout.lookAtMs = step.nowMs;
-  }
-
-  #lookForMaster(step: Step, isInsideLink: boolean): void {
-    const { member, lookout } = this;
-    // Those who direct the servers have chosen the other group, so a master of this one would be a second master.
-    const isOverruled = this.follower.isSentToWorkingGroup && step.facts.electionTimeoutMs === 0;
-    if (!this.#isEnabled || member.record === null || step.facts.master === null || isOverruled) {
-      lookout.lookAtMs = Infinity;
+  #watchMaster(step: Step, isInsideLink: boolean): void {
+    const { record } = this.member;
+    if (!this.#isEnabled || record === null || step.facts.master === null) {
+      this.timer.pollAtMs = Infinity;
       return;
     }
-    lookout.watch(step);
-    if (!isInsideLink && this.#candidacy === null && step.nowMs >= lookout.lookAtMs)
-      this.#campaign('leaderless', member.record);
+    this.timer.noteStream(step);
+    const campaign = step.policy.watchMaster(step);
+    if (campaign !== null && !isInsideLink && this.#candidacy === null) this.#campaign(campaign, record);
   }
 
-  #noteLeader(step: Step, record: GroupRecord | null, seenHost: string): void {
-    const awaitsWinner =
-      this.#role.kind === 'elected' || this.isCampaigning || this.lookout.awaitsCandidate(step.nowMs);
-    if (this.#isEnabled && record !== null)
-      followLeader(step, this.answer(step), record, seenHost, awaitsWinner);
-  }
-
-  /** This replica has found that the group does not need it as master. */
-  #stayReplica(step: Step, { why, master }: Defeat): void {
-    this.#endCandidacy(step);
-    const isWorking = why.kind === 'outbid' && why.isMaster;
-    this.lookout.noteLook(step, isWorking, why);
-    if (step.facts.electionTimeoutMs === 0) {
-      if (isWorking && master !== null)
-        followMissedMaster(step, this.answer(step), master, this.follower.refusal);
-      return;
-    }
-    this.refusal = lacksAnswers(why) ? why : null;
-    // The link to a machine without power would stay up for a minute, and hide from others that the group waits.
-    if (master === null && lacksAnswers(why) && step.facts.isLinkUp) step.actions.push({ do: 'reconnect' });
-    // An older master sends no heartbeats, so a silent link to it may be sound.
-    if (master !== null && (master.answer.rules === 2 || !step.facts.isLinkUp))
-      this.#noteLeader(step, master.answer.record, master.address.host);
-  }
-
-  #campaign(cause: CampaignCause, record: GroupRecord, visitorsPromise?: Term, isQuiet?: boolean): void {
-    const { member, lookout, random } = this;
-    this.#candidacy = new Candidacy(
-      member,
-      this.#poller,
-      lookout,
-      random,
-      cause,
-      record,
-      visitorsPromise,
-      isQuiet,
-    );
+  #campaign(campaign: Campaign, record: GroupRecord, replicaPromise?: Term): void {
+    this.#candidacy = new Candidacy(this.member, this.#poller, this.random, campaign, record, replicaPromise);
   }
 
   #advanceCandidacy(step: Step): void {
@@ -344,36 +309,31 @@ export class GroupMachine {
     if (candidacy === null || outcome === null) return;
     if (outcome.kind === 'lost' && outcome.ahead !== undefined && outcome.master === null)
       this.#catchUp.noteDefeat(step, outcome.ahead);
-    if (outcome.kind === 'lost' && candidacy.cause === 'leaderless' && step.facts.master !== null)
-      return this.#stayReplica(step, outcome);
-    const isBehind =
-      outcome.kind === 'lost' && outcome.why.kind === 'behind' && candidacy.cause === 'ordered';
-    this.#behindAtMs = isBehind ? step.nowMs : null;
     const textBefore = this.refusalText;
-    this.refusal = outcome.kind === 'won' ? null : outcome.why;
-    this.#endCandidacy(step, this.refusal);
+    this.#endCandidacy(step, outcome.kind === 'won' ? null : outcome.why);
+    candidacy.campaign.conclude(step, outcome);
     if (outcome.kind === 'won') {
       // The other candidate is outbid. If this server still left it time, both would wait for each other for ever.
-      this.lookout.promisedAtMs = -Infinity;
-      this.lookout.lookAtMs = Infinity;
+      this.timer.promisedAtMs = -Infinity;
+      this.timer.pollAtMs = Infinity;
       const record = this.follower.withMasterHost(outcome.record, step.facts);
       this.#setRole(step, { kind: 'elected', victory: { ...outcome, record }, isForced: false });
       if (step.facts.master === null) this.#lead(step);
-      else if (candidacy.cause === 'leaderless') step.actions.push({ do: 'promote' });
     } else if (step.facts.master === null) {
       this.#yield(step, outcome, this.refusalText !== textBefore);
     }
   }
 
-  #takeRequest(step: Step, request: number, cause: CampaignCause): void {
+  #takeRequest(step: Step, event: CampaignRequest): void {
+    const { request } = event;
     const { record } = this.member;
     if (this.#isEnabled && record !== null) {
       this.#requests.push(request);
-      this.#campaign(cause, record);
+      this.#campaign(step.policy.campaignOnRequest(event), record);
       return;
     }
     // A server that knows of a group may lack its writes. Any other server begins a group of its own.
-    const isRefused = this.#isEnabled && (this.follower.master !== null || this.#encounters.hasMetGroup);
+    const isRefused = this.#isEnabled && (this.follower.master !== null || this.#seen.hasMetGroup);
     if (isRefused) this.refusal = { kind: 'no-member' };
     step.actions.push({ do: 'campaign-ended', request, refusal: isRefused ? this.refusalText : null });
   }
@@ -416,14 +376,14 @@ export class GroupMachine {
 
   #noteDemoted(step: Step): void {
     if (this.leader !== null || this.isCampaigning) step.actions.push({ do: 'announce' });
-    this.lookout.noteMaster(step.nowMs);
-    this.lookout.lookAtMs = Infinity;
+    this.timer.noteMaster(step.nowMs);
+    this.timer.pollAtMs = Infinity;
     this.follower.noteNewMaster();
     this.#becomeFollower(step);
   }
 
   /** This server is a master. It leads if it has won an election that is still valid, and campaigns otherwise. */
-  #lead(step: Step): void {
+  #lead(step: Step, occasion: MasterOccasion = 'doubt'): void {
     const { member } = this;
     const role = this.#role;
     member.freeze(step.facts);
@@ -431,10 +391,10 @@ export class GroupMachine {
     this.#endCandidacy(step);
     if (role.kind !== 'elected' || !this.#isPromised(role.victory.term)) {
       this.#setRole(step, DEPOSED);
-      this.#campaignAsMaster(step, false);
+      this.#campaignAsMaster(step, occasion);
       return;
     }
-    const record = successorRecord(member, step.facts, role.victory, VOTER_POLICY);
+    const record = successorRecord(member, step.facts, role.victory, step.policy.voters);
     const { isForced } = role;
     const { voters } = role.victory;
     if (role.victory.manner === 'member') this.#becomeLeader(step, record, isForced, voters);
@@ -448,26 +408,19 @@ export class GroupMachine {
       });
   }
 
-  #campaignAsMaster(step: Step, isRepeated: boolean): void {
+  #campaignAsMaster(step: Step, occasion: MasterOccasion): void {
     const { member } = this;
     const { record } = member;
     this.#campaignAtMs = Infinity;
-    const cause = isRepeated && step.facts.electionTimeoutMs > 0 ? 'leaderless' : 'incumbent';
     if (record === null) this.#becomeLeader(step, foundingRecord(member, step.facts), false, []);
-    else this.#campaign(cause, record, this.#visitorsPromise, isRepeated);
+    else this.#campaign(step.policy.campaignOfMaster(occasion), record, this.#replicaPromise);
   }
 
   /** This master has lost its election. */
-  #yield(step: Step, { why, master }: Defeat, isNewRefusal: boolean): void {
+  #yield(step: Step, defeat: Defeat, isNewRefusal: boolean): void {
     this.#becomeDeposed(step);
-    this.#lacksAnswers = lacksAnswers(why);
-    const { electionTimeoutMs, isClusterNode } = step.facts;
-    if (electionTimeoutMs > 0 && master !== null)
-      this.#noteLeader(step, master.answer.record, master.address.host);
-    else if (why.kind === 'outbid' && why.isMaster && master !== null && !isClusterNode) {
-      const reason = `This server was replaced as master by ${formatAddress(master.address)}, and follows it.`;
-      step.actions.push({ do: 'follow', master: master.address, reason });
-    } else if (isNewRefusal) {
+    this.#lacksAnswers = lacksAnswers(defeat.why);
+    if (!step.policy.followWinner(step, defeat) && isNewRefusal) {
       const text = `This server does not lead its durable group: ${this.refusalText}.`;
       step.actions.push({ do: 'log', level: 'warning', text });
     }
@@ -475,10 +428,11 @@ export class GroupMachine {
 
   #becomeLeader(step: Step, record: GroupRecord, isForced: boolean, voters: readonly MemberId[]): void {
     const { member } = this;
-    if (step.facts.master !== null || record.master !== member.id)
-      throw new Error('durable group: only a master can lead, and only under its own record');
-    if (member.record?.group === record.group && compareTerms(record.term, member.promised) < 0)
-      throw new Error('durable group: a server would lead in a term that it has promised to ignore');
+    invariant(step.facts.master === null, 'only a master can lead');
+    invariant(
+      member.record?.group !== record.group || compareTerms(record.term, member.promised) >= 0,
+      'no server leads in a term that it has promised to ignore',
+    );
     this.#setRole(step, DEPOSED);
     this.#role = { kind: 'leader', leader: new Leader(member, this.#poller, step, record, voters), isForced };
     this.refusal = null;
@@ -486,10 +440,8 @@ export class GroupMachine {
     step.actions.push({ do: 'log', level: 'notice', text }, { do: 'announce' });
   }
 
-  /** With `durable-election-timeout` the replicas must not take a silent master for a working one. */
-  #becomeDeposed(step: Step, waitMs = this.#retryMs(step.facts)): void {
-    if (this.leader !== null && step.facts.electionTimeoutMs > 0 && step.facts.mayAppend)
-      for (const { link } of step.facts.replicas) step.actions.push({ do: 'disconnect', link });
+  #becomeDeposed(step: Step, waitMs = step.policy.retryMs()): void {
+    if (this.leader !== null) step.policy.onLeaderDeposed?.(step);
     this.#setRole(step, DEPOSED);
     this.#campaignAtMs = step.nowMs + waitMs;
   }
@@ -513,19 +465,18 @@ export class GroupMachine {
     const { member, leader } = this;
     const isFellow = replica.record !== null && replica.record.group === member.record?.group;
     if (leader === null && !step.facts.isLinkUp && isFellow && replica.local !== undefined)
-      member.noteVisitor(replica.local);
+      member.noteAddressHint(replica.local);
     if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.answer(step), replica)) return;
-    this.#encounters.noteVisitor(replica);
-    const { visitors } = this.#encounters;
+    this.#seen.noteReplica(replica);
     const own = member.record;
     const other = replica.record?.group === own?.group ? null : replica.record;
     const isForced = 'isForced' in this.#role && this.#role.isForced;
-    if (other !== null && yieldsToOtherGroup(this.answer(step), replica, visitors, isForced)) {
+    if (other !== null && yieldsToOtherGroup(this.answer(step), replica, this.#seen.replicas, isForced)) {
       this.#standAside(step);
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
       // A replica of this group ignores this master until it has a later term. Its next visits must not delay the campaign.
-      if (this.#campaignAtMs === Infinity) this.#campaignAtMs = step.nowMs + this.#retryMs(step.facts);
-      this.#visitorsPromise = replica.promised;
+      if (this.#campaignAtMs === Infinity) this.#campaignAtMs = step.nowMs + step.policy.retryMs();
+      this.#replicaPromise = replica.promised;
     } else if (this.#lacksAnswers && own !== null && compareTerms(replica.promised, member.promised) <= 0) {
       // A later promise means that another candidate is at work.
       this.#campaignAtMs = Math.min(this.#campaignAtMs, step.nowMs);
@@ -548,18 +499,18 @@ export class GroupMachine {
   }
 
   /** Switches durable mode on or off when `min-replicas-to-acknowledge` has changed. */
-  #followSetting(step: Step): void {
+  #followSetting(step: Step, occasion: MasterOccasion): void {
     const isEnabled = step.facts.acknowledgements > 0;
     if (isEnabled === this.#isEnabled) return;
     this.#isEnabled = isEnabled;
     if (isEnabled) {
-      if (step.facts.master === null) this.#lead(step);
+      if (step.facts.master === null) this.#lead(step, occasion);
       return;
     }
     const record = this.leader?.record;
     if (record !== undefined) {
       step.actions.push({ do: 'append', record: { ...record, acknowledgements: 0 } });
-      this.#encounters.noteDissolved(record);
+      this.#seen.noteDissolved(record);
       for (const { link } of step.facts.replicas) step.actions.push({ do: 'count', link, id: null });
     }
     // Sentinels that take a master for durable promote none of its plain replicas. That holds also if it does not lead.
@@ -572,7 +523,7 @@ export class GroupMachine {
     this.#becomeFollower(step);
     this.follower.master = null;
     this.follower.refusal = null;
-    this.#encounters.hasMetGroup = false;
+    this.#seen.hasMetGroup = false;
     this.follower.noteNewMaster();
     if (this.member.record !== null) this.member.leaveGroup();
     else if (this.member.promised.number > 0) this.member.forgetGroup();
@@ -593,9 +544,5 @@ export class GroupMachine {
 
   #isPromised(term: Term): boolean {
     return compareTerms(term, this.member.promised) === 0;
-  }
-
-  #retryMs(facts: ServerFacts): number {
-    return facts.electionTimeoutMs > 0 ? intervalMs(facts) : RETRY_MS + this.random.integer(RETRY_MS);
   }
 }

@@ -22,6 +22,14 @@ export function compareHistories(a: HistoryPosition, b: HistoryPosition): number
   return compareTerms(a.term, b.term) || a.offset - b.offset;
 }
 
+/**
+ * The place of a dataset that has a mark and some bytes after it, of which only the first is certain. No command is one byte long,
+ * so this place is after the mark and before the end of any later write.
+ */
+export function justAfter({ term, offset }: HistoryPosition): HistoryPosition {
+  return { term, offset: offset + 1 };
+}
+
 export function writtenHistory({ term, offset }: HistoryPosition): { term: string; offset: number } {
   return { term: formatTerm(term), offset };
 }

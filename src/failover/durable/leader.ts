@@ -23,7 +23,6 @@ import {
   SHORT_ABSENCE_MS,
   type MembershipFacts,
 } from './membership-change.js';
-import { VOTER_POLICY } from './policies/voters.js';
 import type { Poller } from './poll.js';
 import {
   onlyCopyOf,
@@ -62,7 +61,7 @@ export class Leader {
   requirements: readonly Requirement[] = [];
   /** The group cannot commit a record with the present ids, or has a later master. The master must campaign again. */
   mustCampaign = false;
-  /** With `durable-election-timeout`: it has been unable for that time, and replicas that still hear it would not replace it. */
+  /** The master has been unable for as long as its policy allows. */
   mustStepDown = false;
   /** The next acknowledgement can change something. Otherwise the driver need not report it. */
   awaitsAcknowledgement = true;
@@ -85,7 +84,7 @@ export class Leader {
   /** The end of the stream when that setting came; null without one. */
   #raisedAtOffset: number | null = null;
   #gatheringSinceMs = Infinity;
-  #unableSinceMs = Infinity;
+  #stepDownAtMs = Infinity;
   readonly #absentSinceMs = new Map<MemberId, number>();
   /** The members that have been present in this term. */
   #seen: readonly MemberId[] = [];
@@ -139,9 +138,9 @@ export class Leader {
     return this.#committed === this.#record;
   }
 
-  /** With `durable-election-timeout`: this master cannot acknowledge writes, and the others could go on without it. */
+  /** This master cannot acknowledge writes, and will step down so that the others go on without it. */
   get isUnable(): boolean {
-    return this.#unableSinceMs !== Infinity;
+    return this.#stepDownAtMs !== Infinity;
   }
 
   get isIsolated(): boolean {
@@ -204,7 +203,7 @@ export class Leader {
     this.mustCampaign = this.#quorumCheck.hasFoundLaterTerm(this.#record) || this.#isStranded(present);
     const hasNewcomer = present.some(
       ({ introduction }) =>
-        !hasMember(this.#record, introduction.id) && VOTER_POLICY.mayJoin(this.#record, introduction),
+        !hasMember(this.#record, introduction.id) && step.policy.voters.mayJoin(this.#record, introduction),
     );
     const hasReturned = present.some(({ introduction }) => this.#record.away.includes(introduction.id));
     this.needsNewMembers = (hasNewcomer || hasReturned) && !this.#canAcknowledge(idsOf(present));
@@ -222,7 +221,7 @@ export class Leader {
       ...[...this.#absentSinceMs.values()].map((sinceMs) => sinceMs + SHORT_ABSENCE_MS),
       ...this.reconnecting(nowMs).map(([, sinceMs]) => sinceMs + RECONNECTION_MS),
       this.#gatheringSinceMs + GATHERING_MS,
-      this.#unableSinceMs + facts.electionTimeoutMs,
+      this.#stepDownAtMs,
     ];
     this.#lookAtMs = deadlines.filter((atMs) => atMs > nowMs).reduce((a, b) => Math.min(a, b), Infinity);
   }
@@ -244,15 +243,17 @@ export class Leader {
       .reduce<number | null>((a, b) => Math.max(a ?? b, b), null);
   }
 
-  #watchHealth({ nowMs, facts }: Step): void {
+  #watchHealth({ nowMs, facts, policy }: Step): void {
     const { saves, claims } = this.member;
     const needsFile = this.needsNewMembers || !this.isEstablished || !claims.isSettled;
     const hasDiskProblem = facts.isLogStalled || facts.log.isFailing || (saves.isFailing && needsFile);
-    const isUnable = facts.electionTimeoutMs > 0 && this.isReplaceable && (this.isIsolated || hasDiskProblem);
+    const isUnable = this.isReplaceable && (this.isIsolated || hasDiskProblem);
     const sinceMs = this.isIsolated ? (this.#lastLossMs ?? nowMs) : nowMs;
-    this.#unableSinceMs = isUnable ? Math.min(this.#unableSinceMs, sinceMs) : Infinity;
+    this.#stepDownAtMs = isUnable
+      ? Math.min(this.#stepDownAtMs, policy.stepDownAtMs(facts, sinceMs))
+      : Infinity;
     const hasSuccessor = facts.replicas.some(({ introduction }) => introduction.cannotSave !== true);
-    this.mustStepDown = hasSuccessor && nowMs >= this.#unableSinceMs + facts.electionTimeoutMs;
+    this.mustStepDown = hasSuccessor && nowMs >= this.#stepDownAtMs;
   }
 
   #noteCommitted(facts: ServerFacts): void {
@@ -346,7 +347,7 @@ export class Leader {
     const confirmations = this.#confirmations(this.#withWitness(present));
     const couldCommit = hasQuorum(record, record, confirmations) || (this.#isCommitted && this.#isOnlyCopy);
     const answers = [...present.map(({ introduction }) => introduction), ...this.#witnesses.answers(record)];
-    const choice = VOTER_POLICY.choice(step.facts, answers);
+    const choice = step.policy.voters.choice(step.facts, answers);
     if (!this.#isCommitted)
       return couldCommit || record === this.firstRecord ? null : revertedRecord(record, facts, choice);
     if (record.former !== null) return nextRecord(record, facts, choice);
@@ -362,7 +363,7 @@ export class Leader {
 
   #isGathering(step: Step, { replicas, witness }: MembershipFacts): boolean {
     const { nowMs } = step;
-    const listedCount = VOTER_POLICY.expectedCount(step.facts);
+    const listedCount = step.policy.voters.expectedCount(step.facts);
     const count = replicas.length + (witness === null ? 1 : 2);
     const isPartial = this.#record.members.length === 1 && count > 1 && count < listedCount;
     this.#gatheringSinceMs =

@@ -50,12 +50,9 @@ export class MemberSearch {
   /** Looks for addresses that the record does not have. Returns true if there are any. */
   takesHints(step: Step, answers: readonly GroupAnswer[]): boolean {
     if (this.#hintRoundsLeft-- <= 0) return false;
-    const { master, shardAddresses } = step.facts;
     const asked = this.#allAddresses(step);
-    const upstream = master === null ? [] : [{ host: master.host, port: master.port }];
     const hints = [
-      ...upstream,
-      ...shardAddresses,
+      ...step.policy.fallbackAddresses(step.facts),
       ...answers.flatMap(({ visitors = [] }) => visitors),
     ].filter((address) => !hasAddress(asked, address));
     this.#hints = [...this.#hints, ...hints];
@@ -115,7 +112,7 @@ export class MemberSearch {
     const { announcedMaster } = this.member;
     return [
       ...this.#recordedAddresses(step),
-      ...step.facts.peers,
+      ...step.policy.furtherAddresses(step.facts),
       ...localAddressesOf(this.#others),
       ...this.#hints,
       ...(announcedMaster === null ? [] : [announcedMaster]),

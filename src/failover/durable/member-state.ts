@@ -9,12 +9,19 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
-import { groupOfStoredTerm, NO_HISTORY, parseStoredTerm, type HistoryPosition } from './history.js';
+import {
+  groupOfStoredTerm,
+  justAfter,
+  NO_HISTORY,
+  parseStoredTerm,
+  type HistoryPosition,
+} from './history.js';
+import { invariant } from './invariant.js';
 import { isClaimTrue, LogClaims, type LogOffsets } from './log-claim.js';
 import { hasLoggedAll, olderStateAt, placeWithoutTerm } from './older-releases/files.js';
 import type { PersistentState } from './persistent-state.js';
 import { SaveProgress } from './save-progress.js';
-import type { GroupRandom, ServerFacts, Start } from './steps.js';
+import type { GroupRandom, LoadedDataset, ServerFacts, Start } from './steps.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
 
 /** So many former ids are kept besides those that the record names. A later record of the master may name them. */
@@ -32,8 +39,8 @@ export class MemberState {
   record: GroupRecord | null = null;
   /** The master's next record, which takes effect when it is on disk. */
   proposal: GroupRecord | null = null;
-  /** As in {@link GroupAnswer}, the latest first. */
-  visitors: readonly MemberAddress[] = [];
+  /** The `visitors` of {@link GroupAnswer}, the latest first. */
+  addressHints: readonly MemberAddress[] = [];
   /** Where a later master has asked from while this server had none. No record here may have that address. */
   announcedMaster: MemberAddress | null = null;
   /** The loaded data are a group's, and the file with the vote is gone. No election counts them, but an operator may choose them. */
@@ -147,7 +154,7 @@ export class MemberState {
       isStray: this.isStray(facts) || undefined,
       cannotSave: this.cannotSave(facts) || facts.isFsyncOverdue,
       slowSaveMs: this.saves.pace.slowSaveMs,
-      visitors: this.visitors.length === 0 ? undefined : this.visitors,
+      visitors: this.addressHints.length === 0 ? undefined : this.addressHints,
     };
   }
 
@@ -194,23 +201,18 @@ export class MemberState {
     this.#inheritedIds = saved.inheritedIds;
     this.#older = { ...older, loggedFromOffset: null };
     this.claims.current = claim;
-    let history = NO_HISTORY;
-    if (dataset?.term !== undefined)
-      history = { term: parseStoredTerm(dataset.term, record?.group), offset: dataset.offset };
-    else if (dataset !== null) history = placeWithoutTerm(older, record, dataset);
+    const history = lastMarkOf(dataset, saved);
     this.#isRestored = true;
     const isOlderMaster = log.keeps === 'synced' && hasLoggedAll(older, dataset);
     if (isOlderMaster || !isFileCopied) this.id = saved.id;
     else this.#retire(saved.id);
-    // Among other members a master logs writes without a place only while it campaigns, and acknowledges none of them.
-    const hasFellows = record !== null && membershipsOf(record).every(({ members }) => members.length > 1);
-    const claimed =
-      dataset?.ending === 'unplaced' && hasFellows ? { ...dataset, ending: 'mark' as const } : dataset;
-    const isWhole = isOlderMaster || (this.id === saved.id && isClaimTrue(claim, log, claimed, history));
+    const isWhole =
+      isOlderMaster ||
+      (this.id === saved.id && isClaimTrue(claim, log, acknowledgedPart(dataset, record), history));
     this.#isRecovering = record !== null && !isWhole;
-    // Writes whose mark was lost put this copy ahead of those that end at the same mark, and of no other one.
-    const isAhead = !isWhole && dataset?.ending === 'cut' && dataset.isAhead && history !== NO_HISTORY;
-    this.#frozenHistory = isAhead ? { ...history, offset: history.offset + 1 } : history;
+    // A whole copy has acknowledged nothing after its mark. A recovering one may have, and so must outrank those that end there.
+    const hasUnmarkedWrites = dataset?.ending === 'cut' && dataset.isAhead && history !== NO_HISTORY;
+    this.#frozenHistory = !isWhole && hasUnmarkedWrites ? justAfter(history) : history;
     if (isFileCopied) this.#promiseRevision = this.saves.noteChange();
   }
 
@@ -229,9 +231,9 @@ export class MemberState {
   }
 
   /** A replica or a candidate has come from there. That may be another address than the recorded one. */
-  noteVisitor(address: MemberAddress): void {
-    const others = this.visitors.filter((each) => !isSameAddress(each, address));
-    this.visitors = [address, ...others].slice(0, MOST_VISITORS);
+  noteAddressHint(address: MemberAddress): void {
+    const others = this.addressHints.filter((each) => !isSameAddress(each, address));
+    this.addressHints = [address, ...others].slice(0, MOST_VISITORS);
   }
 
   noteAnnouncement(record: GroupRecord, peerHost: string): void {
@@ -261,6 +263,10 @@ export class MemberState {
   /** Takes the present record with better addresses. */
   amend(record: GroupRecord): void {
     if (record === this.record) return;
+    invariant(
+      this.record !== null && compareRecords(record, this.record) === 0,
+      'an amendment keeps term and version',
+    );
     this.record = record;
     this.saves.noteChange();
   }
@@ -276,6 +282,8 @@ export class MemberState {
 
   /** Saves the master's next record before it is sent. Returns the revision that has it. */
   propose(record: GroupRecord, offset: number): number {
+    invariant(this.proposal === null, 'a master saves one record at a time');
+    invariant(record.master === this.id, 'a master proposes only its own records');
     this.proposal = record;
     this.#older = olderStateAt(offset);
     return this.saves.noteChange();
@@ -338,7 +346,7 @@ export class MemberState {
   /** This server's stream is the group's again. */
   thaw(): void {
     this.orphan = null;
-    this.visitors = [];
+    this.addressHints = [];
     this.announcedMaster = null;
     this.#frozenHistory = null;
     this.#isRestored = false;
@@ -351,4 +359,16 @@ export class MemberState {
     );
     this.#inheritedIds = [id, ...this.#inheritedIds].filter((each) => this.formerIds.includes(each));
   }
+}
+
+function lastMarkOf(dataset: LoadedDataset | null, { record, older }: PersistentState): HistoryPosition {
+  if (dataset === null) return NO_HISTORY;
+  if (dataset.term === undefined) return placeWithoutTerm(older, record, dataset);
+  return { term: parseStoredTerm(dataset.term, record?.group), offset: dataset.offset };
+}
+
+/** Among other members a master logs writes without a place only while it campaigns, and acknowledges none of them. */
+function acknowledgedPart(dataset: LoadedDataset | null, record: GroupRecord | null): LoadedDataset | null {
+  const hasOthers = record !== null && membershipsOf(record).every(({ members }) => members.length > 1);
+  return dataset?.ending === 'unplaced' && hasOthers ? { ...dataset, ending: 'mark' } : dataset;
 }

@@ -1,6 +1,7 @@
 /** One question to several members of a durable group, and their answers. */
 import type { GroupAnswer } from './answer.js';
 import { formatAddress, type GroupRecord, type MemberAddress } from './group-record.js';
+import { invariant } from './invariant.js';
 import type { AskResult, Step } from './steps.js';
 import { NO_TERM, type Term } from './term.js';
 import { STALL_MS } from './save-progress.js';
@@ -20,7 +21,7 @@ export interface AddressedAnswer {
 }
 
 /** The members that may have to save something before they answer. */
-export interface Savers {
+export interface PendingWrites {
   readonly addresses: readonly MemberAddress[];
   readonly timeoutMs?: number;
 }
@@ -34,7 +35,7 @@ export class Poll {
   firstAnswerMs: number | null = null;
   /** The deadlines by address. */
   readonly #awaited: Map<string, number>;
-  #isPatient = false;
+  #isExtended = false;
   #repeatMs = Infinity;
   /** The addresses that have failed, and when they are asked again. */
   #repetition: { readonly addresses: MemberAddress[]; readonly atMs: number } | null = null;
@@ -44,21 +45,22 @@ export class Poll {
     readonly id: number,
     addresses: readonly MemberAddress[],
     private readonly startMs: number,
-    private readonly savers: Savers,
+    private readonly writes: PendingWrites,
     usualAnswerMs: number,
   ) {
     const deadlineMs = startMs + timeoutMsAfter(usualAnswerMs);
     this.#awaited = new Map(addresses.map((address) => [formatAddress(address), deadlineMs]));
-    const savedMs = Math.max(deadlineMs, startMs + (savers.timeoutMs ?? SAVING_TIMEOUT_MS));
-    for (const address of savers.addresses) this.#awaited.set(formatAddress(address), savedMs);
+    const savedMs = Math.max(deadlineMs, startMs + (writes.timeoutMs ?? SAVING_TIMEOUT_MS));
+    for (const address of writes.addresses) this.#awaited.set(formatAddress(address), savedMs);
   }
 
   /**
    * For a pre-vote that is of no use without an answer. It waits longer for the first one, and twice its time for the others.
    * @param repeatMs until then an address that has failed is asked again after this time, because its server may be starting
    */
-  bePatient(repeatMs: number): void {
-    this.#isPatient = true;
+  awaitFirstAnswer(repeatMs = Infinity): void {
+    invariant(this.writes.addresses.length === 0, 'a request for a promise is not repeated');
+    this.#isExtended = true;
     this.#repeatMs = repeatMs;
     this.#waitUpTo(PATIENT_TIMEOUT_MS);
   }
@@ -108,8 +110,8 @@ export class Poll {
     if (typeof result === 'string' || this.answers.length > 1) return;
     const answerMs = nowMs - this.#askedAtMs(formatAddress(address));
     this.#repetition = null;
-    if (this.savers.addresses.length === 0) this.firstAnswerMs = answerMs;
-    if (this.#isPatient) this.#waitUpTo(timeoutMsAfter(answerMs));
+    if (this.writes.addresses.length === 0) this.firstAnswerMs = answerMs;
+    if (this.#isExtended) this.#waitUpTo(timeoutMsAfter(answerMs));
   }
 
   /** Gives up the answers that are missing at this time. */
@@ -141,11 +143,11 @@ export class Poller {
     { nowMs, actions }: Step,
     addresses: readonly MemberAddress[],
     term: Term,
-    savers: Savers = { addresses: [] },
+    writes: PendingWrites = { addresses: [] },
     leading: GroupRecord | null = null,
   ): Poll {
     this.#current?.expire();
-    const poll = new Poll(++this.#lastId, addresses, nowMs, savers, this.#usualAnswerMs);
+    const poll = new Poll(++this.#lastId, addresses, nowMs, writes, this.#usualAnswerMs);
     this.#current = poll;
     const distinct = new Map(addresses.map((address) => [formatAddress(address), address]));
     for (const address of distinct.values())

@@ -1,5 +1,5 @@
 /**
- * A master asks the voters that are not its replicas. So a witness gets its record, and with `durable-election-timeout` the others
+ * A master asks the voters that are not its replicas. So a witness gets its record, and the servers that the policy names
  * learn whom to follow. A master that has too few replicas also finds out why they are missing:
  *
  * - Members that do not answer, or that try in vain to follow this master, may be cut off from it. The master is then
@@ -76,16 +76,13 @@ export class QuorumCheck {
     }
     this.#shortSinceMs = isShort ? (this.#shortSinceMs ?? nowMs) : null;
 
-    const announces = facts.electionTimeoutMs > 0;
-    const strays = facts.peers.filter(
-      (peer) => !responsive.some(({ address }) => isSameAddress(address, peer)),
-    );
-    const members =
-      isShort || announces ? [...addressesOf(record, missing, null), ...localAddressesOf(missing)] : [];
-    const addresses = [...witnesses.addresses, ...members, ...(announces ? strays : [])];
+    const missingAddresses = [...addressesOf(record, missing, null), ...localAddressesOf(missing)];
+    const audience = step.policy.announcementAddresses(facts, missingAddresses, responsive);
+    const addresses = [...witnesses.addresses, ...(isShort ? missingAddresses : []), ...audience];
+    // A witness needs each record, and the others only the first one of the term.
     const isNews =
       this.#announced !== record &&
-      (witnesses.addresses.length > 0 || (announces && this.#announced === null));
+      (witnesses.addresses.length > 0 || (audience.length > 0 && this.#announced === null));
     this.#announced = record;
     if (addresses.length === 0) {
       this.poller.end(step);

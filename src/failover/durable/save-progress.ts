@@ -3,6 +3,7 @@
  * covers all changes before it. A failed write is repeated until one succeeds.
  */
 import { DiskPace, savingDelayMs } from './disk-pace.js';
+import { invariant } from './invariant.js';
 
 const RETRY_MS = 1000;
 /** On a quick disk a write that takes longer counts as failed until it ends. */
@@ -73,7 +74,8 @@ export class SaveProgress {
 
   endWrite(hasSucceeded: boolean, nowMs: number): void {
     const revision = this.#writingRevision;
-    if (revision === null) throw new Error('durable group: a write has ended that had not begun');
+    invariant(revision !== null, 'a write ends only after it has begun');
+    invariant(revision > this.#savedRevision, 'no write puts an older state on disk');
     this.#writingRevision = null;
     this.#isStalled = false;
     this.pace.noteWrite(nowMs - this.#writingSinceMs);

@@ -3,18 +3,22 @@ import type { GroupAnswer } from './answer.js';
 import type { Declaration } from './declaration.js';
 import type { GroupRecord, MemberAddress } from './group-record.js';
 import type { PersistentState } from './persistent-state.js';
+import type { Policy } from './policy.js';
 import type { MemberId, Term } from './term.js';
 
 /**
- * Why a server campaigns for the role of master.
+ * Why a caller wants a server to campaign. Only the cluster has the last two reasons.
  *
  * - `ordered`: an operator or a sentinel has chosen it. It tries again if another candidate outbids it.
  * - `master-failed`: the cluster replaces its master. It yields to another candidate.
  * - `master-lost`: the same, but only this replica says that the master is gone. Enough other members must say so too.
- * - `incumbent`: it is a master that does not know whether it leads. It yields to a master of the same or a later term.
- * - `leaderless`: it has no working master, and looks whether the group needs it as one (lookout.ts).
  */
-export type CampaignCause = 'ordered' | 'master-failed' | 'master-lost' | 'incumbent' | 'leaderless';
+export type CampaignCause = 'ordered' | 'master-failed' | 'master-lost';
+
+export interface CampaignRequest {
+  readonly request: number;
+  readonly cause: CampaignCause;
+}
 
 /** A server refuses while it loads its dataset, cannot save a promise, or is not in durable mode. */
 export type AskResult = GroupAnswer | 'refused' | 'unreachable';
@@ -150,7 +154,7 @@ export type GroupEvent =
   /** The write of {@link GroupOutput.persist} has ended. `error` is null after a success. */
   | { readonly kind: 'persisted'; readonly error: string | null }
   /** A caller wants to promote this server. The action `campaign-ended` replies. */
-  | { readonly kind: 'campaign'; readonly request: number; readonly cause: CampaignCause }
+  | ({ readonly kind: 'campaign' } & CampaignRequest)
   /** The operator forces the promotion that follows. */
   | { readonly kind: 'loss-accepted' }
   /** The server has become a master, or is about to follow another master. */
@@ -234,10 +238,14 @@ export interface GroupOutput {
   readonly actions: readonly GroupAction[];
 }
 
-/** One step of the machine, as its parts see it. They add their actions. */
-export interface Step {
+export interface Moment {
   readonly nowMs: number;
   readonly facts: ServerFacts;
+}
+
+/** One step of the machine, as its parts see it. They add their actions. */
+export interface Step extends Moment {
+  readonly policy: Policy;
   readonly actions: GroupAction[];
 }
 

@@ -138,7 +138,7 @@ function mannerOf(own: GroupAnswer, ballot: Ballot): SuccessionManner | null {
   const { record, answers } = ballot;
   const memberships = membershipsOf(record);
   if (memberships.every((membership) => hasPromises(membership, answers))) {
-    if (!hasAllWrites(own, ballot) || !mayLead(own, record)) return null;
+    if (!hasAllWrites(own, ballot) || !fitsRecord(own, record)) return null;
     return isVoter(own, record) ? 'member' : 'newcomer';
   }
   // The voters that are left cannot elect another master.
@@ -147,7 +147,7 @@ function mannerOf(own: GroupAnswer, ballot: Ballot): SuccessionManner | null {
 }
 
 /** A newcomer begins a change of members, and only one change can be under way. A member can complete that one. */
-function mayLead(server: GroupAnswer, record: GroupRecord): boolean {
+function fitsRecord(server: GroupAnswer, record: GroupRecord): boolean {
   return record.former === null || isVoter(server, record);
 }
 
@@ -156,33 +156,57 @@ export function isVoter(server: VoterIds, record: GroupRecord): boolean {
   return membershipsOf(record).some((membership) => voterOf(server, membership) !== undefined);
 }
 
+/** The second rule at the top of this file. */
 function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
-  const { record, answers, isComplete, haveRivalsFailed } = ballot;
-  // A log can have been cut by hand. So a restarted copy is evidence only after all reachable servers have answered, and only if no
-  // possible master among them has more than the candidate. A longer copy may reach too few servers to win, so the candidate
-  // waits for it only for a limited time.
+  const supporters = supportersOf(own, ballot);
+  if (supporters.some((each) => isLastMaster(each, ballot))) return true;
+  return possibleWriteSets(own, ballot).every(
+    (sets) => hasSupporterInEach(sets, supporters) || hasAllThatIsLeft(own, sets, ballot),
+  );
+}
+
+/** The whole copies that have no more than the candidate. So it has every write that they have acknowledged. */
+function supportersOf(own: GroupAnswer, ballot: Ballot): GroupAnswer[] {
+  const trustsLogs = trustsRestartedCopies(own, ballot);
+  return ballot.answers
+    .filter((copy) => copy.isRecovering !== true && compareHistories(copy.history, own.history) <= 0)
+    .filter((copy) => copy.isRestored !== true || (trustsLogs && !hasLostOnlyCopy(copy, ballot)));
+}
+
+/**
+ * A log can have been cut by hand. So a restarted copy is evidence only after all reachable servers have answered, and only if no
+ * possible master among them has more than the candidate. A longer copy may reach too few servers to win, so that wait is limited.
+ */
+function trustsRestartedCopies(
+  own: GroupAnswer,
+  { record, answers, isComplete, haveRivalsFailed }: Ballot,
+): boolean {
   const rivals = answers.filter(
-    (answer) => answer.cannotSave !== true && answer.isStray !== true && mayLead(answer, record),
+    (each) => each.cannotSave !== true && each.isStray !== true && fitsRecord(each, record),
   );
-  const trustsLogs = isComplete && (haveRivalsFailed || isLongest(own, rivals));
-  const whole = answers.filter(
-    (each) =>
-      each.isRecovering !== true &&
-      (each.isRestored !== true || (trustsLogs && !hasLostOnlyCopy(each, ballot))) &&
-      compareHistories(each.history, own.history) <= 0,
-  );
-  // The master is in every set of its term, and was elected with all earlier writes.
-  const master = whole.find(({ id }) => id === record.master);
-  const hasMaster = master !== undefined && compareTerms(master.history.term, record.term) === 0;
-  if (record.rules === 2 && hasMaster && knowsLatestRecord(ballot)) return true;
-  const isCovered = ({ copies, size, membership }: WriteSets): boolean => {
-    if (copies.filter(({ id }) => !whole.some((answer) => answer.id === id)).length < size) return true;
-    const missing = silent(copies, ballot);
-    return (
-      isComplete && missing.length < size && areGone(missing, membership, ballot) && isLongest(own, answers)
-    );
-  };
-  return possibleWriteSets(own, ballot).every(isCovered);
+  return isComplete && (haveRivalsFailed || isLongest(own, rivals));
+}
+
+/** That master is in every set of its term, and was elected with all earlier writes. A record of the first rules does not show that. */
+function isLastMaster({ id, history }: GroupAnswer, ballot: Ballot): boolean {
+  const { master, term, rules } = ballot.record;
+  return rules !== 1 && id === master && compareTerms(history.term, term) === 0 && knowsLatestRecord(ballot);
+}
+
+/** The other copies are too few to have acknowledged a write. */
+function hasSupporterInEach({ copies, size }: WriteSets, supporters: readonly GroupAnswer[]): boolean {
+  return copies.filter(({ id }) => !supporters.some((each) => each.id === id)).length < size;
+}
+
+/** Every copy has answered or is gone for good, and none has more than the candidate. */
+function hasAllThatIsLeft(
+  own: GroupAnswer,
+  { copies, size, membership }: WriteSets,
+  ballot: Ballot,
+): boolean {
+  const missing = silent(copies, ballot);
+  const haveAllAnswered = ballot.isComplete && missing.length < size && areGone(missing, membership, ballot);
+  return haveAllAnswered && isLongest(own, ballot.answers);
 }
 
 /** In a record that no answer shows, any copy may have counted. */

@@ -333,7 +333,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** The time since this server gave its promise to another candidate. */
   get promisedOtherForMs(): number {
-    return this.nowMs - this.machine.lookout.promisedAtMs;
+    return this.nowMs - this.machine.timer.promisedAtMs;
   }
 
   /** For how long the configured master has said that it does not lead this server's group; 0 while it does. */

@@ -6,6 +6,7 @@ import type { GroupAnswer } from '../../failover/durable/answer.js';
 import { GroupMachine } from '../../failover/durable/group-machine.js';
 import { formatRecord, type GroupRecord, type MemberAddress } from '../../failover/durable/group-record.js';
 import { storedTerm } from '../../failover/durable/history.js';
+import { policiesOf } from '../../failover/durable/policies/index.js';
 import type { CampaignCause, GroupAction, GroupEvent, ServerFacts } from '../../failover/durable/steps.js';
 import type { Term } from '../../failover/durable/term.js';
 import type { Aof } from '../../persistence/aof/aof.js';
@@ -54,7 +55,7 @@ export class GroupDriver {
   ) {
     const { server } = effects;
     const { disk, random } = server.platform;
-    this.machine = new GroupMachine(random);
+    this.machine = new GroupMachine(random, policiesOf);
     this.file = new GroupFile(disk, disk.absolutePath(server.config.values['durable-group-file']));
     this.links = new MemberLinks(server, effects.aof);
   }

@@ -55,7 +55,7 @@ export function readFacts(
     isFsyncOverdue: server.logStall.isOverdue,
     // A server that hands over, or whose log fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
     priority: own.log.isFailing || !sources.mayAppend() ? 0 : priorityOf(sources),
-    electionTimeoutMs: server.mode === 'cluster' ? 0 : values['durable-election-timeout'],
+    electionTimeoutMs: values['durable-election-timeout'],
     leaseMs: values['durable-lease'],
     peers: values['durable-peers'],
     witness: values['durable-witness'],

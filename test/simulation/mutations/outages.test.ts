@@ -1,5 +1,5 @@
 /** Deliberate faults after which a group that could serve does not. */
-import { Lookout } from '../../../src/failover/durable/lookout.js';
+import { PassedOverCampaign } from '../../../src/failover/durable/policies/directed.js';
 import { LogStall } from '../../../src/server/log-stall.js';
 import {
   masterDiskHangs,
@@ -14,7 +14,7 @@ const ignoreStalls = (): Patch[] => patch(LogStall, 'noteWaiting', () => () => u
 testMutations([
   {
     name: 'a replica that sentinels pass over waits for an order although it has the longest history',
-    apply: () => patch(Lookout, 'objection', () => () => ({ kind: 'master-in-contact' })),
+    apply: () => patch(PassedOverCampaign, 'needsMaster' as never, (() => () => false) as never),
     plan: masterFollowsEmptyReplica,
     rules: ['availability'],
   },

@@ -2,7 +2,7 @@
 import { FailureDetector } from '../../../src/cluster/failure-detector.js';
 import { DiskPace } from '../../../src/failover/durable/disk-pace.js';
 import { Leader } from '../../../src/failover/durable/leader.js';
-import { Lookout } from '../../../src/failover/durable/lookout.js';
+import { ListedPolicy } from '../../../src/failover/durable/policies/listed.js';
 import { Poll } from '../../../src/failover/durable/poll.js';
 import { SaveProgress } from '../../../src/failover/durable/save-progress.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
@@ -114,7 +114,7 @@ testMutations([
     apply: () =>
       patch(
         Poll,
-        'bePatient',
+        'awaitFirstAnswer',
         (original) =>
           function (this: Poll) {
             original.call(this, Infinity);
@@ -133,7 +133,7 @@ testMutations([
   },
   {
     name: 'a replica has no election timer',
-    apply: () => patch(Lookout, 'watch', () => () => undefined),
+    apply: () => patch(ListedPolicy, 'watchMaster', () => () => null),
     plan: (seed) => namedScenario('the master dies while all sentinels hang', seed),
     rules: ['majority-serves'],
   },

@@ -74,6 +74,15 @@ describe('the source tree', () => {
     expect(violations).toEqual([]);
   });
 
+  it('leaves the kind of a durable group to its policies', () => {
+    const folder = join(SOURCE, 'failover', 'durable');
+    const kind =
+      /\b(electionTimeoutMs|isClusterNode|shardAddresses|cause|instanceof \w*(Policy|Campaign))\b|facts\.peers|peers\.length|\/policies\//;
+    // steps.ts declares the facts that the policies read.
+    const core = readdirSync(folder).filter((name) => name.endsWith('.ts') && name !== 'steps.ts');
+    expect(core.filter((name) => kind.test(readFileSync(join(folder, name), 'utf8')))).toEqual([]);
+  });
+
   it('hands backups their platform', () => {
     const own = files.filter((file) => folderOf(file) === 'backup');
     expect(own.flatMap(importsOf).filter((path) => path.includes('platform/node/'))).toEqual([]);

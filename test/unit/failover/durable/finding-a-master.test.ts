@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { GroupAnswer } from '../../../../src/failover/durable/answer.js';
 import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
 import { storedTerm } from '../../../../src/failover/durable/history.js';
-import { DEFERRAL_MS } from '../../../../src/failover/durable/lookout.js';
+import { DEFERRAL_MS } from '../../../../src/failover/durable/election-timer.js';
+import { PassedOverCampaign } from '../../../../src/failover/durable/policies/directed.js';
 import type { AskResult } from '../../../../src/failover/durable/steps.js';
 import { answerOf, DrivenMachine, startReplica } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';
@@ -78,15 +79,15 @@ describe('the winner of an election', () => {
     const replica = startReplica();
     replica.send({ kind: 'vote-requested', request: 9, term: LATER_TERM });
     replica.send(SAVED);
-    expect(replica.machine.lookout.awaitsCandidate(replica.nowMs)).toBe(true);
+    expect(replica.machine.timer.awaitsCandidate(replica.nowMs)).toBe(true);
     win(replica);
-    expect(replica.machine.lookout.awaitsCandidate(replica.nowMs)).toBe(false);
+    expect(replica.machine.timer.awaitsCandidate(replica.nowMs)).toBe(false);
   });
 
   it('ends a further campaign at its promotion, because that one would end its term', () => {
     const replica = startReplica();
     win(replica);
-    replica.send({ kind: 'campaign', request: 2, cause: 'master-failed' });
+    replica.send({ kind: 'campaign', request: 2, cause: 'master-failed' }, { isClusterNode: true });
     replica.send({ kind: 'promoted' }, { master: null });
     expect([replica.machine.leader !== null, replica.machine.isCampaigning]).toEqual([true, false]);
   });
@@ -221,7 +222,7 @@ describe('a replica', () => {
     lookAround(replica);
     answerAll(replica, { other });
     const { nowMs, machine } = replica;
-    expect([nowMs, nowMs + DEFERRAL_MS].map((atMs) => machine.lookout.haveRivalsFailed(atMs))).toEqual([
+    expect([nowMs, nowMs + DEFERRAL_MS].map((atMs) => machine.timer.haveRivalsFailed(atMs))).toEqual([
       false,
       true,
     ]);
@@ -248,8 +249,13 @@ describe('a group that others direct elects a master without their order', () =>
 
   function needsMaster(own: number, peers: GroupAnswer[], wiped: number[] = []): boolean {
     const { machine, facts } = new DrivenMachine({ master: MASTER });
-    const step = { nowMs: 0, facts, actions: [] };
-    return machine.lookout.needsMaster(step, record, answerOf(own, record), peers, wiped.map(memberId));
+    const step = { nowMs: 0, facts, policy: machine.policyFor(facts), actions: [] };
+    return new PassedOverCampaign(machine).isNeeded(step, {
+      record,
+      own: answerOf(own, record),
+      peers,
+      wiped: wiped.map(memberId),
+    });
   }
 
   it('not if its master is only dead', () => {
@@ -276,10 +282,12 @@ describe('a group that others direct elects a master without their order', () =>
 
   it('if the recorded master has become a replica, and the others have just restarted', () => {
     const { machine, facts } = new DrivenMachine({ master: MASTER, masterSilentMs: 0 });
-    const step = { nowMs: 0, facts, actions: [] };
-    machine.lookout.noteMaster(0);
+    const step = { nowMs: 0, facts, policy: machine.policyFor(facts), actions: [] };
+    machine.timer.noteMaster(0);
     const peers = [{ ...other, isRestored: true }];
-    expect(machine.lookout.needsMaster(step, record, answerOf(0, record), peers, [])).toBe(true);
+    expect(
+      new PassedOverCampaign(machine).isNeeded(step, { record, own: answerOf(0, record), peers, wiped: [] }),
+    ).toBe(true);
   });
 });
 

@@ -68,7 +68,7 @@ describe('a candidate', () => {
   it('waits for members that are all slow, and gives up a silent one after twice their time', () => {
     const replica = startReplica();
     const startMs = replica.nowMs;
-    replica.send({ kind: 'campaign', request: 1, cause: 'master-failed' });
+    replica.send({ kind: 'campaign', request: 1, cause: 'master-failed' }, { isClusterNode: true });
     const { poll, address } = replica.actions('ask').find((ask) => ask.address.host === 'other')!;
     replica.nowMs += 800;
     replica.send({ kind: 'look' });

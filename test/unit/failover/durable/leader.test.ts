@@ -86,7 +86,8 @@ class Master {
       silentMs: 0,
       ...changes,
     }));
-    return { nowMs: this.nowMs, facts: { ...this.facts, replicas }, actions: [] };
+    const policy = new DrivenMachine().machine.policyFor(this.facts);
+    return { nowMs: this.nowMs, facts: { ...this.facts, replicas }, policy, actions: [] };
   }
 
   private perform(step: Step): void {

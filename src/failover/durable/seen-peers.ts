@@ -5,11 +5,11 @@ import { hasFormed } from './quorum.js';
 
 const KEPT_DISSOLVED_GROUPS = 8;
 
-export class Encounters {
+export class SeenPeers {
   /** The groups that this master has ended, the latest first. */
   dissolved: readonly DissolvedGroup[] = [];
   /** The last introductions of the replicas that have come to this master. */
-  visitors: readonly GroupAnswer[] = [];
+  replicas: readonly GroupAnswer[] = [];
   /** Since durable mode is on, this server has met a member of a group that may have acknowledged writes. */
   hasMetGroup = false;
 
@@ -17,9 +17,9 @@ export class Encounters {
     this.hasMetGroup ||= record !== null && hasFormed(record);
   }
 
-  noteVisitor(replica: GroupAnswer): void {
-    const others = this.visitors.filter(({ id }) => id !== replica.id);
-    this.visitors = [replica, ...others].slice(0, MOST_VISITORS);
+  noteReplica(replica: GroupAnswer): void {
+    const others = this.replicas.filter(({ id }) => id !== replica.id);
+    this.replicas = [replica, ...others].slice(0, MOST_VISITORS);
   }
 
   noteDissolved({ group, term }: GroupRecord): void {

@@ -1,0 +1,50 @@
+/** The times by which a server's policy decides when it campaigns. They outlast a change of the policy. */
+import type { Moment } from './steps.js';
+import type { SuccessionRefusal } from './succession.js';
+
+/** A master with `durable-election-timeout` sends something at least this often. */
+export const HEARTBEAT_MS = 300;
+/** A candidate has this time to win before its voters campaign themselves. */
+const CANDIDATE_MS = 700;
+/** A better placed server has this time to win. It may not reach the voters that this one reaches. */
+export const DEFERRAL_MS = 2500;
+
+export class ElectionTimer {
+  /** When this replica sends its next pre-vote. */
+  pollAtMs = Infinity;
+  /** When this server last gave its promise to another candidate. */
+  promisedAtMs = -Infinity;
+  /** When this replica last refused an order to lead because of a longer history; null if that is long ago. */
+  behindAtMs: number | null = null;
+  #contactAtMs = -Infinity;
+  #deferredSinceMs = Infinity;
+
+  /** The last sign of a master; -Infinity if there was none since the start. */
+  get contactAtMs(): number {
+    return this.#contactAtMs;
+  }
+
+  awaitsCandidate(nowMs: number, savingDelayMs = 0): boolean {
+    return nowMs - this.promisedAtMs < CANDIDATE_MS + savingDelayMs;
+  }
+
+  noteStream({ nowMs, facts: { masterSilentMs } }: Moment): void {
+    this.#contactAtMs = Math.max(this.#contactAtMs, nowMs - masterSilentMs);
+    if (masterSilentMs < HEARTBEAT_MS) this.#deferredSinceMs = Infinity;
+  }
+
+  /** This server has found a leading master, or was told to follow one. */
+  noteMaster(nowMs: number): void {
+    this.#contactAtMs = nowMs;
+    this.#deferredSinceMs = Infinity;
+  }
+
+  /** A poll has shown that this server would not win. Only the refusal `behind` counts as waiting for a rival; any other ends the wait. */
+  noteRefusal(nowMs: number, { kind }: SuccessionRefusal): void {
+    this.#deferredSinceMs = kind === 'behind' ? Math.min(this.#deferredSinceMs, nowMs) : Infinity;
+  }
+
+  haveRivalsFailed(nowMs: number): boolean {
+    return nowMs - this.#deferredSinceMs >= DEFERRAL_MS;
+  }
+}

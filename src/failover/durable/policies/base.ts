@@ -1,0 +1,81 @@
+/** The choices that at least two of the three policies share. */
+import type { GroupAnswer } from '../answer.js';
+import type { Defeat } from '../candidacy.js';
+import { masterBehind } from '../following.js';
+import { formatAddress, type GroupRecord, type MemberAddress } from '../group-record.js';
+import type { Campaign, Core, MasterOccasion, Policy } from '../policy.js';
+import type { AddressedAnswer } from '../poll.js';
+import type { CampaignRequest, Moment, ReplicaLink, ServerFacts, Step } from '../steps.js';
+import { IncumbentCampaign, OrderedCampaign } from './campaigns.js';
+import { VOTER_POLICY } from './voters.js';
+
+/** The time between two polls in a group that others direct, and while a master is known to lead. */
+export const SLOW_POLL_MS = 1000;
+
+export abstract class BasePolicy implements Policy {
+  readonly pollIntervalMs: number = SLOW_POLL_MS;
+  readonly voters = VOTER_POLICY;
+
+  constructor(protected readonly core: Core) {}
+
+  abstract hasLostMaster(moment: Moment): boolean;
+  abstract watchMaster(step: Step): Campaign | null;
+  abstract followWinner(step: Step, lost: Defeat): boolean;
+
+  /** The successor that others have chosen needs time to take over. */
+  retryMs(): number {
+    return SLOW_POLL_MS + this.core.random.integer(SLOW_POLL_MS);
+  }
+
+  /** Sentinels or the cluster replace an unable master. */
+  stepDownAtMs(_facts: ServerFacts, _unableSinceMs: number): number {
+    return Infinity;
+  }
+
+  campaignOnRequest(_request: CampaignRequest): Campaign {
+    return new OrderedCampaign(this.core);
+  }
+
+  campaignOfMaster(occasion: MasterOccasion): Campaign {
+    return new IncumbentCampaign(this.core, occasion === 'retry');
+  }
+
+  furtherAddresses({ peers }: ServerFacts): readonly MemberAddress[] {
+    return peers;
+  }
+
+  fallbackAddresses({ master }: ServerFacts): readonly MemberAddress[] {
+    return master === null ? [] : [{ host: master.host, port: master.port }];
+  }
+
+  announcementAddresses(
+    _facts: ServerFacts,
+    _missing: readonly MemberAddress[],
+    _responsive: readonly ReplicaLink[],
+  ): readonly MemberAddress[] {
+    return [];
+  }
+
+  masterBehind(own: GroupAnswer, upstream: GroupAnswer): MemberAddress | null {
+    return masterBehind(own, upstream);
+  }
+
+  /** Only a replica can copy. A master keeps its role if the other server may still replace it. */
+  followLongerReplica({ actions }: Step, { address, answer }: AddressedAnswer): void {
+    const reason = `The replica ${formatAddress(address)} has later writes, and must not take over. Following it.`;
+    if (answer.priority === 0) actions.push({ do: 'follow', master: address, reason });
+  }
+
+  onLeaderAnnounced({ facts }: Step, record: GroupRecord, peerHost: string): void {
+    if (this.#needsHints(facts) && !facts.isLinkUp) this.core.member.noteAnnouncement(record, peerHost);
+  }
+
+  onCandidateSeen({ facts }: Step, address: MemberAddress): void {
+    if (this.#needsHints(facts)) this.core.member.noteAddressHint(address);
+  }
+
+  /** A server with `durable-peers` knows every place at which a master can be. */
+  #needsHints({ peers }: ServerFacts): boolean {
+    return this.core.leader === null && peers.length === 0;
+  }
+}

@@ -1,0 +1,189 @@
+/**
+ * The servers elect by themselves (`durable-election-timeout`), as those of a list of `vedette serve` do. They replace a master that
+ * is silent for that time, or whose port refuses connections, and all of them follow the leader with the greatest term.
+ */
+import { nextQuestionMs } from '../../early-suspicion.js';
+import { isSameAddress } from '../addresses.js';
+import type { Defeat } from '../candidacy.js';
+import { follow } from '../following.js';
+import { allMembers, type GroupRecord, type MemberAddress } from '../group-record.js';
+import type { Campaign, Core, MasterOccasion, Tally } from '../policy.js';
+import type { Poll } from '../poll.js';
+import type { Moment, ReplicaLink, ServerFacts, Step } from '../steps.js';
+import { lacksAnswers, type SuccessionRefusal } from '../succession.js';
+import { compareTerms, NO_TERM } from '../term.js';
+import { BasePolicy } from './base.js';
+import { haveLostMaster } from './campaigns.js';
+import { isMasterGone, UnorderedCampaign, type Answers } from './unordered-campaign.js';
+
+/** The time between two polls. */
+const QUICK_POLL_MS = 200;
+/** Two replicas hear a heartbeat at slightly different times. The later one must agree when the earlier one asks. */
+const AGREEMENT_MS = 100;
+
+export class ListedPolicy extends BasePolicy {
+  override readonly pollIntervalMs = QUICK_POLL_MS;
+  /** Since when the master's port has refused connections. */
+  #refusedSinceMs: number | null = null;
+  /** When a poll last ended while the link was up and silent. */
+  #polledAtMs = -Infinity;
+
+  override retryMs(): number {
+    return QUICK_POLL_MS;
+  }
+
+  /** Replicas that still hear an unable master would not replace it. */
+  override stepDownAtMs({ electionTimeoutMs }: ServerFacts, unableSinceMs: number): number {
+    return unableSinceMs + electionTimeoutMs;
+  }
+
+  hasLostMaster(moment: Moment): boolean {
+    const { core } = this;
+    return core.leader?.isUnable ?? (!core.isCampaigning && isWithoutMaster(core, moment));
+  }
+
+  watchMaster({ nowMs, facts }: Step): Campaign | null {
+    const { timer } = this.core;
+    timer.pollAtMs = facts.isLinkUp
+      ? Math.max(timer.contactAtMs + facts.electionTimeoutMs, this.#polledAtMs + AGREEMENT_MS)
+      : Math.min(timer.pollAtMs, nowMs + QUICK_POLL_MS);
+    if (!facts.isMasterRefusing) this.#refusedSinceMs = null;
+    else if (this.#refusedSinceMs === null) timer.pollAtMs = this.#refusedSinceMs = nowMs;
+    return nowMs >= timer.pollAtMs ? new TimerCampaign(this.core, this) : null;
+  }
+
+  /** The master's port has just begun to refuse connections. The other voters are about to notice that. */
+  isUrgent(nowMs: number): boolean {
+    return nowMs - (this.#refusedSinceMs ?? -Infinity) < QUICK_POLL_MS;
+  }
+
+  /** A poll of this replica has ended without a victory. */
+  notePoll({ nowMs, facts }: Step, why: SuccessionRefusal): void {
+    const { timer } = this.core;
+    if (facts.isLinkUp) this.#polledAtMs = nowMs;
+    // A voter may have answered just before it lost the master too.
+    if (why.kind === 'master-in-contact' && this.isUrgent(nowMs) && !timer.awaitsCandidate(nowMs))
+      timer.pollAtMs = nextQuestionMs(this.#refusedSinceMs ?? nowMs, nowMs);
+  }
+
+  /** A restarted or defeated master asks like any other server, and its clients do not wait for that. */
+  override campaignOfMaster(occasion: MasterOccasion): Campaign {
+    return occasion === 'doubt' ? super.campaignOfMaster(occasion) : new TimerCampaign(this.core, this);
+  }
+
+  override announcementAddresses(
+    { peers }: ServerFacts,
+    missing: readonly MemberAddress[],
+    responsive: readonly ReplicaLink[],
+  ): readonly MemberAddress[] {
+    return [
+      ...missing,
+      ...peers.filter((peer) => !responsive.some(({ address }) => isSameAddress(address, peer))),
+    ];
+  }
+
+  followWinner(step: Step, { master }: Defeat): boolean {
+    if (master === null) return false;
+    if (master.answer.record !== null) this.#followLeader(step, master.answer.record, master.address.host);
+    return true;
+  }
+
+  override onLeaderAnnounced(step: Step, record: GroupRecord, peerHost: string): void {
+    super.onLeaderAnnounced(step, record, peerHost);
+    this.#followLeader(step, record, peerHost);
+  }
+
+  onStarted({ nowMs }: Step): void {
+    this.core.timer.pollAtMs = nowMs;
+  }
+
+  /** The timer asks no more, so nothing else would end the last refusal. */
+  onSynchronised(): void {
+    this.core.refusal = null;
+  }
+
+  /** The replicas must not take a silent master for a working one. */
+  onLeaderDeposed({ facts, actions }: Step): void {
+    if (facts.mayAppend) for (const { link } of facts.replicas) actions.push({ do: 'disconnect', link });
+  }
+
+  /** @param seenHost where the master has answered or asked from. It does not know its own host before a replica has come. */
+  #followLeader(step: Step, record: GroupRecord, seenHost: string): void {
+    const { core } = this;
+    const own = core.answer(step);
+    const awaitsWinner = core.isElected || core.isCampaigning || core.timer.awaitsCandidate(step.nowMs);
+    const { electionTimeoutMs, mayAppend, isLinkUp, masterSilentMs, master: followed } = step.facts;
+    if (!mayAppend || record.master === own.id) return;
+    const isOwnGroup = own.record === null ? followed !== null : own.record.group === record.group;
+    const recorded = allMembers(record).find(({ id }) => id === record.master);
+    const master = recorded?.host === '' ? { ...recorded, host: seenHost } : recorded;
+    if (!isOwnGroup || master === undefined || master.host === '') return;
+    // After a promise to a candidate that has failed, this server's visit makes the master take a later term.
+    if (compareTerms(record.term, awaitsWinner ? own.promised : (own.record?.term ?? NO_TERM)) < 0) return;
+    if (isLinkUp && own.masterId === master.id && masterSilentMs < electionTimeoutMs) return;
+    if (followed === null || !isSameAddress(master, followed)) follow(step, master);
+    // The master's machine may have restarted, and the connection to its former process may look open.
+    else step.actions.push({ do: isLinkUp ? 'reconnect' : 'hurry' });
+  }
+}
+
+class TimerCampaign extends UnorderedCampaign {
+  constructor(
+    core: Core,
+    private readonly policy: ListedPolicy,
+  ) {
+    super(core);
+  }
+
+  onPreVote(poll: Poll): void {
+    poll.awaitFirstAnswer(QUICK_POLL_MS);
+  }
+
+  override haveRivalsFailed(nowMs: number): boolean {
+    return this.core.timer.haveRivalsFailed(nowMs);
+  }
+
+  override concede(step: Step, tally: Tally, why: SuccessionRefusal): Defeat {
+    this.core.timer.noteRefusal(step.nowMs, why);
+    return super.concede(step, tally, why);
+  }
+
+  protected override awaitsAnswers(step: Step, { poll, search }: Tally): boolean {
+    return this.policy.isUrgent(step.nowMs) ? search.awaitsPresentVoter(step, poll) : !poll.isComplete;
+  }
+
+  protected isWithoutMaster(moment: Moment): boolean {
+    return isWithoutMaster(this.core, moment);
+  }
+
+  /** A firewall can refuse one replica. So before the timeout a witness agrees only if its own connection has ended. */
+  protected needsMaster(step: Step, answers: Answers): boolean {
+    const { record, own, peers } = answers;
+    const agreeing = hasTimedOut(this.core, step)
+      ? peers
+      : peers.filter((peer) => peer.isMasterConnected !== true);
+    return isMasterGone(answers) || haveLostMaster(record, [own, ...agreeing]);
+  }
+
+  protected stayReplica(step: Step, lost: Defeat): void {
+    const { why, master } = lost;
+    this.policy.notePoll(step, why);
+    this.core.refusal = lacksAnswers(why) ? why : null;
+    // The link to a machine without power would stay up for a minute, and hide from others that the group waits.
+    if (master === null && lacksAnswers(why) && step.facts.isLinkUp) step.actions.push({ do: 'reconnect' });
+    // An older master sends no heartbeats, so a silent link to it may be sound.
+    if (master?.answer.rules === 2 || !step.facts.isLinkUp) this.policy.followWinner(step, lost);
+  }
+}
+
+function isWithoutMaster(core: Core, moment: Moment): boolean {
+  return (
+    !core.timer.awaitsCandidate(moment.nowMs) && (moment.facts.isMasterRefusing || hasTimedOut(core, moment))
+  );
+}
+
+/** A master that does not lead has no master to wait for, nor has a replica that has had none since its start. */
+function hasTimedOut({ timer }: Core, { nowMs, facts }: Moment): boolean {
+  if (facts.master === null || timer.contactAtMs === -Infinity) return true;
+  return Math.min(facts.masterSilentMs, nowMs - timer.contactAtMs) >= facts.electionTimeoutMs - AGREEMENT_MS;
+}

@@ -1,0 +1,75 @@
+/** The servers of a cluster's shard. The cluster says when they campaign and whom they follow, because a master needs its votes for the slots. */
+import { defeat, type Defeat } from '../candidacy.js';
+import type { GroupRecord, MemberAddress } from '../group-record.js';
+import type { Campaign, Objection, Tally } from '../policy.js';
+import type { Poll } from '../poll.js';
+import type { CampaignRequest, Moment, ServerFacts, Step } from '../steps.js';
+import type { SuccessionRefusal } from '../succession.js';
+import { BasePolicy } from './base.js';
+import { haveLostMaster, MASTER_IN_CONTACT, OrderedCampaign, YieldingCampaign } from './campaigns.js';
+
+export class ShardPolicy extends BasePolicy {
+  hasLostMaster({ facts }: Moment): boolean {
+    return facts.hasLostMaster;
+  }
+
+  watchMaster(): null {
+    return null;
+  }
+
+  override campaignOnRequest({ cause }: CampaignRequest): Campaign {
+    switch (cause) {
+      case 'ordered':
+        return new ManualCampaign(this.core);
+      case 'master-failed':
+        return new FailedMasterCampaign(this.core);
+      case 'master-lost':
+        return new LostMasterCampaign(this.core);
+    }
+  }
+
+  override fallbackAddresses(facts: ServerFacts): readonly MemberAddress[] {
+    return [...super.fallbackAddresses(facts), ...facts.shardAddresses];
+  }
+
+  override masterBehind(): null {
+    return null;
+  }
+
+  followWinner(): boolean {
+    return false;
+  }
+
+  override followLongerReplica(): void {}
+}
+
+/** CLUSTER FAILOVER has had its reply, so no caller waits for the pre-vote. */
+class ManualCampaign extends OrderedCampaign {
+  onPreVote(poll: Poll): void {
+    poll.awaitFirstAnswer();
+  }
+}
+
+class FailedMasterCampaign extends YieldingCampaign {
+  onPreVote(poll: Poll): void {
+    poll.awaitFirstAnswer();
+  }
+}
+
+/** Only this replica says that the master is gone. Enough other members must say so too. */
+class LostMasterCampaign extends FailedMasterCampaign {
+  override concede(step: Step, tally: Tally, why: SuccessionRefusal): Defeat {
+    if (why.kind === 'behind' && !isAgreed(step, tally, tally.search.record))
+      return defeat(MASTER_IN_CONTACT);
+    return super.concede(step, tally, why);
+  }
+
+  override objection(step: Step, tally: Tally): Objection {
+    if (isAgreed(step, tally, tally.record)) return super.objection(step, tally);
+    return tally.poll.isComplete ? defeat(MASTER_IN_CONTACT) : 'wait';
+  }
+}
+
+function isAgreed({ facts }: Step, { own, peers }: Tally, record: GroupRecord): boolean {
+  return haveLostMaster(record, [{ ...own, hasLostMaster: facts.hasLostMaster }, ...peers]);
+}

@@ -1,0 +1,113 @@
+/**
+ * The choices that the core of a durable group leaves to a policy (policies/): when to campaign, whom to ask, to follow and to make a voter.
+ * A policy can delay an election or begin a needless one. It cannot lose a write, because only the core promises, counts and commits.
+ */
+import type { GroupAnswer } from './answer.js';
+import type { Defeat, Outcome } from './candidacy.js';
+import type { ElectionTimer } from './election-timer.js';
+import type { Follower } from './follower.js';
+import type { GroupRecord, MemberAddress } from './group-record.js';
+import type { Leader } from './leader.js';
+import type { MemberSearch } from './member-search.js';
+import type { MemberState } from './member-state.js';
+import type { VoterPolicy } from './membership-change.js';
+import type { AddressedAnswer, Poll } from './poll.js';
+import type { CampaignRequest, GroupRandom, Moment, ReplicaLink, ServerFacts, Step } from './steps.js';
+import type { SuccessionRefusal } from './succession.js';
+import type { MemberId } from './term.js';
+
+/** The state machine, as a policy sees it. */
+export interface Core {
+  readonly member: Pick<MemberState, 'noteAnnouncement' | 'noteAddressHint'>;
+  readonly follower: Pick<Follower, 'refusal' | 'isSentToWorkingGroup'>;
+  readonly leader: Pick<Leader, 'isUnable'> | null;
+  readonly timer: ElectionTimer;
+  readonly random: GroupRandom;
+  readonly isCampaigning: boolean;
+  readonly isElected: boolean;
+  refusal: SuccessionRefusal | null;
+  answer(moment: Moment): GroupAnswer;
+}
+
+/** A master campaigns after its start, when it doubts that it still leads, and again after a defeat. */
+export type MasterOccasion = 'start' | 'doubt' | 'retry';
+
+export interface Policy {
+  // When to campaign.
+  /** The pause between two polls of a server without a master. */
+  readonly pollIntervalMs: number;
+  /** The pause before a master campaigns again. */
+  retryMs(): number;
+  /** When a master steps down that has been unable to acknowledge writes since this time. */
+  stepDownAtMs(facts: ServerFacts, unableSinceMs: number): number;
+  /** As in {@link GroupAnswer}. */
+  hasLostMaster(moment: Moment): boolean;
+  /** Sets a replica's timer. Returns its campaign if that is due. */
+  watchMaster(step: Step): Campaign | null;
+  campaignOnRequest(request: CampaignRequest): Campaign;
+  campaignOfMaster(occasion: MasterOccasion): Campaign;
+
+  // Whom to ask.
+  /** A candidate asks these addresses besides those of its record. */
+  furtherAddresses(facts: ServerFacts): readonly MemberAddress[];
+  /** It asks these when too few voters answer. */
+  fallbackAddresses(facts: ServerFacts): readonly MemberAddress[];
+  /** The servers to which a leader announces itself. `missing` has the addresses of the voters that are not connected. */
+  announcementAddresses(
+    facts: ServerFacts,
+    missing: readonly MemberAddress[],
+    responsive: readonly ReplicaLink[],
+  ): readonly MemberAddress[];
+
+  // Whom to make a voter.
+  readonly voters: VoterPolicy;
+
+  // Whom to follow.
+  /** The master to which a replica goes on from the server that it has reached; null if it stays. */
+  masterBehind(own: GroupAnswer, upstream: GroupAnswer): MemberAddress | null;
+  /** This master has lost an election. Returns true if the policy has found it a master. */
+  followWinner(step: Step, defeat: Defeat): boolean;
+  /** This master keeps losing to a replica that does not take over. */
+  followLongerReplica(step: Step, replica: AddressedAnswer): void;
+
+  // Events.
+  onLeaderAnnounced(step: Step, record: GroupRecord, peerHost: string): void;
+  onCandidateSeen(step: Step, address: MemberAddress): void;
+  onStarted?(step: Step): void;
+  onSynchronised?(): void;
+  onLeaderDeposed?(step: Step): void;
+}
+
+/** The state of a pre-vote. */
+export interface Tally {
+  readonly poll: Poll;
+  readonly search: MemberSearch;
+  /** The latest record among the answers. */
+  readonly record: GroupRecord;
+  readonly own: GroupAnswer;
+  readonly peers: readonly GroupAnswer[];
+  /** The members at whose addresses a new server has answered. */
+  readonly wiped: readonly MemberId[];
+}
+
+/** A defeat ends the candidacy, and `wait` waits for further answers. Null is no objection. */
+export type Objection = Defeat | 'wait' | null;
+
+/** The policy of one candidacy. */
+export interface Campaign {
+  /** The server counts as a candidate only from its vote on, so its clients do not wait for the pre-vote. */
+  readonly isTentative: boolean;
+  /** How often the candidate begins again after another one has outbid it. */
+  readonly retries: number;
+  /** A pre-vote has begun that is of no use without an answer. */
+  onPreVote?(poll: Poll): void;
+  /** Whether the candidate gives up because this master leads. */
+  yieldsTo(own: GroupAnswer, master: GroupAnswer): boolean;
+  /** Whether the servers with more data have had their time. */
+  haveRivalsFailed(nowMs: number): boolean;
+  /** The defeat of a candidate that could not win. */
+  concede(step: Step, tally: Tally, why: SuccessionRefusal): Defeat;
+  /** Why a candidate that could win asks for no promises. */
+  objection(step: Step, tally: Tally): Objection;
+  conclude(step: Step, outcome: Outcome): void;
+}
