@@ -142,6 +142,10 @@ export const LINES = {
     durable_disk_problem: '1: an fsync of the AOF hangs, or the group file cannot be written',
     durable_priority: '`replica-priority` as it is set, also at a master',
     durable_keeps_messages: '1: this release can send a proxy the messages that its subscribers have missed',
+    durable_wait:
+      'why the server neither takes writes nor follows: `election`, too few `votes`, missing `copies`, too few `masters` of a cluster or `replicas`, its own `disk` or `priority`, or `no-vote`',
+    durable_wait_voters: 'the voters that it waits for, each `silent`, `replaced`, `outdated` or `returning`',
+    durable_wait_needs_voters: '1: only `ACCEPT-LOSS` could go on without them',
     durable_refusal: 'why the last promotion was refused',
     durable_recorded_acknowledgements:
       'the `min-replicas-to-acknowledge` that the group has recorded; absent if this server has the same',

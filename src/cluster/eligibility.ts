@@ -5,7 +5,7 @@ import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { MasterGuard } from '../replication/replica/master-guard.js';
 import type { Lineage } from './lineage.js';
 import type { NodeContext } from './node-context.js';
-import { majorityOf } from './rules/serving-state.js';
+import { lacksVoters } from './rules/serving-state.js';
 import type { KnownNode } from './view/node.js';
 
 export class Eligibility {
@@ -41,13 +41,9 @@ export class Eligibility {
    * for twice the node timeout, so each hopeless attempt would take a vote from them.
    */
   private wouldSpoilElection(master: KnownNode): boolean {
-    const { myself, nodes, size } = this.context.view;
-    if (![...master.replicas].some((node) => node !== myself && !node.neverFailsOver)) return false;
-    let silent = 0;
-    // A master that answers again keeps the mark of its failure for a while, and votes meanwhile.
-    for (const { isMaster, slots, health, pingSentMs } of nodes)
-      if (isMaster && slots.size > 0 && health !== 'alive' && pingSentMs !== 0) silent++;
-    return silent > 0 && size - silent < majorityOf(size);
+    const { myself } = this.context.view;
+    const hasRival = [...master.replicas].some((node) => node !== myself && !node.neverFailsOver);
+    return hasRival && lacksVoters(this.context.view);
   }
 
   private dataRefusal(master: KnownNode): ReplicaRefusal | null {

@@ -28,6 +28,7 @@ import { NodeSuspicions } from './node-suspicions.js';
 import { OpenSlots } from './open-slots/open-slots.js';
 import { OperatorActions } from './operator-actions.js';
 import { OwnRole } from './own-role.js';
+import { lacksVoters } from './rules/serving-state.js';
 import { SlotOwnership } from './ownership.js';
 import { Placement } from './placement.js';
 import { RecalledSlots } from './recalled-slots.js';
@@ -148,6 +149,7 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   group.hasLostMaster = () => fitness.hasLostMaster;
   group.shardAddresses = () => shardAddresses(context.view);
   group.isOnlyClusterNode = () => context.view.nodeCount === 1;
+  group.lacksMasters = () => lacksVoters(context.view);
   const candidate = new Candidate({
     context,
     election,

@@ -82,7 +82,12 @@ export class Forming {
         return [...formation.notes, ...(this.moveIn === null ? [] : [this.moveIn.look()])];
       case 'move-in':
         if (formation.follower !== self || source === null)
-          return [{ kind: 'information', text: `Waiting for ${formation.follower}, which copies the data.` }];
+          return [
+            {
+              kind: 'information',
+              text: `The other members get the data from ${formation.follower} after its take-over.`,
+            },
+          ];
         this.moveIn ??= this.owner.createMoveIn(source);
         return [this.moveIn.look()];
       case 'found': {

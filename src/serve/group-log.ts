@@ -5,6 +5,7 @@ import { shardOf } from './decisions/layout.js';
 import type { Outlook } from './decisions/outlook.js';
 import { longestHistory } from './decisions/server-start.js';
 import type { MemberName } from './model/member-list.js';
+import { reasonIn } from './model/note-kinds.js';
 import { FAILOVER_MARGIN_MS, PROCEDURE_MS, ROUND_MS } from './times.js';
 
 interface Fellow {
@@ -86,14 +87,11 @@ export class GroupLog {
     const limitMs = this.master === null ? PROCEDURE_MS : this.downAfterMs + FAILOVER_MARGIN_MS;
     if (this.hasWarnedOfOutage || nowMs - (this.masterSeenMs ??= nowMs) < limitMs) return;
     this.hasWarnedOfOutage = true;
-    const cause = causeOfOutage(outlook, longestHistory(leading)?.name);
-    this.log.warning(
-      `This member finds no master of ${subject} that takes writes${cause}. \`vedette status ${own.name}\` tells the next step.`,
-    );
+    const sentences = [
+      `This member finds no master of ${subject} that takes writes.`,
+      ...(own.typedNotes ?? []).map(reasonIn),
+      `\`vedette status ${own.name}\` tells the next step.`,
+    ];
+    this.log.warning(sentences.filter((sentence) => sentence !== '').join(' '));
   }
-}
-
-function causeOfOutage({ hasMajority, all, list }: Outlook, elected: MemberName | undefined): string {
-  if (!hasMajority) return `, because it reaches only ${all.length} of the ${list.names.length} members`;
-  return elected === undefined ? '' : `, because too few replicas have all data of ${elected}`;
 }

@@ -1,14 +1,16 @@
 /** Logs each sentence about a lasting condition once, when it has lasted long enough to matter. */
 import type { Logger } from '../log/logger.js';
 import type { Clock } from '../platform/platform.js';
-import { wordsOf, type Note, type NoteKind } from './model/note-kinds.js';
-import { PROCEDURE_MS, RESTART_MS, ROUND_MS } from './times.js';
+import { reasonIn, wordsOf, type Note, type NoteKind } from './model/note-kinds.js';
+import { FAILOVER_MARGIN_MS, PROCEDURE_MS, RESTART_MS, ROUND_MS } from './times.js';
 
 /** The time after which a note is a notice, and that after which it is a warning. */
 const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: number]>> = {
   // See group-log.ts.
   missing: [Infinity, Infinity],
-  'lost-copies': [Infinity, ROUND_MS],
+  outage: [Infinity, Infinity],
+  // The silent members may be starting too.
+  'lost-copies': [Infinity, FAILOVER_MARGIN_MS],
   repairable: [Infinity, RESTART_MS],
   problem: [Infinity, ROUND_MS],
   'only-copy': [ROUND_MS, PROCEDURE_MS],
@@ -67,5 +69,5 @@ function keyOf(note: Note): string {
 function lineOf(note: Note): string {
   const { loss, text } = note;
   if (loss === undefined || loss.silent.length === 0) return wordsOf(note);
-  return `${text} Start the silent members, or check the network. If they are lost for ever, \`vedette status\` tells the next step.`;
+  return `${text} ${reasonIn(note)} Start the silent members, or check the network. If they are lost for ever, \`vedette status\` tells the next step.`;
 }

@@ -6,7 +6,7 @@ import { listChanges } from './access/listing.js';
 import type { SecretKeeper } from './access/secret-keeper.js';
 import type { Admitter } from './copies/admitter.js';
 import { decideFormation } from './decisions/formation.js';
-import { objectionToLoss } from './decisions/lost-copies.js';
+import { objectionToLoss } from './decisions/accept-loss.js';
 import { Outlook } from './decisions/outlook.js';
 import type { Folder } from './folder/folder.js';
 import type { Keeper } from './keepers/keeper.js';

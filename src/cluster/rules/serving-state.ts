@@ -74,6 +74,15 @@ export function majorityOf(size: number): number {
   return Math.floor(size / 2) + 1;
 }
 
+/** Whether so many masters are silent that no replica can get a majority. */
+export function lacksVoters({ nodes, size }: ClusterView): boolean {
+  let silent = 0;
+  // A master that answers again keeps the mark of its failure for a while, and votes meanwhile.
+  for (const { isMaster, slots, health, pingSentMs } of nodes)
+    if (isMaster && slots.size > 0 && health !== 'alive' && pingSentMs !== 0) silent++;
+  return silent > 0 && size - silent < majorityOf(size);
+}
+
 /** `count`: masters with slots. `alive`: those not suspected. `covered`: slots of those that have not failed. */
 function countMasters(view: ClusterView): { count: number; alive: number; covered: number } {
   const masters = { count: 0, alive: 0, covered: 0 };

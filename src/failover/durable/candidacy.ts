@@ -24,6 +24,7 @@ import {
   type SuccessionRefusal,
 } from './succession.js';
 import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './term.js';
+import { waitAfter, type Wait } from './wait.js';
 
 /** Two candidates wait for random times below this one, so that they do not outbid each other again. */
 const LONGEST_BACKOFF_MS = 100;
@@ -106,6 +107,13 @@ export class Candidacy {
       const outcome = this.#advancePhase(step, phase);
       if (outcome !== null || this.#phase === phase) return outcome;
     }
+  }
+
+  /** The voters for whose lack this attempt has just ended; null after any other outcome. */
+  lacking(step: Step, outcome: Outcome): Wait | null {
+    const phase = this.#phase;
+    if (outcome.kind === 'won' || !('poll' in phase)) return null;
+    return waitAfter(outcome.why, this.#answers(step, phase.poll)[0], phase.poll.answers);
   }
 
   #advancePhase(step: Step, phase: Phase): Outcome | null {

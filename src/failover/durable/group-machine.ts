@@ -32,6 +32,7 @@ import type {
 import { describeSuccessionRefusal, lacksAnswers, type SuccessionRefusal } from './succession.js';
 import { compareTerms, forcedTermAfter, NO_TERM, type MemberId, type Term } from './term.js';
 import { Voter } from './voter.js';
+import type { Wait } from './wait.js';
 
 /** An empty master waits this long after the last visit of a replica that has data. Then it begins a new group. */
 const STAND_ASIDE_MS = 20_000;
@@ -95,6 +96,8 @@ export class GroupMachine implements Core {
   readonly policyFor: (facts: ServerFacts) => Policy;
   /** Why the last attempt to become master was refused; null after a success. */
   refusal: SuccessionRefusal | null = null;
+  /** The voters that the last election has lacked; null since this server has led or followed. */
+  lacking: Wait | null = null;
   #role: Role = FOLLOWER;
   #hasStarted = false;
   #isEnabled = false;
@@ -248,6 +251,7 @@ export class GroupMachine implements Core {
         return member.noteDatasetDiscarded();
       case 'synchronised':
         policy.onSynchronised?.();
+        this.lacking = null;
         return follower.noteSynchronised(step);
       case 'caught-up':
         return this.#catchUp.noteSynchronised(step);
@@ -307,6 +311,7 @@ export class GroupMachine implements Core {
     const candidacy = this.#candidacy;
     const outcome = candidacy?.advance(step) ?? null;
     if (candidacy === null || outcome === null) return;
+    this.lacking = candidacy.lacking(step, outcome);
     if (outcome.kind === 'lost' && outcome.ahead !== undefined && outcome.master === null)
       this.#catchUp.noteDefeat(step, outcome.ahead);
     const textBefore = this.refusalText;
@@ -435,7 +440,7 @@ export class GroupMachine implements Core {
     );
     this.#setRole(step, DEPOSED);
     this.#role = { kind: 'leader', leader: new Leader(member, this.#poller, step, record, voters), isForced };
-    this.refusal = null;
+    this.refusal = this.lacking = null;
     const text = `This server leads its durable group in term ${record.term.number}.`;
     step.actions.push({ do: 'log', level: 'notice', text }, { do: 'announce' });
   }

@@ -38,6 +38,7 @@ import { QuorumCheck } from './quorum-check.js';
 import { asMember, ReplicaTracker, SILENCE_MS } from './replica-tracker.js';
 import type { GroupAction, ReplicaLink, ServerFacts, Step } from './steps.js';
 import type { MemberId } from './term.js';
+import { waitOfMaster, type Wait } from './wait.js';
 import { WitnessTracker } from './witness-tracker.js';
 
 const ISOLATED: GroupAction = {
@@ -175,6 +176,22 @@ export class Leader {
     );
     const witnesses = record.members.filter(({ id }) => this.#witnesses.informed(record).includes(id));
     return working.length + witnesses.length >= membersNeeded(record) && !this.member.cannotSave(facts);
+  }
+
+  /** Null while this master can acknowledge writes. */
+  wait(nowMs: number, { replicas }: ServerFacts): Wait | null {
+    const present = this.#present(replicas, nowMs);
+    if (this.isEstablished && !this.isIsolated && this.#canAcknowledge(idsOf(present))) return null;
+    const connected = this.#replicas
+      .responsive(replicas, nowMs)
+      .map(({ address, introduction }) => ({ address, answer: introduction }));
+    const polled = [...connected, ...this.#quorumCheck.answers];
+    return waitOfMaster(this.#record, [...this.#absentSinceMs.keys()], polled, (returning, replaced) =>
+      isCommitted(this.#record, {
+        ...this.#confirmations(new Set([...this.#withWitness(present), ...returning])),
+        retired: new Set([...this.#retired, ...replaced]),
+      }),
+    );
   }
 
   noteAppended(offset: number): void {

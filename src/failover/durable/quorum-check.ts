@@ -105,7 +105,7 @@ export class QuorumCheck {
 
   /** Whether another member has been elected in a later term, or the witness ignores this master. */
   hasFoundLaterTerm({ group, term }: GroupRecord): boolean {
-    return [...this.#answers, ...(this.#poll?.answers ?? [])].some(({ answer }) => {
+    return [...this.answers, ...(this.#poll?.answers ?? [])].some(({ answer }) => {
       const { record, promised, isMaster, isWitness } = answer;
       const latest = isMaster || isWitness === true ? promised : (record?.term ?? NO_TERM);
       return (record ?? { group }).group === group && compareTerms(latest, term) > 0;
@@ -122,7 +122,7 @@ export class QuorumCheck {
 
   /** The members whose machines were replaced by one of these servers, which have no file that names the old id. */
   replacedBy(record: GroupRecord, servers: readonly GroupMember[]): readonly MemberId[] {
-    const answers = this.#answers;
+    const answers = this.answers;
     const isAlive = (old: GroupMember): boolean =>
       servers.some(({ id }) => id === old.id) || answers.some(({ answer }) => answer.id === old.id);
     const hasReplaced = (server: GroupMember, old: GroupMember): boolean =>
@@ -138,13 +138,13 @@ export class QuorumCheck {
     });
   }
 
-  get #answers(): readonly AddressedAnswer[] {
+  get answers(): readonly AddressedAnswer[] {
     return this.#lastPoll?.answers ?? [];
   }
 
   #isWithinReach(missing: GroupMember): boolean {
     if (this.#lastPoll?.refusing.some((address) => isSameAddress(address, missing)) === true) return true;
-    return this.#answers.some(({ address, answer }) => {
+    return this.answers.some(({ address, answer }) => {
       if (this.member.isOwn(answer.id) || answer.masterId === this.member.id) return false;
       return answersFor(answer, missing.id) || isSameAddress(address, missing);
     });

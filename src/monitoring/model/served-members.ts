@@ -115,6 +115,7 @@ export class ServedMembers {
         role: this.roleOf(member, server),
         group: server?.group ?? null,
         state: this.stateOf(member, server ?? sentinel, differ),
+        wait: member.wait ?? null,
         parts: differ
           ? [
               { part: 'server', state: server.state },

@@ -2,6 +2,7 @@
  * The model of a topology. `vedette status`, the page, the metrics, the health checks and the table of `vedette up` all
  * show it. It is plain data without passwords, and it is the JSON that docs/monitoring.md describes.
  */
+import type { VoterState, Wait } from '../../failover/durable/wait.js';
 
 /** `at-risk`: a failover would not work now, would lose data, or could not be checked. `down`: some data cannot be written now, or no member answers. */
 export type Health = 'healthy' | 'at-risk' | 'down';
@@ -68,6 +69,9 @@ export interface MemberStatus {
   readonly disagreement: string | null;
 }
 
+/** A server's own reason why it neither takes writes nor follows a master. */
+export type WaitStatus = Wait<{ readonly name: string; readonly state: VoterState }>;
+
 export interface ServedMemberStatus {
   /** As in the list of members. */
   readonly name: string;
@@ -76,6 +80,7 @@ export interface ServedMemberStatus {
   readonly group: string | null;
   /** `hanging`: its parts answer, and its own process does not. `idle`: it runs no parts. */
   readonly state: MemberState | 'hanging' | 'stopping' | 'idle' | 'not ready' | 'disk fails' | 'load fails';
+  readonly wait: WaitStatus | null;
   /** Empty unless the states of its parts differ. */
   readonly parts: readonly { readonly part: 'server' | 'sentinel'; readonly state: MemberState }[];
   /** Those of its server and its sentinel. */

@@ -3,6 +3,7 @@ import type { NodeView } from '../../client/cluster-nodes.js';
 import type { Check, CheckResult } from '../../failover/checks.js';
 import type { BackupReport } from '../model/backup.js';
 import type { StallReport } from '../model/stall.js';
+import type { WaitStatus } from '../model/status.js';
 import type { Fields } from './member-text.js';
 
 export type Mode = 'sentinel' | 'cluster';
@@ -168,6 +169,8 @@ export interface Roster {
   /** The directives that have a value for the whole group, each with the command that takes it back. */
   readonly changedSettings: readonly { readonly name: string; readonly command: string }[];
   readonly losses: readonly LostCopies[];
+  /** The reasons why the servers of a group or shard wait, as each member repeats them. */
+  readonly outages: readonly { readonly author: string; readonly reason: string }[];
   /** The members whose list is not the usual one, and a sentence with the list of each. */
   readonly otherLists?: {
     readonly members: readonly string[];
@@ -187,6 +190,7 @@ export interface ListedMember {
   readonly isWitness: boolean;
   /** Its own word on its server, if that leads or follows a member. */
   readonly server?: { readonly role: 'master' | 'replica'; readonly counts: boolean };
+  readonly wait?: WaitStatus;
   /** The port at which it gives reports. */
   readonly reportPort?: number;
   /** `silent`: it gives this program no report. `idle`: it runs no parts, because it has left or is not admitted. */
@@ -217,6 +221,8 @@ export interface LostCopies {
   readonly best: string | null;
   /** The shard has enough copies, but too few masters of the cluster can vote. */
   readonly lacksMasters: boolean;
+  /** The sentence of `text` that says why the servers wait. */
+  readonly reason: string;
   readonly text: string;
   readonly command: string | null;
 }

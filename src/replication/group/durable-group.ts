@@ -22,6 +22,7 @@ import type { CampaignCause, LoadedDataset, LogFacts, ServerFacts } from '../../
 import { isVoter } from '../../failover/durable/succession.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
+import { waitFor, waitWithoutMaster, type Wait } from '../../failover/durable/wait.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import type { ShutdownParticipant } from '../../server/shutdown.js';
 import type { AcknowledgingMember } from '../replica/acknowledger.js';
@@ -57,6 +58,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   /** A cluster node sets these to its view. */
   shardAddresses: () => readonly MemberAddress[] = () => [];
   isOnlyClusterNode: () => boolean = () => false;
+  lacksMasters: () => boolean = () => false;
   /** Before its start the server has not read its file, and must not describe itself. */
   hasStarted = false;
   expectsReplicas = false;
@@ -209,6 +211,21 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   /** Why the last attempt to become master was refused; empty after a success. */
   get refusal(): string {
     return this.machine.refusalText;
+  }
+
+  /** Null while this server acknowledges writes, or has the stream or a snapshot of a master. */
+  get wait(): Wait | null {
+    const { leader, lacking } = this.machine;
+    const { record, facts } = this;
+    if (leader !== null) return this.isBlockedByDisk ? waitFor('disk') : leader.wait(this.nowMs, facts);
+    if (!this.hasStarted || ((facts.isLinkUp || facts.isSynchronising) && !facts.hasLostMaster)) return null;
+    return waitWithoutMaster({
+      record,
+      lacking,
+      lacksMasters: facts.hasLostMaster && this.lacksMasters(),
+      hasBadDisk: this.hasDiskProblem || this.isDiskSlow,
+      mayCampaign: this.configuredPriority !== 0 || this.context.server.mode !== 'standalone',
+    });
   }
 
   /** The silent members that may have the only copy of a write, if that was the reason. */

@@ -3,13 +3,14 @@ import { bestAddress } from '../../failover/durable/addresses.js';
 import { formatAddress, membershipsOf, type GroupRecord } from '../../failover/durable/group-record.js';
 import { answersNeeded, countedCopies } from '../../failover/durable/quorum.js';
 import { formatTerm } from '../../failover/durable/term.js';
+import { formatVoters } from '../../failover/durable/wait.js';
 import { maxOf } from '../../platform/arrays.js';
 import type { InfoWriter } from '../../server/info.js';
 import type { DurableGroup } from './durable-group.js';
 
 export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster: boolean): void {
   if (!group.isEnabled) return;
-  const { record, orphanedHistory } = group;
+  const { record, orphanedHistory, wait } = group;
   const history = orphanedHistory ?? group.history;
   const witnesses = record?.witnesses.length ?? 0;
   info.field('min_replicas_to_acknowledge', group.acknowledgements);
@@ -58,6 +59,9 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   // Proxies tell this release from earlier ones by it.
   info.field('durable_keeps_messages', true);
   info.field('durable_priority', group.configuredPriority);
+  info.field('durable_wait', wait?.reason ?? '');
+  info.field('durable_wait_voters', formatVoters(wait?.voters ?? []));
+  info.field('durable_wait_needs_voters', wait?.needsVoters === true);
   info.field('durable_refusal', group.refusal);
   info.field('durable_awaited_copies', group.awaitedCopies.map(formatAddress).join(','));
   info.field('durable_silent_members', group.silentMembers.map(formatAddress).join(','));

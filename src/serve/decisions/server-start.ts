@@ -92,8 +92,8 @@ function plainStart(outlook: Outlook, { hasFiles, isLossAccepted }: StartFacts):
 function staleCopyNote(name: MemberName, master: MemberName): Note {
   return {
     kind: 'lost-copies',
-    text: `${name} may lack the last writes, and waits for ${master}.`,
-    detail: 'Start that member. If it is lost for ever, to go on without its writes:',
+    text: `No answer from ${master}.`,
+    detail: `${name} may lack the last writes, and waits for ${master}. Start that member. If it is lost for ever, to go on without its writes:`,
     command: `vedette group accept-loss ${name}`,
     loss: { empty: [], newcomers: [], silent: [master], best: name },
   };

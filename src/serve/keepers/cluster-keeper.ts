@@ -3,11 +3,11 @@ import type { NodeView } from '../../client/cluster-nodes.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import { SLOT_COUNT } from '../../resp/key-slot.js';
 import { firstSlots, labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
-import { lostCopiesNote, STALL_MS } from '../decisions/lost-copies.js';
+import { outageNotes } from '../decisions/outage.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { addressOf, majorityOf, type MemberName } from '../model/member-list.js';
+import { addressOf, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import type { Layout, Report, Shard } from '../model/report.js';
 import { serverLines } from '../parts/configuration.js';
@@ -22,7 +22,7 @@ export class ClusterKeeper implements Keeper {
   readonly proxy: Proxy;
   readonly witness = null;
   readonly server: Part<OwnServer>;
-  private readonly conditions: ConditionTimer<'out' | 'stalled' | 'uneven' | 'ghosts' | 'leaving'>;
+  private readonly conditions: ConditionTimer<'out' | 'uneven' | 'ghosts' | 'leaving'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
@@ -57,17 +57,10 @@ export class ClusterKeeper implements Keeper {
     const isHeadless = hasHolder && mates.every((mate) => mate.server?.isLeading !== true || !mate.hasData);
     const isOut = hasHolder && mates.every((mate) => mate.server?.counts !== true);
     const isStuck = conditions.hasHeld('out', isOut, context.settings.downAfterMs + PEER_TIMEOUT_MS);
-    const loss = shard !== undefined && isOut ? lostCopiesNote(outlook, shard.members, 1) : null;
-    const isStalled = conditions.hasHeld('stalled', isStuck && isHeadless, STALL_MS);
-    const lacksMasters =
-      isHeadless && loss === null && own.hasData && view !== null && lacksVoters(view.nodes);
-    const note =
-      shard !== undefined && (isStalled || lacksMasters)
-        ? lostCopiesNote(outlook, shard.members, 0, lacksMasters)
-        : loss;
+    const isOnlyLoss = mates.filter(({ hasData }) => hasData).length + 1 >= (shard?.members.length ?? 0);
     // An empty node must not stand in for its predecessor while the shard may still fail over, or if too many are empty.
     const mayStart =
-      context.folder.hasNodesFile || (outlook.hasAskedAll && (!isHeadless || (isStuck && loss === null)));
+      context.folder.hasNodesFile || (outlook.hasAskedAll && (!isHeadless || (isStuck && isOnlyLoss)));
     if (server.rest !== null && mayStart) {
       this.readFolder();
       server.start(serverLines(context.configurationFacts(), { kind: 'node' }, false));
@@ -90,7 +83,10 @@ export class ClusterKeeper implements Keeper {
       isReady && (shardOf(layout, name) === undefined || other?.counts === true);
     const isSuperseded = isSpare && outlook.successors?.every(fillsPlace) === true;
     const notes = [
-      ...(isStuck && note !== null ? [note] : []),
+      ...(shard !== undefined && hasHolder ? outageNotes(outlook, shard.members) : []),
+      ...(isStuck && !mayStart
+        ? [{ ...waiting(`${own.name} has no data, and waits for a master.`), holdsServerBack: true }]
+        : []),
       ...this.rebalancingNotes(outlook, layout, shard),
       ...(isUneven ? [unevenSpreadNote(own.name)] : []),
       ...(isSpare && outlook.agreementOn(list) !== null
@@ -240,13 +236,6 @@ export class ClusterKeeper implements Keeper {
 /** A new node never learns the slots of a dead master. */
 function knowsAllOwners({ info }: OwnServer): boolean {
   return Number(info.get('cluster_slots_assigned')) === SLOT_COUNT;
-}
-
-/** A replica needs the votes of most masters with slots. */
-function lacksVoters(nodes: readonly NodeView[]): boolean {
-  const owners = nodes.filter(({ slots }) => slots.length > 0);
-  const failing = owners.filter(({ flags }) => flags.has('fail') || flags.has('fail?'));
-  return owners.length - failing.length < majorityOf(owners.length);
 }
 
 function knows(nodes: readonly NodeView[], id: string | undefined): boolean {

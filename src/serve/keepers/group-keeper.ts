@@ -7,13 +7,13 @@ import { subjectOf } from '../../administration/changes.js';
 import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../../monitoring/model/only-copy.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
-import { lostCopiesNote } from '../decisions/lost-copies.js';
+import { outageNotes } from '../decisions/outage.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { decideServerStart, leaderOf, namedMaster, newestConfiguration } from '../decisions/server-start.js';
 import { StaleCopy } from '../decisions/stale-copy.js';
 import { savedConfiguration, savedMaster } from '../folder/saved-configuration.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { addressOf, dataMembers, majorityOf, votingWitness, type MemberName } from '../model/member-list.js';
+import { addressOf, dataMembers, majorityOf } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Report } from '../model/report.js';
 import { MASTER_NAME, sentinelLines, serverLines } from '../parts/configuration.js';
@@ -31,8 +31,6 @@ import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { assumeSentinelLogins, keepLogins, sentinelLogins } from './logins.js';
 import { Witness } from './witness.js';
 
-/** The time beyond the timeout that the servers have for an election. */
-const PATIENCE_MS = 2000;
 /** A member leaves when its successors have worked for this time. */
 const LEAVING_MS = 2000;
 /** Within this time a new member that the sentinel knows has answered this member too. */
@@ -48,7 +46,7 @@ export class GroupKeeper implements Keeper {
   readonly witness: Witness | null;
   private readonly formerCopy: FormerCopy | null;
   private readonly sentinel: Part<OwnSentinel>;
-  private readonly conditions: ConditionTimer<'leaderless' | 'refused' | 'ghosts' | 'leaving'>;
+  private readonly conditions: ConditionTimer<'refused' | 'ghosts' | 'leaving'>;
   private readonly staleCopy = new StaleCopy();
   /** The `replica-priority` that the running server had before its copy was stale. */
   private priority: string | undefined;
@@ -84,16 +82,6 @@ export class GroupKeeper implements Keeper {
     );
   }
 
-  /** The server is a voter, and its elections wait for the data of that voter. */
-  private get hasLostOnlyCopy(): boolean {
-    const view = this.server?.view;
-    return (
-      view?.shared.isNewcomer === false &&
-      votingWitness(this.context.settings.list) !== null &&
-      view.awaited.includes(this.context.settings.self)
-    );
-  }
-
   describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'> {
     const server = this.server?.view?.shared ?? null;
     const sentinel = this.sentinel.view?.shared ?? null;
@@ -106,14 +94,16 @@ export class GroupKeeper implements Keeper {
     const master = watched.find((name) => name === server?.master);
     const isLinkDead =
       server !== null && master !== undefined && sentinel?.servers.includes(master) === false;
-    const isOutdated = this.hasLostOnlyCopy;
-    const isEmptied = isOutdated && server?.offset === 0;
+    const isEmptied =
+      server?.offset === 0 &&
+      server.wait?.voters.some(
+        ({ name, state }) => name === this.context.settings.self && state === 'outdated',
+      ) === true;
     return {
       hasData: (this.hasData && !isEmptied) || this.formerCopy?.isLoading === true,
       server: server && {
         ...server,
         counts: server.counts && !isLinkDead,
-        isOutdated: isOutdated || undefined,
       },
       sentinel,
     };
@@ -258,22 +248,11 @@ export class GroupKeeper implements Keeper {
   }
 
   private keepServer(outlook: Outlook, leader: Report | null): Note[] {
-    const { server, conditions } = this;
+    const { server } = this;
     const { settings, ledger } = this.context;
     const { own, list } = outlook;
     const { acknowledgements } = outlook.group.size;
-    const isStuck = conditions.hasHeld(
-      'leaderless',
-      outlook.isLeaderless,
-      settings.downAfterMs + PATIENCE_MS,
-    );
-    // An election that is possible has ended by now, and a witness would have helped. So no copy is spare.
-    const spareCount =
-      (leader === null || votingWitness(list) !== null) && acknowledgements > 0
-        ? 0
-        : Math.max(1, acknowledgements);
-    const loss = isStuck ? lostCopiesNote(outlook, this.knownCopies(outlook), spareCount) : null;
-    const notes: Note[] = loss === null ? [] : [loss];
+    const notes = outageNotes(outlook, dataMembers(list));
     if (leader === own && isOnlyCopy(server?.view?.info))
       notes.push({ kind: 'only-copy', text: `${onlyCopyTitle(own.name)}.`, detail: ONLY_COPY_RISK });
     if (server === null) return notes;
@@ -289,14 +268,6 @@ export class GroupKeeper implements Keeper {
     );
     server.ensure('fence', ['CONFIG', 'SET', 'min-replicas-to-write', String(leastReplicas)]);
     return notes;
-  }
-
-  /** While the list changes, members that it lacks may have the data or a vote. */
-  private knownCopies({ list, others }: Outlook): MemberName[] {
-    const holders = others
-      .filter(({ hasData, server }) => hasData && server !== null)
-      .map(({ name }) => name);
-    return [...new Set([...dataMembers(list), ...holders, ...(this.server?.view?.awaited ?? [])])];
   }
 
   private keepSentinel(outlook: Outlook, leader: Report | null): void {

@@ -6,6 +6,8 @@ import { memberName, type MemberName } from './member-list.js';
 const NOTE_KINDS = [
   // Another member does not answer.
   'missing',
+  // The servers wait. With `lost-copies` they wait for voters that are gone.
+  'outage',
   'lost-copies',
   'only-copy',
   // A normal step of a start or a change, unless it lasts.
@@ -24,7 +26,7 @@ export type NoteKind = (typeof NOTE_KINDS)[number];
 /** The copies that a group or a shard lacks. */
 export interface Loss {
   readonly empty: readonly MemberName[];
-  /** They have copied the data, and have no vote yet. */
+  /** They run without the vote that they had. */
   readonly newcomers: readonly MemberName[];
   /** They have come back with older files than they had. */
   readonly outdated?: readonly MemberName[];
@@ -39,7 +41,7 @@ export interface Note {
   readonly kind: NoteKind;
   /** The fact, in whole sentences. */
   readonly text: string;
-  /** Its result, or the next step. Before a command it ends with a colon. */
+  /** Its result, or the next step. Before a command it ends with a colon. With a `loss`, its first sentence is the reason for waiting. */
   readonly detail?: string;
   readonly command?: string;
   /** The other member that is missing or awaited, and why it gives no report. */
@@ -82,6 +84,12 @@ export const noteShape: Shape<Note> = v.object({
 
 export function wordsOf({ text, detail, command }: Note): string {
   return [text, detail, command].filter((part) => part !== undefined).join(' ');
+}
+
+/** The sentence that says why the servers wait; empty for a note about something else. */
+export function reasonIn({ kind, text, detail = '' }: Note): string {
+  if (kind === 'outage') return text;
+  return kind === 'lost-copies' ? (/^.*?\.(?= |$)/.exec(detail)?.[0] ?? '') : '';
 }
 
 export function waiting(text: string, detail?: string): Note {

@@ -1,5 +1,6 @@
 /** The description that a member gives of itself to the others. All decisions of a member rest on these reports. */
 import * as v from 'valibot';
+import { VOTER_STATES, WAIT_REASONS, type VoterState, type Wait } from '../../failover/durable/wait.js';
 import type { BackupReport } from '../../monitoring/model/backup.js';
 import { STALL_OUTCOMES, type StallReport } from '../../monitoring/model/stall.js';
 import { count, hex, type Shape } from '../../platform/json-shapes.js';
@@ -36,6 +37,13 @@ export interface Group {
   readonly layout: Layout | null;
 }
 
+export interface AwaitedMember {
+  readonly name: MemberName;
+  readonly state: VoterState;
+}
+
+export type ServerWait = Wait<AwaitedMember>;
+
 /** A data server that answers and has loaded its data. */
 export interface ServerView {
   /** Null for a master. */
@@ -44,14 +52,10 @@ export interface ServerView {
   readonly isLeading: boolean;
   /** It is the master with enough replicas, or a replica that has all data and counts. */
   readonly counts: boolean;
-  /** It has copied the data of a group that was formed without it, and is no voter yet. */
-  readonly isNewcomer?: boolean;
+  /** Its own reason why it neither takes writes nor follows a master. Absent in 0.3.0. */
+  readonly wait?: ServerWait;
   /** It may lack writes that it has acknowledged, as after a power failure. */
   readonly isRecovering?: boolean;
-  /** Its copy is the only one that counts, and its files are older than what it has acknowledged. */
-  readonly isOutdated?: boolean;
-  /** It has `replica-priority 0`, so it never campaigns by itself. */
-  readonly mustNotLead?: boolean;
   readonly acknowledgements: number;
   /** The number of voters in its record, and one more during a change of members. */
   readonly voters?: number;
@@ -180,6 +184,12 @@ export const groupShape: Shape<Group> = v.object({
   ),
 });
 
+const waitShape: Shape<ServerWait> = v.object({
+  reason: v.picklist(WAIT_REASONS),
+  voters: v.array(v.object({ name: memberName, state: v.picklist(VOTER_STATES) })),
+  needsVoters: v.boolean(),
+});
+
 const backupShape: Shape<BackupReport> = v.object({
   place: v.string(),
   runsSinceMs: v.nullable(count),
@@ -245,10 +255,9 @@ export const reportShape: Shape<Report> = v.object({
       master: v.nullable(memberName),
       isLeading: v.boolean(),
       counts: v.boolean(),
-      isNewcomer: v.optional(v.boolean()),
+      // A later release may have more reasons.
+      wait: v.fallback(v.optional(waitShape), undefined),
       isRecovering: v.optional(v.boolean()),
-      isOutdated: v.optional(v.boolean()),
-      mustNotLead: v.optional(v.boolean()),
       voters: v.optional(count),
       acknowledgements: count,
       term: count,

@@ -3,12 +3,13 @@ import { MEMBER_COMMAND } from '../../administration/protocol.js';
 import { parseClusterNodes, rangesOf, type NodeView } from '../../client/cluster-nodes.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
 import { fieldsOf, type Reply } from '../../client/reply.js';
-import { parseAddress, parseRecord, type GroupRecord } from '../../failover/durable/group-record.js';
+import { parseRecord, type GroupRecord } from '../../failover/durable/group-record.js';
 import { parseTerm } from '../../failover/durable/term.js';
+import { readWait } from '../../failover/durable/wait.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { localHostOf } from '../addresses/listening.js';
 import { addressOf, isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
-import type { SentinelView, ServerView } from '../model/report.js';
+import type { SentinelView, ServerView, ServerWait } from '../model/report.js';
 import type { MemberSettings, PartKind } from '../model/settings.js';
 import type { Users } from '../model/users.js';
 import { HEARTBEAT_MS } from '../times.js';
@@ -25,8 +26,6 @@ export interface OwnServer {
   readonly record: GroupRecord | null;
   /** The replicas that are connected, by the names that they would have as members. */
   readonly replicas: readonly MemberName[];
-  /** The members that the last election lacked. The server's record may be later than the member's list. */
-  readonly awaited: readonly MemberName[];
   /** Empty outside a cluster. */
   readonly nodes: readonly NodeView[];
 }
@@ -109,11 +108,8 @@ function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     master: !isMaster && isMemberName(master) ? master : null,
     isLeading,
     counts: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
-    isNewcomer:
-      count('durable_is_joining') === 1 ||
-      (term !== null && count('durable_members') !== 1 && count('durable_is_voter') === 0),
+    wait: waitIn(info, kind),
     isRecovering: count('durable_recovering') === 1,
-    mustNotLead: myself === undefined && info.get('durable_priority') === '0',
     acknowledgements,
     voters: count('durable_members') + count('durable_witnesses') + count('durable_members_changing'),
     term: term?.number ?? 0,
@@ -121,12 +117,17 @@ function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),
     node: myself === undefined ? null : { id: myself.id, slots: slotCount(myself) },
   };
-  const awaited = (info.get('durable_silent_members')?.split(',') ?? [])
-    .flatMap((text) => parseAddress(text) ?? [])
-    .map((address) => nameAt(address, kind))
-    .filter(isMemberName);
   const record = typeof recordText === 'string' && recordText !== '' ? parseRecord(recordText) : null;
-  return { shared, revision: Number(revision), info, record, replicas, awaited, nodes };
+  return { shared, revision: Number(revision), info, record, replicas, nodes };
+}
+
+function waitIn(info: InfoFields, serverPort: PortKind): ServerWait | undefined {
+  const wait = readWait(info);
+  if (wait === null) return undefined;
+  const voters = wait.voters.map(({ address, state, isWitness }) => {
+    return { name: nameAt(address, isWitness ? 'peers' : serverPort), state };
+  });
+  return { ...wait, voters: voters.filter(({ name }) => isMemberName(name)) };
 }
 
 export function slotCount(node: NodeView): number {

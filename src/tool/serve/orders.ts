@@ -1,7 +1,7 @@
 /** Gives an order to a member, and waits until the group serves. */
 import { delay } from '../../platform/delay.js';
 import { shardOf } from '../../serve/decisions/layout.js';
-import { objectionToLoss } from '../../serve/decisions/lost-copies.js';
+import { objectionToLoss } from '../../serve/decisions/accept-loss.js';
 import { ServeError } from '../../serve/model/errors.js';
 import { majorityOf, type MemberName } from '../../serve/model/member-list.js';
 import type { Report } from '../../serve/model/report.js';

@@ -18,7 +18,8 @@ export function notesOf({ typedNotes, notes }: Report): readonly Note[] {
 
 function noteFrom(words: string): Note {
   const kind = KINDS.find(([, pattern]) => pattern.test(words))?.[0] ?? 'problem';
-  const [, text, detail, command] = /^(.*?)(?:(?<=\.) (.*?))?(?: (vedette group \S+ \S+))?$/s.exec(words)!;
+  const [, text, detail, command] =
+    /^(.*?)(?:(?<=\.) (?!No (?:vote at|answer from) )(.*?))?(?: (vedette group \S+ \S+))?$/s.exec(words)!;
   const [, name = '', reason = ''] = /^(\S+) is missing: (.*)\.$/s.exec(words) ?? [];
   const absent = isMemberName(name) ? { name, reason } : undefined;
   return { kind, text, detail, command, absent, loss: kind === 'lost-copies' ? lossIn(words) : undefined };

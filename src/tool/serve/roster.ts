@@ -13,7 +13,7 @@ import {
   type MemberList,
   type MemberName,
 } from '../../serve/model/member-list.js';
-import { wordsOf, type Note } from '../../serve/model/note-kinds.js';
+import { reasonIn, wordsOf, type Note } from '../../serve/model/note-kinds.js';
 import { sentenceOf, type Report } from '../../serve/model/report.js';
 import { notesOf } from './released-notes.js';
 
@@ -48,6 +48,7 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
       // While the list changes, each member does the job that its own list gives it.
       isWitness: (reportOf(name)?.list ?? usual).witnesses.includes(name),
       server: serverOf(reportOf(name)),
+      wait: waitOf(reportOf(name)),
       state: stateOf(reportOf(name)),
       refuses: absent.find((each) => each.name === name)?.refuses,
       serverWait: serverWaitOf(reportOf(name)),
@@ -64,6 +65,7 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
     failedLinks: reports.flatMap(failedLinksOf),
     // A member with another list counts the wrong copies.
     losses: reports.filter((report) => !odd.includes(report)).flatMap((report) => lossesIn(report, words)),
+    outages: reports.flatMap(outagesIn),
     otherLists:
       odd.length === 0
         ? undefined
@@ -157,6 +159,19 @@ function serverOf(report: Report | undefined): ListedMember['server'] {
   return { role: server.isLeading ? 'master' : 'replica', counts: server.counts };
 }
 
+function waitOf(report: Report | undefined): ListedMember['wait'] {
+  const wait = report?.server?.wait;
+  return (
+    wait && { ...wait, voters: wait.voters.map(({ name, state }) => ({ name: shortName(name), state })) }
+  );
+}
+
+function outagesIn(report: Report): Roster['outages'] {
+  return notesOf(report).flatMap(({ kind, text }) =>
+    kind === 'outage' ? { author: shortName(report.name), reason: shown(text) } : [],
+  );
+}
+
 function serverWaitOf(report: Report | undefined): string | undefined {
   const note = report && notesOf(report).find(({ holdsServerBack }) => holdsServerBack === true);
   return note && shown(note.text);
@@ -173,7 +188,7 @@ function notesIn(
   for (const report of reports) {
     for (const note of notesOf(report)) {
       const { kind, text, detail = '', command } = note;
-      if (kind === 'lost-copies' || kind === 'missing') continue;
+      if (kind === 'lost-copies' || kind === 'outage' || kind === 'missing') continue;
       if (troubles.includes(wordsOf(note)) || isTold(note)) continue;
       const key = kind === 'lists-differ' || kind === 'passwords-differ' ? kind : wordsOf(note);
       if (notes.has(key)) continue;
@@ -207,6 +222,7 @@ function lossesIn(report: Report, words: OrderWords): LostCopies[] {
           silent: loss.silent.map(shortName),
           best: loss.best === null ? null : shortName(loss.best),
           lacksMasters: loss.lacksMasters === true,
+          reason: shown(reasonIn(note)),
           text: shown(wordsOf(note)),
           command: command === undefined ? null : orderLine(command, words),
         },

@@ -64,6 +64,7 @@ test('on one host too, the sentinel of the master fails with its member', async 
       failedLinks: [],
       changedSettings: [],
       losses: [],
+      outages: [],
     },
     nameAt: (address) => members.find(({ addresses }) => addresses.includes(address))!.name,
   };
@@ -145,7 +146,7 @@ test('an election that waits for a slow disk is no reason to give up writes', as
   world.kill('a');
   world.advance(20_000);
   const text = flat(await statusAt(world, 'c'));
-  expect(text).toContain('The election waits for a slow disk at b.');
+  expect(text).toContain('The group waits for a slow or failing disk at b.');
   expect(text).not.toMatch(/may lack|empty folder|accept-loss/);
 });
 

@@ -24,8 +24,11 @@ function afterTwoPowerFailures(): ServedWorld {
   return world;
 }
 
-test('the servers say for whom they wait before their members do', async () => {
-  const causes = await earlyCauses(afterTwoPowerFailures(), 'c');
+test('the status repeats for whom the servers wait', async () => {
+  const status = await statusAt(afterTwoPowerFailures(), 'c');
+  const wait = { reason: 'copies', voters: [{ name: 'a', state: 'silent' }], needsVoters: true };
+  expect(status.served!.map((member) => member.wait)).toEqual([null, wait, wait]);
+  const causes = JSON.stringify(status.causes);
   expect(causes).toContain('The group waits, because the last writes may be only at a.');
   expect(causes).not.toContain('replace it');
 });
@@ -35,7 +38,9 @@ test('no server still names a reason when the missing member is back', () => {
   const reasonsAt = (host: string): string[] => {
     const ask = connect(world, host, 16_379);
     ask('AUTH', PASSWORD);
-    return String(ask('INFO', 'replication')).match(/durable_(refusal|awaited_copies):.+/g) ?? [];
+    return (
+      String(ask('INFO', 'replication')).match(/durable_(refusal|awaited_copies|wait|wait_voters):.+/g) ?? []
+    );
   };
   expect(reasonsAt('c')).toContain('durable_awaited_copies:a:16379');
   world.start('a', THREE);
@@ -45,7 +50,7 @@ test('no server still names a reason when the missing member is back', () => {
 
 test('the advice to start the missing member empty names its price', async () => {
   const { causes } = await statusAt(afterTwoPowerFailures(), 'c');
-  expect(JSON.stringify(causes)).toMatch(/start it with an empty folder.*That gives those writes up/);
+  expect(JSON.stringify(causes)).toMatch(/start it with an empty folder.*That may give the last writes up/);
 });
 
 test('a group whose replicas have the priority 0 names that, and no lost writes', async () => {

@@ -1,8 +1,8 @@
 /** When members name `accept-loss`, and when they refuse it. The time is virtual. */
 import { expect, test } from 'vitest';
-import { objectionToLoss, STALL_MS } from '../../../src/serve/decisions/lost-copies.js';
-import type { ServedOptions, ServedWorld } from '../../../src/simulator/serve/served-world.js';
-import { call, formed, THREE } from '../../support/served-calls.js';
+import { objectionToLoss } from '../../../src/serve/decisions/accept-loss.js';
+import { ServedWorld, type ServedOptions } from '../../../src/simulator/serve/served-world.js';
+import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 test('it is refused while a member with data is starting', () => {
   const world = formed();
@@ -31,7 +31,7 @@ function afterTwoLostDisks(options: ServedOptions): ServedWorld {
     world.loseDisk(host);
   }
   for (const host of ['b', 'c']) world.start(host);
-  world.advance(STALL_MS + 2000);
+  world.advance(5000);
   return world;
 }
 
@@ -45,6 +45,33 @@ test('a server without a vote is not taken for a voter while it is recovering', 
   world.kill('a');
   world.losePower('b');
   world.start('b');
-  world.advance(2000);
-  expect(world.machine('b').member!.report.server).toMatchObject({ isRecovering: true, isNewcomer: true });
+  world.advance(3000);
+  expect(world.notesOf('b').join()).toMatch(/No vote at b.*No answer from a/);
 });
+
+test('it is never named while a group forms, at whichever moment the servers of two members stand still', () => {
+  for (const delayMs of [0, 5, 10, 20, 50]) {
+    const world = new ServedWorld();
+    for (const host of THREE.members) world.start(host, THREE);
+    const servers = () => ['b', 'c'].flatMap((host) => world.virtualWorld.process(`${host}/server`) ?? []);
+    world.until(() => servers().length === 2, LIMIT_MS);
+    world.advance(delayMs);
+    for (const server of servers()) server.pause();
+    const isNamed = () => THREE.members.some((host) => world.notesOf(host).join().includes('accept-loss'));
+    expect(world.holdsWithin(isNamed, 5000)).toBe(false);
+  }
+});
+
+test.each([THREE, { members: ['a', 'b'] }])(
+  'it is never named while one lost disk of %j is replaced',
+  (options) => {
+    for (const host of 'ab') {
+      const world = formed(options);
+      world.loseDisk(host);
+      world.start(host);
+      const isNamed = () => options.members.some((each) => /To go on/.test(world.notesOf(each).join()));
+      world.until(() => isNamed() || world.isReady(host), LIMIT_MS);
+      expect(isNamed()).toBe(false);
+    }
+  },
+);

@@ -17,11 +17,11 @@ const logOf = (world: ServedWorld, host: string): string => world.machine(host).
 test('the log offers accept-loss only when no member is silent', () => {
   const world = formed(THREE, new ServedWorld({}, 'notice'));
   for (const host of ['a', 'b']) world.loseDisk(host);
-  world.advance(8000);
+  world.advance(10_000);
   expect(logOf(world, 'c')).toContain('Start the silent members');
   expect(logOf(world, 'c')).not.toContain('accept-loss');
   for (const host of ['a', 'b']) world.start(host);
-  world.advance(8000);
+  world.advance(10_000);
   expect(logOf(world, 'c')).toContain('vedette group accept-loss c:6379');
 });
 
@@ -94,13 +94,12 @@ test('a wait is one notice and one warning, although its reason changes', () => 
 
 test('the log names the master that waits for a replica with all data', () => {
   const directives = ['repl-diskless-sync-delay 20', 'repl-diskless-sync-max-replicas 0'];
-  const world = formed(THREE, new ServedWorld({}, 'notice'));
+  const world = formed({ members: ['a', 'b'] }, new ServedWorld({}, 'notice'));
   for (const line of directives) call(world, 'a', 'CONFIG', 'SET', ...line.split(' '));
   world.loseDisk('b');
   world.start('b');
-  world.advance(3000);
-  world.kill('c');
   world.advance(12_000);
+  expect(logOf(world, 'a')).not.toContain('accept-loss');
   expect(logOf(world, 'a')).toContain('because too few replicas have all data of a:6379');
 });
 

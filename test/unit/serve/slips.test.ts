@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { FENCE } from '../../../src/administration/harmful-values.js';
 import { DIRECTIVES } from '../../../src/config/directives/index.js';
-import { objectionToLoss } from '../../../src/serve/decisions/lost-copies.js';
+import { objectionToLoss } from '../../../src/serve/decisions/accept-loss.js';
 import { ServedClient } from '../../../src/simulator/serve/served-client.js';
 import { DIRECTORY, PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { call, connect, formed, THREE, untilReady } from '../../support/served-calls.js';

@@ -4,7 +4,7 @@ import type { Blame, Observation, Scene } from '../findings/rule.js';
 import { SEVERITIES, type Cause } from '../status.js';
 import { absencesIn } from './absences.js';
 import { withCopies } from './copies.js';
-import { absorbing, concernedBy, draftOf, type Draft } from './draft.js';
+import { absorbing, concernedBy, draftOf, joinedSentences, type Draft } from './draft.js';
 import { withMemberNotes } from './member-notes.js';
 
 export function causesIn(scene: Scene, observations: readonly Observation[]): Cause[] {
@@ -71,7 +71,10 @@ function withEffects(root: Draft, effects: readonly Draft[]): Draft {
   if (root.isAbsence === true || cause.severity === root.severity || gravest === undefined) return cause;
   return {
     ...cause,
-    reason: `${root.reason} The result: ${gravest.title[0].toLowerCase()}${gravest.title.slice(1)}.`,
+    reason: joinedSentences([
+      root.reason,
+      `The result: ${gravest.title[0].toLowerCase()}${gravest.title.slice(1)}.`,
+    ]),
   };
 }
 

@@ -9,8 +9,8 @@ import type { ServedMembers } from '../served-members.js';
 import type { FindingCode } from '../status.js';
 import { brokenLinksIn, brokenVotesIn } from './broken-links.js';
 import { withChangedSettings } from './changed-settings.js';
-import { absorbing, draftOfNote, stepsOf, type Draft } from './draft.js';
-import { OF_OUTAGE, withAwaitedCopies, withLostCopies } from './lost-copies.js';
+import { absorbing, draftOfNote, joinedSentences, stepsOf, type Draft } from './draft.js';
+import { OF_OUTAGE, withLostCopies, withReasons } from './outages.js';
 
 /** The findings of a group that has too few members to fail over. */
 const OF_SMALL_GROUP: readonly FindingCode[] = [
@@ -32,9 +32,7 @@ export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: Se
   const ofKind = (kind: MemberNote['kind']): MemberNote[] => notes.filter((note) => note.kind === kind);
   const isDown = causes.some(({ severity }) => severity === 'down');
   const waitsForCopies = isDown && losses.length > 0;
-  let drafts = waitsForCopies
-    ? withLostCopies(causes, scene, served)
-    : withAwaitedCopies(causes, scene, served);
+  let drafts = withReasons(waitsForCopies ? withLostCopies(causes, scene, served) : causes, scene, served);
   if (readings.mode === 'sentinel' && members.length < LEAST_MEMBERS)
     drafts = withSmallGroup(drafts, members.length);
   const onlyCopies = served.servesWithoutSentinels ? ofKind('only-copy') : onlyCopiesIn(scene, served);
@@ -46,7 +44,7 @@ export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: Se
     ...(absence === undefined ? onlyCopies : []),
     ...(waitsForCopies ? [] : ofKind('waiting')),
     ...ofKind('other'),
-  ].filter((note) => !drafts.some(({ reason }) => reason === textOf(note)));
+  ].filter((note) => !drafts.some(({ reason }) => reason.includes(textOf(note))));
   return [...drafts, ...untold.map(draftOfNote), ...outsidersIn(scene)];
 }
 
@@ -146,7 +144,7 @@ function replacing(causes: readonly Draft[], cause: Draft, effects: readonly Dra
 }
 
 function unformedGroup(causes: readonly Draft[], notes: readonly MemberNote[]): Draft {
-  const reason = [...new Set(notes.map(textOf))].join(' ');
+  const reason = joinedSentences(notes.map(textOf));
   const cause = {
     ...draftOfNote({ title: 'The group is not formed yet', reason, command: null }),
     commands: notes.flatMap(stepsOf),

@@ -3,7 +3,6 @@ import { counted, enumerated } from '../../format.js';
 import { blameFaulty, type Scene } from '../findings/rule.js';
 import { viewOf } from '../sentinel-views.js';
 import type { Cause, Health } from '../status.js';
-import { awaitedCopiesOf } from './lost-copies.js';
 
 export function outlookOf(scene: Scene, health: Health, causes: readonly Cause[]): string {
   const readings = [...scene.readings.byAddress.values()];
@@ -33,7 +32,8 @@ function outage({ groups, readings, topology }: Scene): string {
     const { master, replicas, limits, verdict } = group;
     // In durable mode a copy that is away, or the master's own, may have writes that the best replica lacks.
     const isReplaced = limits.membersOnly
-      ? !master.isAlive && replicas.every(({ isAlive }) => isAlive) && awaitedCopiesOf(group).length === 0
+      ? !master.isAlive &&
+        replicas.every(({ isAlive, info }) => isAlive && !info.get('durable_awaited_copies'))
       : !master.isAlive || master.isSuspected;
     return isReplaced ? (verdict.successor ?? []) : [];
   });

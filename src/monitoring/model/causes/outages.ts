@@ -1,4 +1,4 @@
-/** The causes of a group or shard of `vedette serve` that waits, because it lacks too many copies. Pure. */
+/** Joins the reason why the servers of `vedette serve` wait to the causes that are seen from outside, and adds the operator's step. Pure. */
 import { enumerated } from '../../format.js';
 import type { LostCopies } from '../../reading/reading.js';
 import { addressesOf, serversOf, type Scene } from '../findings/rule.js';
@@ -7,7 +7,7 @@ import { OUTDATED_ADVICE, outdatedTitle } from '../only-copy.js';
 import type { ServedMembers } from '../served-members.js';
 import type { FindingCode } from '../status.js';
 import { REPLACE } from './absences.js';
-import { absorbing, draftOfNote, stepsOf, type Draft } from './draft.js';
+import { absorbing, draftOfNote, joinedSentences, stepsOf, type Draft } from './draft.js';
 
 /** The findings that follow from the outage of a group. */
 export const OF_OUTAGE: readonly FindingCode[] = [
@@ -25,12 +25,8 @@ export function withLostCopies(causes: readonly Draft[], scene: Scene, served: S
   for (const loss of losses) {
     // The members of a shard say nearly the same.
     if (told.has(loss.author)) continue;
-    const group = scene.groups.find(
-      (each) =>
-        scene.readings.mode === 'sentinel' ||
-        serversOf(each).some(({ address }) => served.nameOf(address) === loss.author),
-    );
-    // The sentinels may still know a member that has left. The servers do not wait for it.
+    const group = groupOf(loss.author, scene, served);
+    // The others may still know a member that has left. The servers do not wait for it.
     const voters = served.all.filter(({ name, state }) => state !== 'unlisted' || loss.silent.includes(name));
     const mates =
       scene.readings.mode === 'sentinel'
@@ -41,46 +37,50 @@ export function withLostCopies(causes: readonly Draft[], scene: Scene, served: S
           ];
     for (const name of mates) told.add(name);
     const master = group === undefined ? null : served.nameOf(group.master.address);
-    const slow = group === undefined ? [] : slowVotersOf(group).map((each) => served.nameOf(each));
-    drafts = withLoss(drafts, { ...loss, mates, master, slow }, served);
+    drafts = withLoss(drafts, { ...loss, mates, master }, served);
   }
   return drafts;
 }
 
-/** The addresses whose answers the last elections in a group have lacked. */
-export function awaitedCopiesOf(group: Scene['groups'][number]): string[] {
-  return serversOf(group)
-    .flatMap(({ answer }) => answer?.info.get('durable_awaited_copies')?.split(',') ?? [])
-    .filter((address) => address !== '');
+/** Adds each reason that needs no step of its own to the first cause of that outage. */
+export function withReasons(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
+  const { outages, losses } = served.roster;
+  let drafts = [...causes];
+  for (const group of scene.groups.filter(({ verdict }) => verdict.outage !== null)) {
+    const isOwn = (name: string): boolean => groupOf(name, scene, served) === group;
+    const outage = outages.find(({ author }) => isOwn(author));
+    if (outage === undefined || losses.some(({ author }) => isOwn(author))) continue;
+    const own = drafts.filter(
+      ({ severity, members }) => severity === 'down' && members.some((each) => isOwn(served.nameOf(each))),
+    );
+    drafts = drafts.map((cause) => {
+      if (!own.includes(cause)) return cause;
+      const reason = cause === own[0] ? joinedSentences([cause.reason, outage.reason]) : cause.reason;
+      return { ...withoutReplacement(cause), reason };
+    });
+  }
+  return drafts;
 }
 
-/** The addresses of the servers for whose disks an election waits, if it lacks no copy. */
-function slowVotersOf(group: Scene['groups'][number]): string[] {
-  if (awaitedCopiesOf(group).length > 0) return [];
-  const fields = ['durable_disk_slow', 'durable_disk_problem'];
-  return addressesOf(
-    serversOf(group).filter(({ answer }) => fields.some((field) => answer?.info.get(field) === '1')),
+function groupOf(
+  name: string,
+  { groups, readings }: Scene,
+  served: ServedMembers,
+): Scene['groups'][number] | undefined {
+  return groups.find(
+    (each) =>
+      readings.mode === 'sentinel' || serversOf(each).some(({ address }) => served.nameOf(address) === name),
   );
 }
 
-/** The servers know for whom they wait some seconds before their members are sure that no election will succeed. */
-export function withAwaitedCopies(causes: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
-  const addresses = scene.groups.filter(({ verdict }) => verdict.outage !== null).flatMap(awaitedCopiesOf);
-  const awaited = new Set(addresses.map((address) => served.nameOf(address)));
-  return causes.map((cause) => {
-    const names = [...new Set(cause.members.map((each) => served.nameOf(each)))].filter((name) =>
-      awaited.has(name),
-    );
-    if (cause.isAbsence !== true || names.length === 0) return cause;
-    const waits = advice(`The group waits, because the last writes may be only at ${enumerated(names)}.`);
-    return { ...cause, commands: [...cause.commands.filter((step) => step !== REPLACE), waits] };
-  });
+/** A group that takes no writes cannot replace a member in the usual way. */
+function withoutReplacement(cause: Draft, steps: readonly Step[] = []): Draft {
+  return { ...cause, commands: [...cause.commands.filter((step) => step !== REPLACE), ...steps] };
 }
 
 interface ShardLoss extends LostCopies {
   readonly mates: readonly string[];
   readonly master: string | null;
-  readonly slow: readonly string[];
 }
 
 function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembers): Draft[] {
@@ -108,14 +108,7 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
     ...(mayGiveUp ? lastResortOf(loss, served, unknown) : []),
   ];
   const roots = [
-    ...absences.map((absence) => ({
-      ...absence,
-      // A group that takes no writes cannot replace a member in the usual way.
-      commands: [
-        ...absence.commands.filter((step) => step !== REPLACE),
-        ...(absence === absences.at(-1) ? lastResort : []),
-      ],
-    })),
+    ...absences.map((absence) => withoutReplacement(absence, absence === absences.at(-1) ? lastResort : [])),
     ...troubles,
   ];
   // When one shard has a master again, the others may be able to elect theirs.
@@ -139,9 +132,6 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
 /** While the last master is away, the remaining copy may be stale. A member that hangs still has its data. Then no command is offered. */
 function lastResortOf(loss: ShardLoss, served: ServedMembers, unknown: readonly string[]): Step[] {
   const absent = served.absent.filter(({ name }) => loss.mates.includes(name));
-  const lostCount = absent.length + unknown.length + loss.emptied.length + loss.outdated.length;
-  if (loss.slow.length > 0 && !loss.lacksMasters && 2 * lostCount < new Set(loss.mates).size)
-    return [advice(`The election waits for a slow disk at ${enumerated(loss.slow)}.`)];
   const isRash = absent.some(
     ({ name, parts, refuses }) =>
       (name === loss.master && !loss.lacksMasters) ||
@@ -151,15 +141,9 @@ function lastResortOf(loss: ShardLoss, served: ServedMembers, unknown: readonly 
   const names = [...absent.map(({ name }) => name), ...unknown];
   const [verb, fresh] =
     names.length === 1 ? ['is', 'it with an empty folder'] : ['are', 'them with empty folders'];
-  const waits =
-    loss.best === null
-      ? 'The group waits for a member with its data.'
-      : loss.lacksMasters
-        ? `Too few masters are left to elect ${loss.best}.`
-        : `The group waits, because ${loss.best} may lack the last writes.`;
-  const start = `${waits} If ${enumerated(names)} ${verb} lost for ever,`;
+  const start = `${loss.reason} If ${enumerated(names)} ${verb} lost for ever,`.trimStart();
   // When no other copy is left to wait for, the servers go on by themselves.
-  const price = loss.best === null ? '' : ' That gives those writes up.';
+  const price = loss.best === null ? '' : ' That may give the last writes up.';
   // A forced master takes no writes before most members run.
   const lacksMajority = !loss.lacksMasters && 2 * absent.length >= new Set(loss.mates).size;
   const first = lacksMajority ? ` start ${fresh}, and` : '';

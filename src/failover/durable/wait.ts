@@ -1,0 +1,157 @@
+/** The one reason why a server of a durable group takes no writes and follows no master. Members and tools only repeat it. */
+import { bestAddress, isSameAddress } from './addresses.js';
+import { answersFor, type GroupAnswer } from './answer.js';
+import {
+  allMembers,
+  formatAddress,
+  parseAddress,
+  type GroupMember,
+  type GroupRecord,
+  type MemberAddress,
+} from './group-record.js';
+import type { AddressedAnswer } from './poll.js';
+import { latestRecord, type SuccessionRefusal } from './succession.js';
+import type { MemberId } from './term.js';
+
+export const WAIT_REASONS = [
+  // No obstacle is known, and an election or a connection to the master is under way.
+  'election',
+  // Too few voters answer.
+  'votes',
+  // An acknowledged write may be only at the awaited voters.
+  'copies',
+  // Too few masters of the cluster are left to give the slots to a successor.
+  'masters',
+  // This master has too few replicas to acknowledge a write.
+  'replicas',
+  // These are about the server itself: its disk is slow or fails, its `replica-priority` is 0, or it is in no group.
+  'disk',
+  'priority',
+  'no-vote',
+] as const;
+
+export type WaitReason = (typeof WAIT_REASONS)[number];
+
+/**
+ * - `replaced`: a server without that vote answers at the voter's address.
+ * - `outdated`: the voter has come back with older files than it had.
+ * - `returning`: the voter answers, and connects or copies.
+ */
+export const VOTER_STATES = ['silent', 'replaced', 'outdated', 'returning'] as const;
+
+export type VoterState = (typeof VOTER_STATES)[number];
+
+export interface AwaitedVoter {
+  readonly address: MemberAddress;
+  readonly state: VoterState;
+  readonly isWitness: boolean;
+}
+
+export interface Wait<Voter = AwaitedVoter> {
+  readonly reason: WaitReason;
+  readonly voters: readonly Voter[];
+  /** Only ACCEPT-LOSS could go on without these voters. */
+  readonly needsVoters: boolean;
+}
+
+/** The facts of a server that neither leads nor follows. */
+export interface Masterless {
+  readonly record: GroupRecord | null;
+  /** The result of {@link waitAfter} for its last election. */
+  readonly lacking: Wait | null;
+  readonly lacksMasters: boolean;
+  readonly hasBadDisk: boolean;
+  readonly mayCampaign: boolean;
+}
+
+export function waitFor(reason: WaitReason): Wait {
+  return { reason, voters: [], needsVoters: false };
+}
+
+export function waitWithoutMaster({
+  record,
+  lacking,
+  lacksMasters,
+  hasBadDisk,
+  mayCampaign,
+}: Masterless): Wait {
+  if (record === null) return waitFor('no-vote');
+  if (lacking !== null) return lacking;
+  if (!lacksMasters) return waitFor(hasBadDisk ? 'disk' : mayCampaign ? 'election' : 'priority');
+  const master = allMembers(record).filter(({ id }) => id === record.master);
+  return { reason: 'masters', voters: master.map((each) => awaited(record, each, [])), needsVoters: true };
+}
+
+/** The voters that a lost election has lacked; null if it was lost for another reason. */
+export function waitAfter(
+  why: SuccessionRefusal,
+  own: GroupAnswer,
+  polled: readonly AddressedAnswer[],
+): Wait | null {
+  if (!('missing' in why) || own.record === null) return null;
+  const answers = [own, ...polled.map(({ answer }) => answer)];
+  const fellows = answers.filter(({ record }) => record?.group === own.record?.group);
+  const record = latestRecord(own.record, fellows);
+  const reason = why.kind === 'missing-copies' ? 'copies' : 'votes';
+  const answerOf = ({ id }: GroupMember): GroupAnswer | undefined =>
+    answers.find((each) => answersFor(each, id));
+  const voters = why.missing.map((address): AwaitedVoter => {
+    // During a replacement the old and the new voter have one address.
+    const there = allMembers(record).filter((each) => isSameAddress(address, bestAddress(record, each)));
+    const unheard = there.find((each) => answerOf(each) === undefined);
+    if (unheard !== undefined) return awaited(record, unheard, polled);
+    const isLoading = there.some((each) => answerOf(each)?.isLoading === true);
+    const state = isLoading ? 'returning' : reason === 'copies' ? 'outdated' : 'replaced';
+    return { address, state, isWitness: there.some(({ id }) => record.witnesses.includes(id)) };
+  });
+  return { reason, voters, needsVoters: true };
+}
+
+/**
+ * The wait of a master that cannot acknowledge.
+ * @param polled the answers of its replicas, and of the servers that it has asked
+ * @param couldCommit whether it could commit a record with the present voters and the returning ones
+ */
+export function waitOfMaster(
+  record: GroupRecord,
+  absent: readonly MemberId[],
+  polled: readonly AddressedAnswer[],
+  couldCommit: (returning: readonly MemberId[], replaced: readonly MemberId[]) => boolean,
+): Wait {
+  const members = allMembers(record).filter(({ id }) => absent.includes(id));
+  const voters = members.map((member) => awaited(record, member, polled));
+  const idsOf = (state: VoterState): MemberId[] =>
+    members.filter((_, index) => voters[index].state === state).map(({ id }) => id);
+  return { reason: 'replicas', voters, needsVoters: !couldCommit(idsOf('returning'), idsOf('replaced')) };
+}
+
+function awaited(record: GroupRecord, voter: GroupMember, polled: readonly AddressedAnswer[]): AwaitedVoter {
+  const address = bestAddress(record, voter);
+  const hasVote = ({ answer }: AddressedAnswer): boolean =>
+    [answer.id, ...answer.inheritedIds].includes(voter.id);
+  const isTaken = polled.some((each) => isSameAddress(each.address, address));
+  const state = polled.some(hasVote) ? 'returning' : isTaken ? 'replaced' : 'silent';
+  return { address, state, isWitness: record.witnesses.includes(voter.id) };
+}
+
+/** The value of INFO's `durable_wait_voters`. */
+export function formatVoters(voters: readonly AwaitedVoter[]): string {
+  return voters
+    .map(
+      ({ address, state, isWitness }) =>
+        `${state} ${isWitness ? 'witness' : 'copy'} ${formatAddress(address)}`,
+    )
+    .join(',');
+}
+
+/** Null for a server that does not wait. */
+export function readWait(info: ReadonlyMap<string, string>): Wait | null {
+  const reason = WAIT_REASONS.find((each) => each === info.get('durable_wait'));
+  if (reason === undefined) return null;
+  const voters = (info.get('durable_wait_voters') ?? '').split(',').flatMap((text) => {
+    const [word, job, place] = text.split(' ');
+    const [state, address] = [VOTER_STATES.find((each) => each === word), parseAddress(place)];
+    return state === undefined || address === null ? [] : [{ address, state, isWitness: job === 'witness' }];
+  });
+  return { reason, voters, needsVoters: info.get('durable_wait_needs_voters') === '1' };
+}

@@ -1,0 +1,37 @@
+/** The copy with which a group or a shard can go on after `accept-loss`, and the reasons against that order. Pure. */
+import type { Report } from '../model/report.js';
+import { shardOf } from './layout.js';
+import { longestHistory } from './server-start.js';
+
+/** The copy to go on with. A replica can seem to be ahead of its master, because their reports are from different moments. */
+export function bestCopy(holders: readonly Report[]): Report | null {
+  const longest = longestHistory(holders);
+  const itsMaster = holders.find(({ name, server }) => name === longest?.server?.master && server?.isLeading);
+  return itsMaster?.server?.term === longest?.server?.term ? (itsMaster ?? longest) : longest;
+}
+
+/**
+ * Why accept-loss at a member would give up more than is lost; null if nothing shows that.
+ * @param others also those that take no part yet, because a member that has just started answers before that
+ */
+export function objectionToLoss(own: Report, others: readonly Report[]): string | null {
+  const shard = shardOf(own.group?.layout ?? null, own.name)?.members;
+  const isCopy = ({ name, group, server }: Report): boolean =>
+    group?.id === own.group?.id &&
+    (shard?.includes(name) ?? (own.list.names.includes(name) || server !== null));
+  const copies = [own, ...others.filter(isCopy)];
+  const master = copies.find(({ server }) => server?.isLeading === true && server.counts);
+  if (master !== undefined)
+    return `the ${own.list.isCluster ? 'shard' : 'group'} works, and ${master.name} is its master`;
+  for (const { name, sentinel } of copies) {
+    const isUnheard = !copies.some((each) => each.name === sentinel?.master);
+    if (isUnheard && sentinel?.servers.includes(sentinel.master) === true)
+      return `${name} still reaches the master ${sentinel.master}`;
+  }
+  const holders = copies.filter(({ hasData }) => hasData);
+  const starting = holders.find((each) => each !== own && each.server === null && each.trouble === undefined);
+  if (starting !== undefined)
+    return `${starting.name} is starting, and may have more of the data; wait for it, or stop it`;
+  const best = bestCopy(holders) ?? own;
+  return best === own ? null : `${best.name} has more of the data; name that member`;
+}
