@@ -41,7 +41,7 @@ export function refusalWith(command: Command, way: string): string {
 
 /** With the members' login for replicas, a user could read all data after it was deleted. */
 export function isHiddenFrom(client: Client, directive: string): boolean {
-  return directiveNameOf(directive) === 'masterauth' && !isOwnPart(client);
+  return directiveNameOf(directive) === 'masterauth' && !client.isTrusted;
 }
 
 /**

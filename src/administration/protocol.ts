@@ -17,8 +17,7 @@ import {
 } from './changes.js';
 
 export const MEMBER_COMMAND = 'member';
-/** The users with which the parts of members log in begin with this. */
-export const OWN_USER_PREFIX = 'vedette-';
+export { OWN_USER_PREFIX } from '../resp/observers.js';
 
 export interface Instruction {
   /** The run to which the numbers below refer. A server tells its files to a member that does not know its run. */

@@ -18,7 +18,7 @@ import type { LineLevel } from '../log/levels.js';
 import type { Logger } from '../log/logger.js';
 import type { Clock } from '../platform/platform.js';
 import { FAILOVER_CHANNEL } from '../resp/observers.js';
-import type { PubSub } from '../server/pubsub.js';
+import { Origin, type PubSub } from '../server/pubsub.js';
 import { sentinelMessages } from './sentinel-messages.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { KnownNode } from './view/node.js';
@@ -68,7 +68,7 @@ export class FailoverEventPublisher extends EventEmitter<ClusterEvents> {
     if (message !== null) this.pubsub.publish(FAILOVER_CHANNEL, message);
     const shard = 'master' in occurrence ? this.shardOf(occurrence.master.name) : '';
     for (const { channel, payload } of sentinelMessages(occurrence, shard))
-      this.pubsub.publish(channel, payload);
+      this.pubsub.publish(channel, payload, Origin.Failover);
     this.emit('failover', {
       ...occurrence,
       timeMs: this.clock.nowMs(),

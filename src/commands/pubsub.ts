@@ -69,8 +69,10 @@ function publish(client: Client, request: Request, isSharded: boolean): void {
  * PUBSUB CHANNELS and SHARDCHANNELS: the channels with subscribers, optionally only those that match a
  * pattern.
  */
-function writeChannels(client: Client, args: string[], channels: BytesMap<unknown>): void {
-  const names = [...channels.keys()].filter((name) => args.length < 3 || matchesGlob(args[2], name));
+function writeChannels(client: Client, args: string[], channels: BytesMap<ReadonlySet<Client>>): void {
+  const names = [...channels.keys()].filter(
+    (name) => (args.length < 3 || matchesGlob(args[2], name)) && shownSubscribers(client, channels, name) > 0,
+  );
   client.reply.arrayHeader(names.length);
   for (const name of names) client.reply.bulk(name);
 }
@@ -79,8 +81,17 @@ function writeCounts(client: Client, args: string[], channels: BytesMap<Readonly
   client.reply.arrayHeader((args.length - 2) * 2);
   for (let i = 2; i < args.length; i++) {
     client.reply.bulk(args[i]);
-    client.reply.integer(channels.get(args[i])?.size ?? 0);
+    client.reply.integer(shownSubscribers(client, channels, args[i]));
   }
+}
+
+function shownSubscribers(
+  { server: { pubsub } }: Client,
+  channels: BytesMap<ReadonlySet<Client>>,
+  name: string,
+): number {
+  const hidden = channels === pubsub.channels ? pubsub.countHiddenSubscribers(name) : 0;
+  return (channels.get(name)?.size ?? 0) - hidden;
 }
 
 function pubsubHelp(client: Client): void {

@@ -66,7 +66,10 @@ export function composeDataServer(parts: ServiceParts): DataService {
   cluster = nodes === null ? null : new Cluster({ server, replication, persistence, nodes });
   if (cluster === null) registerCommandsWithoutCluster(server);
   else registerClusterCommands(server, cluster.actions);
-  if (served !== null) served.view.cluster = cluster?.view ?? null;
+  if (served !== null) {
+    served.view.cluster = cluster?.view ?? null;
+    server.clients.ownTraffic.hide();
+  }
   server.acl.loadAtStart(lines.users);
   renameCommands(server, lines.renamedCommands);
   return {

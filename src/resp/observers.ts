@@ -5,3 +5,9 @@ export const OBSERVER_NAME = 'vedette-observer';
 
 /** Vedette's nodes publish the events of a failover here. Stock nodes do not. */
 export const FAILOVER_CHANNEL = '__vedette__:failover';
+
+/** The users with which the parts of members of `vedette serve` log in begin with this. */
+export const OWN_USER_PREFIX = 'vedette-';
+
+/** The argument of the PING with which a proxy checks the link of a client. */
+export const PROXY_PING = '__vedette__:proxy';

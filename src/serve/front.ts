@@ -1,4 +1,5 @@
 /** `--proxy-only`: a proxy for a group whose member it is not. It gets its login from a member, and keeps nothing on disk. */
+import type { Credentials } from '../client/credentials.js';
 import type { Timer } from '../platform/platform.js';
 import type { Proxy } from '../proxy/proxy.js';
 import { Passwords } from './access/passwords.js';
@@ -46,6 +47,11 @@ export class Front {
 
   get proxy(): Proxy | null {
     return this.running?.proxy ?? null;
+  }
+
+  get observerLogin(): Credentials | null {
+    const { running } = this;
+    return running && new Users(this.machine.platform.hash, () => running.keyring).loginOf('observer');
   }
 
   get otherReports(): Report[] {

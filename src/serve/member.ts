@@ -5,6 +5,7 @@
  * conditions have lasted, so a member can be killed at any moment.
  */
 import { formatAddress } from '../client/address.js';
+import type { Credentials } from '../client/credentials.js';
 import type { Logger } from '../log/logger.js';
 import type { Listener, Timer } from '../platform/platform.js';
 import { isSystemError, systemErrorText } from '../platform/system-errors.js';
@@ -205,6 +206,7 @@ export class Member {
       knowsWitnesses: true,
       access: this.accessReport,
       changedSettings: this.ledger.changedSettings,
+      hasObserverUser: true,
       backup: this.backup,
       stall: this.serverWatch.stall,
       ...parts,
@@ -240,6 +242,11 @@ export class Member {
 
   get proxy(): Proxy | null {
     return this.keeper?.proxy ?? null;
+  }
+
+  /** Null while the member takes no part in a group, because it may lack the secret. */
+  get observerLogin(): Credentials | null {
+    return this.keeper && this.users.loginOf('observer');
   }
 
   /** The SHA-256 of each password that clients may use. */

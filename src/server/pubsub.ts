@@ -24,6 +24,8 @@ export const enum Origin {
   OtherMaster,
   /** It is the event of a key that moves between nodes. The clients of a cluster's proxy see one server. */
   Move,
+  /** It is a step of a failover, on one of Sentinel's channels. */
+  Failover,
 }
 
 export function isKept(origin: Origin): boolean {
@@ -43,6 +45,8 @@ export class PubSub {
   publishedCount = 0;
   /** Null on a sentinel. */
   kept: KeptMessages | null = null;
+  /** The channels of this server's group. Empty on a plain server. A pattern that begins with a wildcard gets no message of the group. */
+  ownChannels: readonly string[] = [];
   readonly channels: SubscriberMap = new BytesMap();
   readonly patterns: SubscriberMap = new BytesMap();
   readonly shardChannels: SubscriberMap = new BytesMap();
@@ -121,7 +125,9 @@ export class PubSub {
       if (deliver(client, 'message', null, channel, message, origin)) receivers++;
     }
     if (this.patterns.size === 0) return receivers;
-    const patterns = matchingPatterns(this.patterns.keys(), channel);
+    let patterns = matchingPatterns(this.patterns.keys(), channel);
+    if (this.ownChannels.length > 0 && (origin === Origin.Failover || this.ownChannels.includes(channel)))
+      patterns = patternsThatName(patterns, channel);
     // A replay on another server must have the same order.
     if (isKept(origin) && patterns.length > 1) patterns.sort();
     for (const pattern of patterns) {
@@ -144,6 +150,19 @@ export class PubSub {
     for (const [pattern, clients] of this.patterns)
       if (matchesGlob(pattern, channel)) receivers += clients.size;
     return receivers;
+  }
+
+  /** Members subscribe only to the channels of the group. */
+  countHiddenSubscribers(channel: string): number {
+    if (!this.ownChannels.includes(channel)) return 0;
+    return [...(this.channels.get(channel) ?? NO_CLIENTS)].filter(({ isHidden }) => isHidden).length;
+  }
+
+  get shownChannelCount(): number {
+    const hidden = this.ownChannels.filter(
+      (name) => this.channels.get(name)?.size === this.countHiddenSubscribers(name),
+    );
+    return this.channels.size - hidden.length;
   }
 
   countSubscribers(channel: string): number {
@@ -177,6 +196,10 @@ export class PubSub {
   private mapOf(kind: SubscriptionKind): SubscriberMap {
     return kind === 'channel' ? this.channels : kind === 'pattern' ? this.patterns : this.shardChannels;
   }
+}
+
+function patternsThatName(patterns: readonly string[], channel: string): string[] {
+  return patterns.filter((pattern) => pattern.startsWith(channel[0]));
 }
 
 export function matchingPatterns(patterns: Iterable<string>, channel: string): string[] {

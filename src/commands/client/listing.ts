@@ -26,12 +26,23 @@ function selectedClients(client: Client, args: string[]): Client[] | string {
       const id = parseInteger(text);
       if (Number.isNaN(id)) return 'ERR Invalid client ID';
       const other = clients.find(id);
-      if (other !== undefined) selected.push(other);
+      if (other !== undefined && sees(client, other, true)) selected.push(other);
     }
     return selected;
   }
   const matches = readFilters(client, args.slice(2), false);
-  return typeof matches === 'string' ? matches : [...clients.all()].filter(matches);
+  return typeof matches === 'string' ? matches : visibleClients(client, args).filter(matches);
+}
+
+function visibleClients(viewer: Client, args: readonly string[]): Client[] {
+  const isNamed = args.some((word) => /^(?:type|id|addr)$/i.test(word));
+  return [...viewer.server.clients.all()].filter((other) => sees(viewer, other, isNamed));
+}
+
+/** Of a group's own connections an operator sees only those of replication, when a filter names their type, id or address. */
+function sees(viewer: Client, other: Client, isNamed: boolean): boolean {
+  if (viewer.isHidden || !viewer.server.clients.ownTraffic.has(other)) return true;
+  return isNamed && (other.kind === 'replica' || other.kind === 'master');
 }
 
 export function showClient(client: Client): void {
@@ -53,7 +64,7 @@ export function killClients(client: Client, request: Request): void {
   const isByType = args.every((word, at) => at < 2 || at % 2 === 1 || /^(?:type|skipme)$/i.test(word));
   let killed = 0;
   const { clients } = client.server;
-  for (const other of [...clients.all()]) {
+  for (const other of visibleClients(client, args)) {
     if (!matches(other) || (isByType && clients.isSpared?.(client, other) === true)) continue;
     kill(client, other, isByType);
     killed++;
@@ -64,7 +75,7 @@ export function killClients(client: Client, request: Request): void {
 /** The old form of CLIENT KILL, which takes only an address. */
 function killByAddress(client: Client, address: string): void {
   for (const other of [...client.server.clients.all()]) {
-    if (addressOf(other.connection, 'remote') !== address) continue;
+    if (addressOf(other.connection, 'remote') !== address || !sees(client, other, true)) continue;
     kill(client, other, false);
     client.reply.ok();
     return;

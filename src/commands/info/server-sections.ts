@@ -70,7 +70,8 @@ export function clientsSection(server: Server): InfoSection {
     isDefault: true,
     inAll: true,
     write: (info) => {
-      const clients = [...server.clients.all()];
+      const { ownTraffic } = server.clients;
+      const clients = [...server.clients.all()].filter((client) => !ownTraffic.has(client));
       const waiting = clients.filter(({ blocked }) => blocked !== null);
       info.field('connected_clients', clients.filter(({ kind }) => kind !== 'replica').length);
       info.field('cluster_connections', server.clusterUsage().connections);
@@ -82,7 +83,10 @@ export function clientsSection(server: Server): InfoSection {
       );
       info.field(
         'blocked_clients',
-        server.blocking.blockedClients + server.pause.postponedCount + server.keyHolds.waitingCount,
+        server.blocking.blockedClients +
+          server.pause.postponedCount +
+          server.keyHolds.waitingCount -
+          ownTraffic.count(({ blocked }) => blocked !== null),
       );
       info.field('tracking_clients', server.tracking.clientCount);
       info.field('pubsub_clients', clients.filter(({ subscriptions }) => subscriptions !== null).length);

@@ -16,7 +16,7 @@ export function statsSection(server: Server): InfoSection {
 function writeStats(server: Server, info: InfoWriter): void {
   const { statistics, keyspace, pubsub } = server;
   const kilobytes = (bytesPerSecond: number): string => (bytesPerSecond / 1024).toFixed(2);
-  info.field('total_connections_received', statistics.totalConnectionsReceived);
+  info.field('total_connections_received', statistics.showConnectionsReceived());
   info.field('total_commands_processed', statistics.totalCommandsProcessed);
   info.field('instantaneous_ops_per_sec', statistics.commandRate.perSecond);
   info.field('total_net_input_bytes', statistics.totalNetInputBytes);
@@ -43,7 +43,7 @@ function writeStats(server: Server, info: InfoWriter): void {
   info.field('current_eviction_exceeded_time', 0);
   info.field('keyspace_hits', keyspace.hits);
   info.field('keyspace_misses', keyspace.misses);
-  info.field('pubsub_channels', pubsub.channels.size);
+  info.field('pubsub_channels', pubsub.shownChannelCount);
   info.field('pubsub_patterns', pubsub.patterns.size);
   info.field('pubsubshard_channels', pubsub.shardChannels.size);
   info.field('latest_fork_usec', statistics.latestForkMicroseconds);

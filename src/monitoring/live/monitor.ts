@@ -27,7 +27,6 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
   readonly survey: Survey;
   status: Status;
   failovers: readonly Failover[] = [];
-  private readonly chronicle = new Chronicle();
   private readonly observer: Observer;
   private readonly timers = new Map<string, Timer>();
   private rounds = 0;
@@ -39,6 +38,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     target: Target,
     private readonly cli: readonly string[],
     observer?: Observer,
+    private readonly chronicle = new Chronicle(),
   ) {
     super();
     const { mode, sentinelCredentials, serverCredentials } = target;
@@ -51,6 +51,8 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
   /** Resolves when all members have been read. */
   async start(): Promise<void> {
     this.status = assess(await this.survey.readAll(), this.cli);
+    await Promise.all([...this.survey.probes.values()].map((probe) => this.chronicle.fetch(probe)));
+    this.failovers = this.chronicle.failovers(this.survey.readings);
     this.survey.on('reading', (probe, previous) => this.take(probe, previous));
     this.survey.on('forgotten', ({ options }) => this.observer.forget(options.address));
     this.observer.on('step', (step) => this.note(step));

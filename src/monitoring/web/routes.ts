@@ -29,8 +29,8 @@ export function routesOf(
   { disk, clock }: Pick<Platform, 'disk' | 'clock'>,
   monitor: Monitor,
   lab: Lab | null,
+  counters = new FailoverCounters(),
 ): Route {
-  const counters = new FailoverCounters();
   const count = (): void => counters.take(monitor.failovers, clock.monotonicMs());
   count();
   monitor.on('failovers', count);

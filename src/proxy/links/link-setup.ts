@@ -2,6 +2,7 @@
  * Prepares a new link for a client, in steps: check the server's protection, log in, settle the commands that were in flight, and
  * make the state of the connection again. A step that has nothing to do takes no time.
  */
+import { PROXY_PING } from '../../resp/observers.js';
 import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
 import { resubscribe } from '../messages/resubscription.js';
@@ -130,7 +131,7 @@ export class LinkSetup {
   /** The server takes the proxy for the client, so its own protected mode may not apply. */
   private checkProtection(): void {
     if (!this.conversation.needsProtection) return;
-    this.ask(['PING'], (reply) => {
+    this.ask(this.link.server.isVedette ? ['PING', PROXY_PING] : ['PING'], (reply) => {
       if (!errorTextOf(reply).startsWith('NOAUTH')) this.owner.refuseClient(PROTECTED);
     });
   }

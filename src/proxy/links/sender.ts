@@ -4,6 +4,7 @@
  */
 import { isWord } from '../../resp/ascii.js';
 import { encodeCommand } from '../../resp/command-writer.js';
+import { PROXY_PING } from '../../resp/observers.js';
 import { cursorTagOf } from '../commands/cursors.js';
 import { changesConnection, Effect, effectOf, isBlocking, Kind } from '../commands/kinds.js';
 import { argumentsOf } from '../framing/command-scanner.js';
@@ -31,6 +32,7 @@ import { askForStreamEnds } from './stream-end-query.js';
 const DISCARD = encodeCommand(['DISCARD']);
 const HELLO = encodeCommand(['HELLO']);
 const PING = encodeCommand(['PING']);
+const MARKED_PING = encodeCommand(['PING', PROXY_PING]);
 
 /** Why the next EXEC must not run. */
 type Abort = 'watch lost' | 'failed' | 'not kept';
@@ -145,7 +147,7 @@ export class Sender {
     // The command would be queued, be shown to a monitor, or use up CLIENT CACHING.
     if (state.transaction !== null || state.isMonitor || state.caching?.number === queue.sent) return;
     if (!queue.isKept(queue.sent) || !queue.isEmpty) return;
-    this.link.request(PING, queue.sent, onReply);
+    this.link.request(this.link.server.isVedette ? MARKED_PING : PING, queue.sent, onReply);
     this.session.noteOwnCommand();
     this.link.output.flush();
   }

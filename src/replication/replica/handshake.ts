@@ -4,6 +4,7 @@
  */
 import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
+import { OWN_USER_PREFIX } from '../../resp/observers.js';
 import { parseReplicationId, type Offset, type ReplicationId } from '../identity.js';
 import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
 import { ALL_DIALECTS_CAPABILITY, SHARED_MARKS_CAPABILITY } from '../master/replica-kind.js';
@@ -126,10 +127,11 @@ export class Handshake {
 
   /**
    * The first command, for a new connection. A master that does not lead its durable group refuses PING, so a member of one
-   * begins with its introduction.
+   * begins with its introduction. A member of `vedette serve` leaves no NOAUTH in its master's counts.
    */
   start(): HandshakeStep {
-    if (this.options.group !== null || this.options.catchUp !== undefined)
+    const { group, catchUp, user } = this.options;
+    if (group !== null || catchUp !== undefined || user === `${OWN_USER_PREFIX}replica`)
       return this.authenticateAndConfigure();
     return { kind: 'send', commands: [['PING']] };
   }

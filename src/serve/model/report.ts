@@ -163,6 +163,8 @@ export interface Report {
   readonly access?: AccessReport;
   /** The directives that have a value for the whole group. */
   readonly changedSettings?: readonly string[];
+  /** Its server has the user for the pages of members. Absent in 0.3.0. */
+  readonly hasObserverUser?: boolean;
   /** Only with `--backup`. */
   readonly backup?: BackupReport;
   /** The last command that has stalled the server, for some minutes. */
@@ -272,6 +274,7 @@ export const reportShape: Shape<Report> = v.object({
   knowsWitnesses: v.optional(v.boolean()),
   access: v.optional(accessShape),
   changedSettings: v.optional(v.array(v.string())),
+  hasObserverUser: v.optional(v.boolean()),
   backup: v.optional(backupShape),
   stall: v.optional(stallShape),
 });

@@ -6,22 +6,28 @@ import { OWN_USER_PREFIX } from '../../administration/protocol.js';
 import type { Credentials } from '../../client/credentials.js';
 import type { Hashing } from '../../platform/platform.js';
 import { bytesFromText } from '../../resp/ascii.js';
+import { FAILOVER_CHANNEL } from '../../resp/observers.js';
 import type { Keyring } from './keyring.js';
 import type { PartKind } from './settings.js';
 
-export type User = 'replica' | 'sentinel' | 'proxy' | 'member';
+export type User = 'replica' | 'sentinel' | 'proxy' | 'member' | 'observer';
 
 const MOST_DIGESTS = 100;
 const HELLO = '&__sentinel__:hello';
+/** The page of a member asks what `vedette status` asks. It may queue its trial of a write, and discards it. */
+const OBSERVING =
+  '+ping +info +config|get +config|ckfailover +client|setname +client|list +acl|list +acl|dryrun +multi +discard +set ~vedette:trial:*';
 
 const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>> = {
   server: {
+    observer: OBSERVING,
     replica: '+ping +psync +replconf +member',
     sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
     proxy: '+ping +role +info +script|load +client|unblock +client|list',
     member: '+info +config|set +acl|setuser +replicaof +failover +member +dbsize +role',
   },
   node: {
+    observer: `${OBSERVING} +cluster|info +cluster|nodes +cluster|history +subscribe &${FAILOVER_CHANNEL}`,
     replica:
       '+ping +psync +replconf +member +role +cluster +client|info +client|kill +client|setname +@write ~*',
     proxy: '+ping +role +info +script|load +client|unblock +client|list +cluster|nodes',

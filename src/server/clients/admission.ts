@@ -35,7 +35,7 @@ export class Admission implements Gate {
     const { clients, clusterUsage, config } = this.server;
     if (descriptor >= this.firstSpareDescriptor) return 'refuse';
     const isFull =
-      clients.count - this.onProbation.size + clusterUsage().connections >= config.values.maxclients;
+      clients.shownCount - this.onProbation.size + clusterUsage().connections >= config.values.maxclients;
     if (isFull) this.server.sharedLinks.probe();
     if (config.values['maxclients-exempt-users'] === '') return isFull ? 'refuse' : 'admit';
     return isFull || descriptor >= this.firstSpareDescriptor - this.reservedDescriptors

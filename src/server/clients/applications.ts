@@ -4,6 +4,7 @@
  */
 import { splitWords } from '../../resp/ascii.js';
 import { FAILOVER_CHANNEL, OBSERVER_NAME } from '../../resp/observers.js';
+import type { Command } from '../dispatch/command.js';
 import type { Server } from '../server.js';
 import type { Client } from './client.js';
 
@@ -12,7 +13,7 @@ const NO_USERS: readonly string[] = [];
 export class Applications {
   /** Sent by the group's own clients that have closed, and by proxies beside those of applications. */
   private pastOwnCommands = 0;
-  /** Left out of `total_commands_processed` by CONFIG RESETSTAT. */
+  /** Left out of `total_commands_processed` by CONFIG RESETSTAT, or because they were hidden. */
   private forgottenCommands = 0;
 
   constructor(private readonly server: Server) {}
@@ -40,6 +41,12 @@ export class Applications {
   onProxyCommand(client: Client): void {
     if (this.server.config.values['maxclients-exempt-users'] !== '' && !isOwn(client, this.ownUsers))
       this.pastOwnCommands++;
+  }
+
+  onHiddenCommand(client: Client, command: Command): void {
+    this.forgottenCommands++;
+    // SESSION tells of itself, on plain servers too.
+    if (!client.isHidden && !client.isTrusted && command.parent === null) this.onProxyCommand(client);
   }
 
   beforeReset(): void {

@@ -16,6 +16,7 @@ import type { BlockedState } from '../keys/blocking.js';
 import type { Command } from '../dispatch/command.js';
 import { Pipeline } from '../dispatch/pipeline.js';
 import type { ReplayWatch } from '../dispatch/replay-watch.js';
+import type { Statistics } from '../statistics/statistics.js';
 import type { ClientSession } from './client-session.js';
 import type { Listener } from '../kept-messages.js';
 import type { Server } from '../server.js';
@@ -57,6 +58,10 @@ export class Client implements ConnectionHandler {
   libraryName = '';
   libraryVersion = '';
   kind: ClientKind = 'normal';
+  /** It has the login of a member; see own-traffic.ts. */
+  isHidden = false;
+  /** Counts this client's bytes. */
+  statistics: Statistics;
 
   /** The command being executed, or last executed. */
   command: Command | null = null;
@@ -184,6 +189,7 @@ export class Client implements ConnectionHandler {
     reply: OutputBuffer = new OutputBuffer(server.chunkPool),
   ) {
     this.reply = reply;
+    this.statistics = server.statistics;
     this.database = server.keyspace.databases[0];
     this.user = server.acl.defaultUser;
     this.authenticated = server.acl.defaultUser.isOpen;
@@ -197,6 +203,7 @@ export class Client implements ConnectionHandler {
     this.user = user;
     this.authenticated = true;
     this.decoder.authenticated = true;
+    this.server.clients.ownTraffic.classify(this);
   }
 
   /** Whether the client has to give a password before other commands. */
@@ -234,6 +241,7 @@ export class Client implements ConnectionHandler {
     this.user = this.server.acl.defaultUser;
     this.authenticated = this.user.isOpen;
     this.decoder.authenticated = this.authenticated;
+    this.server.clients.ownTraffic.classify(this);
   }
 
   /** Keeps an argument of the running command (a password) out of MONITOR and SLOWLOG. */
@@ -267,8 +275,8 @@ export class Client implements ConnectionHandler {
   onData(chunk: Buffer): void {
     if (this.closed) return;
     this.totalBytesIn += chunk.length;
-    this.server.statistics.totalNetInputBytes += chunk.length;
-    this.server.statistics.totalReadsProcessed++;
+    this.statistics.totalNetInputBytes += chunk.length;
+    this.statistics.totalReadsProcessed++;
     this.decoder.maxBulkBytes = this.server.maxBulkBytes;
     this.decoder.feed(chunk);
     this.server.beginTurn();
@@ -460,8 +468,8 @@ export class Client implements ConnectionHandler {
 
   private countOutput(bytes: number): void {
     this.totalBytesOut += bytes;
-    this.server.statistics.totalNetOutputBytes += bytes;
-    this.server.statistics.totalWritesProcessed++;
+    this.statistics.totalNetOutputBytes += bytes;
+    this.statistics.totalWritesProcessed++;
   }
 
   private endIfDone(): void {

@@ -8,6 +8,7 @@ import { Applications } from './applications.js';
 import { Client, type ClientKind } from './client.js';
 import { memoryOfClient } from './client-memory.js';
 import type { Server } from '../server.js';
+import { OwnTraffic } from './own-traffic.js';
 
 /** As in Redis. With a lower limit no client could connect to raise it again. */
 const LEAST_CLIENT_LIMIT_BYTES = 128 * 1024;
@@ -41,6 +42,7 @@ export class Clients {
   isSpared: ((sender: Client, target: Client) => boolean) | null = null;
   readonly admission: Admission;
   readonly applications: Applications;
+  readonly ownTraffic: OwnTraffic;
   private nextId = 1;
   /** Why the server has ended connections on purpose, by their ids, oldest first. */
   private readonly dismissals = new Map<number, string>();
@@ -50,10 +52,16 @@ export class Clients {
   constructor(private readonly server: Server) {
     this.admission = new Admission(server);
     this.applications = new Applications(server);
+    this.ownTraffic = new OwnTraffic(server);
   }
 
   get count(): number {
     return this.byId.size;
+  }
+
+  /** The connections that count towards `maxclients`: those that INFO shows as clients or as replicas. */
+  get shownCount(): number {
+    return this.byId.size - this.ownTraffic.count(({ kind }) => kind !== 'replica');
   }
 
   all(): IterableIterator<Client> {
@@ -118,6 +126,7 @@ export class Clients {
 
   /** Adds a client whose connection was opened elsewhere, so that CLIENT LIST shows it. */
   register(client: Client): void {
+    this.ownTraffic.classify(client);
     this.byId.set(client.id, client);
   }
 
@@ -129,6 +138,7 @@ export class Clients {
     client.memoryBytes = 0;
     this.slowReaders.delete(client);
     this.admission.forget(client);
+    this.ownTraffic.forget(client);
     this.applications.onClose(client);
     server.pubsub.release(client);
     server.tracking.disable(client);

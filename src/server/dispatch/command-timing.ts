@@ -40,6 +40,12 @@ export class CommandTiming {
     if (elapsedMs >= this.server.slowCommandMs) this.server.recordSlow(client, command, request, elapsedMs);
   }
 
+  /** Keeps the time of a hidden command from counting for the next one. */
+  skip(): void {
+    this.endRun();
+    this.elapsedMs();
+  }
+
   addToRun(client: Client, command: Command): void {
     this.runCommand = command;
     this.runClient = client;

@@ -200,6 +200,8 @@ export class Command {
   readonly allowedWhileLoading: boolean;
   readonly allowedWhenStale: boolean;
   readonly skipsMonitor: boolean;
+  /** The group of this server sends it on connections that also carry the commands of applications. */
+  mayBeHidden = false;
   readonly skipsSlowLog: boolean;
   readonly needsNoAuth: boolean;
   readonly mayReplicate: boolean;

@@ -8,6 +8,7 @@ import { toUpperAscii } from '../../resp/ascii.js';
 import type { CommandWriter } from '../../resp/command-writer.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
+import { isProxyPing } from '../clients/own-traffic.js';
 import { refusalTellsOfData, tellsOfData } from '../clients/plain-replies.js';
 import type { BlockedState } from '../keys/blocking.js';
 import type { Server } from '../server.js';
@@ -231,6 +232,8 @@ export class Dispatcher {
     this.call(client, command, request);
     const replyBytes = client.reply.pendingBytes - bytesBefore;
     server.memory.process.note(request.end - request.start + replyBytes + COMMAND_BYTES);
+    if (client.isHidden || (command.mayBeHidden && server.clients.ownTraffic.hides(client, command, request)))
+      return this.endHidden(client, command, errorsBefore);
     if (replyBytes > server.largeReplyBytes || request.end - request.start > server.largeRequestBytes) {
       this.recordLarge(client, command, request, replyBytes);
     }
@@ -246,6 +249,14 @@ export class Dispatcher {
       server.monitorFeed(client, client.withoutSecrets(request));
     }
     client.secretArguments = null;
+  }
+
+  private endHidden(client: Client, command: Command, errorsBefore: number): void {
+    this.timing.skip();
+    client.totalCommands++;
+    client.secretArguments = null;
+    this.server.clients.applications.onHiddenCommand(client, command);
+    if (client.reply.errorCount !== errorsBefore) client.replay?.noteError(command, client.reply.lastError);
   }
 
   private refusesInUnit(client: Client, command: Command, request: Request): boolean {
@@ -278,7 +289,7 @@ export class Dispatcher {
   /** Counts a command whose wait ended without another execution. */
   countUnblocked(client: Client, state: BlockedState): void {
     const { command, errorsBefore } = state;
-    if (command !== null) this.count(client, command, errorsBefore);
+    if (command !== null && !client.isHidden) this.count(client, command, errorsBefore);
   }
 
   /** Runs the handler and propagates its changes. */
@@ -453,7 +464,7 @@ export class Dispatcher {
   private mayRun(client: Client, command: Command, request: Request): boolean {
     const { server } = this;
     if (client.needsAuthentication && !command.needsNoAuth) {
-      return this.reject(client, command, 'NOAUTH Authentication required.');
+      return this.reject(client, command, 'NOAUTH Authentication required.', isProxyPing(command, request));
     }
     if (client.transaction !== null && command.deniedInMulti) {
       return this.reject(client, command, 'ERR Command not allowed inside a transaction');
@@ -495,13 +506,12 @@ export class Dispatcher {
    * Writes an error for a command that is not executed. It always returns false, so that callers can return its
    * result.
    */
-  private reject(client: Client, command: Command | null, text: string): false {
-    const { statistics } = this.server;
+  private reject(client: Client, command: Command | null, text: string, isHidden = client.isHidden): false {
     if (command !== null) {
-      command.rejectedCalls++;
+      if (!isHidden) command.rejectedCalls++;
       client.command = command;
     }
-    statistics.countError(text);
+    if (!isHidden) this.server.statistics.countError(text);
     client.replay?.noteError(command, text);
     const { reply, transaction } = client;
     const before = reply.pendingBytes;

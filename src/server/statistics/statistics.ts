@@ -85,6 +85,7 @@ export class Statistics {
   totalReadsProcessed = 0;
   totalWritesProcessed = 0;
   latestForkMicroseconds = 0;
+  private shownConnections = 0;
   readonly errorCounts = new Map<string, number>();
 
   readonly commandRate = new SampledRate();
@@ -99,6 +100,18 @@ export class Statistics {
   get meanTurnMicroseconds(): number {
     const turnsPerSecond = this.turnRate.mean;
     return turnsPerSecond === 0 ? 0 : Math.round((this.turnTimeRate.mean * 1000) / turnsPerSecond);
+  }
+
+  /** A connection has turned out to be hidden. Its first read had these bytes. */
+  takeBackConnection(inputBytes: number): void {
+    this.totalConnectionsReceived = Math.max(0, this.totalConnectionsReceived - 1);
+    this.totalReadsProcessed = Math.max(0, this.totalReadsProcessed - 1);
+    this.totalNetInputBytes = Math.max(0, this.totalNetInputBytes - inputBytes);
+  }
+
+  /** The count for INFO. It never falls, because a reader would take that for a restart. */
+  showConnectionsReceived(): number {
+    return (this.shownConnections = Math.max(this.shownConnections, this.totalConnectionsReceived));
   }
 
   /** Adds a turn that has ended. */

@@ -72,7 +72,7 @@ function takeAllConnections(world: ServedWorld, host: string): ClientMistake {
   const { server } = world.serverOf(host)!;
   const { maxclients } = server.config.values;
   // A lower limit stands for the thousands of clients that were there before.
-  server.config.assign('maxclients', server.clients.count + FREE_CONNECTIONS);
+  server.config.assign('maxclients', server.clients.shownCount + FREE_CONNECTIONS);
   const { port } = addressOf(parseMemberName(host), 'server');
   const connections = Array.from({ length: 2 * FREE_CONNECTIONS }, () => connect(world, host, port));
   const replies: boolean[] = [];

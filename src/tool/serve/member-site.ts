@@ -1,5 +1,5 @@
 /** The HTTP port of a member: probes for all, and the page and the metrics for those with a password. */
-import { credentialsFromText } from '../../client/credentials.js';
+import { credentialsFromText, type Credentials } from '../../client/credentials.js';
 import { openSite, respond, type Route } from '../../monitoring/web/site.js';
 import type { HttpListener, HttpResponse } from '../../platform/http.js';
 import type { Proxy } from '../../proxy/proxy.js';
@@ -13,6 +13,7 @@ export interface Service {
   readonly isReady: boolean;
   readonly acceptedPasswordHashes: readonly string[];
   readonly proxy: Proxy | null;
+  readonly observerLogin: Credentials | null;
   readonly report?: Report;
   readonly otherReports: readonly Report[];
 }
@@ -65,9 +66,9 @@ async function watch(
   service: Service,
   authorityFile: string | undefined,
 ): Promise<Watching> {
-  const [{ Monitor }, { routesOf }, { proxyMetrics }] = await Promise.all([
+  const [{ Monitor }, { RequestedMonitor }, { proxyMetrics }] = await Promise.all([
     import('../../monitoring/live/monitor.js'),
-    import('../../monitoring/web/routes.js'),
+    import('./requested-monitor.js'),
     import('../proxy-site.js'),
   ]);
   const credentials = credentialsFromText(undefined, () => access.passwords().at(0));
@@ -76,12 +77,24 @@ async function watch(
     ...service.otherReports,
   ];
   const options = authorityFile === undefined ? [] : ['--tls', '--cacert', authorityFile];
-  const target = targetOfMembers(access.list, credentials, reports, { program: ['vedette'], options });
-  const monitor = new Monitor({ ...platform, network }, target, ['vedette-cli', ...options]);
-  await monitor.start();
-  const routes = routesOf(platform, monitor, null);
+  const login = (): Credentials =>
+    (reports().every(({ hasObserverUser }) => hasObserverUser) ? service.observerLogin : null) ?? credentials;
+  // Servers hide the questions that come with a member's login.
+  const serverCredentials: Credentials = {
+    get username() {
+      return login().username;
+    },
+    get password() {
+      return login().password;
+    },
+  };
+  const monitor = new RequestedMonitor(platform, (chronicle) => {
+    const target = targetOfMembers(access.list, credentials, reports, { program: ['vedette'], options });
+    const cli = ['vedette-cli', ...options];
+    return new Monitor({ ...platform, network }, { ...target, serverCredentials }, cli, undefined, chronicle);
+  });
   const route: Route = async (url, method) => {
-    const response = await routes(url, method);
+    const response = await monitor.route(url, method);
     const { proxy } = service;
     if (url.pathname !== '/metrics' || proxy === null) return response;
     return joined(response, await proxyMetrics(proxy));

@@ -1,5 +1,6 @@
 /** The messages that one shard has for one subscriber. A feed outlives its lanes, because its place must not be lost. */
 import type { BytesSet } from '../../../resp/bytes-map.js';
+import { PROXY_PING } from '../../../resp/observers.js';
 import { Kind } from '../../commands/kinds.js';
 import type { ConnectionState, SubscribeCommand } from '../../state/connection-state.js';
 import type { Lane } from '../lanes/lane.js';
@@ -17,7 +18,7 @@ export interface Checkpoint {
 }
 
 const FAMILIES = ['subscribe', 'psubscribe', 'ssubscribe'] as const;
-const PING = commandOf(['PING'], Kind.Read);
+const PING = commandOf(['PING', PROXY_PING], Kind.Read);
 
 export class Feed {
   /** The shard's count of losses that the order of messages has taken into account. */
