@@ -39,7 +39,7 @@ const SERVE_LAYERS = [
   ['decisions'],
   ['addresses', 'folder'],
   ['parts', 'peers'],
-  ['access', 'copies', 'repair'],
+  ['access', 'copies', 'repair', 'sentinel-port'],
   ['keepers'],
 ];
 

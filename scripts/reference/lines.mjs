@@ -11,6 +11,8 @@ export const LINES = {
     'durable-group-file': 'the [state of a counted server](durability.md#the-group-file), in `dir`',
     'durable-election-timeout':
       'milliseconds of silence after which the servers [elect a master by themselves](durability.md#elections-without-sentinels); 0: never',
+    'durable-down-when-refused':
+      "with that timeout they elect at once when the master's port refuses connections",
     'durable-lease':
       'milliseconds for which a master [answers reads without a round trip](durability.md#what-it-costs)',
     'durable-peers': 'hosts and ports of the other servers of the group',

@@ -35,7 +35,7 @@ export function refusalOf(client: Client, command: Command, request: Request): s
   return way === null ? null : refusalWith(command, way);
 }
 
-export function refusalWith(command: Command, way: string): string {
+export function refusalWith(command: Pick<Command, 'fullName'>, way: string): string {
   return `ERR ${toUpperAscii(command.fullName.replace('|', ' '))} is refused under \`vedette serve\`. ${way}`;
 }
 

@@ -34,6 +34,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'replica-announce-port': '--members',
   'min-replicas-to-acknowledge': '--members',
   'durable-election-timeout': '--down-after',
+  'durable-down-when-refused': '`SENTINEL SET mymaster down-when-refused`',
   'durable-peers': '--members',
   'durable-witness': '--witness',
   'cluster-enabled': '--cluster',

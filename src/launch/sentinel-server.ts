@@ -1,6 +1,5 @@
 /** Composes a sentinel: the server core with the commands of a sentinel, and the monitoring of masters. */
 
-import { sentinelGuard } from '../administration/sentinel-guard.js';
 import { aclCommand } from '../commands/acl.js';
 import { sentinelClientCommand } from '../commands/client/index.js';
 import { commandCommand } from '../commands/command-introspection.js';
@@ -9,12 +8,11 @@ import { addProcessSections, infoCommand } from '../commands/info/index.js';
 import { pubsubCommands } from '../commands/pubsub.js';
 import { shutdownCommand } from '../commands/server-control.js';
 import type { CommandSpec } from '../server/dispatch/command.js';
-import { Server } from '../server/server.js';
+import { Server, type ServerParts } from '../server/server.js';
 import { createSentinel } from '../sentinel/create-sentinel.js';
 import type { Sentinel } from '../sentinel/sentinel.js';
 import { renameCommands } from './data-server.js';
 import { removeLeftoversAtStart } from './leftovers.js';
-import { memberDirectoryOf } from './member-files.js';
 import { READY, type ServiceParts, type Service } from './service.js';
 
 const SUBSCRIBING = ['subscribe', 'unsubscribe', 'psubscribe', 'punsubscribe'];
@@ -32,17 +30,21 @@ const sharedCommands: readonly CommandSpec[] = [
   ...pubsubCommands.filter(({ name }) => SUBSCRIBING.includes(name)),
 ];
 
+/** A server with the connections, users and subscriptions of a sentinel, which monitors nothing. */
+export function createSentinelCore({ platform, config, log }: Omit<ServerParts, 'mode'>): Server {
+  const server = new Server({ platform, config, log, mode: 'sentinel' });
+  server.commands.register(sharedCommands);
+  addProcessSections(server);
+  return server;
+}
+
 export interface SentinelService extends Service {
   readonly sentinel: Sentinel;
 }
 
 export function composeSentinelServer({ platform, config, log, lines }: ServiceParts): SentinelService {
-  const server = new Server({ platform, config, log, mode: 'sentinel' });
-  server.commands.register(sharedCommands);
-  addProcessSections(server);
+  const server = createSentinelCore({ platform, config, log });
   const sentinel = createSentinel({ server, lines: lines.sentinel });
-  if (memberDirectoryOf(config, platform.disk) !== null)
-    server.administration = sentinelGuard((name) => sentinel.masters.get(name)?.settings.quorum);
   server.acl.loadAtStart(lines.users);
   renameCommands(server, lines.renamedCommands);
   return {

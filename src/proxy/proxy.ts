@@ -133,6 +133,11 @@ export class Proxy {
     this.finishIfEmpty();
   }
 
+  /** See `isToldMaster`. The server still has to confirm its role. */
+  tellMaster(master: HostAndPort): void {
+    if (this.servers instanceof MasterRoute && this.phase !== 'stopped') this.servers.tell(master);
+  }
+
   /** A server is stuck in a command. If the server is replaced, that command is not sent to its successor. */
   noteStall(server: HostAndPort, stall: StalledCommand): void {
     for (const client of this.clients) client.noteStall(server, stall);

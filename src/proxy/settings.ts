@@ -57,6 +57,8 @@ export interface ProxySettings extends ProxyBasics {
   readonly isSpreadByNodes?: (args: readonly string[]) => boolean;
   /** Reach the nodes of a cluster by the host names that they announce, because their certificates have these. */
   readonly usesHostNames?: boolean;
+  /** The proxy asks no sentinel, because its owner calls `tellMaster`. */
+  readonly isToldMaster?: boolean;
   /** The servers of a durable group that elects by itself. Their leader is used whatever the sentinels say. */
   readonly durableServers?: readonly HostAndPort[];
 }

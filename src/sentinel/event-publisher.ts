@@ -35,9 +35,9 @@ export interface SentinelEvents {
 
 export interface PublisherParts {
   readonly clock: Clock;
-  readonly log: Logger;
+  readonly log: Omit<Logger, 'isEnabled'>;
   readonly pubsub: PubSub;
-  readonly ledger: VoteLedger;
+  readonly ledger: Pick<VoteLedger, 'currentEpoch'>;
   readonly myId: () => NodeId;
   /** Calls back when what a message tells others is on disk. */
   readonly whenOnDisk: (discloses: Disclosure, deliver: () => void) => void;

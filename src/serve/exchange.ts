@@ -46,7 +46,6 @@ export class Exchange {
   readonly visitors: Visitors;
   private revision = 0;
   private announced = '';
-  private announcedLedger = '';
 
   constructor(
     private readonly context: ExchangeContext,
@@ -67,21 +66,10 @@ export class Exchange {
       reachedRuns: undefined,
       addresses: undefined,
     });
-    this.announcedLedger = this.ledgerState;
     if (text === this.announced) return;
     this.announced = text;
     this.revision++;
     this.context.peers.askAll();
-  }
-
-  /** Clients wait for news of the ledger, so a member that rests still tells those. */
-  announceLedger(): void {
-    if (this.announcedLedger !== this.ledgerState) this.announce();
-  }
-
-  private get ledgerState(): string {
-    const { ledger, administrator } = this.context;
-    return `${ledger.digest} ${administrator.report.appliedLedger}`;
   }
 
   /** A member that starts waits until it is reached, so that is news for it alone. */

@@ -110,7 +110,7 @@ export class Front {
     const users = new Users(hash, () => this.running?.keyring ?? keyring);
     this.running = {
       keyring,
-      proxy: startGroupProxy(machine, this.settings, this.self, users, (error) => this.stop(error)),
+      proxy: startGroupProxy(machine, this.settings, this.self, users, (error) => this.stop(error), 'front'),
     };
   }
 }

@@ -21,7 +21,6 @@ import { disagreements } from './decisions/disagreements.js';
 import { promiseOf } from './decisions/group-size.js';
 import { Outlook } from './decisions/outlook.js';
 import { Exchange } from './exchange.js';
-import { FailoverRest } from './failover-rest.js';
 import { Folder } from './folder/folder.js';
 import { checkFolder, Forming } from './forming.js';
 import { GroupLog } from './group-log.js';
@@ -74,7 +73,6 @@ export class Member {
   private readonly readiness: Readiness;
   private readonly forming: Forming;
   private readonly departure: Departure;
-  private readonly rest: FailoverRest;
   private listener: Listener | null = null;
   private timer: Timer | null = null;
   private phase: Report['phase'] = 'running';
@@ -148,7 +146,6 @@ export class Member {
     this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
     this.departure = new Departure(platform.clock, this.folder, this.log);
-    this.rest = new FailoverRest(platform.clock, settings.list);
     this.forming = new Forming(
       { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
       {
@@ -341,11 +338,6 @@ export class Member {
     if (this.phase === 'stopping') return this.exchange.announce();
     this.watchServer();
     const { group } = this.folder.state;
-    if (this.rest.isResting(this.proxy?.counters.pauses ?? 0, group)) {
-      this.exchange.announceLedger();
-      // A rollout must not take the next member while this one lacks a part.
-      return this.readiness.set(this.isReady && this.keeper?.hasAllParts === true);
-    }
     this.folderTrouble = null;
     try {
       if (this.repair.recoversState()) this.resume();
@@ -363,11 +355,13 @@ export class Member {
     this.exchange.announce();
   }
 
-  /** Clients wait for this work, so it goes on during a rest and a stop. */
+  /** Clients wait for this work, so it goes on during a stop. */
   private administer(): void {
     const { group } = this.folder.state;
     this.administrator.attach(this.keeper?.server ?? this.forming.moveIn?.server ?? null);
-    this.administrator.look(group && new Outlook(this.report, group, this.peers.contacts));
+    const outlook = group && new Outlook(this.report, group, this.peers.contacts);
+    if (outlook !== null) this.keeper?.followLeader?.(outlook);
+    this.administrator.look(outlook);
   }
 
   private watchServer(): void {

@@ -1,11 +1,11 @@
 /** Whether a member is ready. It becomes ready only when all is well, and stays ready through a failover. */
 import type { Logger } from '../log/logger.js';
 import type { Clock } from '../platform/platform.js';
-import { APART_MS, type Outlook } from './decisions/outlook.js';
+import type { Outlook } from './decisions/outlook.js';
 import type { Condition } from './keepers/keeper.js';
 import { ConditionTimer } from './model/condition-timer.js';
 import type { MemberSettings } from './model/settings.js';
-import { FAILOVER_MARGIN_MS, PEER_TIMEOUT_MS } from './times.js';
+import { ELECTION_MS, FAILOVER_MARGIN_MS, PEER_TIMEOUT_MS } from './times.js';
 
 interface OwnState {
   readonly hasAllParts: boolean;
@@ -35,12 +35,12 @@ export class Readiness {
       isInMinority,
       Math.max(0, downAfterMs - PEER_TIMEOUT_MS),
     );
-    const isApart = this.conditions.hasHeld('apart', !works && outlook.isApartFromMaster, APART_MS);
+    const isApart = this.conditions.hasHeld('apart', !works && outlook.isApartFromMaster, ELECTION_MS);
     const isWell = this.isReady ? !isLate && !isCutOff && !isApart : works && isAcknowledged && !isInDoubt;
     this.set(hasAllParts && isWell && !outlook.isLeftOut);
   }
 
-  set(isReady: boolean): void {
+  private set(isReady: boolean): void {
     if (isReady !== this.isReady)
       this.log.notice(isReady ? 'This member is ready.' : 'This member is not ready.');
     this.isReady = isReady;

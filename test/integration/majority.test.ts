@@ -72,15 +72,11 @@ describe.skipIf(process.platform !== 'linux')('a majority', { timeout: 600_000 }
     expect(await group.increment(1)).toBe(3);
   });
 
-  test('finds a master and serves through the proxy while every sentinel hangs', async () => {
+  test('finds a master, and names it to the proxy and to Sentinel clients', async () => {
     const group = await Group.formed();
     expect(await group.increment(2)).toBe(1);
-    const infos = await Promise.all(THREE.map((number) => group.call(number, 20_000, 'INFO', 'server')));
-    const pids = infos.map((info) => Number(/process_id:(\d+)/.exec(String(info))![1]));
-    for (const pid of pids) process.kill(pid, 'SIGSTOP');
     await group.kill(1);
     expect(await group.increment(2)).toBe(2);
-    for (const pid of pids.slice(1)) process.kill(pid, 'SIGCONT');
     await expect
       .poll(() => group.call(2, 20_000, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster'), PATIENTLY)
       .not.toContain(group.members.hostOf(1));

@@ -27,6 +27,7 @@ export const replicationDirectives = {
   'min-replicas-acknowledge-timeout': integer({ default: 2000, min: 1, max: INT_MAX }),
   'durable-group-file': text({ default: 'durable-group.json', immutable: true, isLeftOutOfAll: true }),
   'durable-election-timeout': integer({ default: 0, min: 0, max: INT_MAX }),
+  'durable-down-when-refused': yesNo(true, { isLeftOutOfAll: true }),
   'durable-lease': integer({ default: 50, min: 10, max: 250, immutable: true, isLeftOutOfAll: true }),
   'durable-peers': serverAddresses({ immutable: true, isLeftOutOfAll: true }),
   'durable-witness': masterAddress({ immutable: true, isLeftOutOfAll: true }),

@@ -1,7 +1,7 @@
 /**
  * Knows the master that clients use.
  *
- * The sentinels name it, or the servers of `vedette serve` (leader-search.ts), and it must confirm its role. There is one exception: after FAILOVER at the master, sentinels need
+ * The sentinels name it, or the proxy's own member of `vedette serve`, or the servers of such a group (leader-search.ts), and it must confirm its role. There is one exception: after FAILOVER at the master, sentinels need
  * `down-after-milliseconds` and 20 seconds to notice. Meanwhile the route follows the named server to its new master, if that was one
  * of its replicas.
  *
@@ -42,10 +42,16 @@ export interface MasterRouteOwner {
   onMasterReport(server: WatchedServer, report: RoleReport & { role: 'master' }, askedAtMs: number): void;
 }
 
+interface Sentinels {
+  readonly discovery: MasterDiscovery;
+  readonly notices: FailoverNotices;
+}
+
 export class MasterRoute implements Route, ServerWatcher {
   readonly isReadOnly = false;
-  private readonly discovery: MasterDiscovery;
-  private readonly notices: FailoverNotices;
+  /** Null if the proxy is told its master. */
+  private readonly sentinels: Sentinels | null;
+  private told: HostAndPort | null = null;
   private readonly search: LeaderSearch;
   private readonly toReachable: (announced: HostAndPort) => HostAndPort;
   private server: WatchedServer | null = null;
@@ -75,46 +81,11 @@ export class MasterRoute implements Route, ServerWatcher {
     private readonly pollIntervalMs: number,
     private readonly owner: MasterRouteOwner,
   ) {
-    const {
-      sentinels,
-      name,
-      masterUsername,
-      masterPassword,
-      sentinelUsername,
-      sentinelPassword,
-      addressMap,
-    } = context.settings;
-    this.toReachable = addressTranslation(addressMap);
-    this.discovery = new MasterDiscovery(
-      { ...context.platform, sentinelNetwork: sentinelPlatform.network },
-      {
-        ...{ sentinels, name, addressMap },
-        ...{ masterUsername, masterPassword, sentinelUsername, sentinelPassword },
-        optionalLogin: context.settings.optionalLogin,
-        retryDelayMs: DISCOVERY_RETRY_MS,
-      },
-    );
+    this.toReachable = addressTranslation(context.settings.addressMap);
     this.search = new LeaderSearch(context, context.settings.durableServers ?? [], (address, askedAtMs) =>
       this.onLeader(address, askedAtMs),
     );
-    this.discovery.on('master', ({ address }) => {
-      if (this.search.contradicts(address)) this.search.askAll();
-      else this.use(address, false);
-    });
-    this.discovery.on('lost', ({ address }, reason) => this.onLost(address, reason));
-    this.discovery.on('unresolved', (error) => {
-      this.discoveryProblem = `${error.message}.`;
-      if (!this.isFollowing) context.log.warning(error.message);
-    });
-    this.notices = new FailoverNotices(context, sentinelPlatform, {
-      sentinels: () => this.discovery.sentinels,
-      onBegun: (master) => this.beginHold(master),
-      onAborted: () => this.endHold(),
-      onPromoted: (sentinel, master) => {
-        this.discovery.askFirst(sentinel, master);
-        this.prepareFor(this.toReachable(master));
-      },
-    });
+    this.sentinels = context.settings.isToldMaster === true ? null : this.followSentinels(sentinelPlatform);
   }
 
   get master(): HostAndPort | null {
@@ -133,15 +104,15 @@ export class MasterRoute implements Route, ServerWatcher {
   }
 
   start(): void {
-    this.discovery.start();
+    this.sentinels?.discovery.start();
     this.search.start();
-    this.notices.update();
+    this.sentinels?.notices.update();
   }
 
   stop(): void {
-    this.discovery.stop();
+    this.sentinels?.discovery.stop();
     this.search.stop();
-    this.notices.stop();
+    this.sentinels?.notices.stop();
     this.hold?.cancel();
     this.promotionPoll?.cancel();
     this.server?.close();
@@ -149,6 +120,11 @@ export class MasterRoute implements Route, ServerWatcher {
       timer.cancel();
       server.close();
     }
+  }
+
+  tell(master: HostAndPort): void {
+    this.told = master;
+    this.use(master, false);
   }
 
   choose(): WatchedServer | null {
@@ -191,9 +167,54 @@ export class MasterRoute implements Route, ServerWatcher {
     this.update();
   }
 
+  private followSentinels(sentinelPlatform: ClientPlatform): Sentinels {
+    const { context } = this;
+    const {
+      sentinels,
+      name,
+      masterUsername,
+      masterPassword,
+      sentinelUsername,
+      sentinelPassword,
+      addressMap,
+    } = context.settings;
+    const discovery = new MasterDiscovery(
+      { ...context.platform, sentinelNetwork: sentinelPlatform.network },
+      {
+        ...{ sentinels, name, addressMap },
+        ...{ masterUsername, masterPassword, sentinelUsername, sentinelPassword },
+        optionalLogin: context.settings.optionalLogin,
+        retryDelayMs: DISCOVERY_RETRY_MS,
+      },
+    );
+    discovery.on('master', ({ address }) => {
+      if (this.search.contradicts(address)) this.search.askAll();
+      else this.use(address, false);
+    });
+    discovery.on('lost', ({ address }, reason) => this.onLost(address, reason));
+    discovery.on('unresolved', (error) => {
+      this.discoveryProblem = `${error.message}.`;
+      if (!this.isFollowing) context.log.warning(error.message);
+    });
+    const notices = new FailoverNotices(context, sentinelPlatform, {
+      sentinels: () => discovery.sentinels,
+      onBegun: (master) => this.beginHold(master),
+      onAborted: () => this.endHold(),
+      onPromoted: (sentinel, master) => {
+        discovery.askFirst(sentinel, master);
+        this.prepareFor(this.toReachable(master));
+      },
+    });
+    return { discovery, notices };
+  }
+
+  private get named(): HostAndPort | undefined {
+    return this.told ?? this.sentinels?.discovery.master?.address;
+  }
+
   /** The servers' own words have led to no master. The discovery has no news if its master has stayed the same meanwhile. */
   private returnToNamed(server: WatchedServer): void {
-    const named = this.discovery.master?.address;
+    const { named } = this;
     const isLate =
       this.context.platform.clock.monotonicMs() - Math.max(this.usedAtMs, this.pausedAtMs ?? Infinity) >=
       SUCCESSION_MS;
@@ -228,7 +249,7 @@ export class MasterRoute implements Route, ServerWatcher {
   }
 
   private isNamed(): boolean {
-    return this.isFollowing || this.discovery.master !== null;
+    return this.isFollowing || this.named !== undefined;
   }
 
   private verified(): WatchedServer | null {
@@ -239,7 +260,7 @@ export class MasterRoute implements Route, ServerWatcher {
     this.isFollowing = isFollowing;
     this.usedAtMs = this.context.platform.clock.monotonicMs();
     this.noteMember(address);
-    this.notices.update();
+    this.sentinels?.notices.update();
     if (this.server !== null && sameAddress(this.server.address, address)) {
       this.server.recheck(() => undefined);
     } else {

@@ -359,6 +359,16 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return sinceMs === null ? 0 : this.nowMs - sinceMs;
   }
 
+  /** How this replica has lost its master. Silence tells that only where masters send heartbeats. */
+  get masterLoss(): 'refused' | 'silent' | null {
+    const { config, steadyClock } = this.context.server;
+    const link = this.context.link();
+    if (link === null || link.stateName === 'sync' || link.lastStreamMs === -Infinity) return null;
+    if (link.isRefused && config.values['durable-down-when-refused']) return 'refused';
+    const timeoutMs = config.values['durable-election-timeout'] || Infinity;
+    return steadyClock.nowMs() - link.lastStreamMs >= timeoutMs ? 'silent' : null;
+  }
+
   /** INFO's `durable_state`. */
   get stateName(): 'leading' | 'standing' | 'not-leading' | 'apart' | 'following' {
     if (this.machine.leader !== null) return 'leading';

@@ -52,6 +52,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
     info.field('durable_isolated', group.isIsolated);
   }
   if (isMaster && !group.isLeading) info.field('durable_replicas_waiting', group.waitingReplicas.join(','));
+  if (!isMaster) info.field('durable_master_lost', group.masterLoss ?? '');
   info.field('durable_disk_problem', group.hasDiskProblem);
   info.field('durable_fsync_overdue', group.isFsyncOverdue);
   info.field('durable_disk_slow', group.isDiskSlow);

@@ -36,7 +36,7 @@ export function readFacts(
     acknowledgements: values['min-replicas-to-acknowledge'],
     master: link,
     isLinkUp: link?.isUp === true,
-    isMasterRefusing: link?.isRefused === true,
+    isMasterRefusing: link?.isRefused === true && values['durable-down-when-refused'],
     isSynchronising: link?.stateName === 'sync',
     masterSilentMs: nowMs - (link?.lastStreamMs ?? -Infinity),
     offset: sources.offset(),

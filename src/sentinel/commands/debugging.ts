@@ -7,27 +7,15 @@ import type { CrashMoment, Sentinel } from '../sentinel.js';
 import { subcommand, type SubcommandGroup } from './subcommand.js';
 
 export const debuggingSubcommands: SubcommandGroup = (sentinel) => [
-  subcommand(
-    'debug',
-    '[data{parameter value}...]',
-    -2,
-    'Shows or changes periods and limits in milliseconds.',
-    (client, request) => {
-      const args = request.texts();
-      if (args.length === 2) writePeriods(client, sentinel);
-      else setPeriods(client, sentinel, args.slice(2));
-    },
-  ),
-  subcommand(
-    'simulate-failure',
-    '[mode<CRASH-AFTER-ELECTION|CRASH-AFTER-PROMOTION|HELP>...]',
-    -3,
-    'Makes the process die at a moment of the next failover.',
-    (client, request) => simulateFailure(client, sentinel, request.texts(2)),
-  ),
+  subcommand('debug', (client, request) => {
+    const args = request.texts();
+    if (args.length === 2) writePeriods(client, sentinel);
+    else setPeriods(client, sentinel, args.slice(2));
+  }),
+  subcommand('simulate-failure', (client, request) => simulateFailure(client, sentinel, request.texts(2))),
 ];
 
-function writePeriods({ reply }: Client, { periods }: Sentinel): void {
+export function writePeriods({ reply }: Client, { periods }: Pick<Sentinel, 'periods'>): void {
   reply.mapHeader(PERIOD_NAMES.length);
   for (const [name, key] of PERIOD_NAMES) {
     reply.bulk(toUpperAscii(name));

@@ -17,37 +17,16 @@ import { DeferredReplies } from './deferred-replies.js';
 import { subcommand, withMaster, type SubcommandGroup } from './subcommand.js';
 
 export const failoverSubcommands: SubcommandGroup = (sentinel) => [
-  subcommand(
-    'is-master-down-by-addr',
-    'ip port:integer current-epoch:integer runid',
-    6,
-    'Tells whether this sentinel holds a master to be down, and votes.',
-    questionHandler(sentinel),
-  ),
-  subcommand(
-    'standing',
-    'ip port:integer runid',
-    5,
-    'Takes the announcement of another candidate.',
-    (client, request) => {
-      const [, , host, port, runId] = request.texts();
-      const master = sentinel.findMaster(host, parseSafeInteger(port));
-      if (master !== null) sentinel.protocol.takeAnnouncement(master, toNodeId(runId));
-      client.reply.ok();
-    },
-  ),
-  subcommand(
-    'stand-down',
-    'ip port:integer current-epoch:integer runid',
-    6,
-    'Takes the report that another sentinel gave up its attempt to lead a failover.',
-    (client, request) => takeStandDown(client, sentinel, request.texts()),
-  ),
+  subcommand('is-master-down-by-addr', questionHandler(sentinel)),
+  subcommand('standing', (client, request) => {
+    const [, , host, port, runId] = request.texts();
+    const master = sentinel.findMaster(host, parseSafeInteger(port));
+    if (master !== null) sentinel.protocol.takeAnnouncement(master, toNodeId(runId));
+    client.reply.ok();
+  }),
+  subcommand('stand-down', (client, request) => takeStandDown(client, sentinel, request.texts())),
   subcommand(
     'failover',
-    'master-name',
-    -3,
-    'Fails over without asking other sentinels, or, COORDINATED, with the help of the master.',
     withMaster(sentinel, (client, master, args) => orderFailover(client, sentinel, master, args)),
   ),
 ];
@@ -97,7 +76,7 @@ function answerQuestion(client: Client, sentinel: Sentinel, replies: DeferredRep
   sentinel.downQueries.prompt(master, sentinel.nowMs());
 }
 
-function writeAnswer({ reply }: Client, { down, leader, epoch }: DownAnswer): void {
+export function writeAnswer({ reply }: Client, { down, leader, epoch }: DownAnswer): void {
   reply.arrayHeader(3);
   reply.integer(down ? 1 : 0);
   reply.bulk(leader ?? NO_CANDIDATE);

@@ -1,10 +1,11 @@
 /** SENTINEL CONFIG GET and SET: the settings of the sentinel as a whole. */
+import type { ServerConfig } from '../../config/server-config.js';
 import { isWord } from '../../resp/ascii.js';
 import { matchesGlob } from '../../resp/glob.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import type { Client } from '../../server/clients/client.js';
+import type { CommandHandler } from '../../server/dispatch/command.js';
 import type { SentinelOptions } from '../configuration/configuration.js';
-import type { Sentinel } from '../sentinel.js';
 import { okWhenSaved, subcommand, type SubcommandGroup } from './subcommand.js';
 
 const USAGE =
@@ -13,24 +14,37 @@ const USAGE =
 export const globalSettingsSubcommands: SubcommandGroup = (sentinel) => [
   subcommand(
     'config',
-    'action<SET=set{parameter value}...|GET=parameter...>',
-    -4,
-    'Shows or changes settings of the sentinel as a whole.',
-    (client, request) => {
-      const args = request.texts();
-      if (isWord(args[2], 'get') && args.length >= 4) getSettings(client, sentinel, args.slice(3));
-      else if (isWord(args[2], 'set') && args.length >= 5) setSettings(client, sentinel, args.slice(3));
-      else client.reply.error(USAGE);
-    },
+    configHandler(sentinel, (client, names) => {
+      if (names.some((name) => name.startsWith('sentinel-'))) sentinel.links.reconnectPeers();
+      sentinel.rulesChanged();
+      okWhenSaved(client, sentinel);
+    }),
   ),
 ];
+
+interface Settings {
+  readonly options: SentinelOptions;
+  readonly config: ServerConfig;
+}
+
+/** Gets the names of the changed settings, and replies. */
+type OnSet = (client: Client, names: readonly string[]) => void;
+
+export function configHandler(sentinel: Settings, onSet: OnSet): CommandHandler {
+  return (client, request) => {
+    const args = request.texts();
+    if (isWord(args[2], 'get') && args.length >= 4) getSettings(client, sentinel, args.slice(3));
+    else if (isWord(args[2], 'set') && args.length >= 5) setSettings(client, sentinel, args.slice(3), onSet);
+    else client.reply.error(USAGE);
+  };
+}
 
 /** How a setting is shown, checked and applied. */
 interface Setting {
   readonly name: string;
-  readonly get: (sentinel: Sentinel) => string;
+  readonly get: (sentinel: Settings) => string;
   readonly accepts: (value: string) => boolean;
-  readonly set: (sentinel: Sentinel, value: string) => void;
+  readonly set: (sentinel: Settings, value: string) => void;
 }
 
 type KeysOf<Type> = {
@@ -48,18 +62,13 @@ function flag(name: string, key: KeysOf<boolean>): Setting {
   };
 }
 
-function text(
-  name: string,
-  key: KeysOf<string>,
-  after: (sentinel: Sentinel) => void = () => undefined,
-): Setting {
+function text(name: string, key: KeysOf<string>): Setting {
   return {
     name,
     get: ({ options }) => options[key],
     accepts: () => true,
     set: (sentinel, value) => {
       sentinel.options[key] = value;
-      after(sentinel);
     },
   };
 }
@@ -81,8 +90,8 @@ const SETTINGS: readonly Setting[] = [
       options.announcePort = parseSafeInteger(value);
     },
   },
-  text('sentinel-user', 'sentinelUser', ({ links }) => links.reconnectPeers()),
-  text('sentinel-pass', 'sentinelPass', ({ links }) => links.reconnectPeers()),
+  text('sentinel-user', 'sentinelUser'),
+  text('sentinel-pass', 'sentinelPass'),
   {
     name: 'loglevel',
     get: ({ config }) => config.get(['loglevel'])[0]?.[1] ?? '',
@@ -92,7 +101,7 @@ const SETTINGS: readonly Setting[] = [
   },
 ];
 
-function getSettings({ reply }: Client, sentinel: Sentinel, patterns: readonly string[]): void {
+function getSettings({ reply }: Client, sentinel: Settings, patterns: readonly string[]): void {
   const found = new Set<Setting>();
   for (const pattern of patterns) {
     for (const setting of SETTINGS) if (matchesGlob(pattern, setting.name, true)) found.add(setting);
@@ -105,7 +114,7 @@ function getSettings({ reply }: Client, sentinel: Sentinel, patterns: readonly s
 }
 
 /** Checks all pairs before it applies the first. */
-function setSettings(client: Client, sentinel: Sentinel, args: readonly string[]): void {
+function setSettings(client: Client, sentinel: Settings, args: readonly string[], onSet: OnSet): void {
   const changes = new Map<Setting, string>();
   for (let i = 0; i < args.length; i += 2) {
     const problem = checkPair(args[i], args[i + 1], changes);
@@ -115,8 +124,10 @@ function setSettings(client: Client, sentinel: Sentinel, args: readonly string[]
     }
   }
   for (const [setting, value] of changes) setting.set(sentinel, value);
-  sentinel.rulesChanged();
-  okWhenSaved(client, sentinel);
+  onSet(
+    client,
+    [...changes.keys()].map(({ name }) => name),
+  );
 }
 
 function checkPair(name: string, value: string | undefined, changes: Map<Setting, string>): string | null {
@@ -131,7 +142,5 @@ function checkPair(name: string, value: string | undefined, changes: Map<Setting
 
 /** SENTINEL FLUSHCONFIG: writes the configuration file. */
 export const flushSubcommands: SubcommandGroup = (sentinel) => [
-  subcommand('flushconfig', '', 2, 'Writes the configuration file anew.', (client) =>
-    okWhenSaved(client, sentinel),
-  ),
+  subcommand('flushconfig', (client) => okWhenSaved(client, sentinel)),
 ];

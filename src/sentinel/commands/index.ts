@@ -12,6 +12,27 @@ import { monitoringSubcommands } from './monitoring.js';
 
 /** Declares the commands of `sentinel` for its server. */
 export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
+  const subcommands = [
+    ...inspectionSubcommands(sentinel),
+    ...monitoringSubcommands(sentinel),
+    ...globalSettingsSubcommands(sentinel),
+    ...flushSubcommands(sentinel),
+    ...failoverSubcommands(sentinel),
+    ...debuggingSubcommands(sentinel),
+  ];
+  return commandsAround(
+    subcommands,
+    () => [...sentinel.masters.keys()],
+    (hello) => sentinel.hellos.take(hello),
+  );
+}
+
+/** A member of `vedette serve` has the same commands, with subcommands of its own. */
+export function commandsAround(
+  subcommands: readonly CommandSpec[],
+  masterNames: () => readonly string[],
+  takeHello: (payload: string) => void,
+): CommandSpec[] {
   return [
     {
       name: 'sentinel',
@@ -22,12 +43,7 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
       arity: -2,
       flags: ['admin'],
       subcommands: withPrimaryNames([
-        ...inspectionSubcommands(sentinel),
-        ...monitoringSubcommands(sentinel),
-        ...globalSettingsSubcommands(sentinel),
-        ...flushSubcommands(sentinel),
-        ...failoverSubcommands(sentinel),
-        ...debuggingSubcommands(sentinel),
+        ...subcommands,
         {
           name: 'help',
           summary: 'Describes the subcommands.',
@@ -52,7 +68,7 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
           reply.error('ERR Only HELLO messages are accepted by Sentinel instances.');
           return;
         }
-        sentinel.hellos.take(request.text(2));
+        takeHello(request.text(2));
         reply.integer(1);
       },
     },
@@ -67,8 +83,9 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
       handler: ({ reply }) => {
         reply.arrayHeader(2);
         reply.bulk('sentinel');
-        reply.arrayHeader(sentinel.masters.size);
-        for (const name of sentinel.masters.keys()) reply.bulk(name);
+        const names = masterNames();
+        reply.arrayHeader(names.length);
+        for (const name of names) reply.bulk(name);
       },
     },
   ];

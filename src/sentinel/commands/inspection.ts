@@ -2,9 +2,9 @@
 import { answerWithChecks } from '../../commands/failover-checks.js';
 import { writeHistory } from '../../commands/failover-history.js';
 import { formatTerm } from '../../failover/durable/term.js';
-import { describeRefusal } from '../../failover/replica-ranking.js';
+import { describeRefusal, type Ranking } from '../../failover/replica-ranking.js';
 import type { Client } from '../../server/clients/client.js';
-import { describeOutlook } from '../failover/durable-outlook.js';
+import { describeOutlook, type DurableOutlook } from '../failover/durable-outlook.js';
 import { trialsFor } from '../failover/rehearsal.js';
 import { announcedHost } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';
@@ -18,77 +18,48 @@ export const inspectionSubcommands: SubcommandGroup = (sentinel) => {
     writeInstances(reply, sentinel, announced);
   });
   return [
-    subcommand('masters', '', 2, 'Shows all monitored masters.', ({ reply }) =>
-      writeInstances(reply, sentinel, [...sentinel.masters.values()]),
-    ),
+    subcommand('masters', ({ reply }) => writeInstances(reply, sentinel, [...sentinel.masters.values()])),
     subcommand(
       'master',
-      'master-name',
-      3,
-      'Shows one monitored master.',
       withMaster(sentinel, ({ reply }, master) => writeInstance(reply, sentinel, master)),
     ),
-    subcommand('replicas', 'master-name', 3, 'Shows the replicas of a master.', writeReplicas),
-    subcommand('slaves', 'master-name', 3, 'Shows the replicas of a master.', writeReplicas),
+    subcommand('replicas', writeReplicas),
+    subcommand('slaves', writeReplicas),
     subcommand(
       'sentinels',
-      'master-name',
-      3,
-      'Shows the other sentinels of a master.',
       withMaster(sentinel, ({ reply }, master) =>
         writeInstances(reply, sentinel, [...master.peers.values()]),
       ),
     ),
-    subcommand(
-      'get-master-addr-by-name',
-      'master-name',
-      3,
-      'Shows the address of a master.',
-      (client, request) => writeMasterAddress(client, sentinel, request.text(2)),
+    subcommand('get-master-addr-by-name', (client, request) =>
+      writeMasterAddress(client, sentinel, request.text(2)),
     ),
-    subcommand('history', '', 2, 'Shows the steps of the last failovers.', ({ reply }) =>
-      writeHistory(reply, sentinel.events.history),
-    ),
-    subcommand('myid', '', 2, 'Tells the id of this sentinel.', ({ reply }) => reply.bulk(sentinel.myId)),
+    subcommand('history', ({ reply }) => writeHistory(reply, sentinel.events.history)),
+    subcommand('myid', ({ reply }) => reply.bulk(sentinel.myId)),
     subcommand(
       'ckquorum',
-      'master-name',
-      3,
-      'Checks whether quorum and majority can be reached.',
       withMaster(sentinel, (client, master) =>
         answerWhenReady<string | null>(
           client,
           (ready) => sentinel.store.check(ready),
-          (problem) => writeQuorumCheck(client, sentinel, master, problem),
+          (problem) => checkQuorum(client, sentinel, master, problem),
         ),
       ),
     ),
     subcommand(
       'ckfailover',
-      'master-name [timeout:integer]',
-      -3,
-      'Checks whether this sentinel could save its vote and promote each replica.',
       withMaster(sentinel, (client, master, args) =>
         answerWithChecks(client, args.slice(3), trialsFor(sentinel, master)),
       ),
     ),
     subcommand(
       'ranking',
-      'master-name',
-      3,
-      'Shows the order in which replicas would be promoted now, and why the others would not.',
-      withMaster(sentinel, (client, master) => writeRanking(client, sentinel, master)),
+      withMaster(sentinel, (client, master) =>
+        writeRanking(client, sentinel.failovers.ranking(master), sentinel.failovers.outlook(master)),
+      ),
     ),
-    subcommand(
-      'info-cache',
-      'nodename...',
-      -3,
-      'Shows the last INFO of masters and their replicas.',
-      (client, request) => writeInfoCache(client, sentinel, request.texts(2)),
-    ),
-    subcommand('pending-scripts', '', 2, 'Shows scripts that run or wait.', (client) =>
-      writeScripts(client, sentinel),
-    ),
+    subcommand('info-cache', (client, request) => writeInfoCache(client, sentinel, request.texts(2))),
+    subcommand('pending-scripts', (client) => writeScripts(client, sentinel)),
   ];
 };
 
@@ -105,8 +76,8 @@ function writeMasterAddress({ reply }: Client, sentinel: Sentinel, name: string)
 }
 
 /** @param saveProblem why this sentinel cannot save its state, and so cannot vote; null if it can */
-function writeQuorumCheck(
-  { reply }: Client,
+function checkQuorum(
+  client: Client,
   sentinel: Sentinel,
   master: MonitoredMaster,
   saveProblem: string | null,
@@ -116,14 +87,28 @@ function writeQuorumCheck(
   // One sentinel can answer for two peers, and this one can have the address of a peer.
   const voters = peers.filter(({ suspected, process }) => !suspected && process?.id !== sentinel.processId);
   const usable = (saveProblem === null ? 1 : 0) + new Set(voters.map(({ countedId }) => countedId)).size;
-  const majority = Math.floor((peers.length + 1) / 2) + 1;
+  writeQuorumCheck(
+    client,
+    { usable, known: peers.length + 1, quorum: master.settings.quorum },
+    outlook,
+    saveProblem,
+  );
+}
+
+export function writeQuorumCheck(
+  { reply }: Client,
+  { usable, known, quorum }: Readonly<Record<'usable' | 'known' | 'quorum', number>>,
+  outlook: DurableOutlook | null,
+  saveProblem: string | null = null,
+): void {
+  const majority = Math.floor(known / 2) + 1;
   const problems: string[] = [];
   if (saveProblem !== null) {
     problems.push(
       `This Sentinel cannot save its configuration file (${saveProblem}): it can neither vote nor fail over`,
     );
   }
-  if (usable < master.settings.quorum) {
+  if (usable < quorum) {
     problems.push('Not enough available Sentinels to reach the specified quorum for this master');
   }
   if (usable < majority) {
@@ -140,13 +125,15 @@ function writeQuorumCheck(
 }
 
 /** One map for each replica: the eligible ones in their order, then the refused ones. */
-function writeRanking({ reply }: Client, sentinel: Sentinel, master: MonitoredMaster): void {
-  const { ranked, refused } = sentinel.failovers.ranking(master);
+export function writeRanking(
+  { reply }: Client,
+  { ranked, refused }: Ranking,
+  outlook: DurableOutlook | null,
+): void {
   const rows = [
     ...ranked.map((facts, index) => ({ facts, rank: index + 1, reason: '' })),
     ...refused.map(({ replica, refusal }) => ({ facts: replica, rank: 0, reason: describeRefusal(refusal) })),
   ];
-  const outlook = sentinel.failovers.outlook(master);
   reply.arrayHeader(rows.length);
   for (const { facts, rank, reason } of rows) {
     const fields: [string, string][] = [

@@ -10,7 +10,7 @@ import type { Peer } from '../instances/peer.js';
 import type { Replica } from '../instances/replica.js';
 import type { Sentinel } from '../sentinel.js';
 
-type Fields = [name: string, value: string | number | bigint][];
+export type Fields = [name: string, value: string | number | bigint][];
 
 /** Redis Sentinel's names for the stages of a failover. */
 const STATE_NAMES: Readonly<Record<Leadership['stage'], string>> = {
@@ -27,7 +27,10 @@ const STANDING = 'wait_start';
 const ANSWER_VALIDITY_PERIODS = 5;
 
 export function writeInstance(reply: ReplySink, sentinel: Sentinel, instance: WatchedInstance): void {
-  const fields = fieldsOf(sentinel, instance);
+  writeFields(reply, fieldsOf(sentinel, instance));
+}
+
+export function writeFields(reply: ReplySink, fields: Fields): void {
   reply.mapHeader(fields.length);
   for (const [name, value] of fields) {
     reply.bulk(name);

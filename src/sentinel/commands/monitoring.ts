@@ -3,11 +3,7 @@ import { textFromBytes } from '../../resp/ascii.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import type { Client } from '../../server/clients/client.js';
 import { addressOf, isAddress, type InstanceAddress } from '../instances/address.js';
-import {
-  defaultMasterSettings,
-  findMasterSetting,
-  type SetContext,
-} from '../configuration/master-settings.js';
+import { applySettings, defaultMasterSettings, type SetContext } from '../configuration/master-settings.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Sentinel } from '../sentinel.js';
 import {
@@ -20,42 +16,21 @@ import {
 } from './subcommand.js';
 
 export const monitoringSubcommands: SubcommandGroup = (sentinel) => [
-  subcommand(
-    'monitor',
-    'name ip port:integer quorum:integer',
-    6,
-    'Begins to monitor a master.',
-    (client, request) => monitor(client, sentinel, request.texts()),
-  ),
+  subcommand('monitor', (client, request) => monitor(client, sentinel, request.texts())),
   subcommand(
     'remove',
-    'master-name',
-    3,
-    'Stops monitoring a master.',
     withMaster(sentinel, (client, master) => {
       sentinel.remove(master);
       okWhenSaved(client, sentinel);
     }),
   ),
-  subcommand(
-    'reset',
-    'pattern:pattern',
-    3,
-    'Forgets replicas, sentinels and state of matching masters.',
-    ({ reply }, request) => reply.integer(sentinel.reset(request.text(2))),
-  ),
+  subcommand('reset', ({ reply }, request) => reply.integer(sentinel.reset(request.text(2)))),
   subcommand(
     'forget',
-    'master-name host port:integer',
-    5,
-    'Forgets a replica or a sentinel of a master.',
     withMaster(sentinel, (client, master, args) => forget(client, sentinel, master, args[3], args[4])),
   ),
   subcommand(
     'set',
-    'master-name data{option value}...',
-    -5,
-    'Changes the settings of a master.',
     withMaster(sentinel, (client, master, args) => setOptions(client, sentinel, master, args.slice(3))),
   ),
 ];
@@ -132,31 +107,10 @@ function setOptions(
     isExecutable: (path) => sentinel.platform.disk.statusSync(textFromBytes(path))?.isExecutable === true,
     scriptsDenied: sentinel.options.denyScriptsReconfig,
   };
-  let problem: string | null = null;
-  for (let i = 0; i < args.length && problem === null;) {
-    const setting = findMasterSetting(args[i]);
-    const values = args.slice(i + 1, i + 1 + (setting?.valueCount ?? 0));
-    if (setting === undefined || values.length < setting.valueCount) {
-      problem = `ERR Unknown option or number of arguments for SENTINEL SET '${args[i]}'`;
-      break;
-    }
-    const refused = setting.set(master.settings, values, context);
-    if (refused === null) {
-      if (setting.privacy !== 'none') sentinel.links.reconnectServers(master);
-      const shown = setting.privacy === 'secret' ? ['******'] : values;
-      sentinel.events.publish({
-        kind: 'setting-changed',
-        master: master.reference,
-        words: [args[i], ...shown],
-      });
-    } else {
-      problem =
-        'error' in refused
-          ? refused.error
-          : `ERR Invalid argument '${refused.invalid}' for SENTINEL SET '${args[i]}'`;
-    }
-    i += 1 + setting.valueCount;
-  }
+  const problem = applySettings(master.settings, args, context, ({ privacy }, words) => {
+    if (privacy !== 'none') sentinel.links.reconnectServers(master);
+    sentinel.events.publish({ kind: 'setting-changed', master: master.reference, words });
+  });
   sentinel.rulesChanged();
   if (problem === null) {
     okWhenSaved(client, sentinel);

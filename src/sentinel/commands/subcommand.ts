@@ -10,14 +10,69 @@ export const SAVE_FAILED = 'ERR Failed to save config file. Check server logs.';
 /** Declares a group of subcommands for a sentinel. */
 export type SubcommandGroup = (sentinel: Sentinel) => CommandSpec[];
 
+/** The syntax, the arity and the summary of each subcommand. */
+const SUBCOMMANDS = {
+  masters: ['', 2, 'Shows all monitored masters.'],
+  master: ['master-name', 3, 'Shows one monitored master.'],
+  replicas: ['master-name', 3, 'Shows the replicas of a master.'],
+  slaves: ['master-name', 3, 'Shows the replicas of a master.'],
+  sentinels: ['master-name', 3, 'Shows the other sentinels of a master.'],
+  'get-master-addr-by-name': ['master-name', 3, 'Shows the address of a master.'],
+  history: ['', 2, 'Shows the steps of the last failovers.'],
+  myid: ['', 2, 'Tells the id of this sentinel.'],
+  ckquorum: ['master-name', 3, 'Checks whether quorum and majority can be reached.'],
+  ckfailover: [
+    'master-name [timeout:integer]',
+    -3,
+    'Checks whether this sentinel could save its vote and promote each replica.',
+  ],
+  ranking: [
+    'master-name',
+    3,
+    'Shows the order in which replicas would be promoted now, and why the others would not.',
+  ],
+  'info-cache': ['nodename...', -3, 'Shows the last INFO of masters and their replicas.'],
+  'pending-scripts': ['', 2, 'Shows scripts that run or wait.'],
+  monitor: ['name ip port:integer quorum:integer', 6, 'Begins to monitor a master.'],
+  remove: ['master-name', 3, 'Stops monitoring a master.'],
+  reset: ['pattern:pattern', 3, 'Forgets replicas, sentinels and state of matching masters.'],
+  forget: ['master-name host port:integer', 5, 'Forgets a replica or a sentinel of a master.'],
+  set: ['master-name data{option value}...', -5, 'Changes the settings of a master.'],
+  config: [
+    'action<SET=set{parameter value}...|GET=parameter...>',
+    -4,
+    'Shows or changes settings of the sentinel as a whole.',
+  ],
+  flushconfig: ['', 2, 'Writes the configuration file anew.'],
+  'is-master-down-by-addr': [
+    'ip port:integer current-epoch:integer runid',
+    6,
+    'Tells whether this sentinel holds a master to be down, and votes.',
+  ],
+  standing: ['ip port:integer runid', 5, 'Takes the announcement of another candidate.'],
+  'stand-down': [
+    'ip port:integer current-epoch:integer runid',
+    6,
+    'Takes the report that another sentinel gave up its attempt to lead a failover.',
+  ],
+  failover: [
+    'master-name',
+    -3,
+    'Fails over without asking other sentinels, or, COORDINATED, with the help of the master.',
+  ],
+  debug: ['[data{parameter value}...]', -2, 'Shows or changes periods and limits in milliseconds.'],
+  'simulate-failure': [
+    '[mode<CRASH-AFTER-ELECTION|CRASH-AFTER-PROMOTION|HELP>...]',
+    -3,
+    'Makes the process die at a moment of the next failover.',
+  ],
+} as const;
+
+export type SubcommandName = keyof typeof SUBCOMMANDS;
+
 /** Declares a subcommand. All of them have the flag `admin`, as in Redis. */
-export function subcommand(
-  name: string,
-  syntax: string,
-  arity: number,
-  summary: string,
-  handler: CommandHandler,
-): CommandSpec {
+export function subcommand(name: SubcommandName, handler: CommandHandler): CommandSpec {
+  const [syntax, arity, summary] = SUBCOMMANDS[name];
   return { name, syntax, summary, since: '2.8.4', group: 'sentinel', arity, flags: ['admin'], handler };
 }
 

@@ -274,6 +274,32 @@ export function findMasterSetting(word: string): MasterSetting | undefined {
   return MASTER_SETTINGS.find((setting) => setting.name === name);
 }
 
+/**
+ * Applies the options of SENTINEL SET up to the first invalid one, and returns its error or null.
+ * @param onSet gets the words that events may show
+ */
+export function applySettings(
+  settings: MasterSettings,
+  args: readonly string[],
+  context: SetContext,
+  onSet: (setting: MasterSetting, words: readonly string[]) => void,
+): string | null {
+  for (let i = 0; i < args.length;) {
+    const setting = findMasterSetting(args[i]);
+    const values = args.slice(i + 1, i + 1 + (setting?.valueCount ?? 0));
+    if (setting === undefined || values.length < setting.valueCount)
+      return `ERR Unknown option or number of arguments for SENTINEL SET '${args[i]}'`;
+    const refused = setting.set(settings, values, context);
+    if (refused !== null)
+      return 'error' in refused
+        ? refused.error
+        : `ERR Invalid argument '${refused.invalid}' for SENTINEL SET '${args[i]}'`;
+    onSet(setting, [args[i], ...(setting.privacy === 'secret' ? ['******'] : values)]);
+    i += 1 + setting.valueCount;
+  }
+  return null;
+}
+
 export function defaultMasterSettings(quorum: number, periods: Periods): MasterSettings {
   // The table sets all other fields.
   const settings = { renamedCommands: new Map<string, string>() } as MasterSettings;

@@ -23,10 +23,9 @@ export function objectionToLoss(own: Report, others: readonly Report[]): string 
   const master = copies.find(({ server }) => server?.isLeading === true && server.counts);
   if (master !== undefined)
     return `the ${own.list.isCluster ? 'shard' : 'group'} works, and ${master.name} is its master`;
-  for (const { name, sentinel } of copies) {
-    const isUnheard = !copies.some((each) => each.name === sentinel?.master);
-    if (isUnheard && sentinel?.servers.includes(sentinel.master) === true)
-      return `${name} still reaches the master ${sentinel.master}`;
+  for (const { name, server } of copies) {
+    const isUnheard = !copies.some((each) => each.name === server?.master);
+    if (isUnheard && server?.counts === true) return `${name} still reaches the master ${server.master}`;
   }
   const holders = copies.filter(({ hasData }) => hasData);
   const starting = holders.find((each) => each !== own && each.server === null && each.trouble === undefined);

@@ -1,5 +1,5 @@
 /**
- * Lets `min-replicas-to-acknowledge` and the sentinels' quorum follow the list of members. Pure.
+ * Lets `min-replicas-to-acknowledge` follow the list of members. Pure.
  *
  * The operator restarts the members one by one, so lists differ for a while. A number is raised only when all new members work,
  * because the group would wait for them otherwise.
@@ -27,7 +27,7 @@ export function withSurplusVoters(reports: readonly Report[]): Report[] {
   );
 }
 
-const NOT_YET_DURABLE = 'Durable mode is not on yet, so a failover can lose writes.';
+const NOT_YET_DURABLE = 'Durable mode is not on yet, so no other member takes over from the master.';
 
 function isNotYetDurable(list: MemberList, group: Group | null): boolean {
   return group?.size.acknowledgements === 0 && sizeOf(list).acknowledgements > 0;
@@ -56,10 +56,8 @@ export function promiseOf(list: MemberList, group: Group | null): string {
 export function nextSize(outlook: Outlook): GroupSize {
   const { list, group } = outlook;
   const wanted = sizeOf(list);
-  const agreed = outlook.agreementOn(list);
-  const mayRaiseQuorum = agreed?.every(({ sentinel }) => sentinel !== null) === true;
   return {
-    quorum: wanted.quorum < group.size.quorum || mayRaiseQuorum ? wanted.quorum : group.size.quorum,
+    quorum: wanted.quorum,
     acknowledgements: mayAcknowledgeBy(wanted.acknowledgements, outlook)
       ? wanted.acknowledgements
       : group.size.acknowledgements,
@@ -82,7 +80,7 @@ function mayAcknowledgeBy(wanted: number, outlook: Outlook): boolean {
   if (servers === null) return false;
   const isMaster = own.server?.isLeading === true;
   // The master ends durable mode first and begins it last, so that it refuses no write.
-  // Without that mode the sentinels say who starts as the master, so they must know of this one before it writes alone.
+  // Without that mode the named master starts as the master, so this one must be named before it writes alone.
   if (wanted === 0)
     return (
       (isMaster && own.sentinel?.master === own.name) ||

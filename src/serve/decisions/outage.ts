@@ -23,7 +23,10 @@ export function outageNotes(outlook: Outlook, copies: readonly MemberName[]): No
   const voters = holders.filter(({ server }) => server?.wait?.reason !== 'no-vote');
   // The server with the longest history has the best chance, so its obstacle is that of the group.
   const speaker = bestCopy(voters.filter(({ server }) => server?.wait !== undefined));
-  const told = voters.length === 0 ? waitForAnyVoter(outlook, copies) : speaker?.server?.wait;
+  const told =
+    voters.length === 0
+      ? waitForAnyVoter(outlook, copies)
+      : (speaker?.server?.wait ?? waitForPlainMaster(voters));
   if (told === undefined) return [];
   const wait = told.reason === 'masters' ? withUnaskedCopies(told, outlook, copies) : told;
   // A member that is starting, or has damaged files, may have later writes.
@@ -32,6 +35,13 @@ export function outageNotes(outlook: Outlook, copies: readonly MemberName[]): No
   const loss = areCopiesKnown ? lossIn(wait, outlook, bestCopy(holders)?.name ?? null) : null;
   if (loss !== null) return [noteOfLoss(loss, reasonOfLoss(wait, loss), copies)];
   return speaker === null ? [] : [{ kind: 'outage', text: sentenceOf(wait, speaker.name, voters) }];
+}
+
+/** Without durable mode there is no election, so the replicas wait for their master. */
+function waitForPlainMaster(holders: readonly Report[]): ServerWait | undefined {
+  const name = holders.find(({ server }) => server?.acknowledgements === 0)?.server?.master ?? null;
+  if (name === null) return undefined;
+  return { reason: 'votes', voters: [{ name, state: 'silent' }], needsVoters: true };
 }
 
 /** No server that answers has a record, so none can name the voters. */

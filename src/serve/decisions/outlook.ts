@@ -3,9 +3,6 @@ import type { Contacts } from '../model/contact.js';
 import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
 import type { Group, Report } from '../model/report.js';
 
-/** The sentinels of all members lose a failed master within this time. */
-export const APART_MS = 1500;
-
 export class Outlook {
   /** The members of this group that answer and take part, without this one. They may be missing in this member's list. */
   readonly others: readonly Report[];
@@ -68,12 +65,10 @@ export class Outlook {
 
   /** Whether this member has lost a master that another one reaches. The master's own report may be that of a dead member. */
   get isApartFromMaster(): boolean {
-    const { sentinel } = this.own;
-    if (sentinel === null || sentinel.servers.includes(sentinel.master)) return false;
-    const { master } = sentinel;
-    return this.others.some(
-      (other) =>
-        other.name !== master && other.sentinel?.master === master && other.sentinel.servers.includes(master),
+    const { server: own } = this.own;
+    return (
+      own?.lostMaster !== undefined &&
+      this.others.some(({ server }) => server?.master === own.master && server.counts)
     );
   }
 

@@ -6,18 +6,12 @@
  */
 import { compareHistories, type HistoryPosition } from '../../failover/durable/history.js';
 import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
-import { dataMembers, votingWitness, type MemberName } from '../model/member-list.js';
+import { dataMembers, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import type { Report, ServerView } from '../model/report.js';
+import { ELECTION_MS, NEWS_MS } from '../times.js';
+import { announcementsOfOthers, newestOf } from './announcement.js';
 import type { Outlook } from './outlook.js';
-
-/**
- * A former master waits this long for its successor, because it would only delay the election. The others may need its vote after
- * all, so it waits no longer than half of the timeout.
- */
-const SUCCESSOR_MS = 1500;
-/** An empty server waits this long for a master. Then it starts, because the election may need an answer from its address. */
-const MASTER_MS = 3000;
 
 export type ServerStart =
   | { readonly kind: 'start'; readonly master: MemberName | null }
@@ -33,8 +27,6 @@ export interface StartFacts {
   readonly hasCrashed: boolean;
   readonly waitedMs: number;
   readonly downAfterMs: number;
-  /** The operator has given up the writes of a master that is away. */
-  readonly isLossAccepted: boolean;
 }
 
 export function decideServerStart(outlook: Outlook, facts: StartFacts): ServerStart {
@@ -43,8 +35,9 @@ export function decideServerStart(outlook: Outlook, facts: StartFacts): ServerSt
   if (leader !== null && leader.name !== own.name) return { kind: 'start', master: leader.name };
   if (facts.isFounding || (dataMembers(list).length === 1 && group.size.acknowledgements === 0))
     return { kind: 'start', master: null };
+  // A former master would only delay the election of its successor. But the others may need its vote after all.
   const isSuccessorLikely = facts.hasCrashed && facts.savedMaster === null;
-  if (isSuccessorLikely && facts.waitedMs < Math.min(SUCCESSOR_MS, facts.downAfterMs / 2))
+  if (isSuccessorLikely && facts.waitedMs < Math.min(ELECTION_MS, facts.downAfterMs / 2))
     return { kind: 'wait', note: null };
   const isDurable = group.size.acknowledgements > 0;
   // A server with data finds its master by itself.
@@ -58,7 +51,8 @@ function emptyStart(outlook: Outlook, { hasFiles, waitedMs }: StartFacts): Serve
   const { own, group, list } = outlook;
   const holders = outlook.others.filter(({ hasData }) => hasData);
   const unknownCount = dataMembers(list).length - holders.length - Number(hasFiles);
-  if (!hasFiles && waitedMs < MASTER_MS) return { kind: 'wait', note: null };
+  // An empty server starts without a master too, because the election may need an answer from its address.
+  if (!hasFiles && waitedMs < NEWS_MS) return { kind: 'wait', note: null };
   if (hasFiles || (holders.length > 0 && unknownCount <= group.size.acknowledgements))
     return {
       kind: 'start',
@@ -67,19 +61,14 @@ function emptyStart(outlook: Outlook, { hasFiles, waitedMs }: StartFacts): Serve
   return { kind: 'wait', note: waiting(`${own.name} has no data, and waits for a master.`) };
 }
 
-/** A server without durable mode takes writes at once, so only the sentinels' newest configuration may make it a master. */
-function plainStart(outlook: Outlook, { hasFiles, isLossAccepted }: StartFacts): ServerStart {
+/**
+ * Without durable mode there is no election: the named master stays the master until an operator accepts its loss. It takes writes
+ * at once, so it first hears from most members that this has not happened.
+ */
+function plainStart(outlook: Outlook, { hasFiles }: StartFacts): ServerStart {
   const { own } = outlook;
   const named = namedMaster(outlook);
-  if (named === null || own.sentinel === null) return { kind: 'wait', note: null };
-  if (named !== own.name && hasFiles) {
-    // The sentinels of this member and of the witness would promote this copy, although the master has written without it.
-    const master = outlook.reportOf(named);
-    const mayBeStale = votingWitness(outlook.list) !== null && (master === undefined || master.hasData);
-    return mayBeStale && !isLossAccepted
-      ? { kind: 'wait', note: master === undefined ? staleCopyNote(own.name, named) : null }
-      : { kind: 'start', master: named };
-  }
+  if (named !== own.name && hasFiles) return { kind: 'start', master: named };
   if (!hasFiles) return { kind: 'wait', note: waiting(`${own.name} has no data, and waits for a master.`) };
   const isConfirmed = outlook.hasMajority && outlook.others.every(({ sentinel }) => sentinel !== null);
   if (isConfirmed) return { kind: 'start', master: null };
@@ -89,48 +78,29 @@ function plainStart(outlook: Outlook, { hasFiles, isLossAccepted }: StartFacts):
   };
 }
 
-function staleCopyNote(name: MemberName, master: MemberName): Note {
-  return {
-    kind: 'lost-copies',
-    text: `No answer from ${master}.`,
-    detail: `${name} may lack the last writes, and waits for ${master}. Start that member. If it is lost for ever, to go on without its writes:`,
-    command: `vedette group accept-loss ${name}`,
-    loss: { empty: [], newcomers: [], silent: [master], best: name },
-  };
-}
-
 /** The member whose server is the group's master, as far as the reports show. */
 export function leaderOf(outlook: Outlook): Report | null {
   const leading = outlook.all.filter(({ server }) => server?.isLeading === true);
   const durable = leading.filter(({ server }) => server?.acknowledgements !== 0);
   if (durable.length > 0) return longestHistory(durable);
-  const named = namedMaster(outlook) ?? outlook.group.founder;
+  const named = namedMaster(outlook);
   return leading.find(({ name }) => name === named) ?? null;
 }
 
-/** The master in the sentinels' newest configuration. */
-export function namedMaster(outlook: Outlook): MemberName | null {
-  return newestConfiguration(outlook)?.master ?? null;
-}
-
-export function newestConfiguration({ all }: Outlook): Report['sentinel'] {
-  const views = all.flatMap(({ sentinel }) => sentinel ?? []);
-  return views.length === 0 ? null : views.reduce((a, b) => (b.epoch > a.epoch ? b : a));
+function namedMaster(outlook: Outlook): MemberName {
+  const own = outlook.own.sentinel ?? { master: outlook.group.founder, epoch: 0 };
+  return newestOf(own, announcementsOfOthers(outlook)).master;
 }
 
 /** Null if none of these members has a running server. */
 export function longestHistory(reports: readonly Report[]): Report | null {
-  // A member of 0.2.0 tells only the number of its term. With the owner, any upgraded one would seem to have more data.
-  const hasOwners = reports.every(
-    ({ server }) => server === null || server.term === 0 || server.termOwner !== undefined,
-  );
   const servers = reports.flatMap((report) =>
-    report.server === null ? [] : [{ report, history: historyOf(report.server, hasOwners) }],
+    report.server === null ? [] : [{ report, history: historyOf(report.server) }],
   );
   servers.sort((a, b) => compareHistories(b.history, a.history) || (a.report.name < b.report.name ? -1 : 1));
   return servers.at(0)?.report ?? null;
 }
 
-function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView, hasOwners: boolean): HistoryPosition {
-  return { term: { number: term, owner: hasOwners ? (termOwner as MemberId) : NO_MEMBER }, offset };
+function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView): HistoryPosition {
+  return { term: { number: term, owner: termOwner as MemberId }, offset };
 }

@@ -305,9 +305,8 @@ function textIn(disk: Disk, path: string): string | null {
 const KEPT_LINES: Readonly<Record<string, RegExp>> = {
   replicaof: /^\S+ [\w.:%-]+ \d{1,5}$/,
   'sentinel myid': /^\S+ \S+ [0-9a-f]{40}$/,
-  'sentinel current-epoch': /^\S+ \S+ \d{1,15}$/,
   'sentinel config-epoch': /^\S+ \S+ mymaster \d{1,15}$/,
-  'sentinel leader-epoch': /^\S+ \S+ mymaster \d{1,15}$/,
+  'sentinel term': /^\S+ \S+ mymaster \d{1,15}$/,
   'sentinel monitor': /^\S+ \S+ mymaster [\w.:%-]+ \d{5} \d+$/,
   'sentinel known-sentinel': /^\S+ \S+ mymaster [\w.:%-]+ \d{5}( [0-9a-f]{40})?$/,
 };

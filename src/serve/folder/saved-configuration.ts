@@ -2,11 +2,10 @@
 import { join } from 'node:path';
 import { textFromBytes } from '../../resp/ascii.js';
 import { nameAt, type MemberName } from '../model/member-list.js';
+import type { Announcement } from '../model/report.js';
 
-/** The master in the file that a sentinel has left; null without a file. */
-export function savedConfiguration(
-  saved: readonly (readonly string[])[],
-): { readonly master: MemberName; readonly epoch: number } | null {
+/** The master in the file of the port for Sentinel clients, or of a sentinel; null without a file. */
+export function savedAnnouncement(saved: readonly (readonly string[])[]): Announcement | null {
   const valuesOf = (name: string): readonly string[] | undefined =>
     saved.find(([first, option]) => first === 'sentinel' && option === name)?.slice(3);
   const [host, port] = valuesOf('monitor') ?? [];
@@ -14,6 +13,7 @@ export function savedConfiguration(
   return {
     master: nameAt({ host, port: Number(port) }, 'server'),
     epoch: Number(valuesOf('config-epoch')?.[0] ?? 0),
+    term: valuesOf('term')?.map(Number)[0],
   };
 }
 

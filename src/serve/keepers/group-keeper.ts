@@ -1,43 +1,33 @@
 /**
- * Keeps the server, the sentinel and the proxy of a member of a Sentinel group.
+ * Keeps the server, the proxy and the port for Sentinel clients of a member outside a cluster.
  *
- * The servers find their master by themselves, and the sentinels and the proxy follow them. This class starts them, and keeps their settings.
+ * The servers find their master by themselves. This class starts the server, keeps its settings, and tells the other two who leads.
  */
-import { subjectOf } from '../../administration/changes.js';
 import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../../monitoring/model/only-copy.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
 import { outageNotes } from '../decisions/outage.js';
 import type { Outlook } from '../decisions/outlook.js';
-import { decideServerStart, leaderOf, namedMaster, newestConfiguration } from '../decisions/server-start.js';
-import { StaleCopy } from '../decisions/stale-copy.js';
-import { savedConfiguration, savedMaster } from '../folder/saved-configuration.js';
+import { decideServerStart, leaderOf } from '../decisions/server-start.js';
+import { savedMaster } from '../folder/saved-configuration.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { addressOf, dataMembers, majorityOf } from '../model/member-list.js';
+import { addressOf, dataMembers } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Report } from '../model/report.js';
-import { MASTER_NAME, sentinelLines, serverLines } from '../parts/configuration.js';
+import { serverLines } from '../parts/configuration.js';
 import type { Part } from '../parts/part.js';
 import { startGroupProxy } from '../parts/proxy.js';
-import {
-  sentinelPart,
-  serverPart,
-  type OwnSentinel,
-  type OwnServer,
-  type WatchedPart,
-} from '../parts/views.js';
+import { serverPart, type OwnServer } from '../parts/views.js';
+import { Announcer } from '../sentinel-port/announcer.js';
+import { SentinelPort } from '../sentinel-port/sentinel-port.js';
+import { RETRY_MS } from '../times.js';
 import { FormerCopy } from './former-copy.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
-import { assumeSentinelLogins, keepLogins, sentinelLogins } from './logins.js';
+import { keepLogins } from './logins.js';
 import { Witness } from './witness.js';
 
 /** A member leaves when its successors have worked for this time. */
 const LEAVING_MS = 2000;
-/** Within this time a new member that the sentinel knows has answered this member too. */
-const GHOST_MS = 1000;
-/** A member notices within this time that a part of its own hangs. */
-const REFUSED_MS = 4000;
-const LEAST_REPLICAS = subjectOf('setting', 'min-replicas-to-write');
 
 export class GroupKeeper implements Keeper {
   /** A witness has neither a server nor a proxy. */
@@ -45,55 +35,39 @@ export class GroupKeeper implements Keeper {
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;
   private readonly formerCopy: FormerCopy | null;
-  private readonly sentinel: Part<OwnSentinel>;
-  private readonly conditions: ConditionTimer<'refused' | 'ghosts' | 'leaving'>;
-  private readonly staleCopy = new StaleCopy();
-  /** The `replica-priority` that the running server had before its copy was stale. */
-  private priority: string | undefined;
+  private readonly conditions: ConditionTimer<'silent' | 'busy' | 'astray' | 'leaving'>;
+  private readonly savedPortLines: readonly (readonly string[])[];
+  /** These two begin with the first look, because a new member has the master and the epoch from the others. */
+  private announcer: Announcer | null = null;
+  private port: SentinelPort | null = null;
   private hasData = false;
-  /** Holds for the next start of the server. */
-  private isLossAccepted = false;
-  /** The last run of the sentinel that has answered. */
-  private answeredRun: number | null = null;
+  /** A master without durable mode sends no heartbeat, so only its member shows that it is there. */
+  private isPlainMasterAbsent = false;
+  private hasStopped = false;
 
   constructor(private readonly context: KeeperContext) {
     const { settings, users, machine } = context;
     const isWitness = settings.list.witnesses.includes(settings.self);
     this.server = isWitness ? null : serverPart(context, settings, users);
-    // This may throw, so nothing is started before it.
+    // These may throw, so nothing is started before them.
+    this.savedPortLines = context.folder.savedConfig('sentinel');
     this.readFolder();
     this.witness = Witness.of(context);
     this.formerCopy = isWitness && this.witness !== null ? new FormerCopy(context, this.witness) : null;
-    this.sentinel = sentinelPart(context, settings, users);
     this.proxy = isWitness
       ? null
-      : startGroupProxy(machine, settings, settings.self, users, context.onFailure);
+      : startGroupProxy(machine, settings, settings.self, users, context.onFailure, 'member');
     this.conditions = new ConditionTimer(machine.platform.clock);
   }
 
   get hasAllParts(): boolean {
-    return this.server?.view !== null && (this.sentinel.view !== null || this.canSpareSentinel);
-  }
-
-  /** A durable group serves and fails over while its sentinels hang or lack votes, so that must not take its members from a load balancer. */
-  private get canSpareSentinel(): boolean {
-    return (
-      this.sentinel.run === this.answeredRun && this.context.folder.state.group?.size.acknowledgements !== 0
-    );
+    return this.server?.view !== null && this.port?.isListening === true;
   }
 
   describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'> {
     const server = this.server?.view?.shared ?? null;
-    const sentinel = this.sentinel.view?.shared ?? null;
+    const sentinel = this.port?.view ?? null;
     this.hasData ||= server !== null && (server.counts || server.term > 0);
-    // The link to a machine without power stays up for a minute. Nothing is known of a master that is followed under another address.
-    const watched = [
-      ...this.context.settings.list.names,
-      ...(this.sentinel.view?.down ?? []).map(({ name }) => name),
-    ];
-    const master = watched.find((name) => name === server?.master);
-    const isLinkDead =
-      server !== null && master !== undefined && sentinel?.servers.includes(master) === false;
     const isEmptied =
       server?.offset === 0 &&
       server.wait?.voters.some(
@@ -103,18 +77,31 @@ export class GroupKeeper implements Keeper {
       hasData: (this.hasData && !isEmptied) || this.formerCopy?.isLoading === true,
       server: server && {
         ...server,
-        counts: server.counts && !isLinkDead,
+        counts: server.counts && !this.isPlainMasterAbsent,
       },
       sentinel,
     };
   }
 
+  followLeader(outlook: Outlook): void {
+    if (this.hasStopped) return;
+    const { context } = this;
+    const former = this.announcer?.current;
+    const announcer = (this.announcer ??= new Announcer(context, outlook, this.savedPortLines));
+    announcer.follow(outlook);
+    if (announcer.current !== former) this.proxy?.tellMaster(addressOf(announcer.current.master, 'server'));
+    if (this.port?.isClosed !== false) this.port = new SentinelPort(context, announcer, outlook);
+    this.port.show(outlook, Number(this.server?.view?.info.get('durable_term') ?? 0));
+    const { server } = outlook.own;
+    this.isPlainMasterAbsent =
+      server?.acknowledgements === 0 &&
+      server.master !== null &&
+      outlook.reportOf(server.master) === undefined;
+  }
+
   look(outlook: Outlook): Condition {
     const { own, list } = outlook;
     const leader = leaderOf(outlook);
-    if (this.sentinel.view !== null) this.answeredRun = this.sentinel.run;
-    this.keepSentinel(outlook, leader);
-    this.barStaleCopy(outlook);
     const notes = [
       ...this.startServer(outlook),
       ...this.keepServer(outlook, leader),
@@ -122,34 +109,18 @@ export class GroupKeeper implements Keeper {
     ];
     this.formerCopy?.look(outlook);
     this.saveProgress(outlook);
-    const hasLogins = [
-      keepLogins(this.sentinel, 'sentinel', this.context),
-      this.server === null || keepLogins(this.server, 'server', this.context),
-    ].every(Boolean);
+    this.port?.keepPasswords();
+    const hasLogins = this.server === null || keepLogins(this.server, 'server', this.context);
 
     // A new witness can get its vote only after the master has restarted with the new list.
     const isUnknown = leader !== null && !leader.list.witnesses.includes(own.name);
     const votes = this.witness?.isJoining !== true || leader?.server?.acknowledgements === 0 || isUnknown;
     const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
-    const isLeaderUnknown = own.sentinel !== null && leader !== null && own.sentinel.master !== leader.name;
-    const works =
-      serves && outlook.hasMajority && (this.canSpareSentinel || (own.sentinel !== null && !isLeaderUnknown));
-    const isKnownTo = (other: Report): boolean =>
-      other.sentinel === null ||
-      ((other === own ||
-        (other.sentinel.sentinels.includes(own.name) &&
-          own.sentinel?.sentinels.includes(other.name) === true)) &&
-        (this.server === null || other.sentinel.servers.includes(own.name)));
-    // The sentinels learn of an election among the servers by a vote of their own.
-    const canSentinelsVote =
-      outlook.all.filter(({ sentinel }) => sentinel !== null).length >= majorityOf(list.names.length);
+    const works = serves && outlook.hasMajority;
     const isAcknowledged =
       leader?.server?.counts === true &&
-      (!isLeaderUnknown || (this.canSpareSentinel && !canSentinelsVote)) &&
-      outlook.all.every(isKnownTo) &&
+      own.sentinel?.master === leader.name &&
       !isRaisingAcknowledgements(outlook);
-    for (const part of [this.server, this.sentinel])
-      if (part !== null) part.isUrgent = !(works && isAcknowledged);
 
     const successors = outlook.successors?.filter(({ name, list }) => !list.witnesses.includes(name));
     const isReplaced =
@@ -168,13 +139,6 @@ export class GroupKeeper implements Keeper {
     if (server === null) return callback('a witness has no data');
     if (!server.isRunning && outlook.others.some(({ hasData }) => hasData))
       return callback('another member has data, and is starting');
-    // Without durable mode the sentinels must promote a replica, or they would go on naming the lost master.
-    const isPlainReplica =
-      outlook.group.size.acknowledgements === 0 && namedMaster(outlook) !== outlook.own.name;
-    if (!server.isRunning && this.hasData && isPlainReplica) {
-      this.isLossAccepted = true;
-      return callback(null);
-    }
     if (!server.isRunning) return this.context.folder.save({ isFounding: true }, () => callback(null));
     server.order(
       outlook.group.size.acknowledgements > 0 ? ['FAILOVER', 'ACCEPT-LOSS'] : ['REPLICAOF', 'NO', 'ONE'],
@@ -183,11 +147,15 @@ export class GroupKeeper implements Keeper {
   }
 
   stop(callback: () => void): void {
-    const { server, proxy, sentinel, formerCopy } = this;
-    const stopSentinel = (): void => sentinel.stop(callback);
-    if (formerCopy !== null) formerCopy.stop(stopSentinel);
-    else if (server === null || proxy === null) stopSentinel();
-    else server.stop(() => proxy.stop(stopSentinel));
+    const { server, proxy, formerCopy } = this;
+    const closePort = (): void => {
+      this.hasStopped = true;
+      this.port?.close();
+      callback();
+    };
+    if (formerCopy !== null) formerCopy.stop(closePort);
+    else if (server === null || proxy === null) closePort();
+    else server.stop(() => proxy.stop(closePort));
   }
 
   private readFolder(): void {
@@ -196,46 +164,23 @@ export class GroupKeeper implements Keeper {
     this.hasData = this.server !== null && (state.isFounding || (hasLog && (hasGroupRecord || !isDurable)));
   }
 
-  private barStaleCopy(outlook: Outlook): void {
-    const { server, context, staleCopy } = this;
-    if (server === null) return;
-    const nowMs = context.machine.platform.clock.monotonicMs();
-    if (staleCopy.mustEnd(outlook, nowMs) && server.isRunning) {
-      context.log.warning(
-        'Stopping the server until the master is back, because its copy must not take over.',
-      );
-      server.stop(() => undefined);
-    }
-    const isStale = staleCopy.isStale(nowMs);
-    // A server without a complete dataset shows 0 whatever its setting is.
-    const shown = server.view?.info.get('slave_priority');
-    if (isStale && shown !== '0') this.priority ??= shown;
-    if (this.priority === undefined) return;
-    server.ensure('priority', ['CONFIG', 'SET', 'replica-priority', isStale ? '0' : this.priority]);
-  }
-
   private startServer(outlook: Outlook): Note[] {
     const { server, context } = this;
     const { folder } = context;
     const rest = server?.rest ?? null;
-    const nowMs = context.machine.platform.clock.monotonicMs();
-    if (server === null || rest === null || this.staleCopy.holdsBack(outlook, nowMs)) return [];
+    if (server === null || rest === null) return [];
     this.readFolder();
     const { hasLog } = folder;
     const saved = hasLog ? savedMaster(folder.savedConfig('server')) : undefined;
     const start = decideServerStart(outlook, {
       ...rest,
       downAfterMs: context.settings.downAfterMs,
-      isLossAccepted: this.isLossAccepted,
       isFounding: folder.state.isFounding,
       hasFiles: this.hasData || folder.hasLoggedWrites,
       // A master without its vote would begin another group.
       savedMaster: this.hasData ? saved : undefined,
     });
     if (start.kind === 'wait') return start.note === null ? [] : [{ ...start.note, holdsServerBack: true }];
-    this.isLossAccepted = false;
-    this.priority = undefined;
-    this.staleCopy.noteStart(outlook, start.master, nowMs);
     const role = {
       kind: 'member',
       master: start.master,
@@ -248,8 +193,8 @@ export class GroupKeeper implements Keeper {
   }
 
   private keepServer(outlook: Outlook, leader: Report | null): Note[] {
-    const { server } = this;
-    const { settings, ledger } = this.context;
+    const { server, conditions } = this;
+    const { settings } = this.context;
     const { own, list } = outlook;
     const { acknowledgements } = outlook.group.size;
     const notes = outageNotes(outlook, dataMembers(list));
@@ -259,67 +204,36 @@ export class GroupKeeper implements Keeper {
 
     server.ensure('log', ['CONFIG', 'SET', 'appendonly', 'yes']);
     server.ensure('mode', ['CONFIG', 'SET', 'min-replicas-to-acknowledge', String(acknowledgements)]);
-    // Without durable mode nothing else stops a master that the majority is about to replace.
-    const isCutOff = acknowledgements === 0 && list.witnesses.length > 0 && !outlook.hasMajority;
-    const changed = ledger.changes.get(LEAST_REPLICAS)?.words;
-    const leastReplicas = Math.max(
-      Number(changed?.[0] ?? settings.config.minReplicasToWrite),
-      isCutOff ? 1 : 0,
-    );
-    server.ensure('fence', ['CONFIG', 'SET', 'min-replicas-to-write', String(leastReplicas)]);
+    // SENTINEL SET can make a failover sooner, but not later.
+    const timeoutMs = Math.min(settings.downAfterMs, this.port?.settings.downAfterMs ?? Infinity);
+    server.ensure('timeout', ['CONFIG', 'SET', 'durable-election-timeout', String(timeoutMs)]);
+    const whenRefused = this.port?.settings.downWhenRefused === false ? 'no' : 'yes';
+    server.ensure('refusal', ['CONFIG', 'SET', 'durable-down-when-refused', whenRefused]);
+    // The server refuses this if the script has written.
+    if (
+      conditions.hasHeld('silent', server.view === null, settings.downAfterMs) &&
+      conditions.isDue('busy', server.isBusy, RETRY_MS)
+    )
+      server.order(['SCRIPT', 'KILL']);
+    // Only the servers of a durable group find a new master by themselves.
+    const isAstray =
+      own.server?.term === 0 && leader !== null && leader !== own && own.server.master !== leader.name;
+    if (conditions.isDue('astray', isAstray && own.sentinel?.master === leader.name, RETRY_MS) && isAstray) {
+      const { host, port } = addressOf(leader.name, 'server');
+      server.order(['REPLICAOF', host, String(port)]);
+    }
     return notes;
-  }
-
-  private keepSentinel(outlook: Outlook, leader: Report | null): void {
-    const { sentinel, context, conditions } = this;
-    const { own, group } = outlook;
-    if (sentinel.rest !== null) return this.startSentinel(outlook, leader);
-    sentinel.ensure('quorum', ['SENTINEL', 'SET', MASTER_NAME, 'quorum', String(group.size.quorum)]);
-    // After a pause of its machine a sentinel would not fail over for 30 s, although one timeout renews all its measurements.
-    sentinel.ensure('tilt', ['SENTINEL', 'DEBUG', 'TILT-PERIOD', String(context.settings.downAfterMs)]);
-
-    // A sentinel keeps a link whose login has failed, as at a part that got the new secret later than itself.
-    const isRefused = ({ name, server, sentinel: other, access }: Report): boolean =>
-      access?.appliedKeyring === own.access?.keyring &&
-      ((server !== null && own.sentinel?.servers.includes(name) === false) ||
-        (other !== null && name !== own.name && own.sentinel?.sentinels.includes(name) === false));
-    if (conditions.isDue('refused', context.folder.hasRotated && outlook.all.some(isRefused), REFUSED_MS))
-      for (const command of sentinelLogins(context.users)) sentinel.order(command);
-
-    // A sentinel that is gone raises the number of votes for a failover, so it is forgotten during one too.
-    const isGhost = ({ name, kind }: WatchedPart): boolean =>
-      outlook.all.every(({ list }) => !(kind === 'server' ? dataMembers(list) : list.names).includes(name));
-    const ghosts =
-      outlook.hasMajority && outlook.hasAskedAll ? (sentinel.view?.down.filter(isGhost) ?? []) : [];
-    if (!conditions.isDue('ghosts', ghosts.length > 0, GHOST_MS)) return;
-    for (const { host, port } of ghosts.map(({ name, kind }) => addressOf(name, kind)))
-      sentinel.order(['SENTINEL', 'FORGET', MASTER_NAME, host, String(port)]);
-  }
-
-  private startSentinel(outlook: Outlook, leader: Report | null): void {
-    const { context } = this;
-    const { group } = outlook;
-    const saved = context.folder.savedConfig('sentinel');
-    const known = savedConfiguration(saved) ??
-      newestConfiguration(outlook) ?? { master: leader?.name ?? group.founder, epoch: 0 };
-    assumeSentinelLogins(this.sentinel, context.users);
-    this.sentinel.start(
-      sentinelLines(context.configurationFacts(), {
-        master: known.master,
-        epoch: known.epoch,
-        size: group.size,
-        saved,
-      }),
-    );
   }
 
   private saveProgress(outlook: Outlook): void {
     const { folder, log } = this.context;
     const { own, group } = outlook;
     const size = nextSize(outlook);
-    if (size.quorum !== group.size.quorum || size.acknowledgements !== group.size.acknowledgements) {
+    // Without durable mode the saved announcement decides who starts as the master.
+    const maySave = size.acknowledgements > 0 || this.announcer?.isSaved === true;
+    if (size.acknowledgements !== group.size.acknowledgements && maySave) {
       folder.save({ group: { ...group, size } }, () =>
-        log.notice(`Writes need ${size.acknowledgements} replicas, and a failover ${size.quorum} sentinels.`),
+        log.notice(`Writes need ${size.acknowledgements} replicas.`),
       );
     } else if (folder.state.isFounding && own.server?.counts === true && folder.hasLog) {
       folder.save({ isFounding: false }, () => undefined);

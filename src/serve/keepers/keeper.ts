@@ -40,6 +40,8 @@ export interface Keeper {
   describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'>;
   /** Whether all processes run and answer. */
   readonly hasAllParts: boolean;
+  /** Tells the proxy and Sentinel clients who leads. In a cluster they ask the nodes. */
+  followLeader?(outlook: Outlook): void;
   /** Starts the parts that do not run, and corrects their settings. */
   look(outlook: Outlook): Condition;
   /** Makes this member's data the group's. The callback gets the reason against it, or null. */

@@ -7,6 +7,7 @@ export interface ProcessLimits {
   readonly proxyBytes: number;
   /** For the port of the peers, and as many for HTTP. */
   readonly portConnections: number;
+  readonly sentinelClients: number;
   /** A TLS handshake of a client gets no descriptor from this number on. */
   readonly firstReservedDescriptor: number;
 }
@@ -15,6 +16,7 @@ const MIB = 1024 * 1024;
 /** For Node itself, files, the pipes of the parts, and the links to parts and other members. */
 const OWN_DESCRIPTORS = 96;
 const PORT_SHARE = 1 / 16;
+const SENTINEL_SHARE = 1 / 8;
 const MOST_PORT_CONNECTIONS = 1000;
 const PROXY_SHARE = 0.1;
 const LEAST_PROXY_BYTES = 32 * MIB;
@@ -26,7 +28,8 @@ const CLIENT_BYTES = 8 * 1024;
 /** @param descriptors `ulimit -n` @param memoryBytes the memory of the machine or container */
 export function processLimits(descriptors: number, memoryBytes: number): ProcessLimits {
   const portConnections = Math.min(MOST_PORT_CONNECTIONS, Math.ceil(descriptors * PORT_SHARE));
-  const forProxy = Math.max(2, descriptors - OWN_DESCRIPTORS - 2 * portConnections);
+  const sentinelClients = Math.min(USUAL_CLIENTS, Math.ceil(descriptors * SENTINEL_SHARE));
+  const forProxy = Math.max(2, descriptors - OWN_DESCRIPTORS - 2 * portConnections - sentinelClients);
   const proxyBytes = Math.max(
     LEAST_PROXY_BYTES,
     Math.min(MOST_PROXY_BYTES, Math.floor(memoryBytes * PROXY_SHARE)),
@@ -35,7 +38,8 @@ export function processLimits(descriptors: number, memoryBytes: number): Process
     proxyClients: Math.floor(Math.min(forProxy / 2, Math.max(USUAL_CLIENTS, proxyBytes / CLIENT_BYTES))),
     proxyBytes,
     portConnections,
-    firstReservedDescriptor: forProxy + OWN_DESCRIPTORS / 2,
+    sentinelClients,
+    firstReservedDescriptor: forProxy + sentinelClients + OWN_DESCRIPTORS / 2,
   };
 }
 

@@ -11,7 +11,7 @@ import { noteShape, type Note } from './note-kinds.js';
 export interface GroupSize {
   /** `min-replicas-to-acknowledge` */
   readonly acknowledgements: number;
-  /** The quorum of the sentinels. */
+  /** The majority of the list. Only the sentinels of 0.3.0 use it. */
   readonly quorum: number;
 }
 
@@ -64,6 +64,16 @@ export interface ServerView {
   readonly termOwner?: string;
   readonly offset: number;
   readonly node: NodeState | null;
+  /** Its master refuses connections, or has been silent for the timeout. */
+  readonly lostMaster?: 'refused' | 'silent';
+  /** The rest is only shown to Sentinel clients. Absent in 0.3.0. */
+  readonly runId?: string;
+  readonly priority?: number;
+  readonly isHidden?: boolean;
+  readonly isLinkUp?: boolean;
+  readonly isWholeVoter?: boolean;
+  readonly answersNeeded?: number;
+  readonly refusal?: string;
 }
 
 export interface NodeState {
@@ -71,10 +81,19 @@ export interface NodeState {
   readonly slots: number;
 }
 
-export interface SentinelView {
+/** The master that a member names to its proxy and to Sentinel clients (decisions/announcement.ts). */
+export interface Announcement {
   readonly master: MemberName;
   readonly epoch: number;
-  /** The members whose server, and those whose sentinel, answers this sentinel. */
+  /** The term that the epoch stands for. Absent if a sentinel has chosen the epoch. */
+  readonly term?: number;
+}
+
+/** The state of a member's port for Sentinel clients. */
+export interface SentinelView extends Announcement {
+  /** Absent in 0.3.0, whose members run a sentinel. */
+  readonly id?: string;
+  /** The members whose server, and those whose port, it shows as up. */
   readonly servers: readonly MemberName[];
   readonly sentinels: readonly MemberName[];
 }
@@ -265,10 +284,27 @@ export const reportShape: Shape<Report> = v.object({
       term: count,
       termOwner: v.optional(hex),
       offset: count,
+      lostMaster: v.optional(v.picklist(['refused', 'silent'])),
+      runId: v.optional(hex),
+      priority: v.optional(count),
+      isHidden: v.optional(v.boolean()),
+      isLinkUp: v.optional(v.boolean()),
+      isWholeVoter: v.optional(v.boolean()),
+      answersNeeded: v.optional(count),
+      refusal: v.optional(v.string()),
       node: v.nullable(v.object({ id: hex, slots: count })),
     }),
   ),
-  sentinel: v.nullable(v.object({ master: memberName, epoch: count, servers: names, sentinels: names })),
+  sentinel: v.nullable(
+    v.object({
+      master: memberName,
+      epoch: count,
+      term: v.optional(count),
+      id: v.optional(hex),
+      servers: names,
+      sentinels: names,
+    }),
+  ),
   notes: v.array(v.string()),
   typedNotes: v.optional(v.array(noteShape)),
   knowsWitnesses: v.optional(v.boolean()),

@@ -22,9 +22,10 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
   server: {
     observer: OBSERVING,
     replica: '+ping +psync +replconf +member',
+    // For the sentinels that members of 0.3.0 run during an upgrade.
     sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
     proxy: '+ping +role +info +script|load +client|unblock +client|list',
-    member: '+info +config|set +acl|setuser +replicaof +failover +member +dbsize +role',
+    member: '+info +config|set +acl|setuser +replicaof +failover +script|kill +member +dbsize +role',
   },
   node: {
     observer: `${OBSERVING} +cluster|info +cluster|nodes +cluster|history +subscribe &${FAILOVER_CHANNEL}`,
@@ -37,7 +38,6 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
     sentinel: `+ping +info +publish +client|setname +sentinel ${HELLO}`,
     proxy:
       '+ping +subscribe +sentinel|master +sentinel|get-master-addr-by-name +sentinel|sentinels +sentinel|myid &*',
-    member: '+sentinel +acl|setuser',
   },
 };
 

@@ -1,4 +1,4 @@
-/** The configuration files of a member's server and sentinel. Pure. */
+/** The configuration of a member's server, and of its port for Sentinel clients. Pure. */
 import { dirname } from 'node:path';
 import {
   addressFamily,
@@ -11,12 +11,10 @@ import { bindHostsOf } from '../addresses/listening.js';
 import {
   addressOf,
   dataMembers,
-  nameAt,
   votingWitness,
   type MemberName,
   type PortKind,
 } from '../model/member-list.js';
-import type { GroupSize } from '../model/report.js';
 import type { MemberSettings, Source } from '../model/settings.js';
 import type { Users } from '../model/users.js';
 import {
@@ -28,7 +26,6 @@ import {
 } from '../times.js';
 
 export const MASTER_NAME = 'mymaster';
-const LEAST_FAILOVER_TIMEOUT_MS = 10_000;
 
 export interface ConfigurationFacts {
   readonly settings: MemberSettings;
@@ -152,50 +149,14 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
   ];
 }
 
-export interface SentinelStart {
-  readonly master: MemberName;
-  readonly epoch: number;
-  readonly size: GroupSize;
-  /** The lines of the sentinel's former file, whose id, votes and listed peers are kept. */
-  readonly saved: readonly (readonly string[])[];
-}
-
-export function sentinelLines(
-  facts: ConfigurationFacts,
-  { master, epoch, size, saved }: SentinelStart,
-): string[] {
-  const { settings, users, passwordHashes } = facts;
-  const { list, downAfterMs, self } = settings;
-  const { username, password } = users.loginOf('sentinel');
-  const peers = list.names.filter((name) => name !== self);
-  const isKept = ([first, option, , host, port]: readonly string[]): boolean =>
-    first === 'sentinel' &&
-    (['myid', 'current-epoch', 'leader-epoch'].includes(option) ||
-      (option === 'known-sentinel' && peers.includes(nameAt({ host, port: Number(port) }, 'sentinel'))));
-  const ofMaster = [
-    `down-after-milliseconds ${downAfterMs}`,
-    `failover-timeout ${Math.max(LEAST_FAILOVER_TIMEOUT_MS, 3 * downAfterMs)}`,
-    `parallel-syncs ${list.names.length}`,
-    'down-when-refused yes',
-    `auth-user ${username}`,
-    `auth-pass ${password}`,
-    `config-epoch ${epoch}`,
-    ...dataMembers(list).flatMap((name) =>
-      name === master ? [] : [`known-replica ${hostAndPort(name, 'server')}`],
-    ),
-  ];
+/** The port for Sentinel clients has the users and the settings of a sentinel. Its member listens for it. */
+export function sentinelPortLines({ settings, users, passwordHashes }: ConfigurationFacts): string[] {
+  const { port } = addressOf(settings.self, 'sentinel');
   return [
     ...commonLines(settings),
-    ...listeningLines(settings, 'sentinel'),
+    `bind ${bindHostsOf(settings).join(' ')}`,
+    ...(settings.listenTls === null ? [`port ${port}`] : ['port 0', `tls-port ${port}`]),
     ...users.lines('sentinel', passwordHashes),
-    'sentinel resolve-hostnames yes',
-    'sentinel announce-hostnames yes',
-    `sentinel announce-ip ${addressOf(self, 'sentinel').host}`,
-    `sentinel sentinel-user ${username}`,
-    `sentinel sentinel-pass ${password}`,
-    `sentinel monitor ${MASTER_NAME} ${hostAndPort(master, 'server')} ${size.quorum}`,
-    ...ofMaster.map((line) => `sentinel ${line.replace(' ', ` ${MASTER_NAME} `)}`),
-    ...saved.filter(isKept).map((words) => words.map(asWord).join(' ')),
   ];
 }
 

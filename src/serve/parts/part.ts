@@ -64,6 +64,8 @@ export class Part<View> {
   view: View | null = null;
   /** While the group changes, the process is asked more often. */
   isUrgent = true;
+  /** A script keeps the server from describing itself. */
+  isBusy = false;
   /** Counts the starts. It is 0 while no process exists. */
   run = 0;
   private starts = 0;
@@ -179,11 +181,6 @@ export class Part<View> {
     return false;
   }
 
-  /** Notes that the file of the starting process has the effect of this command, so that {@link ensure} does not send it. */
-  assume(subject: string, command: readonly string[]): void {
-    this.applied.set(subject, { text: command.join(' '), isAccepted: true });
-  }
-
   /** Sends a command. A refusal is logged once. */
   order(command: readonly string[], callback: (problem: string | null) => void = () => undefined): void {
     if (!this.isRunning) return callback(`the ${this.definition.kind} does not run`);
@@ -221,6 +218,7 @@ export class Part<View> {
         // In each failover a sentinel disconnects all clients of the servers. That is no fault of this part.
         if (error !== null && mayRepeat && !isTimeout(error)) return this.ask(false);
         this.view = error === null ? this.definition.read(replies) : null;
+        this.isBusy = reply instanceof ReplyError && reply.code === 'BUSY';
         this.noteOutcome(error);
         this.askLater();
         this.restartIfShutOut([error, ...replies]);

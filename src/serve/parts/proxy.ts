@@ -4,7 +4,7 @@ import { Proxy } from '../../proxy/proxy.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import { listeningOnAll } from '../addresses/listening.js';
 import { ServeError } from '../model/errors.js';
-import { addressOf, dataMembers, type MemberName, type PortKind } from '../model/member-list.js';
+import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
 import { UNLIMITED_PROCESS } from '../model/process-limits.js';
 import type { Report } from '../model/report.js';
 import type { AccessSettings, Machine } from '../model/settings.js';
@@ -12,14 +12,17 @@ import type { Users } from '../model/users.js';
 import { COMMAND_TIMEOUT_MS } from '../times.js';
 import { MASTER_NAME } from './configuration.js';
 
-/** @param self gives the port of this kind; it is asked first if it is a member */
+/**
+ * @param self gives the port; it is asked first if it is a member
+ * @param owner a member of a group tells its proxy the master, and any other proxy has to search
+ */
 export function startGroupProxy(
   machine: Machine,
   { list, bindHost, otherBindHosts, listenTls, limits = UNLIMITED_PROCESS }: AccessSettings,
   self: MemberName,
   users: Users,
   onFailure: (error: ServeError) => void,
-  portKind: PortKind = 'clients',
+  owner: 'member' | 'front',
 ): Proxy {
   const { username } = users.loginOf('proxy');
   const password = (): string => users.loginOf('proxy').password;
@@ -29,12 +32,13 @@ export function startGroupProxy(
     { ...machine.platform, network: listeningOnAll(machine.network, { bindHost, otherBindHosts }) },
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
-      durableServers: servers.length > 1 ? servers : [],
+      isToldMaster: owner === 'member',
+      durableServers: owner === 'front' && servers.length > 1 ? servers : [],
       name: MASTER_NAME,
       cluster: list.isCluster ? names.map((name) => addressOf(name, 'clients')) : undefined,
       usesHostNames: listenTls !== null,
       host: bindHost,
-      port: addressOf(self, portKind).port,
+      port: addressOf(self, owner === 'member' && list.isCluster ? 'proxy' : 'clients').port,
       masterUsername: username,
       masterPassword: password,
       sentinelUsername: username,

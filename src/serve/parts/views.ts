@@ -1,19 +1,18 @@
-/** The questions that a member asks its own server and sentinel, and the meaning of the replies. */
+/** The questions that a member asks its own server, and the meaning of the replies. */
 import { MEMBER_COMMAND } from '../../administration/protocol.js';
 import { parseClusterNodes, rangesOf, type NodeView } from '../../client/cluster-nodes.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
-import { fieldsOf, type Reply } from '../../client/reply.js';
+import type { Reply } from '../../client/reply.js';
 import { parseRecord, type GroupRecord } from '../../failover/durable/group-record.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { readWait } from '../../failover/durable/wait.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
 import { localHostOf } from '../addresses/listening.js';
 import { addressOf, isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
-import type { SentinelView, ServerView, ServerWait } from '../model/report.js';
-import type { MemberSettings, PartKind } from '../model/settings.js';
+import type { ServerView, ServerWait } from '../model/report.js';
+import type { MemberSettings } from '../model/settings.js';
 import type { Users } from '../model/users.js';
 import { HEARTBEAT_MS } from '../times.js';
-import { MASTER_NAME } from './configuration.js';
 import { Part, type PartContext } from './part.js';
 
 /** A server's part of the report, and the facts that only its own member needs. */
@@ -28,19 +27,6 @@ export interface OwnServer {
   readonly replicas: readonly MemberName[];
   /** Empty outside a cluster. */
   readonly nodes: readonly NodeView[];
-}
-
-export interface OwnSentinel {
-  readonly shared: SentinelView;
-  /** The replicas and sentinels that it knows and holds to be down. */
-  readonly down: readonly WatchedPart[];
-}
-
-/** The server or the sentinel of a member, as a sentinel sees it. */
-export interface WatchedPart {
-  readonly name: MemberName;
-  readonly kind: PartKind;
-  readonly isUp: boolean;
 }
 
 export function serverPart(context: PartContext, settings: MemberSettings, users: Users): Part<OwnServer> {
@@ -62,20 +48,6 @@ export function serverPart(context: PartContext, settings: MemberSettings, users
   });
 }
 
-export function sentinelPart(
-  context: PartContext,
-  settings: MemberSettings,
-  users: Users,
-): Part<OwnSentinel> {
-  return new Part(context, {
-    kind: 'sentinel',
-    address: ownAddress(settings, 'sentinel'),
-    credentials: users.loginOf('member'),
-    questions: ['MASTER', 'REPLICAS', 'SENTINELS'].map((subcommand) => ['SENTINEL', subcommand, MASTER_NAME]),
-    read: readSentinel,
-  });
-}
-
 function ownAddress(settings: MemberSettings, kind: PortKind): { host: string; port: number } {
   return { host: localHostOf(settings), port: addressOf(settings.self, kind).port };
 }
@@ -94,10 +66,13 @@ function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): Own
   const isLeading = isMaster && (state === undefined || state === 'leading');
   const isMember =
     state === undefined || (count('durable_counts') === 1 && count('durable_members_changing') === 0);
+  const isLinkUp = info.get('master_link_status') === 'up';
+  // The link to a machine without power stays up for a minute.
+  const lostMaster = (['refused', 'silent'] as const).find((how) => how === info.get('durable_master_lost'));
   const isLinked = isLeading
     ? count('durable_members_connected') >= count('durable_replicas_needed') &&
       count('durable_isolated') === 0
-    : info.get('master_link_status') === 'up';
+    : isLinkUp && lostMaster === undefined;
   const kind = myself === undefined ? 'server' : 'clients';
   const replicas = [...listedReplicas(info).values()].map((fields) =>
     nameAt({ host: fields.get('ip') ?? '', port: Number(fields.get('port')) }, kind),
@@ -116,6 +91,14 @@ function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): Own
     termOwner: term?.owner,
     offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),
     node: myself === undefined ? null : { id: myself.id, slots: slotCount(myself) },
+    lostMaster,
+    runId: info.get('run_id'),
+    priority: isMaster ? undefined : count('slave_priority'),
+    isHidden: info.get('replica_announced') === '0' || undefined,
+    isLinkUp,
+    isWholeVoter: count('durable_is_member') === 1,
+    answersNeeded: count('durable_answers_needed'),
+    refusal: info.get('durable_refusal') || undefined,
   };
   const record = typeof recordText === 'string' && recordText !== '' ? parseRecord(recordText) : null;
   return { shared, revision: Number(revision), info, record, replicas, nodes };
@@ -136,27 +119,4 @@ export function slotCount(node: NodeView): number {
 
 function hasFailed(node: NodeView | undefined): boolean {
   return ['fail', 'fail?', 'noaddr'].some((flag) => node?.flags.has(flag));
-}
-
-function readSentinel([masterReply, replicas, sentinels]: readonly Reply[]): OwnSentinel | null {
-  const [master] = instancesOf([masterReply], 'server');
-  if (master === undefined) return null;
-  const servers = [master, ...instancesOf(replicas, 'server')];
-  const peers = instancesOf(sentinels, 'sentinel');
-  const namesUp = (parts: readonly WatchedPart[]): MemberName[] =>
-    parts.flatMap(({ name, isUp }) => (isUp ? [name] : [])).sort();
-  const epoch = Math.min(Number(fieldsOf(masterReply)?.get('config-epoch')) || 0, Number.MAX_SAFE_INTEGER);
-  return {
-    shared: { master: master.name, epoch, servers: namesUp(servers), sentinels: namesUp(peers) },
-    down: [...servers.slice(1), ...peers].filter(({ isUp }) => !isUp),
-  };
-}
-
-function instancesOf(reply: Reply, kind: PartKind): WatchedPart[] {
-  return (Array.isArray(reply) ? reply : []).flatMap((each) => {
-    const fields = fieldsOf(each);
-    const name = nameAt({ host: fields?.get('ip') ?? '', port: Number(fields?.get('port')) }, kind);
-    const isUp = !/s_down|disconnected/.test(fields?.get('flags') ?? '') && fields?.get('runid') !== '';
-    return isMemberName(name) ? [{ name, kind, isUp }] : [];
-  });
 }

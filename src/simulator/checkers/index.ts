@@ -26,6 +26,7 @@ import { checkMajorityServes } from './majority-serves.js';
 import { checkMigratedKeys } from './migrated-keys.js';
 import { checkMovedKeys } from './moved-keys.js';
 import { checkNameOutage } from './name-outage.js';
+import { checkNamedMaster } from './named-master.js';
 import { checkOneGroup } from './one-group.js';
 import { checkOneLeaderAtATime } from './one-leader-at-a-time.js';
 import { checkOneLeaderPerEpoch } from './one-leader-per-epoch.js';
@@ -96,5 +97,6 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkShortPauses(scene);
   checkWorkingMaster(scene);
   checkOneGroup(scene);
+  checkNamedMaster(scene);
   checkLastingChanges(scene);
 }

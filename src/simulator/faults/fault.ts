@@ -1,6 +1,5 @@
 /** All faults of a run, as data: kind, target, time and duration. plan/ draws them, injection.ts applies them. */
 import type { DiskOperation } from '../../platform/virtual/index.js';
-import type { PartKind } from '../../serve/model/settings.js';
 import type { SlotMove } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { ClientMistakeName } from '../serve/client-mistakes.js';
@@ -63,13 +62,11 @@ export type FaultDetail =
   /** A member of `vedette serve` stops in order, and then its machine boots. */
   | { readonly kind: 'reboot'; readonly target: string }
   /** One process of a member ends as by SIGKILL. The member has to start it again. */
-  | { readonly kind: 'part-kill'; readonly target: string; readonly part: PartKind }
+  | { readonly kind: 'part-kill'; readonly target: string; readonly part: 'server' }
   /** SIGSTOP for one process of a member. */
-  | { readonly kind: 'part-pause'; readonly target: string; readonly part: PartKind }
+  | { readonly kind: 'part-pause'; readonly target: string; readonly part: 'server' }
   /** A member is killed, and one kind of its files is harmed. An `older` content is that of the fault's begin, and is put back at its end. */
   | { readonly kind: 'damage'; readonly target: string; readonly file: DamagedFile; readonly harm: Harm }
-  /** The sentinels of all members hang, also those that start later. */
-  | { readonly kind: 'sentinels-hang' }
   /** Only as a trial: an operator follows a procedure of the manual for `vedette serve`. */
   | { readonly kind: 'procedure'; readonly name: Procedure }
   /** The machine loses power, and with it all data that was not synced. With `torn` a part of these data survives. */

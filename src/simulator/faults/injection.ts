@@ -308,7 +308,6 @@ export class Injection {
       case 'damage':
       case 'part-kill':
       case 'part-pause':
-      case 'sentinels-hang':
       case 'procedure':
         throw new Error(`only members of vedette serve have the fault ${fault.kind}`);
     }

@@ -59,12 +59,11 @@ export function drawMachine(random: SeededRandom, topology: PlannedMembers): str
 
 function drawFaults(random: SeededRandom, topology: PlannedMembers, chaosMs: number): Fault[] {
   const target = (): string => drawMachine(random, topology);
-  const part = () => oneOf(random, ['server', 'server', 'sentinel'] as const);
   const extra: Extra = new Map();
   extra.set('shutdown', () => ({ kind: 'shutdown', target: target(), how: 'SIGTERM' }));
   extra.set('reboot', () => ({ kind: 'reboot', target: target() }));
-  extra.set('part-kill', () => ({ kind: 'part-kill', target: target(), part: part() }));
-  extra.set('part-pause', () => ({ kind: 'part-pause', target: target(), part: part() }));
+  extra.set('part-kill', () => ({ kind: 'part-kill', target: target(), part: 'server' }));
+  extra.set('part-pause', () => ({ kind: 'part-pause', target: target(), part: 'server' }));
   extra.set('disk-hang', () => ({ kind: 'disk-hang', target: target() }));
   extra.set('replacement', () => ({ kind: 'replacement', target: target() }));
   extra.set('relocation', () => ({ kind: 'relocation', target: target(), keepsDisk: random.chance(0.7) }));

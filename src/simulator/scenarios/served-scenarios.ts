@@ -110,10 +110,6 @@ export const SERVED_SCENARIOS = {
     gone({ kind: 'look-ups', names: null, delayMs: 1, fails: true }),
     gone(kill(M), FIRST_MS + 500),
   ),
-  'the master dies while all sentinels hang': serves(
-    gone({ kind: 'sentinels-hang' }),
-    gone(kill(M), FIRST_MS + 500),
-  ),
   'two fail together, and one returns from a power failure': {
     faults: twoFailTogether(FIRST_MS),
     result: 'waits',

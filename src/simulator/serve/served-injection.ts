@@ -27,7 +27,6 @@ export class ServedInjection extends Injection {
   private readonly stops = new Map<WatchedMachine, Stop>();
   /** By machine: when its member was found to have ended itself. */
   private readonly failedMs = new Map<string, number>();
-  private sentinelHangs = 0;
 
   constructor(
     scene: Scene,
@@ -36,9 +35,6 @@ export class ServedInjection extends Injection {
   ) {
     super(scene, operators);
     this.world = group.world;
-    this.world.onSpawn = (kind, process) => {
-      if (kind === 'sentinel' && this.sentinelHangs > 0) process.pause();
-    };
     this.look();
   }
 
@@ -102,14 +98,8 @@ export class ServedInjection extends Injection {
           const process = world.virtualWorld.process(`${machine.name}/${fault.part}`);
           if (process?.isAlive !== true || process.isPaused) return null;
           process.pause();
-          // The group must serve without its sentinels.
-          const isNeeded = fault.part === 'server';
-          return isNeeded
-            ? whileCounted(machine, 'standstills', () => process.resume())
-            : () => process.resume();
+          return whileCounted(machine, 'standstills', () => process.resume());
         });
-      case 'sentinels-hang':
-        return this.hangSentinels();
       case 'pause':
         return this.onRunning(fault.target, (machine) => {
           const processes = this.processesOf(machine).filter(({ isPaused }) => !isPaused);
@@ -206,17 +196,6 @@ export class ServedInjection extends Injection {
       reboots,
     });
     return this.keepDown(name, () => this.world.terminate(name));
-  }
-
-  private hangSentinels(): Undo {
-    const { virtualWorld, machines } = this.world;
-    const sentinels = (): VirtualProcess[] =>
-      [...machines.keys()].flatMap((name) => virtualWorld.process(`${name}/sentinel`) ?? []);
-    this.sentinelHangs++;
-    for (const sentinel of sentinels()) sentinel.pause();
-    return () => {
-      if (--this.sentinelHangs === 0) for (const sentinel of sentinels()) sentinel.resume();
-    };
   }
 
   private keepDown(name: string, end: () => void): Undo {

@@ -3,6 +3,7 @@ import { FailureDetector } from '../../../src/cluster/failure-detector.js';
 import { DiskPace } from '../../../src/failover/durable/disk-pace.js';
 import { Leader } from '../../../src/failover/durable/leader.js';
 import { ListedPolicy } from '../../../src/failover/durable/policies/listed.js';
+import { Announcer } from '../../../src/serve/sentinel-port/announcer.js';
 import { Poll } from '../../../src/failover/durable/poll.js';
 import { SaveProgress } from '../../../src/failover/durable/save-progress.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
@@ -10,7 +11,7 @@ import { FOR_GOOD } from '../../../src/simulator/faults/fault.js';
 import { withServedOperator } from '../../../src/simulator/plan/families/index.js';
 import type { ServedPlan } from '../../../src/simulator/plan/plan.js';
 import { at } from '../../../src/simulator/scenarios/scenarios.js';
-import { namedScenario, servedScenario } from '../../../src/simulator/scenarios/served-scenarios.js';
+import { servedScenario } from '../../../src/simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, patchGetter } from './patch.js';
 import { withProcedure } from './served-plans.js';
@@ -123,7 +124,6 @@ testMutations([
     plan: (seed) =>
       withServedOperator(
         servedScenario(seed, [
-          at(0, FOR_GOOD, { kind: 'sentinels-hang' }),
           at(100, 3200, { kind: 'kill', target: 'node-3' }),
           at(500, FOR_GOOD, { kind: 'pause', target: 'node-1' }),
         ]),
@@ -132,9 +132,25 @@ testMutations([
     rules: ['short-pauses'],
   },
   {
+    name: 'a member names a new master in the epoch of the former one',
+    apply: () =>
+      patch(
+        Announcer,
+        'follow',
+        (original) =>
+          function (this: Announcer, outlook) {
+            original.call(this, outlook);
+            Object.assign(this.current, { epoch: 1 });
+          },
+      ),
+    plan: (seed) => servedScenario(seed, [at(500, 2000, { kind: 'kill', target: 'node-1' })]),
+    rules: ['named-master'],
+  },
+  {
     name: 'a replica has no election timer',
     apply: () => patch(ListedPolicy, 'watchMaster', () => () => null),
-    plan: (seed) => namedScenario('the master dies while all sentinels hang', seed),
+    plan: (seed) =>
+      servedScenario(seed, [at(500, FOR_GOOD, { kind: 'power-loss', target: 'node-1', torn: true })]),
     rules: ['majority-serves'],
   },
 ]);

@@ -100,9 +100,8 @@ describe('a new member that the others do not list yet', () => {
     expect(call(world, 'b', 'INCR', 'n')).toBe(2);
   });
 
-  test('is found as master by their proxies while all sentinels hang', () => {
+  test('is found as master by their proxies', () => {
     const world = withNewMember();
-    for (const host of NEXT.members) world.virtualWorld.process(`${host}/sentinel`)!.pause();
     world.virtualWorld.network.partition(['a'], ['b']);
     expect(call(world, 'a', 'INCR', 'n')).toBe(1);
     world.kill('a');

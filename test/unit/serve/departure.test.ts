@@ -21,7 +21,8 @@ function hasLeft(world: ServedWorld, host = 'c'): boolean {
 
 test('a member whose parts end only after the change of the secret says that it has left', () => {
   const world = withReplacedMember();
-  world.virtualWorld.process('c/sentinel')!.pause();
+  world.until(() => world.machine('c').member!.report.phase === 'retired', LIMIT_MS);
+  world.virtualWorld.process('c/server')?.stall(5000);
   world.until(() => hasLeft(world), LIMIT_MS);
 });
 

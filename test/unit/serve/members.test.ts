@@ -1,6 +1,5 @@
 /** Members of `vedette serve` in virtual time: their formation, the operator's mistakes, and single procedures. */
-import { describe, expect, test, vi } from 'vitest';
-import { GroupKeeper } from '../../../src/serve/keepers/group-keeper.js';
+import { describe, expect, test } from 'vitest';
 import { ServedClient } from '../../../src/simulator/serve/served-client.js';
 import { findLostWrite } from '../../../src/simulator/serve/served-rules.js';
 import { DIRECTORY, PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
@@ -220,21 +219,12 @@ describe('a formed group', () => {
     ]);
   });
 
-  test('stays ready while all sentinels hang, also in a failover', () => {
+  test('stays ready in a failover', () => {
     const world = formed();
-    for (const host of THREE.members) world.virtualWorld.process(`${host}/sentinel`)!.pause();
     const isOneUnready = (): boolean => !world.isReady('b') || !world.isReady('c');
-    expect(world.holdsWithin(isOneUnready, 15_000)).toBe(false);
     world.kill('a');
     expect(world.holdsWithin(isOneUnready, 15_000)).toBe(false);
     expect(call(world, 'b', 'INCR', 'n')).toBe(1);
-  });
-
-  test('stops within seconds while its sentinel hangs', () => {
-    const world = formed();
-    world.virtualWorld.process('c/sentinel')!.pause();
-    world.terminate('c');
-    world.until(() => !world.isRunning('c'), 8000);
   });
 
   test('keeps the other members ready while one is away, and starts a dead part again', () => {
@@ -244,24 +234,21 @@ describe('a formed group', () => {
     world.losePower('a');
     expect(world.holdsWithin(() => !world.isReady('b') || !world.isReady('c'), 10_000)).toBe(false);
     world.start('a');
-    world.killPart('c', 'sentinel');
+    world.killPart('c', 'server');
     world.advance(50);
     expect(world.isReady('c')).toBe(false);
     untilReady(world, THREE.members);
     expect([client.errors, findLostWrite(world, client, () => false)]).toEqual([[], null]);
   });
 
-  test('rests during a failover, and then starts the former master again', ({ onTestFinished }) => {
+  test('starts the former master again after a failover', () => {
     const world = formed();
     const [master] = world.masters;
     const client = new ServedClient(world, 'list', () => THREE.members.filter((host) => host !== master));
     world.advance(3000);
     world.killPart(master, 'server');
     world.advance(20);
-    const look = vi.spyOn(GroupKeeper.prototype, 'look');
-    onTestFinished(() => look.mockRestore());
     world.until(() => world.masters.some((host) => host !== master), 900);
-    expect(look).not.toHaveBeenCalled();
     expect(THREE.members.filter((host) => !world.isReady(host))).toEqual([master]);
     untilReady(world, THREE.members);
     expect([client.errors, findLostWrite(world, client, () => false)]).toEqual([[], null]);

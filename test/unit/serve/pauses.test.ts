@@ -1,15 +1,12 @@
-/** Without the help of sentinels, a client waits for one timeout and at most a second more. The time is virtual. */
+/** A client waits for one timeout and at most a second more. The time is virtual. */
 import { expect, test } from 'vitest';
 import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { call, connect, formed, untilReady } from '../../support/served-calls.js';
 
 const TIMEOUT_MS = 3000;
 
-function withHungSentinels(names: string, downAfterMs = TIMEOUT_MS): ServedWorld {
-  const members = names.split('');
-  const world = formed({ members, downAfterMs });
-  for (const host of members) world.virtualWorld.process(`${host}/sentinel`)!.pause();
-  return world;
+function groupOf(names: string, downAfterMs = TIMEOUT_MS): ServedWorld {
+  return formed({ members: [...names], downAfterMs });
 }
 
 function expectShortPause(world: ServedWorld, host: string, timeoutMs = TIMEOUT_MS): void {
@@ -19,13 +16,13 @@ function expectShortPause(world: ServedWorld, host: string, timeoutMs = TIMEOUT_
 }
 
 test('the proxy beside the only replica that a master of five still reaches finds the successor', () => {
-  const world = withHungSentinels('abcde');
+  const world = groupOf('abcde');
   world.virtualWorld.network.partition(['a'], ['c', 'd', 'e']);
   expectShortPause(world, 'b');
 });
 
 test('a replaced master wakes up just as its successor dies', () => {
-  const world = withHungSentinels('abc');
+  const world = groupOf('abc');
   const thaw = world.freeze('a');
   expectShortPause(world, 'b');
   const [successor, other] = world.masters.includes('b') ? 'bc' : 'cb';
@@ -35,7 +32,7 @@ test('a replaced master wakes up just as its successor dies', () => {
 });
 
 test('the server of the master dies while another member is frozen, with a short timeout', () => {
-  const world = withHungSentinels('abc', 1000);
+  const world = groupOf('abc', 1000);
   world.freeze('c');
   world.killPart('a', 'server');
   expectShortPause(world, 'b', 1000);
@@ -57,8 +54,8 @@ test.each(
   expect(world.nowMs - beganMs).toBeLessThan(TIMEOUT_MS + 1000);
 });
 
-test('a former master is ready again while the other sentinels hang', () => {
-  const world = withHungSentinels('abc');
+test('a former master is ready again as a replica', () => {
+  const world = groupOf('abc');
   world.kill('a');
   expectShortPause(world, 'b');
   world.start('a');

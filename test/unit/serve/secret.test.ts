@@ -70,7 +70,7 @@ describe('the secret of the members', () => {
     return world;
   }
 
-  test('reaches the sentinel of a member before its server, which is still starting', () => {
+  test('reaches a member before its server, which is still starting', () => {
     const world = afterMissedChange();
     world.start('c');
     world.virtualWorld.runUntil(() => world.serverOf('c') !== null, LIMIT_MS);
@@ -92,7 +92,7 @@ describe('the secret of the members', () => {
       world.until(() => call(world, 'c', 'SET', 'key', 'value') === 'OK', LIMIT_MS);
       expect(world.nowMs - beganMs).toBeLessThan(2000);
       untilReady(world, ['b', 'c']);
-      expect(started.sort()).toEqual(['b/sentinel', 'b/server', 'c/sentinel', 'c/server']);
+      expect(started.sort()).toEqual(['b/server', 'c/server']);
     },
   );
 

@@ -47,16 +47,6 @@ function drawLasting(random: SeededRandom, { topology }: ServedPlan): FaultDetai
   ]);
 }
 
-const hungSentinels: Family<ServedPlan> = {
-  name: 'hung-sentinels',
-  share: 0.15,
-  add(plan, random) {
-    if (plan.topology.shape === 'cluster') return plan;
-    const atMs = between(random, 0, plan.chaosMs >> 1);
-    return withFaults(plan, [{ kind: 'sentinels-hang', atMs, forMs: FOR_GOOD }]);
-  },
-};
-
 const nameOutages: Family<ServedPlan> = {
   name: 'names',
   share: 0.15,
@@ -142,7 +132,7 @@ const formations: Family<ServedPlan> = {
       const mayLoseDisk = index === 0 && plan.topology.shape !== 'cluster' && random.chance(0.4);
       const detail = oneOf<FaultDetail>(random, [
         { kind: 'kill', target },
-        { kind: 'part-kill', target, part: oneOf(random, ['server', 'sentinel'] as const) },
+        { kind: 'part-kill', target, part: 'server' },
         { kind: 'power-loss', target, torn: true },
         { kind: 'pause', target },
         { kind: 'partition', left: [target], right: null },
@@ -248,7 +238,6 @@ const pauses: Family<ServedPlan> = {
 export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   sequences,
   lastingFaults,
-  hungSentinels,
   nameOutages,
   outages,
   twoLostDisks,

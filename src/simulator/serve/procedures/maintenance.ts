@@ -13,7 +13,7 @@ export function replace(steps: Steps, old: string): boolean {
   return steps.changeList(roster.members.map((host) => (host === old ? successor : host)));
 }
 
-/** `durable-writes`: a write of the last member outlives the return of the former master, also if its sentinel has missed the hand-over. */
+/** `durable-writes`: a write of the last member outlives the return of the former master. */
 export function shrinkToOneAndBack(steps: Steps): boolean {
   const { world, roster, scene } = steps;
   const all = roster.members;
@@ -29,10 +29,8 @@ export function shrinkToOneAndBack(steps: Steps): boolean {
   restartWith([last]);
   if (!steps.expect('liveness', () => reportOf(master)?.phase === 'retired', `${master} does not leave`))
     return false;
-  world.virtualWorld.process(`${last}/sentinel`)?.pause();
   if (!steps.expect('liveness', () => world.serverOf(master) === null, `${master} does not stop`))
     return false;
-  world.killPart(last, 'sentinel');
   if (
     !steps.expect(
       'liveness',

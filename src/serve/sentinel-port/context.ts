@@ -1,0 +1,23 @@
+/** The parts of a member that its port for Sentinel clients uses. */
+import type { HostAndPort } from '../../client/address.js';
+import { ClientConnection } from '../../client/connection.js';
+import type { MemberSettings } from '../model/settings.js';
+import type { User, Users } from '../model/users.js';
+import type { ConfigurationFacts } from '../parts/configuration.js';
+import type { PartContext } from '../parts/part.js';
+
+export interface PortContext extends PartContext {
+  readonly settings: MemberSettings;
+  readonly users: Users;
+  configurationFacts(): ConfigurationFacts;
+}
+
+/** The port keeps no connection, so the caller closes this one after its question. */
+export function connectAs(
+  { machine, users }: PortContext,
+  user: User,
+  address: HostAndPort,
+): ClientConnection {
+  const { platform, network } = machine;
+  return new ClientConnection({ timers: platform.timers, network }, { address, ...users.loginOf(user) });
+}
