@@ -42,3 +42,12 @@ export function withNames(text: string, names: ReadonlyMap<string, string>): str
 function shortNumber(value: number): string {
   return String(value < 10 ? Math.round(value * 10) / 10 : Math.round(value));
 }
+
+/** A text that ends with a colon announces a command, so it comes last. Of several such texts only the last one keeps its colon. */
+export function joinedSentences(texts: readonly string[]): string {
+  return [...new Set(texts)]
+    .filter((text) => text !== '')
+    .sort((a, b) => Number(a.endsWith(':')) - Number(b.endsWith(':')))
+    .map((text, index, all) => (index < all.length - 1 ? text.replace(/:$/, ' (see below).') : text))
+    .join(' ');
+}

@@ -2,7 +2,7 @@
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { backupText } from '../monitoring/model/backup.js';
-import { withNames } from '../monitoring/format.js';
+import { withNames, joinedSentences } from '../monitoring/format.js';
 import { headlineOf, titleOf } from '../monitoring/headline.js';
 import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
@@ -83,7 +83,7 @@ function Page() {
                 <span class="tone">{LABELS[cause.severity]}:</span>{' '}
                 {titleOf(cause, status.timeMs, utcOffsetMs)}
               </h3>
-              <p>{[cause.reason, ...cause.advice].join(' ')}</p>
+              <p>{joinedSentences([cause.reason, ...cause.advice])}</p>
               {cause.commands.length > 0 && <pre>{cause.commands.join('\n')}</pre>}
             </section>
           ))}

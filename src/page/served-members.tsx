@@ -52,9 +52,7 @@ function cardOf(member: ServedMemberStatus) {
         {figuresOf(member)}
         <div>{version}</div>
       </div>
-      {parts.length > 0 && (
-        <div class="tone">{parts.map((each) => `${each.part} ${each.state}`).join(', ')}</div>
-      )}
+      {parts.length > 0 && <div class="tone">server {parts[0].state}</div>}
     </article>
   );
 }

@@ -77,7 +77,7 @@ export async function accessFrom(
     } catch (error) {
       if (absentMember === 'fail' || !(error instanceof ServeError) || error.code !== 'NO_ANSWER')
         throw error;
-      // The sentinels may answer although no member does.
+      // The servers may answer although no member does.
       const list = { names, witnesses: [], isCluster: false };
       const target = { ...targetOfMembers(list, access.credentials), ...common };
       return { machine: access.machine, target, cli, absence: error.message };

@@ -10,7 +10,8 @@ import { findingsFrom, observationsIn } from './findings/findings.js';
 import { Shell } from './findings/shell.js';
 import { membersOf } from './members.js';
 import { sentinelTopology } from './sentinel-topology.js';
-import { ServedMembers, withOnlyMembers } from './served-members.js';
+import { ServedMembers } from './served-members.js';
+import { servedTopology } from './served-topology.js';
 import type { Finding, GroupStatus, Health, Status } from './status.js';
 import type { Topology } from './topology.js';
 import { judge } from './verdict.js';
@@ -22,10 +23,7 @@ export function assess(answers: Readings, cli: readonly string[]): Status {
   const readings = withFailingDisks(answers, servedIn(answers, seen));
   const topology = readings === answers ? seen : topologyOf(readings);
   const served = servedIn(readings, topology);
-  const judged = topology.groups.map((group) => {
-    const parts = served?.all.find(({ addresses }) => addresses.includes(group.master.address))?.addresses;
-    return { ...group, ...judge(group, mode, timeMs, parts) };
-  });
+  const judged = topology.groups.map((group) => ({ ...group, ...judge(group, timeMs) }));
   const shell = new Shell(cli, mode, readings.served, readings.logins);
   const scene = { readings, topology, groups: judged, shell, served };
   const observations = observationsIn(scene);
@@ -69,9 +67,14 @@ export function namerOf(readings: Readings): (text: string) => string {
 
 function topologyOf(readings: Readings): Topology {
   if (readings.mode === 'cluster') return clusterTopology(readings);
-  const topology = sentinelTopology(readings);
   const roster = readings.served?.roster?.();
-  return roster === undefined ? topology : withOnlyMembers(topology, roster);
+  // Without a member's report the name may have led to sentinels that were started by hand.
+  const hasSentinels = [...readings.byAddress.values()].some(
+    ({ kind, answer }) => kind === 'sentinel' && answer !== null,
+  );
+  return roster === undefined || (!roster.electsByItself && hasSentinels)
+    ? sentinelTopology(readings)
+    : servedTopology(readings, roster);
 }
 
 function servedIn({ served, mode }: Readings, topology: Topology): ServedMembers | null {

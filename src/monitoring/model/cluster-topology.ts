@@ -204,6 +204,7 @@ function shard(
       membersOnly: isDurable,
     },
     outage: master.info.get('cluster_state') === 'fail' ? 'it replies CLUSTERDOWN' : null,
+    electors: 'masters',
     suspicion: 'most voters do not reach it',
     takesMs: timeoutMs + failoverMs,
     takesAfterExitMs:

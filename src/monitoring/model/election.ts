@@ -1,4 +1,4 @@
-/** The outcome of a failover after the loss of some members, as sentinel-election.ts and cluster-election.ts predict it. */
+/** The outcome of a failover after the loss of some members, as the files *-election.ts predict it. */
 import type { CheckResult } from '../../failover/checks.js';
 import { describeRefusal, type Ranking } from '../../failover/replica-ranking.js';
 import { numberIn } from '../reading/member-text.js';
@@ -6,6 +6,7 @@ import { isSuspected } from '../reading/questions.js';
 import { counted, listed } from '../format.js';
 import type { GroupStatus, Verdict } from './status.js';
 import { settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
+import { wouldWin } from './trial-election.js';
 
 /** Something that this program could not find out. */
 export interface Doubt {
@@ -100,7 +101,12 @@ export function followersOf(winner: Candidate, directed: readonly Candidate[]): 
 }
 
 /** Why a replica of a durable group would not get the consent of enough members; null if it would. */
-export function missingConsent(candidate: Candidate, group: Group, lost: ReadonlySet<Peer>): string | null {
+export function missingConsent(
+  candidate: Candidate,
+  group: Group,
+  lost: ReadonlySet<Peer>,
+  absentWitnesses = 0,
+): string | null {
   if (!group.limits.membersOnly || candidate.facts.durable?.isMember !== true) return null;
   if (fileProblem(candidate) !== null) return `it ${fileProblem(candidate)}`;
   const { master } = group;
@@ -119,15 +125,13 @@ export function missingConsent(candidate: Candidate, group: Group, lost: Readonl
   const members = running.filter(({ facts }) => facts.durable?.isMember === true);
   const causes = members.flatMap((member) => whyUnanswered(candidate, member) ?? []);
   const whole = members.length - causes.length + Number(isAsked);
-  // The votes of recovering members help only if each acknowledged write is on one of the whole ones.
-  const haveAllWrites =
-    copies !== null && copies - whole <= (numberIn(candidate.info, 'min_replicas_to_acknowledge') ?? 0);
   const recovering = running.filter(
     (replica) => isRecoveringVoter(replica, candidate) && whyUnanswered(candidate, replica) === null,
-  );
-  const answers = whole + (haveAllWrites ? recovering.length : 0);
-  const needed = numberIn(candidate.info, 'durable_answers_needed') ?? 1;
-  if (answers >= needed) return null;
+  ).length;
+  const needed = (numberIn(candidate.info, 'durable_answers_needed') ?? 1) + absentWitnesses;
+  const voters = (numberIn(candidate.info, 'durable_members') ?? 0) + absentWitnesses;
+  if (wouldWin({ voters, copies: copies ?? voters, needed, whole, recovering })) return null;
+  const answers = whole + recovering < needed ? whole + recovering : whole;
   const lack = `${counted(answers, 'member')} of the durable group would answer it, and it needs ${needed}`;
   return causes.length === 0 ? lack : `${lack}: ${listed(causes)}`;
 }

@@ -24,10 +24,8 @@ export function withFailingDisks(readings: Readings, served: ServedMembers | nul
 }
 
 function withFailedCheck(reading: Reading): Reading {
-  const { answer, kind } = reading;
+  const { answer } = reading;
   if (answer === null) return reading;
-  const own = new Map(answer.checks.own);
-  for (const name of kind === 'sentinel' ? answer.masters.map((master) => master.name) : [''])
-    own.set(name, [...(own.get(name) ?? []), FAILED]);
+  const own = new Map(answer.checks.own).set('', [...(answer.checks.own.get('') ?? []), FAILED]);
   return { ...reading, answer: { ...answer, checks: { ...answer.checks, own } } };
 }

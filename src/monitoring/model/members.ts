@@ -5,7 +5,13 @@ import type { MemberState, MemberStatus } from './status.js';
 import type { Peer, Server, Topology } from './topology.js';
 
 /** Each master before its replicas, then the other nodes and the sentinels. */
-export function membersOf({ groups, spares, sentinels, outsiders = [] }: Topology): MemberStatus[] {
+export function membersOf({
+  groups,
+  spares,
+  sentinels,
+  ports = [],
+  outsiders = [],
+}: Topology): MemberStatus[] {
   return [
     ...groups.flatMap(({ name, master, replicas }) => [
       serverRow(master, 'master', name),
@@ -15,7 +21,7 @@ export function membersOf({ groups, spares, sentinels, outsiders = [] }: Topolog
       })),
     ]),
     ...spares.map(({ server, role }) => serverRow(server, role, null)),
-    ...sentinels.map((sentinel) => row(sentinel, 'sentinel', null)),
+    ...[...sentinels, ...ports].map((sentinel) => row(sentinel, 'sentinel', null)),
   ];
 }
 

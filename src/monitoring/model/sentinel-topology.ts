@@ -18,13 +18,13 @@ import {
 } from './topology.js';
 
 /** The time from the end of `down-after-milliseconds` to the first write, as `vedette compare` measures it. */
-const FAILOVER_MS = { vedette: 100, stock: 1200 };
+export const FAILOVER_MS = { vedette: 100, stock: 1200 };
 const DEFAULT_DOWN_AFTER_MS = 30_000;
 /** A sentinel refuses a replica whose link has been down for this many times `down-after-milliseconds`. */
 const LINK_DOWN_FACTOR = 10;
 
 /** A sentinel with its view of one master. */
-interface Witness {
+interface Watcher {
   readonly sentinel: Peer;
   readonly view: SentinelView;
 }
@@ -39,16 +39,16 @@ export function sentinelTopology(readings: Readings): Topology {
   const sentinels = sentinelsIn(readings);
   const disagreements = new Map<Peer, string>();
   const groups = readings.names.flatMap((name) => {
-    const witnesses = sentinels.flatMap((sentinel) => {
+    const watchers = sentinels.flatMap((sentinel) => {
       const view = viewOf(sentinel, name);
       return view === undefined ? [] : [{ sentinel, view }];
     });
-    if (witnesses.length === 0) return [];
-    const group = groupOf(readings, name, witnesses, sentinels);
-    for (const witness of witnesses) {
-      const text = disagreementOf(witness, group.master);
+    if (watchers.length === 0) return [];
+    const group = groupOf(readings, name, watchers, sentinels);
+    for (const watcher of watchers) {
+      const text = disagreementOf(watcher, group.master);
       if (text !== null)
-        disagreements.set(witness.sentinel, readings.names.length > 1 ? `${name}: ${text}` : text);
+        disagreements.set(watcher.sentinel, readings.names.length > 1 ? `${name}: ${text}` : text);
     }
     return [group];
   });
@@ -136,16 +136,15 @@ function isSuspectedByMost(opinions: readonly Opinion[]): boolean {
 function groupOf(
   readings: Readings,
   name: string,
-  witnesses: readonly Witness[],
+  watchers: readonly Watcher[],
   all: readonly Peer[],
 ): Group {
-  const epochOf = ({ view }: Witness): number => numberIn(view.fields, 'config-epoch') ?? 0;
-  const latestEpoch = maxOf(witnesses.map(epochOf));
-  const latest = witnesses.filter((witness) => epochOf(witness) === latestEpoch);
-  const named = commonest(latest.map(({ view }) => view.master))!;
-  const masterAddress = servingMaster(readings, named, witnesses);
+  const epochOf = ({ view }: Watcher): number => numberIn(view.fields, 'config-epoch') ?? 0;
+  const latestEpoch = maxOf(watchers.map(epochOf));
+  const latest = watchers.filter((watcher) => epochOf(watcher) === latestEpoch);
+  const masterAddress = commonest(latest.map(({ view }) => view.master))!;
   const opinions = new Map<string, Opinion[]>([[masterAddress, []]]);
-  for (const { sentinel, view } of witnesses) {
+  for (const { sentinel, view } of watchers) {
     for (const fields of [view.fields, ...view.replicas]) {
       const opinion = { fields, atMs: sentinel.answer!.atMs };
       opinions.set(addressIn(fields), [...(opinions.get(addressIn(fields)) ?? []), opinion]);
@@ -170,12 +169,12 @@ function groupOf(
       const candidate = candidateOf(replica, servers, { priority, preferredZone });
       return { ...candidate, disagreement: roleDisagreement(replica, master) };
     });
-  const ids = new Set(witnesses.flatMap(({ view }) => view.sentinels.map((peer) => peer.get('runid'))));
+  const ids = new Set(watchers.flatMap(({ view }) => view.sentinels.map((peer) => peer.get('runid'))));
   const voters = all.filter((peer) => ids.has(peer.id) || viewOf(peer, name) !== undefined);
-  const downAfterMs = detectionMs(witnesses, numberIn(fields, 'quorum') ?? 1);
-  const isOurs = witnesses.every(({ sentinel }) => isVedette(sentinel));
+  const downAfterMs = detectionMs(watchers, numberIn(fields, 'quorum') ?? 1);
+  const isOurs = watchers.every(({ sentinel }) => isVedette(sentinel));
   const failoverMs = isOurs ? FAILOVER_MS.vedette : FAILOVER_MS.stock;
-  const noticing = witnesses.filter(({ view }) => view.fields.get('down-when-refused') === 'yes');
+  const noticing = watchers.filter(({ view }) => view.fields.get('down-when-refused') === 'yes');
   const isAgreedDown = latest.some(
     ({ view }) => addressIn(view.fields) === masterAddress && isAboutToFailOver(view),
   );
@@ -184,7 +183,7 @@ function groupOf(
     0,
   );
   const isDurable = servers.some(({ info }) => info.has('durable_state'));
-  const isLoginRefused = witnesses.some(({ view }) => isPingRefused(view.fields));
+  const isLoginRefused = watchers.some(({ view }) => isPingRefused(view.fields));
   const hasLostData = replicas.some(({ info }) => info.get('empty_master') === 'refused');
   return {
     name,
@@ -199,6 +198,7 @@ function groupOf(
         : (LINK_DOWN_FACTOR - Number(master.isAlive)) * downAfterMs + masterDownMs,
       membersOnly: isDurable,
     },
+    electors: 'sentinels',
     voters,
     outage: isAgreedDown ? 'the sentinels agree that it is down' : null,
     suspicion: isLoginRefused
@@ -209,20 +209,6 @@ function groupOf(
   };
 }
 
-/** Under `vedette serve` clients follow the server that leads, also while too few sentinels are left to name it. */
-function servingMaster(
-  { served, byAddress }: Readings,
-  named: string,
-  witnesses: readonly Witness[],
-): string {
-  const leads = (address: string): boolean => {
-    const info = byAddress.get(address)?.answer?.info;
-    return info?.get('durable_state') === 'leading' && info.get('durable_isolated') === '0';
-  };
-  if (served?.roster?.().hasMaster !== true || leads(named)) return named;
-  return witnesses.flatMap(({ view }) => view.replicas.map((each) => addressIn(each))).find(leads) ?? named;
-}
-
 /** With a quorum of 1 a sentinel that is cut off agrees with itself, but it cannot act. */
 function isAboutToFailOver({ fields, sentinels }: SentinelView): boolean {
   const reached = sentinels.filter(isReached).length + 1;
@@ -230,14 +216,14 @@ function isAboutToFailOver({ fields, sentinels }: SentinelView): boolean {
 }
 
 /** The time after which as many sentinels as the quorum suspect a dead master. */
-function detectionMs(witnesses: readonly Witness[], quorum: number): number {
-  const times = witnesses.map(
+function detectionMs(watchers: readonly Watcher[], quorum: number): number {
+  const times = watchers.map(
     ({ view }) => numberIn(view.fields, 'down-after-milliseconds') ?? DEFAULT_DOWN_AFTER_MS,
   );
   return times.sort((a, b) => a - b)[Math.min(Math.max(quorum, 1), times.length) - 1];
 }
 
-function serverOf(
+export function serverOf(
   { byAddress, clockShiftMs }: Readings,
   address: string,
   opinions: readonly Opinion[],
@@ -279,13 +265,13 @@ function infoFrom(known: Fields): Fields {
   return info.set('master_link_down_since_seconds', String(downMs < 0 ? -1 : downMs / 1000));
 }
 
-function disagreementOf({ view }: Witness, master: Server): string | null {
+function disagreementOf({ view }: Watcher, master: Server): string | null {
   if (view.master !== master.address) return `names ${view.master} as the master`;
   const isBlind = flagsOf(view.fields).includes('s_down') && addressIn(view.fields) === master.address;
   return isBlind && master.answer !== null ? SUSPECTS_MASTER : null;
 }
 
-function roleDisagreement({ answer, info }: Server, master: Server): string | null {
+export function roleDisagreement({ answer, info }: Server, master: Server): string | null {
   if (answer === null) return null;
   if (info.get('role') === 'master') return 'acts as a master';
   const followed = addressIn(info, 'master_host', 'master_port');

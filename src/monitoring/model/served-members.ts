@@ -1,53 +1,29 @@
-/** Joins the servers and sentinels of `vedette serve` into its members, and calls them by the names in the list. Pure. */
+/** Joins the servers and ports of `vedette serve` into its members, and calls them by the names in the list. Pure. */
 import { formatAddress } from '../../client/address.js';
 import { withNames } from '../format.js';
 import { numberIn, partsOf } from '../reading/member-text.js';
 import type { ListedMember, Mode, Roster } from '../reading/reading.js';
 import type { MemberStatus, ServedMemberStatus } from './status.js';
-import type { Peer, Server, Topology } from './topology.js';
+import type { Peer, Topology } from './topology.js';
 
 export interface ServedMember extends Omit<ListedMember, 'state'> {
-  /** `unlisted`: only the servers or sentinels know it. */
+  /** `unlisted`: only the others know it. */
   readonly state: ListedMember['state'] | 'unlisted';
   /** Its server comes first. */
   readonly parts: readonly Peer[];
 }
 
-/** A sentinel also knows the replicas of strangers, and expects a server at each name that its member has listed, even a mistyped one. */
-export function withOnlyMembers(topology: Topology, roster: Roster): Topology {
-  if (roster.members.every(({ state }) => state === 'silent')) return topology;
-  const names = [
-    ...roster.members.map(({ name }) => name),
-    ...topology.sentinels.map(({ address }) => roster.nameAt(address, 'sentinel')),
-  ];
-  const exists = ({ id, isAlive }: Server): boolean => isAlive || id !== '';
-  const isOfMember = ({ address, info }: Server): boolean =>
-    names.includes(roster.nameAt(address, 'server')) || info.get('durable_is_member') === '1';
-  // Without durable mode the sentinels may promote any replica, so the verdict needs them all.
-  const others = topology.groups.flatMap(({ replicas, limits }) =>
-    replicas.filter((each) => !isOfMember(each) && (limits.membersOnly || !exists(each))),
-  );
-  const groups = topology.groups.map((group) => ({
-    ...group,
-    replicas: group.replicas.filter((each) => !others.includes(each)),
-  }));
-  return { ...topology, groups, outsiders: others.filter(exists) };
-}
-
 export class ServedMembers {
   readonly all: readonly ServedMember[];
-  /** No sentinel leads to the servers, so only the members tell of them. */
-  readonly servesWithoutSentinels: boolean;
   private readonly names = new Map<string, string>();
   private readonly sentinels: ReadonlySet<Peer>;
 
   constructor(
     readonly roster: Roster,
-    { groups, spares, sentinels }: Topology,
+    { groups, spares, sentinels, ports = [] }: Topology,
     private readonly mode: Mode,
   ) {
-    this.sentinels = new Set(sentinels);
-    this.servesWithoutSentinels = mode === 'sentinel' && groups.length === 0 && roster.hasMaster;
+    this.sentinels = new Set([...sentinels, ...ports]);
     const servers = [
       ...groups.flatMap(({ master, replicas }) => [master, ...replicas]),
       ...spares.map(({ server }) => server),
@@ -55,11 +31,17 @@ export class ServedMembers {
     for (const { name, addresses } of roster.members)
       for (const each of addresses) this.names.set(each, name);
     // A node that was replaced under the same address comes after its successor.
-    const parts = [...servers.toSorted((a, b) => Number(b.isAlive) - Number(a.isAlive)), ...sentinels];
+    const parts = [...servers.toSorted((a, b) => Number(b.isAlive) - Number(a.isAlive)), ...this.sentinels];
     for (const part of parts) this.names.set(part.address, this.nameOfPart(part));
     const unlisted = [...new Set(parts.map(({ address }) => this.nameOf(address)))]
       .filter((name) => !roster.members.some((member) => member.name === name))
-      .map((name) => ({ name, addresses: [], isWitness: false, state: 'unlisted' as const }));
+      .map((name) => ({
+        name,
+        addresses: [],
+        isWitness: false,
+        hasServer: false,
+        state: 'unlisted' as const,
+      }));
     this.all = [...roster.members, ...unlisted].map((member) => {
       const own = parts.filter(({ address }) => this.nameOf(address) === member.name);
       const addresses = [...new Set([...own.map(({ address }) => address), ...member.addresses])];
@@ -106,15 +88,13 @@ export class ServedMembers {
       const hasFault = member.state === 'disk fails' || member.state === 'load fails';
       const differ =
         !hasFault &&
-        server !== undefined &&
-        sentinel !== undefined &&
-        server.state !== sentinel.state &&
-        (sentinel.state !== 'up' || server.state === 'down' || server.state === 'unreachable');
+        sentinel?.state === 'up' &&
+        (server?.state === 'down' || server?.state === 'unreachable');
       return {
         name: member.name,
         role: this.roleOf(member, server),
         group: server?.group ?? null,
-        state: this.stateOf(member, server ?? sentinel, differ),
+        state: this.stateOf(member, server ?? sentinel),
         wait: member.wait ?? null,
         parts: differ
           ? [
@@ -145,29 +125,17 @@ export class ServedMembers {
 
   private roleOf(member: ServedMember, server?: MemberStatus): ServedMemberStatus['role'] {
     if (member.isWitness) return 'witness';
-    if (this.servesWithoutSentinels) return member.server?.role ?? null;
     if (server === undefined || server.role === 'sentinel') return null;
     if (server.group !== null) return server.role;
     return server.state === 'down' ? null : 'spare';
   }
 
-  private stateOf(
-    member: ServedMember,
-    mainPart: MemberStatus | undefined,
-    partsDiffer: boolean,
-  ): ServedMemberStatus['state'] {
+  private stateOf(member: ServedMember, mainPart: MemberStatus | undefined): ServedMemberStatus['state'] {
     const { state } = member;
     if (this.hanging.includes(member)) return 'hanging';
     if (state === 'silent' || state === 'unlisted') return mainPart?.state ?? 'down';
     if (state !== 'ready' && state !== 'not ready') return state;
-    if (this.servesWithoutSentinels) return state === 'ready' ? 'up' : state;
-    // A durable group does not need the sentinel of a member.
-    if (state === 'ready' && mainPart?.state === 'up') return 'up';
-    const isSuspectedMaster = mainPart?.state === 'suspected' && mainPart.role === 'master';
-    if (isSuspectedMaster && state === 'ready' && member.server?.counts === true) return 'suspected';
-    if (partsDiffer || mainPart === undefined || mainPart.state === 'down') return 'not ready';
-    // The sentinels also suspect a sound master that waits for its replicas.
-    if (isSuspectedMaster) return 'not ready';
-    return mainPart.state === 'up' && state === 'not ready' ? state : mainPart.state;
+    if (member.isWitness || mainPart?.state === 'up') return state === 'ready' ? 'up' : state;
+    return mainPart === undefined || mainPart.state === 'down' ? 'not ready' : mainPart.state;
   }
 }

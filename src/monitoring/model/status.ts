@@ -21,7 +21,7 @@ export interface Status {
   readonly causes: readonly Cause[];
   /** One sentence that says whether clients are served now, and whether a further member may fail. */
   readonly outlook: string;
-  /** Only for `vedette serve`: its members, which run the servers and sentinels of `members`. */
+  /** Only for `vedette serve`: its members, whose servers and ports for Sentinel clients are in `members`. */
   readonly served?: readonly ServedMemberStatus[];
   /** Only for members of `vedette serve` with `--backup`. */
   readonly backup?: BackupStatus;
@@ -81,9 +81,9 @@ export interface ServedMemberStatus {
   /** `hanging`: its parts answer, and its own process does not. `idle`: it runs no parts. */
   readonly state: MemberState | 'hanging' | 'stopping' | 'idle' | 'not ready' | 'disk fails' | 'load fails';
   readonly wait: WaitStatus | null;
-  /** Empty unless the states of its parts differ. */
+  /** Empty unless the member answers and its server does not. `sentinel` is its port for Sentinel clients. */
   readonly parts: readonly { readonly part: 'server' | 'sentinel'; readonly state: MemberState }[];
-  /** Those of its server and its sentinel. */
+  /** Those of its server and of that port. */
   readonly addresses: readonly string[];
   readonly version: string | null;
   readonly lagBytes: number | null;
@@ -100,7 +100,7 @@ export interface GroupStatus {
   readonly master: string;
   readonly replicas: readonly string[];
   readonly isDurable: boolean;
-  /** The sentinels, or the masters of a cluster. `working` counts those that would vote after the master's death. */
+  /** The sentinels, the masters of a cluster, or the members of `vedette serve`. `working` counts those that would vote after the master's death. */
   readonly voters: { readonly known: number; readonly working: number; readonly needed: number };
   /** The text of the verdict, with the names of members in place of the addresses of their parts. */
   readonly forecast: string;

@@ -42,8 +42,11 @@ export interface Group {
   readonly master: Server;
   readonly replicas: readonly Candidate[];
   readonly limits: EligibilityLimits;
+  readonly electors: 'sentinels' | 'masters' | 'servers';
   /** All that have a vote in a failover of this master. */
   readonly voters: readonly Peer[];
+  /** The voters without data among the members of `vedette serve`. */
+  readonly witnesses?: readonly Peer[];
   /** A reason outside of the master itself why it does not serve. */
   readonly outage: string | null;
   /** The cause in words, if the master runs and is suspected. */
@@ -57,6 +60,8 @@ export interface Topology {
   readonly outsiders?: readonly Server[];
   readonly groups: readonly Group[];
   readonly sentinels: readonly Peer[];
+  /** The ports at which the members of `vedette serve` answer Sentinel clients. */
+  readonly ports?: readonly Peer[];
   /** Nodes of a cluster that belong to no shard with slots, with the role that the others know. */
   readonly spares: readonly { readonly server: Server; readonly role: 'master' | 'replica' }[];
   /** Ranges of slots without an owner. */

@@ -5,13 +5,13 @@
  * and would then serve all data, and none of this is in doubt. The replicas are ranked by the function that failovers use.
  */
 import { counted, formatBytes, formatDuration, listed } from '../format.js';
-import type { Mode } from '../reading/reading.js';
 import { clusterElection } from './cluster-election.js';
 import { fileProblem, type Doubt, type Elect, type Election } from './election.js';
 import { blame, blameFaulty } from './findings/rule.js';
 import { lagOf } from './replica-facts.js';
 import { doubtsAboutSuccessor, expiredCertificates, risksOf, type Risk } from './risks.js';
 import { sentinelElection } from './sentinel-election.js';
+import { servedElection } from './served-election.js';
 import type { Verdict } from './status.js';
 import { electsByItself, LOOPBACK, machineOf, type Candidate, type Group, type Peer } from './topology.js';
 import { doubtAboutWrites, outageOf } from './writes.js';
@@ -30,21 +30,24 @@ interface HostLoss extends Pick<Election, 'winners' | 'doubts'> {
   readonly risk: Risk | null;
 }
 
-const ELECTIONS: Readonly<Record<Mode, Elect>> = { sentinel: sentinelElection, cluster: clusterElection };
+const ELECTIONS: Readonly<Record<Group['electors'], Elect>> = {
+  sentinels: sentinelElection,
+  masters: clusterElection,
+  servers: servedElection,
+};
 
-/** @param parts the addresses of the master's member of `vedette serve`, which fail together even on one host */
-export function judge(group: Group, mode: Mode, timeMs: number, parts: readonly string[] = []): Judgement {
+export function judge(group: Group, timeMs: number): Judgement {
   const outage = outageOf(group);
-  const election = ELECTIONS[mode](group, new Set());
+  const election = ELECTIONS[group.electors](group, new Set());
   const { votes, refused } = election;
   const replicaObstacle = replicaObstacleIn(election);
-  const obstacle = voteObstacleIn(election, mode) ?? replicaObstacle;
+  const obstacle = voteObstacleIn(election, group) ?? replicaObstacle;
   const winners = obstacle === null ? election.winners : [];
   const ownRisks =
     obstacle === null
       ? [...risksOf(election, group), ...expiredCertificates([group.master, ...winners], timeMs)]
       : [];
-  const hostLoss = outage === null && obstacle === null ? hostLossOf(group, mode, parts) : null;
+  const hostLoss = outage === null && obstacle === null ? hostLossOf(group) : null;
   const risks = ownRisks.length === 0 && hostLoss?.risk ? [hostLoss.risk] : ownRisks;
   const doubts = [
     ...(outage === null ? [doubtAboutWrites(group.master) ?? []].flat() : []),
@@ -78,9 +81,12 @@ export function judge(group: Group, mode: Mode, timeMs: number, parts: readonly 
   };
 }
 
-function voteObstacleIn({ votes: { working, needed } }: Election, mode: Mode): string | null {
-  const voters = counted(working, mode === 'sentinel' ? 'sentinel' : 'master');
-  return working < needed ? `${voters} would vote, and a failover needs ${needed}` : null;
+/** Among servers each candidate counts its own votes. */
+function voteObstacleIn({ votes: { working, needed } }: Election, { electors }: Group): string | null {
+  const voters = counted(working, electors === 'sentinels' ? 'sentinel' : 'master');
+  return electors !== 'servers' && working < needed
+    ? `${voters} would vote, and a failover needs ${needed}`
+    : null;
 }
 
 /** The result of an obstacle. Servers that elect by themselves need the sentinels only to announce the winner. */
@@ -96,17 +102,15 @@ function replicaObstacleIn({ winners, refused }: Election): string | null {
   return listed(refused.map(({ replica, reason }) => `${replica} (${reason})`));
 }
 
-/** Null if nothing fails with the master. If all are on one host, which the finding `one-host` tells, only its parts do. */
-function hostLossOf(group: Group, mode: Mode, parts: readonly string[]): HostLoss | null {
+/** Null if nothing fails with the master, or if all are on one host, which the finding `one-host` tells. */
+function hostLossOf(group: Group): HostLoss | null {
   const { master, replicas, voters } = group;
   const host = machineOf(master);
-  const others: Peer[] = [...replicas, ...voters].filter((member) => member !== master);
-  const neighbours = others.filter((member) => machineOf(member) === host);
-  const isOneHost = host === LOOPBACK || neighbours.length === others.length;
-  const members = isOneHost ? others.filter(({ address }) => parts.includes(address)) : neighbours;
-  if (members.length === 0) return null;
-  const election = ELECTIONS[mode](group, new Set(members));
-  const obstacle = voteObstacleIn(election, mode) ?? replicaObstacleIn(election);
+  const others = [...new Set<Peer>([...replicas, ...voters])].filter((member) => member !== master);
+  const members = others.filter((member) => machineOf(member) === host);
+  if (host === LOOPBACK || members.length === others.length || members.length === 0) return null;
+  const election = ELECTIONS[group.electors](group, new Set(members));
+  const obstacle = voteObstacleIn(election, group) ?? replicaObstacleIn(election);
   const cause =
     obstacle === null ? [...risksOf(election, group)].at(0)?.text : `${resultOf(election)}: ${obstacle}`;
   const winners = obstacle === null ? election.winners : [];
@@ -115,16 +119,14 @@ function hostLossOf(group: Group, mode: Mode, parts: readonly string[]): HostLos
   const lacksVotes = election.votes.working < election.votes.needed;
   const risk: Risk = {
     code: 'shared-host',
-    title: members.every(({ address }) => parts.includes(address))
-      ? "A failover needs the sentinel of the master's own member"
-      : 'A master shares its host with members that its failover needs',
-    text: `if ${isOneHost ? 'its whole member' : `the host ${host}`} failed, ${cause}`,
+    title: 'A master shares its host with members that its failover needs',
+    text: `if the host ${host} failed, ${cause}`,
     members: [master, ...members],
     mend: (shell) => [lacksVotes ? shell.addVoter(voters) : shell.addReplica(master)],
     causedBy: [
       ...blameFaulty(others.filter(({ isAlive }) => !isAlive)),
       ...voters
-        .filter((voter) => fileProblem(voter, mode === 'sentinel' ? group.name : '') !== null)
+        .filter((voter) => fileProblem(voter, group.electors === 'sentinels' ? group.name : '') !== null)
         .map((voter) => blame(voter, 'unwritable-file')),
     ],
   };

@@ -19,6 +19,8 @@ export interface ProbeOptions {
   readonly credentials: Credentials;
   /** A sentinel checks only this master; null: all. */
   readonly masterName: string | null;
+  /** It has no part in a failover, so it gets no trials. */
+  readonly isOnlyRead?: boolean;
   readonly clientName?: string;
   /** Limit for each reply. */
   readonly timeoutMs: number;

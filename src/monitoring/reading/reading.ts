@@ -122,7 +122,7 @@ export interface Reading {
 
 export interface Readings {
   readonly mode: Mode;
-  /** Present if members of `vedette serve` run the servers and sentinels. */
+  /** Present if members of `vedette serve` run the servers. */
   readonly served?: Served;
   /** The reports of those members about their backup. */
   readonly backups?: readonly BackupReport[];
@@ -160,8 +160,10 @@ export interface LoginWords {
 export interface Roster {
   /** False while the members that answer have no group. */
   readonly isFormed: boolean;
-  /** A member says that its server is a master with enough replicas. */
-  readonly hasMaster: boolean;
+  /** False if no member answers, and for 0.2.0, whose sentinels order each election. */
+  readonly electsByItself: boolean;
+  /** The name by which Sentinel clients ask for the master. */
+  readonly groupName: string;
   readonly members: readonly ListedMember[];
   readonly notes: readonly MemberNote[];
   /** The questions of one member to another that get no report. */
@@ -181,6 +183,7 @@ export interface Roster {
   };
   /** The name of the member that has its server, its sentinel or its port for clients at this address. */
   nameAt(address: string, part: 'server' | 'sentinel' | 'clients'): string;
+  addressOf(name: string, part: 'server' | 'sentinel'): string;
 }
 
 export interface ListedMember {
@@ -188,8 +191,8 @@ export interface ListedMember {
   /** The addresses under which its reports and its parts know it. */
   readonly addresses: readonly string[];
   readonly isWitness: boolean;
-  /** Its own word on its server, if that leads or follows a member. */
-  readonly server?: { readonly role: 'master' | 'replica'; readonly counts: boolean };
+  /** It says that its server answers. */
+  readonly hasServer: boolean;
   readonly wait?: WaitStatus;
   /** The port at which it gives reports. */
   readonly reportPort?: number;

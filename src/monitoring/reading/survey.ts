@@ -32,7 +32,7 @@ export interface Target {
   readonly logins?: LoginWords;
   /** Limit for each reply. */
   readonly timeoutMs: number;
-  /** Present if members of `vedette serve` run the servers and sentinels. */
+  /** Present if members of `vedette serve` run the servers. */
   readonly served?: Served;
   /** The latest reports of those members about their backup. */
   readonly backups?: () => readonly BackupReport[];
@@ -64,6 +64,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
     super();
     this.seeds = [...new Set(target.seeds.map(formatAddress))];
     for (const seed of this.seeds) this.add(seed, target.mode === 'sentinel' ? 'sentinel' : 'node');
+    for (const [address, kind] of this.listed) if (!this.probes.has(address)) this.add(address, kind);
   }
 
   get readings(): Readings {
@@ -124,6 +125,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
     const answers = [...this.probes.values()].flatMap(({ reading }) => reading?.answer ?? []);
     const named = new Set(answers.flatMap((answer) => [...this.namedBy(answer).keys()]));
     if (named.size === 0) return;
+    for (const [address] of this.listed) named.add(address);
     for (const [address, probe] of this.probes) {
       // A sentinel does not name itself, and it may be the last one that answers.
       if (named.has(address) || this.seeds.includes(address) || probe.reading?.answer?.masters.length)
@@ -145,8 +147,21 @@ export class Survey extends EventEmitter<SurveyEvents> {
     return [...new Set(views.map(({ name }) => name))].sort();
   }
 
+  /** The servers of a group of `vedette serve` work while their members hang, so they are asked without a member's word. */
+  private get listed(): (readonly [string, MemberKind])[] {
+    const roster = this.target.mode === 'sentinel' ? this.target.served?.roster?.() : undefined;
+    if (roster === undefined) return [];
+    return roster.members.flatMap(({ name, isWitness }) =>
+      (isWitness ? (['sentinel'] as const) : (['sentinel', 'server'] as const)).map(
+        (kind) => [roster.addressOf(name, kind), kind] as const,
+      ),
+    );
+  }
+
   private namedBy({ masters, cluster, info }: Answer): Map<string, MemberKind> {
     const named = new Map<string, MemberKind>();
+    if (this.target.served !== undefined && cluster === null && info.get('durable_state') === 'following')
+      named.set(addressIn(info, 'master_host', 'master_port'), 'server');
     // Sentinels do not list a replica with `replica-announced no`, but they may promote it.
     if (cluster === null && info.get('role') === 'master')
       for (const address of listedReplicas(info).keys()) named.set(address, 'server');
@@ -170,6 +185,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
       kind,
       credentials: kind === 'sentinel' ? sentinelCredentials : serverCredentials,
       masterName: this.target.name,
+      isOnlyRead: kind === 'sentinel' && this.target.served?.roster?.().electsByItself,
       clientName: kind === 'sentinel' ? undefined : observerNameIn(this.target),
       timeoutMs,
       onDisconnect: () => void this.read(probe),

@@ -45,6 +45,7 @@ export class Trials implements Trier {
    * @param earlier an answer whose accepted write may be used again
    */
   async run(facts: Facts, earlier: Answer | null): Promise<Pick<Answer, 'write' | 'checks'>> {
+    if (this.options.isOnlyRead === true) return { checks: { own: new Map(), rights: null }, write: null };
     const checks = await this.checks(facts);
     if (facts.info.get('role') !== 'master') return { checks, write: null };
     const isKnown = earlier?.write?.code === 'QUEUED';

@@ -1,8 +1,9 @@
 /** Finds the members of a group from the names that the operator has given, although the members with these names may hang. */
-import { addressIn, partsOf } from '../../monitoring/reading/member-text.js';
+import { addressIn, partsOf, type Fields } from '../../monitoring/reading/member-text.js';
 import { Survey } from '../../monitoring/reading/survey.js';
+import { parseDurableReport } from '../../sentinel/instances/durable-report.js';
 import { ServeError } from '../../serve/model/errors.js';
-import { nameAt, type MemberName } from '../../serve/model/member-list.js';
+import { isMemberName, nameAt, type MemberName } from '../../serve/model/member-list.js';
 import type { Report } from '../../serve/model/report.js';
 import type { MemberAccess } from './member-access.js';
 import { targetOfMembers } from './member-target.js';
@@ -36,7 +37,7 @@ async function fromAny(access: MemberAccess, names: readonly MemberName[]): Prom
   }
 }
 
-/** The members that the sentinels or the nodes of these members know. */
+/** The members that the other ports of these members name. A server answers also while its member hangs. */
 async function knownToParts(
   { machine, credentials }: MemberAccess,
   names: readonly MemberName[],
@@ -49,6 +50,7 @@ async function knownToParts(
     const seeds = [...survey.probes.values()];
     await Promise.all(seeds.map((probe) => probe.read()));
     return seeds.flatMap(({ reading }) => [
+      ...(reading?.kind === 'server' && reading.answer !== null ? fellowsIn(reading.answer.info) : []),
       ...(reading?.answer?.masters ?? [])
         .flatMap(({ sentinels }) => sentinels)
         .map((fields) => nameAt(partsOf(addressIn(fields)), 'sentinel')),
@@ -59,4 +61,11 @@ async function knownToParts(
   } finally {
     survey.close();
   }
+}
+
+function fellowsIn(info: Fields): MemberName[] {
+  const replicas = parseDurableReport(info)?.replicas;
+  if (replicas === undefined) return [];
+  const masters = info.has('master_host') ? [partsOf(addressIn(info, 'master_host', 'master_port'))] : [];
+  return [...masters, ...replicas].map((address) => nameAt(address, 'server')).filter(isMemberName);
 }

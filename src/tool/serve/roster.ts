@@ -9,12 +9,14 @@ import {
   describeList,
   isMemberName,
   nameAt,
+  parseMemberName,
   shortName,
   type MemberList,
   type MemberName,
 } from '../../serve/model/member-list.js';
 import { reasonIn, wordsOf, type Note } from '../../serve/model/note-kinds.js';
 import { sentenceOf, type Report } from '../../serve/model/report.js';
+import { MASTER_NAME } from '../../serve/parts/configuration.js';
 import { notesOf } from './released-notes.js';
 
 /** The words around an order such as `group accept-loss a`, with which it reaches the members as this program does. */
@@ -40,14 +42,15 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
   return {
     isFormed:
       reports.length === 0 || reports.some(({ group, trouble }) => group !== null || trouble !== undefined),
-    hasMaster: active.some(({ server }) => server?.isLeading === true && server.counts),
+    electsByItself: reports.some(({ typedNotes }) => typedNotes !== undefined),
+    groupName: MASTER_NAME,
     members: [...names].map((name) => ({
       name: shortName(name),
       addresses: [...new Set([name, ...partAddresses(name, list)])],
       reportPort: addressOf(name, 'peers').port,
       // While the list changes, each member does the job that its own list gives it.
       isWitness: (reportOf(name)?.list ?? usual).witnesses.includes(name),
-      server: serverOf(reportOf(name)),
+      hasServer: Boolean(reportOf(name)?.server),
       wait: waitOf(reportOf(name)),
       state: stateOf(reportOf(name)),
       refuses: absent.find((each) => each.name === name)?.refuses,
@@ -77,6 +80,7 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
             text: odd.map((report) => `${shortName(report.name)} has ${flagsOf(report.list)}.`).join(' '),
             usual: flagsOf(usual),
           },
+    addressOf: (name, part) => formatAddress(addressOf(parseMemberName(name), part)),
     nameAt: (address, part) => {
       const name = nameAt(partsOf(address), part);
       return isMemberName(name) ? shortName(name) : address;
@@ -151,12 +155,6 @@ function stateOf(report: Report | undefined): ListedMember['state'] {
   if (report.hasDamagedFiles === true) return 'load fails';
   if (report.phase !== 'running') return report.phase === 'retired' ? 'idle' : 'stopping';
   return report.isReady ? 'ready' : 'not ready';
-}
-
-function serverOf(report: Report | undefined): ListedMember['server'] {
-  const server = report?.server ?? null;
-  if (server === null || (!server.isLeading && server.master === null)) return undefined;
-  return { role: server.isLeading ? 'master' : 'replica', counts: server.counts };
 }
 
 function waitOf(report: Report | undefined): ListedMember['wait'] {

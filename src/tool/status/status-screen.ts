@@ -1,5 +1,5 @@
 /** Prints the model of a topology in 80 columns. In a large topology it leaves out the groups that need no attention. */
-import { counted, formatBytes } from '../../monitoring/format.js';
+import { counted, formatBytes, joinedSentences } from '../../monitoring/format.js';
 import { headlineOf, titleOf } from '../../monitoring/headline.js';
 import { backupText } from '../../monitoring/model/backup.js';
 import type {
@@ -39,7 +39,8 @@ export function printStatus(screen: Screen, status: Status, utcOffsetMs: number,
   }
   if ((status.served === undefined || showsAll) && status.members.length > 0) {
     screen.line();
-    printMembers(screen, status.members.filter(isShown), [
+    const processes = status.members.filter(({ role }) => status.served === undefined || role !== 'sentinel');
+    printMembers(screen, processes.filter(isShown), [
       ADDRESS,
       ROLE,
       STATE,
@@ -87,9 +88,7 @@ function printServedMembers(screen: Screen, { mode }: Status, members: readonly 
     {
       title: 'STATE',
       cell: ({ state, parts }) =>
-        parts.length === 0 || state === 'hanging'
-          ? state
-          : parts.map((each) => `${each.part} ${each.state}`).join(', '),
+        parts.length === 0 || state === 'hanging' ? state : `server ${parts[0].state}`,
     },
     { title: 'SLOTS', cell: ({ group }) => (mode === 'cluster' ? (group ?? '') : '') },
     { title: 'LAG', cell: ({ lagBytes }) => (lagBytes === null ? '' : formatBytes(lagBytes)) },
@@ -112,11 +111,10 @@ function verdictOf({ colors }: Screen, { mode, served }: Status, { name, forecas
 function printCause(screen: Screen, cause: Cause, title: string, showsAll: boolean): void {
   const { severity, reason, advice, commands } = cause;
   const most = showsAll ? Infinity : MOST_STEPS;
-  // Each shard may have an advice that leads to a command, and all commands follow the last one.
-  const sentences = advice
-    .slice(0, most)
-    .map((each, index, all) => (index < all.length - 1 ? each.replace(/:$/, '.') : each));
-  const text = [`${label(screen, severity)} ${screen.colors.bold(title)}.`, reason, ...sentences];
+  const text = [
+    `${label(screen, severity)} ${screen.colors.bold(title)}.`,
+    joinedSentences([reason, ...advice.slice(0, most)]),
+  ];
   screen.line(wrap(text.filter((part) => part !== '').join(' '), 2, 0));
   for (const command of commands.slice(0, most)) screen.line(screen.colors.dim(continued(command)));
   const more = Math.max(0, advice.length - most) + Math.max(0, commands.length - most);

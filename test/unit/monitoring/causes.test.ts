@@ -33,7 +33,7 @@ describe('vedette serve', () => {
         '',
       ].join('\n'),
     );
-    expect(status.findings.map(({ code }) => code)).toEqual(['no-successor', 'member-down', 'member-down']);
+    expect(status.findings.map(({ code }) => code)).toEqual(['no-successor', 'member-down']);
     expect(status.members).toHaveLength(6);
 
     world.losePower('c');
@@ -77,18 +77,18 @@ describe('vedette serve', () => {
     expect(text).not.toContain('hidden-name');
   });
 
-  test('shows the parts of a member only when they differ, and a member that hangs beside working parts', async () => {
+  test('tells a member that hangs from one whose server hangs', async () => {
     const world = formed();
     const hanging = await statusAt(world, 'b', ['c']);
     expect(hanging.health).toBe('at-risk');
     expect(hanging.served?.map(({ state }) => state)).toEqual(['up', 'up', 'hanging']);
     expect(flat(hanging)).toContain('Restart the member c');
 
-    world.virtualWorld.process('c/sentinel')!.pause();
-    world.advance(1500);
+    world.virtualWorld.process('c/server')!.pause();
+    world.advance(3000);
     const status = await statusAt(world, 'b');
-    expect(flat(status)).toContain('c replica server up, sentinel down');
-    expect(status.causes.map(({ title }) => title)).toEqual(['The sentinel of c is down']);
+    expect(flat(status)).toContain('c replica server down');
+    expect(status.causes.map(({ title }) => title)).toEqual(['The server of c is down']);
   });
 
   test('offers no accept-loss while a member only hangs', async () => {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { assess } from '../../../src/monitoring/model/assess.js';
 import type { Status } from '../../../src/monitoring/model/status.js';
-import type { Answer, Reading, Readings, Roster } from '../../../src/monitoring/reading/reading.js';
+import type { Answer, Reading, Readings } from '../../../src/monitoring/reading/reading.js';
 import { scrapeTopology } from '../../../src/monitoring/web/metrics.js';
 import { shortName } from '../../../src/serve/model/member-list.js';
 import { Bench } from '../../simulation/verdict/bench.js';
@@ -13,8 +13,8 @@ import { call, formed, THREE } from '../../support/served-calls.js';
 const flat = (status: Status): string => printed(status).replace(/\s+/g, ' ');
 const assessed = (readings: Readings): Status => assess(readings, ['vedette-cli']);
 
-function started(hosts: number | null): Bench {
-  const layout = { isFast: false, isDurable: false, replicas: 2, voters: 3, hosts };
+function started(): Bench {
+  const layout = { isFast: false, isDurable: false, replicas: 2, voters: 3, hosts: null };
   const bench = new Bench({ ...layout, mode: 'sentinel', login: 'password' }, 1);
   bench.start(() => []);
   return bench;
@@ -46,36 +46,6 @@ test.each([
     ]);
   },
 );
-
-test('on one host too, the sentinel of the master fails with its member', async () => {
-  const bench = started(1);
-  const members = bench.voters.map((voter, index) => ({
-    name: `m${index + 1}`,
-    addresses: [`server-${index + 1}`, voter].map((part) => bench.addressOf(part)),
-    isWitness: false,
-    state: 'ready' as const,
-  }));
-  const roster: Roster = {
-    ...{
-      isFormed: true,
-      hasMaster: true,
-      members,
-      notes: [],
-      failedLinks: [],
-      changedSettings: [],
-      losses: [],
-      outages: [],
-    },
-    nameAt: (address) => members.find(({ addresses }) => addresses.includes(address))!.name,
-  };
-  const status = () => bench.status({ reservedDirectives: {}, roster: () => roster });
-  expect((await status()).health).toBe('healthy');
-  bench.world.kill(bench.voters[2]);
-  bench.world.advance(3000);
-  expect(flat(await status())).toMatch(
-    /^AT RISK: The sentinel of m3 is down[^.]*\. The group serves, but no other/,
-  );
-});
 
 test('a shared machine holds the majority while another member is down', async () => {
   const world = formed({ members: 'abcde'.split('') });
@@ -202,7 +172,7 @@ test('parts without any member may be plain instances', async () => {
 });
 
 test('the servers keep their password if all of them refuse this program', async () => {
-  const bench = started(null);
+  const bench = started();
   bench.observerLogin = {};
   const text = flat(await bench.status());
   expect(text).toContain('Give the password with --password.');

@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { headlineOf } from '../../../src/monitoring/headline.js';
 import { assess } from '../../../src/monitoring/model/assess.js';
-import { onlyCopyTitle } from '../../../src/monitoring/model/only-copy.js';
 import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { readingsAt, statusAt } from '../../simulation/verdict/served-experiment.js';
@@ -172,24 +171,30 @@ test.each([false, true])(
   },
 );
 
-test('sentinels that all hang do not hide that the group has a master', async () => {
-  const world = after(formed(), (each) => {
-    for (const host of THREE.members) each.virtualWorld.process(`${host}/sentinel`)!.pause();
-  });
-  const status = await statusAt(world, 'a');
-  expect(headlineOf(status, 0).join(' ')).toContain('The group has a master and serves');
-  expect([status.health, ...status.served!.map(({ state }) => state)]).toEqual(['at-risk', 'up', 'up', 'up']);
-  expect(status.served!.map(({ role }) => role)).toEqual(['master', 'replica', 'replica']);
+test('a firewall before the ports for Sentinel clients changes no verdict', async () => {
+  const readings = await readingsAt(formed(), 'a');
+  const problem = { kind: 'refused', text: 'Connection refused', sinceMs: 0 } as const;
+  const byAddress = new Map(readings.byAddress);
+  const closing = (host: string) => {
+    const address = `${host}:26379`;
+    byAddress.set(address, { ...byAddress.get(address)!, answer: null, problem });
+    const { health, groups, causes } = assess({ ...readings, byAddress }, ['vedette-cli']);
+    expect(groups[0].verdict.health).toBe('healthy');
+    expect(causes).toMatchObject([{ title: 'The port for Sentinel clients does not answer' }]);
+    return health;
+  };
+  expect(THREE.members.map(closing)).toEqual(['healthy', 'healthy', 'at-risk']);
 });
 
-test('sentinels that all hang hide neither a failover nor the risk of a dead member', async () => {
+test('members that hang hide neither the failover of their servers nor the dead member', async () => {
   const world = after(formed(), (each) => {
-    for (const host of THREE.members) each.virtualWorld.process(`${host}/sentinel`)!.pause();
+    each.machine('c').process.pause();
     each.kill('a');
   });
-  const { served, causes } = await statusAt(world, 'b');
-  expect(served!.map(({ role }) => role).sort()).toEqual(['master', null, 'replica']);
-  expect(causes[0]).toMatchObject({ title: 'a is down', severity: 'at-risk' });
+  const { served, causes, health } = await statusAt(world, 'b', ['c']);
+  expect(served!.map(({ state }) => state).toSpliced(1, 1)).toEqual(['down', 'hanging']);
+  expect(served!.filter(({ role }) => role === 'master').map(({ name }) => name)).toEqual(world.masters);
+  expect([health, causes[0].title]).toEqual(['at-risk', 'a is down']);
 });
 
 test('while a copy and the witness swap their jobs, each member is shown with the job that it does', async () => {
@@ -202,36 +207,6 @@ test('while a copy and the witness swap their jobs, each member is shown with th
     const rows = served!.map(({ name, role }) => `${name} ${role}`);
     expect(rows.sort()).toEqual(['a master', 'b replica', 'c replica']);
   }
-});
-
-test('sentinels that all hang do not hide that only one copy counts', async () => {
-  const world = after(formed({ members: ['a', 'b'], witnesses: ['c'] }), (each) => {
-    for (const host of THREE.members) each.virtualWorld.process(`${host}/sentinel`)!.pause();
-    each.kill('b');
-  });
-  expect(JSON.stringify((await statusAt(world, 'a')).causes)).toContain(onlyCopyTitle('a'));
-});
-
-test('a sentinel that hangs is not told as a shared host', async () => {
-  const world = after(formed(), (each) => each.virtualWorld.process('c/sentinel')!.pause());
-  const { findings } = await statusAt(world, 'a');
-  expect(findings.map(({ title }) => title)).toEqual([
-    "A failover needs the sentinel of the master's own member",
-    'A sentinel is down',
-  ]);
-});
-
-test('a group that has failed over without enough sentinels serves, and its members stay ready', async () => {
-  const world = after(formed(), (each) => {
-    each.virtualWorld.process('c/sentinel')!.pause();
-    each.kill('a');
-    each.advance(20_000);
-  });
-  expect(['b', 'c'].map((host) => world.isReady(host))).toEqual([true, true]);
-  const status = await statusAt(world, 'b');
-  expect(status.health).toBe('at-risk');
-  expect(headlineOf(status, 0).join(' ')).toContain('The group has a master and serves');
-  expect(status.served!.map(({ state }) => state)).toEqual(['down', 'up', 'up']);
 });
 
 test('a group that waits does not ask for a witness that it has removed', async () => {
@@ -247,15 +222,6 @@ test('a group that waits does not ask for a witness that it has removed', async 
   });
   const { causes } = await statusAt(world, 'c');
   expect(JSON.stringify(causes)).toContain('If a and b are lost for ever');
-});
-
-test('a member that still has the shorter list is not told to restart for a setting of its sentinel', async () => {
-  const world = formed();
-  for (const host of ['d', 'e']) world.virtualWorld.host(host);
-  for (const host of ['d', 'e']) world.start(host, { members: [...THREE.members, 'd', 'e'] });
-  untilReady(world, ['d', 'e']);
-  const { findings } = await statusAt(world, 'd');
-  expect(findings.map(({ title }) => title).join()).not.toContain('parallel-syncs');
 });
 
 test('a member that dies while the list grows is named as down', async () => {

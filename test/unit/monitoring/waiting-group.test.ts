@@ -100,16 +100,6 @@ test('members that only their own list names are to be stopped', async () => {
   expect(causes).toContain('If that is a mistake, stop d and e.');
 });
 
-test('without the votes of sentinels the servers would still elect a master', async () => {
-  const world = formed();
-  for (const host of 'bc') world.virtualWorld.process(`${host}/sentinel`)!.pause();
-  world.advance(4000);
-  const [{ verdict }] = (await statusAt(world, 'a')).groups;
-  expect(verdict.text).toContain(
-    'the servers would elect a master, but clients that ask the sentinels would not',
-  );
-});
-
 test('the master says that only its copy counts before its member does', async () => {
   const world = formed(WITH_WITNESS);
   world.kill('a');
@@ -118,16 +108,16 @@ test('the master says that only its copy counts before its member does', async (
   expect(await earlyCauses(world, 'b')).toContain('Only the copy of b counts.');
 });
 
-test('the only copy serves although no other machine reaches its server, and the stale one is not ready', async () => {
+test('the only copy serves although the other copy does not reach its server, and the stale one is not ready', async () => {
   const world = formed({ ...WITH_WITNESS, downAfterMs: 3000 });
-  world.virtualWorld.network.partition(['a/server'], ['b', 'c/sentinel']);
+  world.virtualWorld.network.partition(['a/server'], ['b']);
   expect(call(world, 'a', 'INCR', 'n')).toBe(1);
   world.advance(1000);
   expect([world.isReady('a'), world.isReady('b')]).toEqual([true, false]);
   world.advance(15_000);
   const { health, causes, served } = await statusAt(world, 'c');
   expect(health).toBe('at-risk');
-  expect(served![0]).toMatchObject({ role: 'master', state: 'suspected' });
+  expect(served![0]).toMatchObject({ role: 'master', state: 'up' });
   expect(JSON.stringify(causes)).toContain('Only the copy of a counts');
 });
 

@@ -48,8 +48,8 @@ export function absencesIn(scene: Scene, observations: readonly Observation[]): 
     return {
       code: 'member-down',
       codes: ['member-down'],
-      // An absence gets the severity of its effects. Without sentinels those cannot be checked.
-      severity: scene.served?.servesWithoutSentinels === true ? 'at-risk' : 'advice',
+      // An absence gets the severity of its effects.
+      severity: 'advice',
       title: `${names} ${alike.length === 1 ? 'is' : 'are'} down`.replace(/^the /, 'The '),
       isAbsence: true,
       sinceMs: alike[0].sinceMs,
@@ -95,14 +95,13 @@ function absentInstances({ topology, shell }: Scene): Absence[] {
     }));
 }
 
-function absentMembers({ readings }: Scene, served: ServedMembers): Absence[] {
+function absentMembers({ readings, topology }: Scene, served: ServedMembers): Absence[] {
   const { absent } = served;
   return served.all.flatMap((member): Absence[] => {
     const { name, addresses, parts } = member;
-    if (!absent.includes(member)) return absentParts(member, served);
+    if (!absent.includes(member)) return absentParts(member, served, topology.ports ?? []);
     const problem =
       parts.at(0)?.problem ?? addresses.map((each) => readings.byAddress.get(each)?.problem).find(Boolean);
-    // A failover makes the sentinels count anew for the server.
     const sinceMs =
       parts
         .flatMap(({ lastHeardMs }) => lastHeardMs ?? [])
@@ -114,8 +113,12 @@ function absentMembers({ readings }: Scene, served: ServedMembers): Absence[] {
   });
 }
 
-function absentParts({ name, parts, state, serverWait }: ServedMember, served: ServedMembers): Absence[] {
-  const dead = parts.filter(({ isAlive }) => !isAlive);
+function absentParts(
+  { name, parts, state, serverWait }: ServedMember,
+  served: ServedMembers,
+  ports: readonly Peer[],
+): Absence[] {
+  const dead = parts.filter((part) => !part.isAlive && !ports.includes(part));
   if (dead.length === 0) return [];
   const kinds = [...new Set(dead.map((part) => served.kindOf(part)))];
   const usualReason =

@@ -1,10 +1,11 @@
 /** Makes one cause of a finding and of all findings that only follow from it. Pure. */
+import { joinedSentences } from '../../format.js';
 import { joined } from '../findings/findings.js';
 import type { Blame, Observation, Scene } from '../findings/rule.js';
 import { SEVERITIES, type Cause } from '../status.js';
 import { absencesIn } from './absences.js';
 import { withCopies } from './copies.js';
-import { absorbing, concernedBy, draftOf, joinedSentences, type Draft } from './draft.js';
+import { absorbing, concernedBy, draftOf, type Draft } from './draft.js';
 import { withMemberNotes } from './member-notes.js';
 
 export function causesIn(scene: Scene, observations: readonly Observation[]): Cause[] {

@@ -33,14 +33,6 @@ export function stepsOf({ command }: Pick<MemberNote, 'command'>): Step[] {
   return command === null ? [] : [{ kind: 'command', line: command }];
 }
 
-/** A text that ends with a colon announces a command, so it comes last. Of several such texts only the last one keeps its colon. */
-export function joinedSentences(texts: readonly string[]): string {
-  return [...new Set(texts)]
-    .sort((a, b) => Number(a.endsWith(':')) - Number(b.endsWith(':')))
-    .map((text, index, all) => (index < all.length - 1 ? text.replace(/:$/, ', see below.') : text))
-    .join(' ');
-}
-
 /** The cause, which now also stands for these findings. */
 export function absorbing(cause: Draft, effects: readonly Draft[]): Draft {
   const all = [cause, ...effects];

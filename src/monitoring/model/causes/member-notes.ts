@@ -1,5 +1,5 @@
 /** Adds what the members of `vedette serve` know themselves to the causes that are seen from outside. Pure. */
-import { counted, enumerated } from '../../format.js';
+import { counted, enumerated, joinedSentences } from '../../format.js';
 import type { MemberNote } from '../../reading/reading.js';
 import { advice } from '../findings/shell.js';
 import { LIST_SETTING } from '../findings/member-rules.js';
@@ -9,7 +9,7 @@ import type { ServedMembers } from '../served-members.js';
 import type { FindingCode } from '../status.js';
 import { brokenLinksIn, brokenVotesIn } from './broken-links.js';
 import { withChangedSettings } from './changed-settings.js';
-import { absorbing, draftOfNote, joinedSentences, stepsOf, type Draft } from './draft.js';
+import { absorbing, draftOfNote, stepsOf, type Draft } from './draft.js';
 import { OF_OUTAGE, withLostCopies, withReasons } from './outages.js';
 
 /** The findings of a group that has too few members to fail over. */
@@ -18,7 +18,7 @@ const OF_SMALL_GROUP: readonly FindingCode[] = [
 ];
 const OF_SILENT_SERVER: readonly FindingCode[] = [...OF_OUTAGE, 'unreachable-address'];
 /** The settings that a member derives from its list. */
-const OF_LIST = ['quorum', 'parallel-syncs', 'min-replicas-to-acknowledge'];
+const OF_LIST = ['min-replicas-to-acknowledge'];
 const LEAST_MEMBERS = 3;
 
 export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: ServedMembers): Draft[] {
@@ -35,7 +35,7 @@ export function withMemberNotes(seen: readonly Draft[], scene: Scene, served: Se
   let drafts = withReasons(waitsForCopies ? withLostCopies(causes, scene, served) : causes, scene, served);
   if (readings.mode === 'sentinel' && members.length < LEAST_MEMBERS)
     drafts = withSmallGroup(drafts, members.length);
-  const onlyCopies = served.servesWithoutSentinels ? ofKind('only-copy') : onlyCopiesIn(scene, served);
+  const onlyCopies = onlyCopiesIn(scene, served);
   const [onlyCopy] = onlyCopies;
   const absence = drafts.find(({ isAbsence }) => isAbsence);
   if (onlyCopy !== undefined && absence !== undefined)

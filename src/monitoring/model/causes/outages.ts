@@ -1,5 +1,5 @@
 /** Joins the reason why the servers of `vedette serve` wait to the causes that are seen from outside, and adds the operator's step. Pure. */
-import { enumerated } from '../../format.js';
+import { enumerated, joinedSentences } from '../../format.js';
 import type { LostCopies } from '../../reading/reading.js';
 import { addressesOf, serversOf, type Scene } from '../findings/rule.js';
 import { advice, type Step } from '../findings/shell.js';
@@ -7,7 +7,7 @@ import { OUTDATED_ADVICE, outdatedTitle } from '../only-copy.js';
 import type { ServedMembers } from '../served-members.js';
 import type { FindingCode } from '../status.js';
 import { REPLACE } from './absences.js';
-import { absorbing, draftOfNote, joinedSentences, stepsOf, type Draft } from './draft.js';
+import { absorbing, draftOfNote, stepsOf, type Draft } from './draft.js';
 
 /** The findings that follow from the outage of a group. */
 export const OF_OUTAGE: readonly FindingCode[] = [

@@ -1,23 +1,14 @@
 /** Says in one sentence what clients get now, and what a further failure would do. Pure. */
 import { counted, enumerated } from '../../format.js';
 import { blameFaulty, type Scene } from '../findings/rule.js';
-import { viewOf } from '../sentinel-views.js';
 import type { Cause, Health } from '../status.js';
 
 export function outlookOf(scene: Scene, health: Health, causes: readonly Cause[]): string {
   const readings = [...scene.readings.byAddress.values()];
   if (readings.length > 0 && readings.every(({ problem }) => problem?.isUnresolved === true))
     return 'Without a name server this machine cannot check whether clients are served.';
-  if (scene.served?.servesWithoutSentinels === true || (health !== 'down' && isMasterUnknown(scene)))
-    return "The group has a master and serves at the members' ports, but clients that ask the sentinels do not find it.";
   const sentence = health === 'down' ? outage(scene) : service(scene, causes);
   return scene.served?.named(sentence) ?? sentence;
-}
-
-function isMasterUnknown({ served, readings, groups }: Scene): boolean {
-  const isNamed = ({ name, master, voters }: Scene['groups'][number]): boolean =>
-    voters.some((voter) => viewOf(voter, name)?.master === master.address);
-  return served !== null && readings.mode === 'sentinel' && !groups.every(isNamed);
 }
 
 function outage({ groups, readings, topology }: Scene): string {

@@ -9,7 +9,7 @@ export const CERTIFICATE_RULES: readonly Rule[] = [endingCertificates, refusedTl
 const CERTIFICATE_NOTICE_MS = 14 * 24 * 60 * 60 * 1000;
 
 function* endingCertificates({ readings, topology, shell }: Scene): Iterable<Observation> {
-  for (const member of [...allServers(topology), ...topology.sentinels]) {
+  for (const member of [...allServers(topology), ...topology.sentinels, ...(topology.ports ?? [])]) {
     if (member.answer === null) continue;
     for (const { use, leftMs } of certificateEnds(member.answer.info, readings.timeMs)) {
       if (leftMs > CERTIFICATE_NOTICE_MS) continue;
@@ -31,7 +31,11 @@ function* endingCertificates({ readings, topology, shell }: Scene): Iterable<Obs
 }
 
 function* refusedTlsFiles({ topology }: Scene): Iterable<Observation> {
-  for (const { address, answer } of [...allServers(topology), ...topology.sentinels]) {
+  for (const { address, answer } of [
+    ...allServers(topology),
+    ...topology.sentinels,
+    ...(topology.ports ?? []),
+  ]) {
     const refusal = answer?.info.get('tls_files_refused');
     if (refusal === undefined) continue;
     yield {

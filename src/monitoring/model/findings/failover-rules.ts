@@ -19,18 +19,19 @@ import { PASSWORD, type Shell, type Step } from './shell.js';
 
 export const FAILOVER_RULES: readonly Rule[] = [noAnswer, masterDown, uncoveredSlots, noSuccessor, openSlots];
 
-function* noAnswer({ readings, topology, shell, served }: Scene): Iterable<Observation> {
+function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> {
   const { seeds, byAddress, names, mode } = readings;
   const isSilent = topology.sentinels.length === 0 && allServers(topology).length === 0;
   if (isSilent) {
     const problems = seeds.flatMap((seed) => byAddress.get(seed)?.problem ?? []);
-    const option = mode === 'sentinel' ? '--sentinel-password' : '--password';
+    const subject = mode === 'cluster' ? 'node' : shell.isServed ? 'server' : 'sentinel';
+    const option = subject === 'sentinel' ? '--sentinel-password' : '--password';
     const advice = problems.some(({ kind }) => kind === 'denied') ? ` Give the password with ${option}.` : '';
     const isStopped = shell.isServed && problems.every(({ kind }) => kind === 'refused');
     yield {
       code: 'no-answer',
-      severity: served?.servesWithoutSentinels === true ? 'at-risk' : 'down',
-      title: mode === 'sentinel' ? 'No sentinel answers' : 'No node answers',
+      severity: 'down',
+      title: `No ${subject} answers`,
       members: seeds,
       reason: `${listed([...new Set(problems.map(({ text }) => text.replace(/\.$/, '')))])}.${advice}`,
       commands: isStopped
@@ -41,7 +42,7 @@ function* noAnswer({ readings, topology, shell, served }: Scene): Iterable<Obser
     return;
   }
   const unknown = names.filter((name) => !topology.groups.some((group) => group.name === name));
-  if (mode === 'cluster' || (names.length > 0 && unknown.length === 0)) return;
+  if (topology.sentinels.length === 0 || (names.length > 0 && unknown.length === 0)) return;
   const [sentinel] = topology.sentinels;
   yield {
     code: 'no-answer',

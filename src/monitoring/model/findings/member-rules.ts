@@ -11,6 +11,7 @@ import { leftOverIn } from './voter-rules.js';
 
 export const MEMBER_RULES: readonly Rule[] = [
   absentMembers,
+  silentPorts,
   hangingMembers,
   otherLists,
   disagreements,
@@ -19,10 +20,10 @@ export const MEMBER_RULES: readonly Rule[] = [
 
 export const LIST_SETTING = '--members';
 
-function* absentMembers({ readings, topology, groups, shell, served }: Scene): Iterable<Observation> {
+function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
   // Other findings tell of these.
   const told = new Set(
-    groups.flatMap((group) => [group.master, ...leftOverIn(group, served)].map(({ id }) => id)),
+    groups.flatMap((group) => [group.master, ...leftOverIn(group)].map(({ id, address }) => id || address)),
   );
   const sentinels = new Set<Peer>(topology.sentinels);
   const serverPrefix = readings.mode === 'cluster' ? 'cluster-announce' : 'replica-announce';
@@ -77,7 +78,7 @@ function* absentMembers({ readings, topology, groups, shell, served }: Scene): I
         reason: `${from}, although it runs. Check the firewall, and the address and port that it announces.`,
         commands: [shell.announce(member, announce)],
       };
-    } else if (!isAlive && !told.has(member.id)) {
+    } else if (!isAlive && !told.has(member.id || member.address)) {
       const remedy =
         problem?.kind !== 'silent'
           ? 'Start it on its host.'
@@ -95,7 +96,30 @@ function* absentMembers({ readings, topology, groups, shell, served }: Scene): I
   }
 }
 
-/** The servers and sentinels of such a member would still fail over, so no other rule notices it. */
+/** The port for Sentinel clients is all that this program sees of a witness. Of other members it matters only to those clients. */
+function* silentPorts({ topology: { ports = [] }, shell, served }: Scene): Iterable<Observation> {
+  for (const port of ports) {
+    const member = served?.all.find(({ parts }) => parts.includes(port));
+    if (port.problem === null || member === undefined) continue;
+    const common = { members: [port.address], reason: `The cause: ${port.problem.text}.` };
+    if (member.state === 'ready') {
+      yield {
+        ...common,
+        code: 'unreachable-address',
+        severity: ports.some(({ answer }) => answer !== null) ? 'advice' : 'at-risk',
+        title: 'The port for Sentinel clients does not answer',
+        commands: [
+          advice(`Check the firewall for port ${partsOf(port.address).port}. Other clients do not need it.`),
+        ],
+      };
+    } else if (member.isWitness && !port.isAlive) {
+      const commands = [shell.start(port, 'server')];
+      yield { ...common, code: 'member-down', severity: 'advice', title: 'A witness is down', commands };
+    }
+  }
+}
+
+/** The server of such a member still takes part in a failover, so no other rule notices it. */
 function* hangingMembers({ served, readings }: Scene): Iterable<Observation> {
   const hanging = served?.hanging ?? [];
   if (hanging.length === 0) return;
@@ -119,8 +143,8 @@ function* hangingMembers({ served, readings }: Scene): Iterable<Observation> {
         ...common,
         title: `The process \`vedette serve\` of ${names} does not answer`,
         reason:
-          `Its server or sentinel runs, so that process hangs, or its port ${ports} is blocked. ` +
-          'A process that hangs serves no client, and restarts no part.',
+          `Another of its ports answers, so that process hangs, or its port ${ports} is blocked. ` +
+          'A process that hangs serves no client, and does not restart its server.',
         commands: [
           ...otherWay,
           advice(`Restart the member ${names} if that port is open, with SIGKILL if it does not end.`),
@@ -129,7 +153,7 @@ function* hangingMembers({ served, readings }: Scene): Iterable<Observation> {
     : {
         ...common,
         title: `The processes \`vedette serve\` of ${names} do not answer`,
-        reason: `Their servers or sentinels run. A machine is overloaded, the port for members (${ports}) is blocked, or they hang.`,
+        reason: `Other ports of theirs answer. A machine is overloaded, the port for members (${ports}) is blocked, or they hang.`,
         commands: [
           ...otherWay,
           advice(

@@ -43,16 +43,15 @@ function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable
     );
   for (const group of groups) {
     for (const name of GROUP_SETTINGS) yield* ofServers(serversOf(group), name);
-    if (readings.mode === 'cluster') continue;
+    if (group.electors === 'servers') yield* ofServers(serversOf(group), 'durable-election-timeout');
+    if (group.electors !== 'sentinels') continue;
     for (const [name, unshown] of Object.entries(SENTINEL_SETTINGS)) {
-      // A member takes this value from its list, and another finding tells of lists that differ.
-      if (shell.isServed && name === 'parallel-syncs') continue;
       const valueOf = (sentinel: Peer): string | null => {
         const fields = viewOf(sentinel, group.name)?.fields;
         return fields === undefined ? null : (fields.get(name) ?? (isVedette(sentinel) ? unshown : null));
       };
       yield* differing(group.voters, name, valueOf, (sentinel, value) =>
-        shell.setAtSentinel(sentinel, group.name, name, value),
+        shell.change(sentinel, 'SENTINEL', 'SET', group.name, name, value),
       );
     }
   }

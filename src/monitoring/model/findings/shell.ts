@@ -103,18 +103,6 @@ export class Shell {
     return advice(`The members read the file of ${flag} again, and need no restart.`);
   }
 
-  /** Changes a sentinel's setting for a master. */
-  setAtSentinel(sentinel: Peer, master: string, name: string, value: string | number): Step {
-    if (this.isServed && name === 'down-after-milliseconds')
-      return advice(`Restart the member ${sentinel.address} with ${line(['--down-after', value])}.`);
-    return this.change(sentinel, 'SENTINEL', 'SET', master, name, value);
-  }
-
-  /** Lets a sentinel forget the sentinels that are gone. The reason of the finding has the step for `vedette serve`. */
-  forgetSentinels(sentinel: Peer, master: string): Step[] {
-    return this.isServed ? [] : [this.at(sentinel, 'SENTINEL', 'RESET', master)];
-  }
-
   /** A command of the cluster manager. */
   manager(...words: readonly string[]): Step {
     return command([...this.cliWords, ...this.logins.server, '--cluster', ...words]);

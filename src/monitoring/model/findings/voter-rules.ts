@@ -16,7 +16,7 @@ const LEAST_VOTERS = 3;
 function* noQuorum(scene: Scene): Iterable<Observation> {
   for (const group of scene.groups) {
     const { known, working, needed } = group.votes;
-    if (working >= needed) continue;
+    if (working >= needed || group.electors === 'servers') continue;
     const { absent, causes, commands } = (
       scene.readings.mode === 'sentinel' ? absentSentinels : absentMasters
     )(group, scene);
@@ -97,23 +97,20 @@ function quorumAt(sentinel: Peer, name: string): number {
  * Sentinels that are gone for good, as far as that can be told: their address or their work has gone to another one, or
  * more are known than the quorum was chosen for.
  */
-export function leftOverIn({ name, voters }: Group, served: Scene['served']): Peer[] {
+export function leftOverIn({ name, voters }: Group): Peer[] {
   const quorum = maxOf(voters.map((voter) => quorumAt(voter, name)));
   if (quorum === 0) return [];
   const isSurplus = voters.length > Math.max(2 * quorum - 1, LEAST_VOTERS);
-  // A listed member is expected back, also while the quorum is still that of a shorter list.
-  const isListed = ({ address }: Peer): boolean =>
-    served?.roster.members.some((member) => member.name === served.nameOf(address)) === true;
   return voters.filter((voter) =>
     voter.isAlive
       ? voter.answer !== null && viewOf(voter, name) === undefined
-      : (isSurplus && !isListed(voter)) || voter.problem?.kind === 'unexpected',
+      : isSurplus || voter.problem?.kind === 'unexpected',
   );
 }
 
-function* leftOverSentinels({ groups, shell, served }: Scene): Iterable<Observation> {
+function* leftOverSentinels({ groups, shell }: Scene): Iterable<Observation> {
   for (const group of groups) {
-    const leftOver = leftOverIn(group, served);
+    const leftOver = leftOverIn(group);
     if (leftOver.length === 0) continue;
     const monitoring = group.voters.filter((voter) => viewOf(voter, group.name) !== undefined);
     yield {
@@ -123,10 +120,8 @@ function* leftOverSentinels({ groups, shell, served }: Scene): Iterable<Observat
       members: addressesOf(leftOver),
       reason:
         'They do not vote, but a failover needs a majority of all known sentinels. If they are gone for good, ' +
-        (shell.isServed
-          ? 'restart the others one by one, with a list without them.'
-          : 'reset the others, one every 30 seconds.'),
-      commands: monitoring.flatMap((sentinel) => shell.forgetSentinels(sentinel, group.name)),
+        'reset the others, one every 30 seconds.',
+      commands: monitoring.map((sentinel) => shell.change(sentinel, 'SENTINEL', 'RESET', group.name)),
     };
   }
 }
@@ -138,7 +133,7 @@ function electorates({ groups, readings }: Scene): readonly Group[] {
 
 function* evenVoters(scene: Scene): Iterable<Observation> {
   for (const group of electorates(scene)) {
-    const count = group.voters.length - leftOverIn(group, scene.served).length;
+    const count = group.voters.length - leftOverIn(group).length;
     if (count % 2 === 1) continue;
     yield {
       code: 'even-voters',
