@@ -103,6 +103,11 @@ export class MasterRoute implements Route, ServerWatcher {
     return `${server.name}: ${server.report === null ? server.problem : 'it is a replica'}.`;
   }
 
+  /** A proxy that is told its master needs the answers only for its clients. */
+  get isResting(): boolean {
+    return this.sentinels === null && this.context.counters.clients === 0 && this.verified() !== null;
+  }
+
   start(): void {
     this.sentinels?.discovery.start();
     this.search.start();

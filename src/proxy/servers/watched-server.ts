@@ -59,12 +59,11 @@ export class WatchedServer {
   runId: string | null = null;
 
   private connection: ClientConnection | null = null;
-  private readonly poll: Timer;
+  private poll: { readonly timer: Timer; readonly intervalMs: number } | null = null;
   private isClosed = false;
   private isPrepared = false;
   private loadedAdditions = 0;
   private sentLoads = 0;
-  private reportedAtMs = -Infinity;
   private doubtedSinceMs = Infinity;
   private lastRole: RoleReport['role'] | null = null;
   /** When the check in progress began; null if there is none. */
@@ -81,10 +80,7 @@ export class WatchedServer {
     private readonly pollIntervalMs: number,
     private readonly watcher: ServerWatcher,
   ) {
-    this.poll = context.platform.timers.every(pollIntervalMs, () => {
-      const nowMs = context.platform.clock.monotonicMs();
-      if (watcher.isResting !== true || nowMs - this.reportedAtMs >= RESTING_POLL_MS) this.check();
-    });
+    this.pollEvery(pollIntervalMs);
     this.check();
   }
 
@@ -138,10 +134,16 @@ export class WatchedServer {
   close(): void {
     this.isClosed = true;
     this.report = null;
-    this.poll.cancel();
+    this.poll?.timer.cancel();
     this.connection?.close();
     this.endCheck();
     for (const callback of this.waitingForNextCheck.splice(0)) callback();
+  }
+
+  private pollEvery(intervalMs: number): void {
+    if (this.isClosed || this.poll?.intervalMs === intervalMs) return;
+    this.poll?.timer.cancel();
+    this.poll = { timer: this.context.platform.timers.every(intervalMs, () => this.check()), intervalMs };
   }
 
   private check(): void {
@@ -259,7 +261,6 @@ export class WatchedServer {
     }
     this.lastRole = report.role;
     this.report = report;
-    this.reportedAtMs = askedAtMs;
     this.watcher.onReport(this, report, askedAtMs);
   }
 
@@ -267,6 +268,9 @@ export class WatchedServer {
     const callbacks = this.waitingForThisCheck;
     this.waitingForThisCheck = [];
     this.askedAtMs = null;
+    this.pollEvery(
+      this.report !== null && this.watcher.isResting === true ? RESTING_POLL_MS : this.pollIntervalMs,
+    );
     for (const callback of callbacks) callback();
     if (this.waitingForNextCheck.length > 0) this.check();
   }
