@@ -519,7 +519,7 @@ export class Member {
       ledger,
       serverWatch: this.serverWatch,
       configurationFacts: () => ({ settings, users, passwordHashes: passwords.acceptedHashes }),
-      mayStart: (kind) => this.keeper === null || this.repair.mayStart(kind),
+      mayStart: () => this.keeper === null || this.repair.mayStart(),
       onChange: () => this.lookSoon(),
       onFailure: (error) => this.stop(error),
     };

@@ -18,14 +18,13 @@ import type { KeeperContext } from './keepers/keeper.js';
 import { waiting, type Note } from './model/note-kinds.js';
 import type { Source } from './model/settings.js';
 import { serverLines } from './parts/configuration.js';
-import type { Part } from './parts/part.js';
-import { serverPart, type OwnServer } from './parts/views.js';
+import { ServerProcess } from './parts/server-process.js';
 import { LONGEST_PAUSE_MS, SOURCE_TIMEOUT_MS, URGENT_LOOK_MS } from './times.js';
 
 type Done = (refusal: string | null) => void;
 
 export class MoveIn {
-  readonly server: Part<OwnServer>;
+  readonly server: ServerProcess;
   private isTakingOver = false;
 
   constructor(
@@ -33,7 +32,7 @@ export class MoveIn {
     private readonly source: Source,
     private readonly administrator: Administrator,
   ) {
-    this.server = serverPart(context, context.settings, context.users);
+    this.server = new ServerProcess(context);
   }
 
   /** Starts the server if it does not run, and returns the note for the operator. */

@@ -45,6 +45,10 @@ export const PING_MS_PER_NODE = 25;
 
 // The server
 
+/** A server that is starting or busy cannot tell its view, so its member tries this often. */
+export const START_LOOK_MS = 50;
+/** A server needs this time at most to hand over and to wait for its replicas. */
+export const STOP_LIMIT_MS = 25_000;
 /** The member's own server answers a command within this time. */
 export const COMMAND_TIMEOUT_MS = 3000;
 /** The source of `--replicate-from` may be busy and far away. */

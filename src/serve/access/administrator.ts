@@ -10,8 +10,7 @@ import type { Outlook } from '../decisions/outlook.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { AccessReport } from '../model/report.js';
-import type { Part } from '../parts/part.js';
-import type { OwnServer } from '../parts/views.js';
+import type { ServerProcess } from '../parts/server-process.js';
 import type { Peers } from '../peers/peers.js';
 import { CHANGE_TIMEOUT_MS, NEWS_MS, TOMBSTONE_MS, URGENT_LOOK_MS } from '../times.js';
 import { ChangeQueue, orderingMember } from './change-queue.js';
@@ -96,7 +95,7 @@ export class Administrator {
   }
 
   /** Follows the member's server. Called before the member's report is used. */
-  attach(server: Part<OwnServer> | null): void {
+  attach(server: ServerProcess | null): void {
     if (server !== (this.link?.server ?? null)) {
       this.link?.close();
       this.link = server && new ServerLink(server, () => this.context.onChange());

@@ -11,8 +11,7 @@ import type { KeptConnection } from '../../client/kept-connection.js';
 import { parseJson } from '../../platform/json-shapes.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
 import { askLeads } from '../parts/lead-proof.js';
-import type { Part } from '../parts/part.js';
-import type { OwnServer } from '../parts/views.js';
+import type { ServerProcess } from '../parts/server-process.js';
 import { COMMAND_TIMEOUT_MS } from '../times.js';
 
 export class ServerLink {
@@ -27,7 +26,7 @@ export class ServerLink {
   private hasFailed = false;
 
   constructor(
-    readonly server: Part<OwnServer>,
+    readonly server: ServerProcess,
     private readonly onChange: () => void,
   ) {
     this.connection = server.connect();

@@ -11,9 +11,9 @@ import { addressOf, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import type { Layout, Report, Shard } from '../model/report.js';
 import { serverLines } from '../parts/configuration.js';
-import type { Part } from '../parts/part.js';
+import { ServerProcess } from '../parts/server-process.js';
 import { startGroupProxy } from '../parts/proxy.js';
-import { serverPart, type OwnServer } from '../parts/views.js';
+import type { OwnServer } from '../parts/views.js';
 import { PEER_TIMEOUT_MS, RESTART_MS, RETRY_MS } from '../times.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { keepLogins } from './logins.js';
@@ -21,14 +21,14 @@ import { keepLogins } from './logins.js';
 export class ClusterKeeper implements Keeper {
   readonly proxy: Proxy;
   readonly witness = null;
-  readonly server: Part<OwnServer>;
+  readonly server: ServerProcess;
   private readonly conditions: ConditionTimer<'out' | 'uneven' | 'ghosts' | 'leaving'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
   constructor(private readonly context: KeeperContext) {
     this.readFolder();
-    this.server = serverPart(context, context.settings, context.users);
+    this.server = new ServerProcess(context);
     const { machine, settings, users, log } = context;
     // Clients of Redis Cluster do not need the proxy, so a port that is taken does not stop the member.
     const onFailure = ({ message }: Error): void => log.warning(`This member has no proxy. ${message}`);

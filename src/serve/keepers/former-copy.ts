@@ -11,22 +11,21 @@ import { leaderOf } from '../decisions/server-start.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { addressOf, dataMembers } from '../model/member-list.js';
 import { serverLines } from '../parts/configuration.js';
-import type { Part } from '../parts/part.js';
-import { serverPart, type OwnServer } from '../parts/views.js';
+import { ServerProcess } from '../parts/server-process.js';
 import { LEADERLESS_MS } from './departure.js';
 import type { KeeperContext } from './keeper.js';
 import { keepLogins } from './logins.js';
 import type { Witness } from './witness.js';
 
 export class FormerCopy {
-  private readonly server: Part<OwnServer>;
+  private readonly server: ServerProcess;
   private readonly conditions: ConditionTimer<'needed'>;
 
   constructor(
     private readonly context: KeeperContext,
     private readonly witness: Witness,
   ) {
-    this.server = serverPart(context, context.settings, context.users);
+    this.server = new ServerProcess(context);
     this.conditions = new ConditionTimer(context.machine.platform.clock);
   }
 

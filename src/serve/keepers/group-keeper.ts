@@ -15,9 +15,8 @@ import { addressOf, dataMembers } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Report } from '../model/report.js';
 import { serverLines } from '../parts/configuration.js';
-import type { Part } from '../parts/part.js';
+import { ServerProcess } from '../parts/server-process.js';
 import { startGroupProxy } from '../parts/proxy.js';
-import { serverPart, type OwnServer } from '../parts/views.js';
 import { Announcer } from '../sentinel-port/announcer.js';
 import { SentinelPort } from '../sentinel-port/sentinel-port.js';
 import { RETRY_MS } from '../times.js';
@@ -31,7 +30,7 @@ const LEAVING_MS = 2000;
 
 export class GroupKeeper implements Keeper {
   /** A witness has neither a server nor a proxy. */
-  readonly server: Part<OwnServer> | null;
+  readonly server: ServerProcess | null;
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;
   private readonly formerCopy: FormerCopy | null;
@@ -48,7 +47,7 @@ export class GroupKeeper implements Keeper {
   constructor(private readonly context: KeeperContext) {
     const { settings, users, machine } = context;
     const isWitness = settings.list.witnesses.includes(settings.self);
-    this.server = isWitness ? null : serverPart(context, settings, users);
+    this.server = isWitness ? null : new ServerProcess(context);
     // These may throw, so nothing is started before them.
     this.savedPortLines = context.folder.savedConfig('sentinel');
     this.readFolder();

@@ -4,16 +4,11 @@ import type { Ledger } from '../access/ledger.js';
 import type { Outlook } from '../decisions/outlook.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Report } from '../model/report.js';
-import type { MemberSettings } from '../model/settings.js';
-import type { Users } from '../model/users.js';
 import type { ConfigurationFacts } from '../parts/configuration.js';
-import type { Part, PartContext } from '../parts/part.js';
-import type { OwnServer } from '../parts/views.js';
+import type { PartContext, ServerProcess } from '../parts/server-process.js';
 import type { Witness } from './witness.js';
 
 export interface KeeperContext extends PartContext {
-  readonly settings: MemberSettings;
-  readonly users: Users;
   readonly ledger: Ledger;
   configurationFacts(): ConfigurationFacts;
 }
@@ -33,7 +28,7 @@ export interface Condition {
 
 export interface Keeper {
   /** Null for a witness. */
-  readonly server: Part<OwnServer> | null;
+  readonly server: ServerProcess | null;
   /** Null for a witness. */
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;

@@ -1,9 +1,9 @@
 /** Keeps the passwords that a running part accepts and uses, when those of clients or the members' secret change. */
-import type { Part } from '../parts/part.js';
+import type { ServerProcess } from '../parts/server-process.js';
 import type { KeeperContext } from './keeper.js';
 
 /** Returns whether the part has the present passwords, or will start with them. */
-export function keepLogins(part: Part<unknown>, kind: 'server' | 'node', context: KeeperContext): boolean {
+export function keepLogins(part: ServerProcess, kind: 'server' | 'node', context: KeeperContext): boolean {
   const { users, passwordHashes } = context.configurationFacts();
   const commands = [
     ...users.passwordCommands(kind, passwordHashes),

@@ -1,15 +1,13 @@
 /** Asks whether a server is the master at this moment. A durable master answers a read only while no other one can have been elected. */
 import type { ClientConnection } from '../../client/connection.js';
-
-/** A server confirms a read within a round trip to its replicas. */
-const TIMEOUT_MS = 1000;
+import { ELECTION_MS } from '../times.js';
 
 export function askLeads(connection: ClientConnection, callback: (leads: boolean) => void): void {
   let hasRead = false;
-  connection.ask(['DBSIZE'], (_error, reply) => (hasRead = typeof reply === 'number'), TIMEOUT_MS);
+  connection.ask(['DBSIZE'], (_error, reply) => (hasRead = typeof reply === 'number'), ELECTION_MS);
   connection.ask(
     ['ROLE'],
     (_error, reply) => callback(hasRead && Array.isArray(reply) && reply[0] === 'master'),
-    TIMEOUT_MS,
+    ELECTION_MS,
   );
 }

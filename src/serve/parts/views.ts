@@ -7,13 +7,9 @@ import { parseRecord, type GroupRecord } from '../../failover/durable/group-reco
 import { parseTerm } from '../../failover/durable/term.js';
 import { readWait } from '../../failover/durable/wait.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
-import { localHostOf } from '../addresses/listening.js';
-import { addressOf, isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
+import { isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
 import type { ServerView, ServerWait } from '../model/report.js';
-import type { MemberSettings } from '../model/settings.js';
-import type { Users } from '../model/users.js';
 import { HEARTBEAT_MS } from '../times.js';
-import { Part, type PartContext } from './part.js';
 
 /** A server's part of the report, and the facts that only its own member needs. */
 export interface OwnServer {
@@ -29,30 +25,13 @@ export interface OwnServer {
   readonly nodes: readonly NodeView[];
 }
 
-export function serverPart(context: PartContext, settings: MemberSettings, users: Users): Part<OwnServer> {
-  const { isCluster } = settings.list;
-  return new Part(context, {
-    kind: 'server',
-    address: ownAddress(settings, isCluster ? 'clients' : 'server'),
-    credentials: users.loginOf('member'),
-    questions: [
-      [MEMBER_COMMAND, 'VIEW', String(HEARTBEAT_MS)],
-      ...(isCluster
-        ? [
-            ['CLUSTER', 'NODES'],
-            ['CLUSTER', 'INFO'],
-          ]
-        : []),
-    ],
-    read: readServer,
-  });
+/** The server holds the first question until its view changes (administration/member-view.ts). */
+export function viewQuestions(isCluster: boolean): string[][] {
+  const view = [MEMBER_COMMAND, 'VIEW', String(HEARTBEAT_MS)];
+  return isCluster ? [view, ['CLUSTER', 'NODES'], ['CLUSTER', 'INFO']] : [view];
 }
 
-function ownAddress(settings: MemberSettings, kind: PortKind): { host: string; port: number } {
-  return { host: localHostOf(settings), port: addressOf(settings.self, kind).port };
-}
-
-function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): OwnServer | null {
+export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): OwnServer | null {
   if (!Array.isArray(viewReply)) return null;
   const [revision, infoReply, recordText] = viewReply;
   const info = new Map([...infoFields(infoReply), ...infoFields(clusterInfo)]);

@@ -8,9 +8,8 @@ import { DiskCheck } from '../folder/disk-check.js';
 import type { Folder } from '../folder/folder.js';
 import { addressOf } from '../model/member-list.js';
 import type { Trouble } from '../model/report.js';
-import type { Machine, MemberSettings, PartKind } from '../model/settings.js';
-import type { Part } from '../parts/part.js';
-import type { OwnServer } from '../parts/views.js';
+import type { Machine, MemberSettings } from '../model/settings.js';
+import type { ServerProcess } from '../parts/server-process.js';
 import { ELECTION_MS, LONGEST_RETRY_MS, NEWS_MS, READ_ERROR_MS, RETRY_MS } from '../times.js';
 import { DamagedFiles, type Damage } from './damaged-files.js';
 
@@ -123,10 +122,9 @@ export class Repair {
     return true;
   }
 
-  /** Asked before each start of a part. */
-  mayStart(kind: PartKind): boolean {
+  /** Asked before each start of the server. */
+  mayStart(): boolean {
     if (this.check.problem !== null) return false;
-    if (kind === 'sentinel') return true;
     if (this.damage !== null && this.nowMs < this.retryAtMs) return false;
     const found = this.files.find();
     if (found === null) return true;
@@ -138,7 +136,7 @@ export class Repair {
     return false;
   }
 
-  look(outlook: Outlook, server: Part<OwnServer> | null, hasAllParts: boolean): void {
+  look(outlook: Outlook, server: ServerProcess | null, hasAllParts: boolean): void {
     const view = server?.view ?? null;
     this.isLogFailing = view?.info.get('aof_last_write_status') === 'err';
     this.isFsyncOverdue = view?.info.get('durable_fsync_overdue') === '1';
@@ -180,7 +178,7 @@ export class Repair {
     return true;
   }
 
-  private handOver(outlook: Outlook, server: Part<OwnServer>): void {
+  private handOver(outlook: Outlook, server: ServerProcess): void {
     const { own, list } = outlook;
     // In a cluster the successor gives the order.
     const master = list.isCluster ? outlook.others.find((other) => successorOf(outlook, other) === own) : own;

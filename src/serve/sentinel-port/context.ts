@@ -4,7 +4,7 @@ import { ClientConnection } from '../../client/connection.js';
 import type { MemberSettings } from '../model/settings.js';
 import type { User, Users } from '../model/users.js';
 import type { ConfigurationFacts } from '../parts/configuration.js';
-import type { PartContext } from '../parts/part.js';
+import type { PartContext } from '../parts/server-process.js';
 
 export interface PortContext extends PartContext {
   readonly settings: MemberSettings;

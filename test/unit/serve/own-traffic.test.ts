@@ -55,27 +55,28 @@ describe.each([
     const host = NINE.find((each) => world.masters.includes(each) === isMaster)!;
     const ask = loggedIn(world, host, port);
     expect(ask('CONFIG', 'SET', 'slowlog-log-slower-than', '0')).toBe('OK');
-    // The proxy of a cluster logs its client in at each shard.
-    expect(ask('DBSIZE')).toBe(0);
     expect(ask('CONFIG', 'RESETSTAT')).toBe('OK');
     expect(ask('SLOWLOG', 'RESET')).toBe('OK');
     world.virtualWorld.advance(IDLE_MS);
 
     const info = infoFields(ask('INFO', 'everything'));
-    expect([...info.keys()].filter((name) => /^(cmd|error)stat_/.test(name)).sort()).toEqual([
+    // The proxy of a cluster logs its client in again for a command to all shards.
+    const logins = Number(/calls=(\d+)/.exec(info.get('cmdstat_auth') ?? '')?.[1] ?? 0);
+    expect(logins).toBeLessThanOrEqual(shards - 1);
+    expect([...info.keys()].filter((name) => /^(cmd|error)stat_(?!auth)/.test(name)).sort()).toEqual([
       'cmdstat_config|resetstat',
       'cmdstat_slowlog|reset',
     ]);
     expect(Object.fromEntries(info)).toMatchObject({
-      total_commands_processed: String(2 * shards),
-      total_connections_received: '0',
+      total_commands_processed: String(2 * shards + logins),
+      total_connections_received: String(logins),
       instantaneous_ops_per_sec: '0',
-      connected_clients: String(shards),
+      connected_clients: '1',
       blocked_clients: '0',
       pubsub_channels: '0',
     });
-    expect(Number(info.get('total_net_input_bytes'))).toBeLessThan(200 * shards);
-    expect(ask('SLOWLOG', 'LEN')).toBe(2 * shards);
+    expect(Number(info.get('total_net_input_bytes'))).toBeLessThan(200 + 400 * logins);
+    expect(JSON.stringify(ask('SLOWLOG', 'GET', '-1'))).not.toMatch(/ROLE|REPLCONF|PING|CLUSTER|HELLO/);
     expect(ask('PUBSUB', 'CHANNELS')).toEqual([]);
     expect(ask('CLIENT', 'LIST')).toMatch(/^id=.* cmd=client\|list .*\n$/);
     expect(ask('CLIENT', 'KILL', 'USER', 'vedette-member')).toBe(0);

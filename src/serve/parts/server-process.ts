@@ -1,6 +1,5 @@
-/** One process of a member, its server or its sentinel: starts it from a file, talks to it, and notices its end. */
+/** The server of a member: starts it from a file, gives it orders, waits for its views, and notices its end. */
 import { MEMBER_COMMAND } from '../../administration/protocol.js';
-import type { HostAndPort } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { KeptConnection } from '../../client/kept-connection.js';
@@ -8,44 +7,44 @@ import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Logger } from '../../log/logger.js';
 import type { Timer } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
+import { localHostOf } from '../addresses/listening.js';
 import type { Folder } from '../folder/folder.js';
 import { ServeError } from '../model/errors.js';
-import type { Machine, PartKind, RunningProcess } from '../model/settings.js';
-import { COMMAND_TIMEOUT_MS, HEARTBEAT_MS, LOOK_MS, PROCEDURE_MS, RETRY_MS } from '../times.js';
+import { addressOf } from '../model/member-list.js';
+import type { Machine, MemberSettings, RunningProcess } from '../model/settings.js';
+import type { Users } from '../model/users.js';
+import {
+  COMMAND_TIMEOUT_MS,
+  HEARTBEAT_MS,
+  LOOK_MS,
+  PROCEDURE_MS,
+  RETRY_MS,
+  START_LOOK_MS,
+  STOP_LIMIT_MS,
+} from '../times.js';
 import type { ServerWatch } from './server-watch.js';
+import { readServer, viewQuestions, type OwnServer } from './views.js';
 
-const QUICK_POLL_MS = 50;
-const POLL_MS = 500;
 /** A process that has not answered for so many timeouts in a row is killed. A load still answers. See also server-watch.ts. */
 const MOST_TIMEOUTS = 15;
-/** A process that shuts its member out for this time is restarted, because it then gets its users and its master from a new file. */
-const SHUT_OUT_MS = 5000;
-const SHUT_OUT = /^(WRONGPASS|NOPERM|ERR No such master)/;
+/** A server that keeps refusing its member is restarted, because it then gets its users from a new file. */
+const SHUT_OUT = /^(WRONGPASS|NOPERM)/;
 /** So many ends within the period end the member. */
 const MOST_EXITS = 5;
-/** A server needs this time at most to hand over and to wait for its replicas. A sentinel has saved each vote already. */
-const STOP_LIMITS_MS: Readonly<Record<PartKind, number>> = { server: 25_000, sentinel: 5000 };
 /** The errors of a process that will accept the command later. */
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY']);
 
 export interface PartContext {
   readonly machine: Machine;
+  readonly settings: MemberSettings;
+  readonly users: Users;
   readonly folder: Folder;
   readonly log: Logger;
   readonly serverWatch: ServerWatch;
-  /** False while the part's files are damaged or its disk fails. */
-  mayStart(kind: PartKind): boolean;
+  /** False while the server's files are damaged or its disk fails. */
+  mayStart(): boolean;
   onChange(): void;
   readonly onFailure: (error: ServeError) => void;
-}
-
-export interface PartDefinition<View> {
-  readonly kind: PartKind;
-  readonly address: HostAndPort;
-  readonly credentials: Credentials;
-  readonly questions: readonly (readonly string[])[];
-  /** Null while the process cannot describe itself. */
-  read(replies: readonly Reply[]): View | null;
 }
 
 type State =
@@ -59,21 +58,20 @@ type State =
   | { readonly kind: 'running'; readonly process: RunningProcess }
   | { readonly kind: 'ending'; readonly timers: readonly Timer[]; readonly stopCallbacks: (() => void)[] };
 
-export class Part<View> {
+export class ServerProcess {
   /** The last description that the running process gave. */
-  view: View | null = null;
-  /** While the group changes, the process is asked more often. */
-  isUrgent = true;
+  view: OwnServer | null = null;
   /** A script keeps the server from describing itself. */
   isBusy = false;
   /** Counts the starts. It is 0 while no process exists. */
   run = 0;
   private starts = 0;
+  private readonly credentials: Credentials;
   private state: State;
   private readonly connection: KeptConnection;
   /** The question for the view blocks the other connection. This one is open only while it is needed. */
   private readonly orders: KeptConnection;
-  private poll: Timer | null = null;
+  private retry: Timer | null = null;
   private timeouts = 0;
   private shutOutAtMs = Infinity;
   private exitsAtMs: number[] = [];
@@ -83,10 +81,8 @@ export class Part<View> {
   /** The member's last password that the process is known to accept. A member that was away skips the steps of a new secret. */
   private acceptedPassword: string | undefined;
 
-  constructor(
-    private readonly context: PartContext,
-    private readonly definition: PartDefinition<View>,
-  ) {
+  constructor(private readonly context: PartContext) {
+    this.credentials = context.users.loginOf('member');
     this.connection = this.connect();
     this.orders = this.connect();
     this.state = { kind: 'stopped', sinceMs: this.nowMs, notBeforeMs: 0, hasCrashed: false };
@@ -96,7 +92,7 @@ export class Part<View> {
   get rest(): { readonly waitedMs: number; readonly hasCrashed: boolean } | null {
     const { state, nowMs } = this;
     if (state.kind !== 'stopped' || nowMs < state.notBeforeMs) return null;
-    if (!this.context.mayStart(this.definition.kind)) return null;
+    if (!this.context.mayStart()) return null;
     return { waitedMs: nowMs - state.sinceMs, hasCrashed: state.hasCrashed };
   }
 
@@ -107,7 +103,10 @@ export class Part<View> {
   /** Makes a further connection to the process. */
   connect(): KeptConnection {
     const { platform, network } = this.context.machine;
-    const { address, credentials } = this.definition;
+    const { settings } = this.context;
+    const { port } = addressOf(settings.self, settings.list.isCluster ? 'clients' : 'server');
+    const address = { host: localHostOf(settings), port };
+    const { credentials } = this;
     const accepted = (): string | undefined => this.acceptedPassword;
     const login: Credentials = {
       username: credentials.username,
@@ -123,25 +122,24 @@ export class Part<View> {
 
   /** The process has the present passwords, or starts with them. */
   noteLogins(): void {
-    this.acceptedPassword = this.definition.credentials.password;
+    this.acceptedPassword = this.credentials.password;
   }
 
   start(lines: readonly string[]): void {
     const { folder, machine } = this.context;
-    const { kind } = this.definition;
     const stopCallbacks: (() => void)[] = [];
     this.state = { kind: 'writing', stopCallbacks };
     this.noteLogins();
-    folder.writeConfig(kind, lines, (error) => {
+    folder.writeConfig('server', lines, (error) => {
       if (stopCallbacks.length > 0) return this.onExit('');
       if (error !== null)
-        return this.onExit(`cannot write ${folder.configPath(kind)}: ${systemErrorText(error)}`);
-      this.watch?.prepare();
-      const process = machine.startProcess(kind, folder.configPath(kind), (how) => this.onExit(how));
+        return this.onExit(`cannot write ${folder.configPath('server')}: ${systemErrorText(error)}`);
+      this.context.serverWatch.prepare();
+      const process = machine.startProcess('server', folder.configPath('server'), (how) => this.onExit(how));
       this.state = { kind: 'running', process };
       this.run = ++this.starts;
-      this.watch?.onStarted(process);
-      this.askLater();
+      this.context.serverWatch.onStarted(process);
+      this.askAgain();
     });
   }
 
@@ -153,9 +151,8 @@ export class Part<View> {
     const { timers } = this.context.machine.platform;
     // A server refuses to stop while it writes its first log, as after a full synchronisation.
     const repetition = timers.every(RETRY_MS, () => state.process.kill('SIGTERM'));
-    const { kind } = this.definition;
-    const limit = timers.after(STOP_LIMITS_MS[kind], () => {
-      this.context.log.warning(`The ${kind} has not ended in ${STOP_LIMITS_MS[kind]} ms, and is killed.`);
+    const limit = timers.after(STOP_LIMIT_MS, () => {
+      this.context.log.warning(`The server has not ended in ${STOP_LIMIT_MS} ms, and is killed.`);
       state.process.kill('SIGKILL');
     });
     this.state = { kind: 'ending', timers: [repetition, limit], stopCallbacks: [callback] };
@@ -183,13 +180,11 @@ export class Part<View> {
 
   /** Sends a command. A refusal is logged once. */
   order(command: readonly string[], callback: (problem: string | null) => void = () => undefined): void {
-    if (!this.isRunning) return callback(`the ${this.definition.kind} does not run`);
+    if (!this.isRunning) return callback('the server does not run');
     const connection = this.orders.open();
     const answer = (error: Error | null, reply: Reply): void => {
       if (reply instanceof ReplyError && !TEMPORARY.has(reply.code))
-        this.complain(
-          `The ${this.definition.kind} refuses ${command.slice(0, 2).join(' ')}: ${reply.message}`,
-        );
+        this.complain(`The server refuses ${command.slice(0, 2).join(' ')}: ${reply.message}`);
       callback(error === null ? (reply instanceof ReplyError ? reply.message : null) : reasonOf(error));
       if (!connection.hasQuestions) connection.close();
     };
@@ -201,45 +196,44 @@ export class Part<View> {
     this.order([MEMBER_COMMAND, 'VIEW', '0']);
   }
 
-  private askLater(): void {
-    if (this.view !== null && this.definition.kind === 'server') return this.ask();
-    const delayMs = this.isUrgent || this.view === null ? QUICK_POLL_MS : POLL_MS;
-    this.poll = this.context.machine.platform.timers.after(delayMs, () => this.ask());
+  private askAgain(): void {
+    if (this.view !== null) this.ask();
+    else this.retry = this.context.machine.platform.timers.after(START_LOOK_MS, () => this.ask());
   }
 
   private ask(mayRepeat = this.view !== null): void {
     const { state } = this;
-    const { questions } = this.definition;
+    const questions = viewQuestions(this.context.settings.list.isCluster);
     const connection = this.connection.open();
     const replies: Reply[] = [];
     for (const question of questions) {
       const take = (error: Error | null, reply: Reply): void => {
         if (replies.push(reply) < questions.length || this.state !== state) return;
-        // In each failover a sentinel disconnects all clients of the servers. That is no fault of this part.
+        // A change of the role disconnects all clients. That is no fault of the server.
         if (error !== null && mayRepeat && !isTimeout(error)) return this.ask(false);
-        this.view = error === null ? this.definition.read(replies) : null;
+        const before = this.view?.revision;
+        this.view = error === null ? readServer(replies) : null;
         this.isBusy = reply instanceof ReplyError && reply.code === 'BUSY';
         this.noteOutcome(error);
-        this.askLater();
+        this.askAgain();
         this.restartIfShutOut([error, ...replies]);
-        this.context.onChange();
+        if (before === undefined || before !== this.view?.revision) this.context.onChange();
       };
       connection.ask(question, take, HEARTBEAT_MS + COMMAND_TIMEOUT_MS);
     }
   }
 
   private noteOutcome(error: Error | null): void {
-    const { kind } = this.definition;
     this.timeouts = isTimeout(error) ? this.timeouts + 1 : 0;
     const isStarting = error !== null && 'code' in error && error.code === 'ECONNREFUSED';
     if (error === null) this.lastComplaint = this.view === null ? this.lastComplaint : '';
     else if (!isStarting)
       this.complain(
-        `The ${kind} does not answer: ${reasonOf(error)}`,
+        `The server does not answer: ${reasonOf(error)}`,
         error instanceof ReplyError ? 'warning' : 'notice',
       );
     if (this.timeouts < MOST_TIMEOUTS || this.state.kind !== 'running') return;
-    this.context.log.warning(`The ${kind} hangs, and is killed.`);
+    this.context.log.warning('The server hangs, and is killed.');
     this.state.process.kill('SIGKILL');
   }
 
@@ -248,9 +242,9 @@ export class Part<View> {
       (each): each is ReplyError => each instanceof ReplyError && SHUT_OUT.test(each.message),
     );
     this.shutOutAtMs = refusal === undefined ? Infinity : Math.min(this.shutOutAtMs, this.nowMs);
-    if (refusal === undefined || this.nowMs - this.shutOutAtMs < SHUT_OUT_MS) return;
+    if (refusal === undefined || this.nowMs - this.shutOutAtMs < COMMAND_TIMEOUT_MS) return;
     this.context.log.warning(
-      `Restarting the ${this.definition.kind}, because a command has changed it so that it refuses its member: ${refusal.message}`,
+      `Restarting the server, because a command has changed it so that it refuses its member: ${refusal.message}`,
     );
     this.stop(() => undefined);
   }
@@ -268,10 +262,9 @@ export class Part<View> {
     this.run = 0;
     if (state.kind === 'ending') for (const timer of state.timers) timer.cancel();
     // A client that repeats a fatal command must not end the member.
-    const isClientsFault = this.watch?.onExit() === true;
+    const isClientsFault = this.context.serverWatch.onExit();
     // Nor must damaged files, which are tried again until they are repaired or can be spared.
-    const { kind } = this.definition;
-    const isUnexplained = hasCrashed && !isClientsFault && this.context.mayStart(kind);
+    const isUnexplained = hasCrashed && !isClientsFault && this.context.mayStart();
     this.exitsAtMs = [
       ...this.exitsAtMs.filter((atMs) => atMs > nowMs - PROCEDURE_MS),
       ...(isUnexplained ? [nowMs] : []),
@@ -279,9 +272,9 @@ export class Part<View> {
     const notBeforeMs = hasCrashed ? nowMs + LOOK_MS * this.exitsAtMs.length : nowMs;
     this.state = { kind: 'stopped', sinceMs: nowMs, notBeforeMs, hasCrashed };
     this.forget();
-    if (hasCrashed) this.context.log.warning(`The ${kind} has ended: ${how}.`);
+    if (hasCrashed) this.context.log.warning(`The server has ended: ${how}.`);
     if (hasCrashed && this.exitsAtMs.length >= MOST_EXITS) {
-      const text = `the ${kind} has ended ${MOST_EXITS} times within a minute. Its lines in the log give the reason.`;
+      const text = `the server has ended ${MOST_EXITS} times within a minute. Its lines in the log give the reason.`;
       this.context.onFailure(new ServeError('PART_FAILED', text));
     }
     for (const callback of stopCallbacks) callback();
@@ -292,14 +285,10 @@ export class Part<View> {
     this.view = null;
     this.timeouts = 0;
     this.shutOutAtMs = Infinity;
-    this.poll?.cancel();
+    this.retry?.cancel();
     this.connection.close();
     this.orders.close();
     this.applied.clear();
-  }
-
-  private get watch(): ServerWatch | null {
-    return this.definition.kind === 'server' ? this.context.serverWatch : null;
   }
 
   private get nowMs(): number {
