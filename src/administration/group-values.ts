@@ -50,6 +50,10 @@ export class GroupValues {
       ...(renamings.length === 0 ? [] : [[subjectOf('setting', 'rename-command'), renamings] as const]),
     ];
     const { config, acl } = server;
+    // Each change of the role rewrites the file. The other users are in the ledger or in `--config`, and may be many.
+    acl.rewrittenNames = lines.users.flatMap(({ includedFrom, words }) =>
+      includedFrom === null ? [words[1]] : [],
+    );
     this.harmful = settingsOf(
       config.includedNames.filter((name) => harmOf(name, config.values, !acl.defaultUser.isOpen) !== null),
     );

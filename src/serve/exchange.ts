@@ -61,6 +61,7 @@ export class Exchange {
       ...report,
       server: report.server && { ...report.server, offset: undefined },
       backup: report.backup && { ...report.backup, newestMs: undefined },
+      access: { ...report.access, files: undefined },
       notes: undefined,
       typedNotes: undefined,
       reachedRuns: undefined,

@@ -75,8 +75,13 @@ export interface CountedServer {
 }
 
 export function buildCountedServer(): CountedServer {
+  return buildCounted(ENTRY);
+}
+
+/** @param entry a module that exports parts of `dist/` */
+export function buildCounted<Exports>(entry: string): Exports & { readonly work: Work } {
   const { text } = buildSync({
-    stdin: { contents: ENTRY, resolveDir: ROOT },
+    stdin: { contents: entry, resolveDir: ROOT },
     bundle: true,
     platform: 'node',
     format: 'cjs',
@@ -95,7 +100,7 @@ export function buildCountedServer(): CountedServer {
     const path = join(directory, 'server.cjs');
     writeFileSync(path, source);
     const require = createRequire(join(ROOT, 'package.json'));
-    const { load } = require(path) as { load: (...args: unknown[]) => Omit<CountedServer, 'work'> };
+    const { load } = require(path) as { load: (...args: unknown[]) => Exports };
     const work = new Work();
     return { ...load(work, require, {}), work };
   } finally {

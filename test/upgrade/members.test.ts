@@ -106,6 +106,22 @@ describe.each([
   });
 });
 
+test('servers of both releases make changes without a delay, and the release opens the files with them', () => {
+  const group = new MixedGroup({ members: [...'abc'] });
+  for (const upgraded of 'ba') {
+    group.restart(upgraded);
+    for (const host of 'abc') {
+      const beganMs = group.current.nowMs;
+      expect(group.ask(host, 16379, 'ACL', 'SETUSER', 'app', `~${upgraded}${host}`)).toBe('OK');
+      expect(group.current.nowMs - beganMs).toBeLessThan(1000);
+    }
+  }
+  for (const host of 'cab') group.stop(host);
+  for (const host of 'ab') group.start(host, group.released);
+  group.untilReady([...'ab']);
+  expect(group.ask('a', 6379, 'ACL', 'GETUSER', 'app')).toContain('~ba ~bb ~bc ~aa ~ab ~ac');
+});
+
 test('a cluster is upgraded, although a master fails meanwhile', () => {
   const group = new MixedGroup({ members: [...'abcdefghi'], isCluster: true });
   for (const host of 'aeibf') group.restart(host);

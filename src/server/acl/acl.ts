@@ -35,6 +35,8 @@ export class Acl {
   readonly log = new AclLog();
   /** This object is changed but never replaced, because clients without authentication refer to it. */
   readonly defaultUser = User.createOpen(DEFAULT_USER);
+  /** The users that CONFIG REWRITE writes; null for all. */
+  rewrittenNames: readonly string[] | null = null;
   private readonly users = new BytesMap<User>([[DEFAULT_USER, this.defaultUser]]);
   private readonly scope = { selected: 0, count: 0 };
 
@@ -358,7 +360,8 @@ export class Acl {
 
   private rewriteLines(): { text: string; force: boolean }[] {
     if (this.server.config.values.aclfile !== '') return [];
-    return this.all().map((user) => {
+    const users = this.rewrittenNames?.flatMap((name) => this.find(name) ?? []) ?? this.all();
+    return users.map((user) => {
       const words = ['user', user.name, ...user.rules()];
       return { text: words.map(quotedIfNeeded).join(' '), force: true };
     });

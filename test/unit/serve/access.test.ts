@@ -1,4 +1,5 @@
 /** The users and settings of a group of `vedette serve`, in virtual time. */
+import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
@@ -12,6 +13,8 @@ import {
 } from '../../../src/simulator/serve/served-world.js';
 import { basicServerLines } from '../../../src/simulator/world/simulated-sentinels.js';
 import { startSimulatedService } from '../../../src/simulator/world/simulated-service.js';
+import { SEED } from '../../support/fixed-seeds.js';
+import { modelOfRule, ruleSteps } from '../../support/ledgers.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 const NINE = { members: 'abcdefghi'.split(''), isCluster: true };
@@ -197,6 +200,17 @@ describe('a change by command', () => {
     expect(sizesAfter(['maxmemory', '32mb'])).toEqual([2, 2, 2]);
   });
 
+  test.each([[THREE], [NINE]])('does not wait for a silent first machine of %j', (list) => {
+    const world = formed(list);
+    world.freeze('a');
+    world.advance(4000);
+    for (const host of ['b', 'c']) {
+      const beganMs = world.nowMs;
+      expect(call(world, host, ...APP)).toBe('OK');
+      expect(world.nowMs - beganMs).toBeLessThan(200);
+    }
+  });
+
   test('is refused without an effect while most members are away', () => {
     const world = formed();
     call(world, 'a', 'CONFIG', 'SET', 'timeout', '66');
@@ -310,6 +324,42 @@ describe('the file of --config', () => {
     expect(state('c')).toEqual(['300', 'WRONGPASS', 'WRONGPASS']);
     expect(world.order('c', 'revert', 'user leaked')).toBeNull();
     expect(state('c')).toEqual(['300', 'WRONGPASS', 'OK']);
+  });
+
+  test('follows the model of its rule at whole members', () => {
+    const optionsWith = (line?: string) => ({
+      ...THREE,
+      directives: line === undefined ? [] : [`timeout ${line}`],
+    });
+    const world = formed(optionsWith('101'));
+    const model = modelOfRule(false, ['101', '101', '101']);
+    const thereAndBack = [
+      ['command', 0, '102'],
+      ['rollout', 0, '102'],
+      ['restart', 1, '101'],
+    ] as const;
+    for (const [kind, first, line] of [
+      ...thereAndBack,
+      ...fc.sample(ruleSteps, { seed: SEED, numRuns: 8 }),
+    ]) {
+      for (const at of kind === 'rollout' ? [0, 1, 2] : [first]) {
+        const host = THREE.members[at];
+        if (kind === 'command') {
+          expect(call(world, host, 'CONFIG', 'SET', 'timeout', line ?? '0')).toBe('OK');
+          model.command(line ?? '0');
+        } else if (kind === 'revert') {
+          expect(world.order(host, 'revert', 'setting timeout') ?? 'done').toMatch(/done|has no change/);
+          model.revert();
+        } else {
+          restart(world, host, optionsWith(line));
+          world.advance(200);
+          model.restart(at, line);
+        }
+        expect(THREE.members.map((each) => setting(world, each, 'timeout'))).toEqual(
+          model.values().map((value) => value ?? '0'),
+        );
+      }
+    }
   });
 
   test('does not spread a value that would stop the group', () => {
