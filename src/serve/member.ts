@@ -420,7 +420,7 @@ export class Member {
     this.groupLog.look(outlook, keeper.proxy?.counters.pausedMs ?? 0);
     this.readiness.judge(outlook, condition, {
       hasAllParts: keeper.hasAllParts && !repair.hasFailingDisk,
-      isInDoubt: this.administrator.isInDoubt,
+      isGateClosed: this.administrator.isGateClosed,
     });
     if (!folder.state.wasListed && outlook.agreementOn(settings.list) !== null)
       folder.save({ wasListed: true }, () => undefined);

@@ -10,7 +10,7 @@ import { ELECTION_MS, FAILOVER_MARGIN_MS, PEER_TIMEOUT_MS } from './times.js';
 interface OwnState {
   readonly hasAllParts: boolean;
   /** The server may lack a change of users or settings. */
-  readonly isInDoubt: boolean;
+  readonly isGateClosed: boolean;
 }
 
 export class Readiness {
@@ -25,7 +25,11 @@ export class Readiness {
     this.conditions = new ConditionTimer(clock);
   }
 
-  judge(outlook: Outlook, { works, isAcknowledged }: Condition, { hasAllParts, isInDoubt }: OwnState): void {
+  judge(
+    outlook: Outlook,
+    { works, isAcknowledged }: Condition,
+    { hasAllParts, isGateClosed }: OwnState,
+  ): void {
     const { downAfterMs, list } = this.settings;
     const isLate = this.conditions.hasHeld('unready', !works, downAfterMs + FAILOVER_MARGIN_MS);
     // No failover helps a member without a majority. One of two members has none whenever the other restarts.
@@ -36,7 +40,7 @@ export class Readiness {
       Math.max(0, downAfterMs - PEER_TIMEOUT_MS),
     );
     const isApart = this.conditions.hasHeld('apart', !works && outlook.isApartFromMaster, ELECTION_MS);
-    const isWell = this.isReady ? !isLate && !isCutOff && !isApart : works && isAcknowledged && !isInDoubt;
+    const isWell = this.isReady ? !isLate && !isCutOff && !isApart : works && isAcknowledged && !isGateClosed;
     this.set(hasAllParts && isWell && !outlook.isLeftOut);
   }
 

@@ -77,7 +77,7 @@ export class Administrator {
     this.files = new ConfigFiles(platform.hash, self, ledger, log);
   }
 
-  get isInDoubt(): boolean {
+  get isGateClosed(): boolean {
     return this.link !== null && this.link.status?.doubt !== 0;
   }
 
@@ -89,7 +89,7 @@ export class Administrator {
     return {
       appliedLedger: ledger.isSaved && isApplied ? ledger.digest : null,
       isInformed: ledger.isInformed,
-      isInDoubt: this.isInDoubt,
+      isInDoubt: this.isGateClosed,
       files: this.files.own,
     };
   }
