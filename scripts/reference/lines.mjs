@@ -16,6 +16,9 @@ export const LINES = {
     'durable-lease':
       'milliseconds for which a master [answers reads without a round trip](durability.md#what-it-costs)',
     'durable-peers': 'hosts and ports of the other servers of the group',
+    'durable-name': 'the name of the member; `vedette serve` sets it',
+    'durable-wish': 'the names of the members that are to vote, with commas; `vedette serve` sets it',
+    'durable-wish-version': 'the version of the layout with these names; `vedette serve --cluster` sets it',
     'durable-witness':
       'host and port of the [witness](production.md#two-machines-and-a-witness); `vedette serve` sets it',
     'shutdown-hand-over': 'a durable master hands over before it shuts down',

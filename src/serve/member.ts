@@ -145,7 +145,7 @@ export class Member {
     const context = { machine, settings, folder, log: this.log, onChange: owner.onChange };
     this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
-    this.departure = new Departure(platform.clock, this.folder, this.log);
+    this.departure = new Departure(this.folder, this.log);
     this.forming = new Forming(
       { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
       {
@@ -160,7 +160,7 @@ export class Member {
     return this.readiness.isReady;
   }
 
-  /** The member is ending its parts for good, and the group may still need its vote. */
+  /** The others do not list this member, and may still need its vote. */
   get isDeparting(): boolean {
     return this.departure.isUnderWay;
   }
@@ -395,7 +395,7 @@ export class Member {
   }
 
   private keep(group: Group): void {
-    const { folder, settings, keeper, admitter, repair } = this;
+    const { settings, keeper, admitter, repair } = this;
     const outlook = new Outlook(this.report, group, this.peers.contacts);
     const formerNames = admitter.formerNames.filter((name) => name !== settings.self);
     this.peers.watch([...namesToAsk(outlook), ...formerNames, ...this.departure.successors]);
@@ -422,11 +422,7 @@ export class Member {
       hasAllParts: keeper.hasAllParts && !repair.hasFailingDisk,
       isGateClosed: this.administrator.isGateClosed,
     });
-    if (!folder.state.wasListed && outlook.agreementOn(settings.list) !== null)
-      folder.save({ wasListed: true }, () => undefined);
-    if (!condition.mayRetire || !folder.state.wasListed || folder.pending !== null) return;
-    this.departure.begin(outlook.successors ?? []);
-    this.withdraw(keeper);
+    if (this.departure.look(outlook, keeper)) this.withdraw(keeper);
   }
 
   /** A replica's link outlasts its password. */

@@ -251,6 +251,11 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.member.record;
   }
 
+  /** Null unless this server leads. */
+  get committedRecord(): GroupRecord | null {
+    return this.machine.leader?.committed ?? null;
+  }
+
   /** A change of members is not complete. It begins when the master saves its next record. */
   get isChangingMembers(): boolean {
     const { record, proposal } = this.machine.member;

@@ -1,6 +1,11 @@
 /** The fields of a durable group in INFO's replication section. Without durable mode there are none. */
 import { bestAddress } from '../../failover/durable/addresses.js';
-import { formatAddress, membershipsOf, type GroupRecord } from '../../failover/durable/group-record.js';
+import {
+  allMembers,
+  formatAddress,
+  membershipsOf,
+  type GroupRecord,
+} from '../../failover/durable/group-record.js';
 import { answersNeeded, countedCopies } from '../../failover/durable/quorum.js';
 import { formatTerm } from '../../failover/durable/term.js';
 import { formatVoters } from '../../failover/durable/wait.js';
@@ -50,6 +55,17 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
     info.field('durable_replicas_needed', maxOf(group.requirements.map(({ needed }) => needed)));
     info.field('durable_replicas_without_mode', group.replicasWithoutMode);
     info.field('durable_isolated', group.isIsolated);
+  }
+  const committed = group.committedRecord;
+  if (committed?.list !== undefined) {
+    info.field('durable_list', committed.list.names.join(','));
+    info.field(
+      'durable_voters',
+      allMembers(committed)
+        .flatMap(({ name }) => name ?? [])
+        .sort()
+        .join(','),
+    );
   }
   if (isMaster && !group.isLeading) info.field('durable_replicas_waiting', group.waitingReplicas.join(','));
   if (!isMaster) info.field('durable_master_lost', group.masterLoss ?? '');

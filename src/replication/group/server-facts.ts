@@ -59,8 +59,14 @@ export function readFacts(
     leaseMs: values['durable-lease'],
     peers: values['durable-peers'],
     witness: values['durable-witness'],
+    declaration: declarationOf(server),
     ...own,
   };
+}
+
+function declarationOf({ config }: Server): ServerFacts['declaration'] {
+  const { 'durable-name': name, 'durable-wish': names, 'durable-wish-version': version } = config.values;
+  return name === '' ? undefined : { name, wish: { names: names.split(',').sort(), version } };
 }
 
 /** Null for a replica that is not in durable mode. */

@@ -1,7 +1,7 @@
 /** Changes the secret of the members (keyring.ts): when one has left, and at the operator's order. */
 import type { Logger } from '../../log/logger.js';
 import type { Platform } from '../../platform/platform.js';
-import { REMOVAL_MS, withSurplusVoters } from '../decisions/group-size.js';
+import { mayHaveVote } from '../decisions/departure.js';
 import type { Outlook } from '../decisions/outlook.js';
 import type { Folder } from '../folder/folder.js';
 import { ConditionTimer } from '../model/condition-timer.js';
@@ -11,7 +11,7 @@ import { majorityOf, type MemberName } from '../model/member-list.js';
 import { NEWS_MS, RESTART_MS } from '../times.js';
 
 export class SecretKeeper {
-  private readonly conditions: ConditionTimer<'majority' | 'working'>;
+  private readonly conditions: ConditionTimer<'majority'>;
 
   constructor(
     private readonly platform: Platform,
@@ -48,7 +48,7 @@ export class SecretKeeper {
     this.save(renewed(keyring, membersIn(outlook), this.platform.random.hex(64)), () => done(null));
   }
 
-  /** The first listed member notes a new list, when all have it and those that leave have gone. */
+  /** The first listed member notes a new list, when all have it and those that leave have no vote and no parts. */
   private followList(outlook: Outlook, keyring: Keyring): void {
     const names = membersIn(outlook);
     if (names[0] !== outlook.own.name || names.join() === keyring.names.join()) return;
@@ -56,11 +56,8 @@ export class SecretKeeper {
     const left = keyring.names.filter((name) => !names.includes(name));
     const isDue =
       agreed?.every(({ isReady, access }) => isReady && access !== undefined) === true &&
-      left.every((name) => outlook.reportOf(name) === undefined);
-    // The group may still need the vote of a member that leaves.
-    const counting = withSurplusVoters(agreed ?? []);
-    const works = isDue && counting.every(({ server }) => server?.counts === true);
-    if (!this.conditions.isDue('working', works, counting.length === 0 ? 0 : REMOVAL_MS)) return;
+      left.every((name) => outlook.reportOf(name) === undefined && !mayHaveVote(outlook, outlook.list, name));
+    if (!isDue) return;
     this.save(renewed(keyring, names, left.length === 0 ? null : this.platform.random.hex(64)), () => {
       if (left.length > 0)
         this.log.notice(`Changing the secret of the members, because ${left.join(' and ')} left.`);

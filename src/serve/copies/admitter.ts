@@ -87,7 +87,8 @@ export class Admitter {
     if (found !== null || this.objection !== null) return false;
     const admission = decideAdmission(facts);
     if (admission.kind === 'wait') this.notes = admission.note === null ? [] : [admission.note];
-    if (admission.kind === 'rename') folder.save({ name: settings.self }, () => this.owner.onChange());
+    if (admission.kind === 'rename')
+      folder.save({ name: settings.self, formerName: facts.savedName }, () => this.owner.onChange());
     if (admission.kind === 'separate') {
       this.original = facts.savedName;
       this.separate(facts, null);

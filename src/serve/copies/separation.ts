@@ -67,7 +67,8 @@ function renamedLine(words: readonly string[], rename: Renaming): readonly strin
 
 function renamedVoters(text: string, rename: Renaming): string {
   const revive = (key: string, value: unknown): unknown => {
-    if (key === 'local') return undefined;
+    // The list has the former names. The record gets a new one when all members have declared theirs.
+    if (key === 'local' || key === 'list') return undefined;
     const [, id, host, port] = VOTER.exec(typeof value === 'string' ? value : '') ?? [];
     if (id === undefined) return value;
     const renamed = VOTER_PORTS.map((kind) =>

@@ -85,6 +85,14 @@ export function decideAdmission(facts: AdmissionFacts): Admission {
     return { kind: 'wait', note };
   }
   if (!isTried(savedName)) return { kind: 'wait', note: null };
+  // The original keeps its place while it is listed, also if it is stopped. Only another folder under its name shows a move.
+  if (names.includes(savedName) && !listed.some(({ name, id }) => name === savedName && id !== own.id)) {
+    const note = waiting(
+      `The folder of ${own.name} is that of ${savedName}, which is still on its list.`,
+      `If it is a copy, stop ${own.name}, empty its folder, and start it again. If it was moved, start ${savedName} with another folder, or take it off the list.`,
+    );
+    return { kind: 'wait', note };
+  }
   if (workingListed(facts).length > 0) return { kind: 'rename' };
   if (!hasAskedAll) return { kind: 'wait', note: null };
   if (formerNames.some((name) => names.includes(name))) {
@@ -140,9 +148,15 @@ function copiedFolder(facts: AdmissionFacts): Objection | null {
   const countListing = ({ name }: Report): number =>
     fellows.filter(({ id, phase, list }) => id !== own.id && phase === 'running' && list.names.includes(name))
       .length;
+  const originality = (twin: Report): number =>
+    Number(own.formerName === twin.name) - Number(twin.formerName === own.name);
+  // A copy that has got the vote meanwhile keeps it until the others can give it back without this one.
+  const isNeeded =
+    own.server?.counts === true && workingListed(facts).length < majorityOf(own.list.names.length);
   const isPreferred = (twin: Report): boolean =>
     twin.phase === 'running' &&
-    (countListing(twin) - countListing(own) || (twin.name < own.name ? 1 : -1)) > 0;
+    !isNeeded &&
+    (countListing(twin) - countListing(own) || originality(twin) || (twin.name < own.name ? 1 : -1)) > 0;
   const original = savedName === own.name ? twins.find(isPreferred) : (listedTwin ?? twins.at(0));
   if (original !== undefined && (original === listedTwin || workingListed(facts).length > 0)) {
     const cause = `The folder of ${own.name} is a copy of that of ${original.name}.`;

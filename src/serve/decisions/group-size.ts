@@ -1,10 +1,10 @@
 /**
- * Lets `min-replicas-to-acknowledge` follow the list of members. Pure.
+ * Switches durable mode on and off when a list has grown from one copy or shrunk to one. Pure.
  *
- * The operator restarts the members one by one, so lists differ for a while. A number is raised only when all new members work,
- * because the group would wait for them otherwise.
+ * While the mode is on, the record has the number of acknowledgements, and `min-replicas-to-acknowledge` only follows it.
  */
-import { dataMembers, majorityOf, SHARD_SIZE, votingWitness, type MemberList } from '../model/member-list.js';
+import type { GroupRecord } from '../../failover/durable/group-record.js';
+import { dataMembers, majorityOf, votingWitness, type MemberList } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import type { Group, GroupSize, Report } from '../model/report.js';
 import type { Outlook } from './outlook.js';
@@ -14,17 +14,6 @@ export function sizeOf(list: MemberList): GroupSize {
   const quorum = majorityOf(list.names.length);
   if (list.isCluster || copies === 2) return { acknowledgements: 1, quorum };
   return { acknowledgements: Math.floor((copies - 1) / 2), quorum };
-}
-
-/** A master that works for this time has taken the votes of all members that are gone. Any other surplus voter is an outside server. */
-export const REMOVAL_MS = 5000;
-
-/** The members whose servers have more voters than their list. A group keeps a third voter, which costs it nothing. */
-export function withSurplusVoters(reports: readonly Report[]): Report[] {
-  return reports.filter(
-    ({ list, server }) =>
-      (server?.voters ?? 0) > (list.isCluster ? SHARD_SIZE : Math.max(3, dataMembers(list).length)),
-  );
 }
 
 const NOT_YET_DURABLE = 'Durable mode is not on yet, so no other member takes over from the master.';
@@ -53,14 +42,14 @@ export function promiseOf(list: MemberList, group: Group | null): string {
   return `${acknowledgements} of the ${copies} copies may fail, and no acknowledged write is lost.`;
 }
 
-export function nextSize(outlook: Outlook): GroupSize {
-  const { list, group } = outlook;
-  const wanted = sizeOf(list);
+export function nextSize(outlook: Outlook, record: GroupRecord | null): GroupSize {
+  const wanted = sizeOf(outlook.list);
+  const { size } = outlook.group;
+  if (wanted.acknowledgements === 0 || size.acknowledgements === 0)
+    return maySwitchMode(outlook) ? wanted : size;
   return {
-    quorum: wanted.quorum,
-    acknowledgements: mayAcknowledgeBy(wanted.acknowledgements, outlook)
-      ? wanted.acknowledgements
-      : group.size.acknowledgements,
+    ...wanted,
+    acknowledgements: Math.min(wanted.acknowledgements, (record ?? size).acknowledgements),
   };
 }
 
@@ -73,9 +62,9 @@ export function isRaisingAcknowledgements(outlook: Outlook): boolean {
   );
 }
 
-function mayAcknowledgeBy(wanted: number, outlook: Outlook): boolean {
-  const { own, group } = outlook;
-  if (wanted > 0 && wanted <= group.size.acknowledgements) return true;
+function maySwitchMode(outlook: Outlook): boolean {
+  const { own, list } = outlook;
+  const wanted = sizeOf(list).acknowledgements;
   const servers = agreedServers(outlook);
   if (servers === null) return false;
   const isMaster = own.server?.isLeading === true;
@@ -92,12 +81,11 @@ function mayAcknowledgeBy(wanted: number, outlook: Outlook): boolean {
   );
 }
 
-/** The reports of the members with data; null unless all members run with this list, and know what it means. */
+/** The reports of the members with data; null unless all members run with this list. */
 function agreedServers(outlook: Outlook): Report[] | null {
   const { list } = outlook;
   const agreed = outlook.agreementOn(list);
   if (agreed === null) return null;
-  if (votingWitness(list) !== null && agreed.some((each) => each.knowsWitnesses !== true)) return null;
   return agreed.filter(({ name }) => !list.witnesses.includes(name));
 }
 

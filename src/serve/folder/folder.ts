@@ -47,7 +47,7 @@ export interface MemberState {
   /** The last list with which the member has worked, and the addresses of its machine. Absent in 0.2.0. */
   readonly names?: readonly MemberName[];
   readonly machineAddresses?: readonly string[];
-  /** The name in the group from which this one has separated. */
+  /** The name before the last renaming or separation. */
   readonly formerName?: MemberName;
 }
 

@@ -22,7 +22,7 @@ export class ClusterKeeper implements Keeper {
   readonly proxy: Proxy;
   readonly witness = null;
   readonly server: ServerProcess;
-  private readonly conditions: ConditionTimer<'out' | 'uneven' | 'ghosts' | 'leaving'>;
+  private readonly conditions: ConditionTimer<'out' | 'uneven' | 'ghosts'>;
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
@@ -78,10 +78,6 @@ export class ClusterKeeper implements Keeper {
     const isAcknowledged = outlook.others.every(
       ({ server: other }) => other === null || knows(view?.nodes ?? [], other.node?.id),
     );
-    // A spare stays ready for some seconds after it has got a place, although it may still be copying the data.
-    const fillsPlace = ({ name, isReady, server: other }: Report): boolean =>
-      isReady && (shardOf(layout, name) === undefined || other?.counts === true);
-    const isSuperseded = isSpare && outlook.successors?.every(fillsPlace) === true;
     const notes = [
       ...(shard !== undefined && hasHolder ? outageNotes(outlook, shard.members) : []),
       ...(isStuck && !mayStart
@@ -99,13 +95,7 @@ export class ClusterKeeper implements Keeper {
         : []),
     ];
     const hasLogins = keepLogins(server, 'node', context);
-    return {
-      works,
-      isAcknowledged,
-      hasLogins,
-      notes,
-      mayRetire: conditions.hasHeld('leaving', isSuperseded, PEER_TIMEOUT_MS),
-    };
+    return { works, isAcknowledged, hasLogins, notes };
   }
 
   acceptLoss({ own }: Outlook, callback: (refusal: string | null) => void): void {
@@ -184,6 +174,9 @@ export class ClusterKeeper implements Keeper {
     const { server, context } = this;
     const { folder } = context;
     const { own } = outlook;
+    // A replica tells its wish in the handshake, so this comes before it follows a master.
+    const wish = ['durable-wish', shard.members.join(), 'durable-wish-version', String(layout.version)];
+    server.ensure('wish', ['CONFIG', 'SET', ...wish]);
     const index = layout.firstOwners.indexOf(own.id);
     if (!folder.state.wasPlaced && (isOwner(own) || own.server?.counts === true)) {
       folder.save({ wasPlaced: true, isFounding: false }, () => undefined);

@@ -20,21 +20,18 @@ import { startGroupProxy } from '../parts/proxy.js';
 import { Announcer } from '../sentinel-port/announcer.js';
 import { SentinelPort } from '../sentinel-port/sentinel-port.js';
 import { RETRY_MS } from '../times.js';
-import { FormerCopy } from './former-copy.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { keepLogins } from './logins.js';
 import { Witness } from './witness.js';
-
-/** A member leaves when its successors have worked for this time. */
-const LEAVING_MS = 2000;
 
 export class GroupKeeper implements Keeper {
   /** A witness has neither a server nor a proxy. */
   readonly server: ServerProcess | null;
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;
-  private readonly formerCopy: FormerCopy | null;
-  private readonly conditions: ConditionTimer<'silent' | 'busy' | 'astray' | 'leaving'>;
+  /** The server of a witness that was a copy. */
+  private readonly formerCopy: ServerProcess | null;
+  private readonly conditions: ConditionTimer<'silent' | 'busy' | 'astray'>;
   private readonly savedPortLines: readonly (readonly string[])[];
   /** These two begin with the first look, because a new member has the master and the epoch from the others. */
   private announcer: Announcer | null = null;
@@ -52,7 +49,7 @@ export class GroupKeeper implements Keeper {
     this.savedPortLines = context.folder.savedConfig('sentinel');
     this.readFolder();
     this.witness = Witness.of(context);
-    this.formerCopy = isWitness && this.witness !== null ? new FormerCopy(context, this.witness) : null;
+    this.formerCopy = isWitness ? new ServerProcess(context) : null;
     this.proxy = isWitness
       ? null
       : startGroupProxy(machine, settings, settings.self, users, context.onFailure, 'member');
@@ -73,7 +70,9 @@ export class GroupKeeper implements Keeper {
         ({ name, state }) => name === this.context.settings.self && state === 'outdated',
       ) === true;
     return {
-      hasData: (this.hasData && !isEmptied) || this.formerCopy?.isLoading === true,
+      hasData:
+        (this.hasData && !isEmptied) ||
+        (this.formerCopy?.isRunning === true && this.formerCopy.view === null),
       server: server && {
         ...server,
         counts: server.counts && !this.isPlainMasterAbsent,
@@ -99,20 +98,23 @@ export class GroupKeeper implements Keeper {
   }
 
   look(outlook: Outlook): Condition {
-    const { own, list } = outlook;
+    const { own } = outlook;
     const leader = leaderOf(outlook);
     const notes = [
       ...this.startServer(outlook),
       ...this.keepServer(outlook, leader),
       ...plainGroupNotes(outlook),
     ];
-    this.formerCopy?.look(outlook);
+    this.keepFormerCopy(outlook, leader);
     this.saveProgress(outlook);
     this.port?.keepPasswords();
     const hasLogins = this.server === null || keepLogins(this.server, 'server', this.context);
 
-    // A new witness can get its vote only after the master has restarted with the new list.
-    const isUnknown = leader !== null && !leader.list.witnesses.includes(own.name);
+    // A new witness can get its vote only when the master and its record have the new list.
+    const isUnknown =
+      leader !== null &&
+      (!leader.list.witnesses.includes(own.name) ||
+        leader.server?.committed?.list.includes(own.name) === false);
     const votes = this.witness?.isJoining !== true || leader?.server?.acknowledgements === 0 || isUnknown;
     const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
     const works = serves && outlook.hasMajority;
@@ -121,16 +123,7 @@ export class GroupKeeper implements Keeper {
       own.sentinel?.master === leader.name &&
       !isRaisingAcknowledgements(outlook);
 
-    const successors = outlook.successors?.filter(({ name, list }) => !list.witnesses.includes(name));
-    const isReplaced =
-      successors?.every(({ server }) => server?.counts === true) === true && list.names.length > 1;
-    // The master goes last, so that it hands over to a member that stays.
-    const mayRetire = this.conditions.hasHeld(
-      'leaving',
-      isReplaced,
-      leader === own ? 2 * LEAVING_MS : LEAVING_MS,
-    );
-    return { works, isAcknowledged, mayRetire, hasLogins, notes };
+    return { works, isAcknowledged, hasLogins, notes };
   }
 
   acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void {
@@ -191,6 +184,25 @@ export class GroupKeeper implements Keeper {
     return [];
   }
 
+  /** The vote and the writes of that server count until the record has the witness in its place. It never leads meanwhile. */
+  private keepFormerCopy({ group, list }: Outlook, leader: Report | null): void {
+    const { formerCopy: server, context } = this;
+    if (server === null) return;
+    const { acknowledgements } = group.size;
+    if (this.witness?.isJoining !== true || acknowledgements === 0) {
+      if (server.isRunning)
+        server.stop(() => context.log.notice('The server of this witness is not needed any more.'));
+    } else if (server.rest !== null && context.folder.hasGroupRecord) {
+      const role = {
+        kind: 'member',
+        master: leader?.name ?? dataMembers(list)[0],
+        acknowledgements,
+      } as const;
+      server.start([...serverLines(context.configurationFacts(), role, false), 'replica-priority 0']);
+    }
+    keepLogins(server, 'server', context);
+  }
+
   private keepServer(outlook: Outlook, leader: Report | null): Note[] {
     const { server, conditions } = this;
     const { settings } = this.context;
@@ -227,7 +239,7 @@ export class GroupKeeper implements Keeper {
   private saveProgress(outlook: Outlook): void {
     const { folder, log } = this.context;
     const { own, group } = outlook;
-    const size = nextSize(outlook);
+    const size = nextSize(outlook, this.server?.view?.record ?? null);
     // Without durable mode the saved announcement decides who starts as the master.
     const maySave = size.acknowledgements > 0 || this.announcer?.isSaved === true;
     if (size.acknowledgements !== group.size.acknowledgements && maySave) {

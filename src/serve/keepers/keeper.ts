@@ -19,8 +19,6 @@ export interface Condition {
   readonly works: boolean;
   /** The other members know that, too. So the next one may be stopped. */
   readonly isAcknowledged: boolean;
-  /** The member is not needed any more. */
-  readonly mayRetire: boolean;
   /** The parts accept and use the present passwords. */
   readonly hasLogins: boolean;
   readonly notes: readonly Note[];

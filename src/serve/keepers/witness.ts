@@ -16,7 +16,7 @@ import { parseVoteRequest, type VoteRequest } from '../../failover/durable/voter
 import { newWitness, witnessAfter, witnessAnswer } from '../../failover/durable/witness.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { GroupFile, GroupFileError } from '../../replication/group/group-file.js';
-import { votingWitness } from '../model/member-list.js';
+import { votingMembers, votingWitness } from '../model/member-list.js';
 import type { KeeperContext } from './keeper.js';
 import type { Caller } from '../peers/peer-port.js';
 
@@ -106,7 +106,10 @@ export class Witness {
       this.masterSyncedOffset = syncedOffset;
     const { isLeaving, masterSyncedOffset, pace } = this;
     const unsaved = { isLeaving: isLeaving || undefined, masterSyncedOffset, slowSaveMs: pace.slowSaveMs };
-    return `+${formatAnswer({ isMasterConnected: this.masterConnection?.isGone === false, ...unsaved, ...witnessAnswer(state) })}`;
+    const { self: name, list } = this.context.settings;
+    const declaration = { name, wish: { names: votingMembers(list), version: 0 } };
+    const isMasterConnected = this.masterConnection?.isGone === false;
+    return `+${formatAnswer({ declaration, isMasterConnected, ...unsaved, ...witnessAnswer(state) })}`;
   }
 
   /** An old copy of the file could let a stale server lead. Without a file the witness gets a new id, which the master has to admit. */

@@ -106,6 +106,11 @@ export function votingWitness(list: MemberList): MemberName | null {
   return dataMembers(list).length === 2 ? (list.witnesses.toSorted().at(0) ?? null) : null;
 }
 
+/** The members that are to vote in a group, in ascending order. */
+export function votingMembers(list: MemberList): MemberName[] {
+  return list.names.filter((name) => !list.witnesses.includes(name) || name === votingWitness(list)).sort();
+}
+
 /** The same text for lists that differ only in their order. */
 export function describeList(list: MemberList): string {
   const witnesses = list.witnesses.toSorted().map((name) => ` --witness ${name}`);

@@ -57,8 +57,10 @@ export interface ServerView {
   /** It may lack writes that it has acknowledged, as after a power failure. */
   readonly isRecovering?: boolean;
   readonly acknowledgements: number;
-  /** The number of voters in its record, and one more during a change of members. */
+  /** The number of voters in its record, and one more during a change of members. Only 0.3.0 reads it. */
   readonly voters?: number;
+  /** From a leader whose committed record has a list: that list, and the members with a vote. */
+  readonly committed?: { readonly list: readonly MemberName[]; readonly voters: readonly MemberName[] };
   /** The term and the offset order the histories of a durable group. */
   readonly term: number;
   readonly termOwner?: string;
@@ -280,6 +282,7 @@ export const reportShape: Shape<Report> = v.object({
       wait: v.fallback(v.optional(waitShape), undefined),
       isRecovering: v.optional(v.boolean()),
       voters: v.optional(count),
+      committed: v.optional(v.object({ list: names, voters: names })),
       acknowledgements: count,
       term: count,
       termOwner: v.optional(hex),

@@ -11,6 +11,7 @@ import { bindHostsOf } from '../addresses/listening.js';
 import {
   addressOf,
   dataMembers,
+  votingMembers,
   votingWitness,
   type MemberName,
   type PortKind,
@@ -103,6 +104,7 @@ function memberLines({ settings, users }: ConfigurationFacts): string[] {
     `masteruser ${username}`,
     `masterauth ${password}`,
     `replica-announce-ip ${addressOf(settings.self, 'server').host}`,
+    `durable-name ${settings.self}`,
     'replica-refuse-empty-master yes',
     'shutdown-on-sigterm failover',
     'shutdown-on-sigint failover',
@@ -117,6 +119,7 @@ function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: '
     return [
       `min-replicas-to-acknowledge ${role.acknowledgements}`,
       `durable-election-timeout ${settings.downAfterMs}`,
+      `durable-wish ${votingMembers(settings.list).join()}`,
       ...(peers.length === 0
         ? []
         : [`durable-peers ${peers.map((name) => hostAndPort(name, 'server')).join(' ')}`]),

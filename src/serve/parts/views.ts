@@ -58,6 +58,9 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
   );
   const master = nameAt({ host: info.get('master_host') ?? '', port: count('master_port') }, kind);
   const term = parseTerm(info.get('durable_history_term'));
+  const [list, voters] = ['durable_list', 'durable_voters'].map((name) =>
+    info.get(name)?.split(',').filter(isMemberName),
+  );
   const shared: ServerView = {
     master: !isMaster && isMemberName(master) ? master : null,
     isLeading,
@@ -66,6 +69,7 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
     isRecovering: count('durable_recovering') === 1,
     acknowledgements,
     voters: count('durable_members') + count('durable_witnesses') + count('durable_members_changing'),
+    committed: list && voters && { list, voters },
     term: term?.number ?? 0,
     termOwner: term?.owner,
     offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),

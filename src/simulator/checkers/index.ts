@@ -8,6 +8,7 @@ import { checkBlockedReads } from './blocked-reads.js';
 import { checkChosenGroup } from './chosen-group.js';
 import { checkCleanShutdown } from './clean-shutdown.js';
 import { checkConfigEpochs } from './config-epochs.js';
+import { checkDeclaredVotes } from './declared-votes.js';
 import { checkDurableVotes } from './durable-votes.js';
 import { checkDurableWrites } from './durable-writes.js';
 import { checkEarlySuspicion } from './early-suspicion.js';
@@ -97,6 +98,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkShortPauses(scene);
   checkWorkingMaster(scene);
   checkOneGroup(scene);
+  checkDeclaredVotes(scene);
   checkNamedMaster(scene);
   checkLastingChanges(scene);
 }

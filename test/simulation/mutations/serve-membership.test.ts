@@ -1,9 +1,9 @@
 /** Deliberate faults in the way that members of `vedette serve` form a group, join it and leave it. */
+import type { MembershipFacts, Voters } from '../../../src/failover/durable/membership-change.js';
+import { VOTER_POLICY } from '../../../src/failover/durable/policies/voters.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
 import { Outlook } from '../../../src/serve/decisions/outlook.js';
-import { ClusterKeeper } from '../../../src/serve/keepers/cluster-keeper.js';
 import { Departure } from '../../../src/serve/keepers/departure.js';
-import { FormerCopy } from '../../../src/serve/keepers/former-copy.js';
 import { GroupKeeper } from '../../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../../src/serve/keepers/keeper.js';
 import { Peers } from '../../../src/serve/peers/peers.js';
@@ -14,9 +14,8 @@ import {
   slowReplacementInCluster,
   witnessChange,
 } from '../../../src/simulator/scenarios/served-scenarios.js';
-import { patchFacts } from './durable-patches.js';
 import { testMutations } from './mutation.js';
-import { patch, wrapGetter, type Patch } from './patch.js';
+import { all, patch, wrapGetter, type Patch } from './patch.js';
 import { withProcedure } from './served-plans.js';
 
 function twoLostDisks(seed: string): ServedPlan {
@@ -46,6 +45,30 @@ function withFalseAgreement(): Patch[] {
   });
 }
 
+function patchVoters(change: (chosen: Voters, facts: MembershipFacts) => Voters): Patch[] {
+  return patch(
+    { prototype: VOTER_POLICY },
+    'choice',
+    (original) => (server, answers) => (record, facts) =>
+      change(original(server, answers)(record, facts), facts),
+  );
+}
+
+/** A member does not wait for a committed record without it. */
+function leaveWhenOthersAreReady(): Patch[] {
+  return patch(
+    Departure,
+    'look',
+    (original) =>
+      function (this: Departure, outlook, keeper) {
+        original.call(this, outlook, keeper);
+        if (this.isUnderWay && outlook.successors?.every(({ isReady }) => isReady) === true)
+          this.successors = outlook.successors.map(({ name }) => name);
+        return this.successors.length > 0;
+      },
+  );
+}
+
 testMutations([
   {
     name: 'a master ends durable mode before its sentinel names it',
@@ -63,21 +86,19 @@ testMutations([
     rules: ['durable-writes'],
   },
   {
-    name: 'five voters acknowledge as three do, because their master knows no list',
-    apply: () => patchFacts((facts) => (facts.replicas.length > 2 ? { ...facts, peers: [] } : facts)),
+    name: 'five voters acknowledge as three do',
+    apply: () => patchVoters((chosen) => ({ ...chosen, acknowledgements: 1 })),
     plan: withProcedure('two failures while growing'),
     rules: ['majority-serves'],
   },
   {
-    name: 'a member that leaves stays away although the others need its vote',
+    name: 'a member that has left keeps its vote',
     apply: () =>
-      patch(
-        Departure,
-        'holdsBack',
-        (original) =>
-          function (this: Departure, outlook) {
-            return original.call(this, outlook) || this.successors.length > 0;
-          },
+      all(
+        patchVoters((chosen) =>
+          chosen.list?.dismissed.length ? { ...chosen, list: { ...chosen.list, dismissed: [] } } : chosen,
+        ),
+        leaveWhenOthersAreReady(),
       ),
     plan: withProcedure('a failure as a member leaves'),
     rules: ['majority-serves'],
@@ -99,23 +120,19 @@ testMutations([
   },
   {
     name: 'a copy gives up its vote as soon as it is started as the witness',
-    apply: () => patch(FormerCopy, 'look', () => () => undefined),
+    apply: () =>
+      patch(
+        GroupKeeper as unknown as { prototype: { keepFormerCopy(): void } },
+        'keepFormerCopy',
+        () => () => undefined,
+      ),
     plan: (seed) => witnessChange(seed, 'three'),
     timings: 4,
     rules: ['majority-serves'],
   },
   {
     name: 'a member of a cluster leaves while its successor copies the data',
-    apply: () =>
-      patch(
-        ClusterKeeper,
-        'look',
-        (original) =>
-          function (this: ClusterKeeper, outlook) {
-            const mayRetire = outlook.successors?.every(({ isReady }) => isReady) === true;
-            return { ...original.call(this, outlook), mayRetire };
-          },
-      ),
+    apply: leaveWhenOthersAreReady,
     plan: slowReplacementInCluster,
     timings: 4,
     rules: ['replaced-first'],
@@ -123,15 +140,26 @@ testMutations([
   {
     name: 'a new member takes the vote of a dead one that all still list',
     apply: () =>
-      patchFacts((facts) => ({
-        ...facts,
-        replicas: facts.replicas.map((each) => ({
-          ...each,
-          introduction: { ...each.introduction, listed: [] },
-        })),
-      })),
+      patchVoters((chosen, { absentMs }) =>
+        chosen.members.length > 3
+          ? { ...chosen, members: chosen.members.filter(({ id }) => !absentMs.has(id)) }
+          : chosen,
+      ),
     plan: withProcedure('growth without a dead member'),
-    rules: ['majority-serves'],
+    rules: ['declared-votes'],
+  },
+  {
+    name: 'the wish of one new member changes the list',
+    apply: () =>
+      patch({ prototype: VOTER_POLICY }, 'choice', (original) => (server, answers) => {
+        const own = server.declaration!;
+        const other = answers.find(({ declaration }) => !own.wish.names.includes(declaration!.name));
+        const wish = other ? { ...other.declaration!.wish, version: 1 } : own.wish;
+        return original({ ...server, declaration: { ...own, wish } }, answers);
+      }),
+    plan: withProcedure('replacement'),
+    timings: 4,
+    rules: ['declared-votes'],
   },
   {
     name: 'an empty member takes a member that has a group for one that agrees to a new group',

@@ -138,6 +138,39 @@ describe('a copy of one folder', () => {
     untilReady(world, THREE.members);
   });
 
+  test.each(['bc', 'cb'])(
+    'that replaces a lost disk leaves the original its place (%s)',
+    ([original, copy]) => {
+      const world = withKey();
+      stop(world, original, copy);
+      world.loseDisk(copy);
+      copyFolder(world, original, copy);
+      world.start(copy);
+      world.advance(3000);
+      expectHeld(world, copy, /which is still on its list/);
+      world.start(original);
+      untilReady(world, ['a', original]);
+      expect(call(world, original, 'APPEND', 'key', '!')).toBe(9);
+      world.advance(1000);
+      expectHeld(world, copy, /Stop this member, empty its folder/);
+    },
+  );
+
+  test('under a new name gives the vote back only when the group can do without it', () => {
+    const world = withKey();
+    stop(world, 'c');
+    copyFolder(world, 'c', 'x');
+    world.start('x', { members: ['a', 'b', 'x'] });
+    untilReady(world, ['x']);
+    stop(world, 'b');
+    world.start('c');
+    world.advance(3000);
+    expect(call(world, 'a', 'APPEND', 'key', '!')).toBe(9);
+    world.start('b');
+    untilReady(world, THREE.members);
+    expectHeld(world, 'x', /Stop this member, empty its folder/);
+  });
+
   test('under the same name does not start while the original is stopped, and is named a clone when it is back', () => {
     const world = withKey();
     stop(world, 'c');

@@ -1,0 +1,38 @@
+/** Decides when a member leaves that the others do not list any more. It runs its parts until a committed record lacks it. Pure. */
+import type { MemberList, MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
+import { sizeOf } from './group-size.js';
+import { shardOf } from './layout.js';
+import type { Outlook } from './outlook.js';
+import { isOwner } from './shard.js';
+
+/** A master never takes its own vote away, so it hands over first. */
+export type DepartureStep = 'stay' | 'hand-over' | 'leave';
+
+/** @param successors the members of a list without this one, which all have that list */
+export function decideDeparture(outlook: Outlook, successors: readonly Report[]): DepartureStep {
+  const { own, group } = outlook;
+  const [{ list }] = successors;
+  const hasPlace = (name: MemberName): boolean => shardOf(group.layout, name) !== undefined;
+  const copies = successors.filter(({ name }) =>
+    list.isCluster ? hasPlace(name) : !list.witnesses.includes(name),
+  );
+  if (
+    own.list.names.length === 1 ||
+    hasPlace(own.name) ||
+    copies.some(({ server }) => server?.counts !== true)
+  )
+    return 'stay';
+  if (!mayHaveVote(outlook, list, own.name)) return 'leave';
+  return (list.isCluster ? isOwner(own) : own.server?.isLeading === true) ? 'hand-over' : 'stay';
+}
+
+/** False if the master of this list, or of each shard, has a committed record without the member. One copy needs no votes. */
+export function mayHaveVote(outlook: Outlook, list: MemberList, name: MemberName): boolean {
+  const { layout, size } = outlook.group;
+  if (size.acknowledgements === 0 || sizeOf(list).acknowledgements === 0) return false;
+  return (layout?.shards ?? [{ members: list.names }]).some(({ members }) => {
+    const records = members.flatMap((each) => outlook.reportOf(each)?.server?.committed ?? []);
+    return records.length === 0 || records.some(({ voters }) => voters.includes(name));
+  });
+}
