@@ -80,7 +80,7 @@ export async function recordDurableMessages(work) {
       ),
     );
   const records = () => stream.match(/^\{"group".*\}(?=\r)/gm) ?? [];
-  const answerOf = (server) => server.call('REPLCONF', 'PREPARE', NO_TERM);
+  const answerOf = (server) => server.call('REPLCONF', 'PREPARE', NO_TERM, 'RULES', '2');
   try {
     await write(master, 'first');
     await until(async () => stream.includes('REDIS'));

@@ -2,7 +2,7 @@
  * Replication's periodic work: acknowledgements to the master, PINGs to the replicas, timeouts of both, and the end of a
  * backlog that no replica has used for `repl-backlog-ttl` seconds.
  */
-import { HEARTBEAT_MS } from '../failover/durable/election-timer.js';
+import { HEARTBEAT_MS } from '../failover/durable/times.js';
 import type { Server } from '../server/server.js';
 import type { Replication } from './replication.js';
 

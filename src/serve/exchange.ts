@@ -142,7 +142,6 @@ export class Exchange {
     const entry = decideEntry(request, {
       groupId: group?.id ?? null,
       keyring,
-      hasRotated: folder.hasRotated,
       names: group === null ? [] : [...membersIn({ list: settings.list, group }), ...keyring.names],
       reports: [{ name: settings.self, list: settings.list }, ...peers.reports],
       hasParts: this.owner.hasParts(),

@@ -51,7 +51,8 @@ export class GroupLog {
     }
     const nowMs = this.clock.monotonicMs();
     const silentMs = nowMs - (fellow.silentSinceMs ??= nowMs);
-    if (silentMs < ROUND_MS || fellow.logged === 'warning') return;
+    // A note tells of an old release.
+    if (silentMs < ROUND_MS || fellow.logged === 'warning' || contact.kind === 'old-release') return;
     const isExpected = fellow.last !== 'running' && contact.kind === 'absent';
     if (!isExpected || silentMs >= PROCEDURE_MS) {
       const step =

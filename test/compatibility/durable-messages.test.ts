@@ -1,6 +1,6 @@
 /**
- * Servers of a recorded release and of this one work together in a durable group. The recorded texts are the answers and
- * files of a master and two replicas, and the records in the stream while one replica restarted.
+ * Servers of the last release and of this one work together in a durable group, and earlier ones are refused. The recorded texts
+ * are the answers and files of a master and two replicas, and the records in the stream while one replica restarted.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,6 +8,8 @@ import { describe, expect, test } from 'vitest';
 import { formatAnswer, parseAnswer } from '../../src/failover/durable/answer.js';
 import { formatRecord, parseRecord } from '../../src/failover/durable/group-record.js';
 import { formatState, parseState } from '../../src/failover/durable/persistent-state.js';
+import { groupIntroduction } from '../../src/replication/group/introduction.js';
+import { BareGroup } from '../support/bare-group.js';
 import { DrivenMachine } from '../support/driven-machine.js';
 import { RELEASES } from './releases.js';
 
@@ -28,21 +30,24 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
     ({ id }) => master.record!.members.find((member) => member.id === id)!,
   );
 
+  const isRefused = /^0\.[12]\./.test(release);
+
   describe('each field is read, and written with the same value, in', () => {
     test('records', () => {
       for (const text of records) expect(formatRecord(parseRecord(text)!)).toBe(text);
     });
 
-    test('answers', () => {
-      for (const text of Object.values(answers)) {
-        // These two fields are false if they are missing.
-        expect({
-          wasBehind: false,
-          isIncumbent: false,
-          ...JSON.parse(formatAnswer(parseAnswer(text)!)),
-        }).toMatchObject(JSON.parse(text) as object);
-      }
-    });
+    if (!isRefused)
+      test('answers', () => {
+        for (const text of Object.values(answers)) {
+          // These two fields are false if they are missing.
+          expect({
+            wasBehind: false,
+            isIncumbent: false,
+            ...JSON.parse(formatAnswer(parseAnswer(text)!)),
+          }).toMatchObject(JSON.parse(text) as object);
+        }
+      });
 
     test('files', () => {
       for (const text of Object.values(files)) {
@@ -52,6 +57,28 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
       }
     });
   });
+
+  if (isRefused) {
+    test('its replica and its candidate are refused, and learn the way', () => {
+      const group = new BareGroup();
+      const { promised } = group.stateOf('a')!;
+      expect(String(group.call('a', 'REPLCONF', 'GROUP-MEMBER', answers.replica))).toMatch(
+        /LOADING .*0.3.0 first/,
+      );
+      expect(String(group.call('a', 'REPLCONF', 'PREPARE', `99.${other.id}`))).toContain('0.3.0 first');
+      expect(group.stateOf('a')!.promised).toEqual(promised);
+      expect(group.call('a', 'INFO', 'replication')).toContain('durable_old_releases:');
+    });
+
+    test('its master is not followed', () => {
+      const group = new BareGroup();
+      const { server, replication } = group.member('b').dataService!;
+      const introduction = groupIntroduction(replication.group, server, 'b', false)!;
+      expect(introduction.refusal(answers.master)).toContain('too old');
+      expect(group.call('b', 'INFO', 'replication')).toContain(`durable_old_releases:${group.address('a')}:`);
+    });
+    return;
+  }
 
   describe('a replica that is upgraded among its servers', () => {
     function upgraded(): DrivenMachine {

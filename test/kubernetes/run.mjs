@@ -28,7 +28,7 @@ const options = readOptions({
   context: '',
   kubeconfig: '',
   image: '',
-  from: 'efb056b3',
+  from: '6676e4c5',
   'from-image': '',
   modes: MODES,
   events: Object.keys(EVENTS),

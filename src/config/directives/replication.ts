@@ -4,6 +4,8 @@ import type { DirectiveTable } from '../directive.js';
 import { masterAddress, serverAddresses } from '../special-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
+export const LONGEST_LEASE_MS = 250;
+
 export const replicationDirectives = {
   replicaof: masterAddress({ alias: 'slaveof', immutable: true }),
   masterauth: optionalText({ alias: 'primaryauth', sensitive: true }),
@@ -28,7 +30,13 @@ export const replicationDirectives = {
   'durable-group-file': text({ default: 'durable-group.json', immutable: true, isLeftOutOfAll: true }),
   'durable-election-timeout': integer({ default: 0, min: 0, max: INT_MAX }),
   'durable-down-when-refused': yesNo(true, { isLeftOutOfAll: true }),
-  'durable-lease': integer({ default: 50, min: 10, max: 250, immutable: true, isLeftOutOfAll: true }),
+  'durable-lease': integer({
+    default: 50,
+    min: 10,
+    max: LONGEST_LEASE_MS,
+    immutable: true,
+    isLeftOutOfAll: true,
+  }),
   'durable-peers': serverAddresses({ immutable: true, isLeftOutOfAll: true }),
   'durable-witness': masterAddress({ immutable: true, isLeftOutOfAll: true }),
   'durable-name': optionalText({ immutable: true, isLeftOutOfAll: true }),

@@ -1,6 +1,6 @@
 /**
  * The description that a server gives of itself, and its text. It is the reply to a candidate, and the introduction of
- * a replica and its master in the handshake. The optional fields are unknown to older releases, which ignore them.
+ * a replica and its master in the handshake. A reader ignores the fields that it does not know.
  */
 import { readDeclaration, type Declaration } from './declaration.js';
 import {
@@ -11,10 +11,17 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
-import type { HistoryPosition } from './history.js';
+import { NO_HISTORY, readHistory, writtenHistory, type HistoryPosition } from './history.js';
 import { isObject, parseJsonObject } from './json-object.js';
-import { mainFormerId, readFormerIds, readPlace, writtenPlace } from './older-releases/fields.js';
-import { formatTerm, parseMemberId, parseMemberIds, parseTerm, type MemberId, type Term } from './term.js';
+import {
+  compareTerms,
+  formatTerm,
+  parseMemberId,
+  parseMemberIds,
+  parseTerm,
+  type MemberId,
+  type Term,
+} from './term.js';
 
 /** A group that its master has ended in this term, because durable mode was switched off. */
 export interface DissolvedGroup {
@@ -23,7 +30,7 @@ export interface DissolvedGroup {
 }
 
 export interface GroupAnswer {
-  /** Absent for an older release (older-releases/). */
+  /** Absent for 0.2.0 and earlier. Such an answer is refused before it reaches the state machine. */
   readonly rules?: 2;
   readonly id: MemberId;
   /** The server ignores masters of earlier terms. */
@@ -105,7 +112,8 @@ export function formatAnswer(answer: GroupAnswer): string {
   return JSON.stringify({
     ...fields,
     promised: formatTerm(promised),
-    formerId: mainFormerId(answer.formerIds, record),
+    // 0.3.0 accepts no answer without this field.
+    formerId: answer.formerIds.at(0) ?? null,
     ...writtenPlace(history, record),
     record: record === null ? null : formatRecord(record),
     local: local === undefined ? undefined : formatAddress(local),
@@ -121,11 +129,11 @@ export function parseAnswer(text: string): GroupAnswer | null {
   const fields = parseJsonObject(text);
   if (fields === null) return null;
   const id = parseMemberId(fields.id);
-  const formerIds = readFormerIds(fields);
+  const formerIds = parseMemberIds(fields.formerIds);
   const promised = parseTerm(fields.promised);
   const record = typeof fields.record === 'string' ? parseRecord(fields.record) : null;
   const { isMaster, isFollowing, offset, boundForMs } = fields;
-  if (id === null || promised === null || formerIds === null) return null;
+  if (id === null || promised === null) return null;
   if (typeof isMaster !== 'boolean' || typeof isFollowing !== 'boolean') return null;
   if (!isAmount(offset) || !isAmount(boundForMs)) return null;
   if (record === null && fields.record !== null) return null;
@@ -141,6 +149,17 @@ export function parseAnswer(text: string): GroupAnswer | null {
     boundForMs,
     ...optionalFields(fields),
   };
+}
+
+/** `offset` is a place in the term of the record. So a history of another term has a field of its own. */
+function writtenPlace(history: HistoryPosition, record: GroupRecord | null): object {
+  if (record !== null && compareTerms(history.term, record.term) === 0) return { offset: history.offset };
+  return { offset: 0, olderHistory: history.offset === 0 ? undefined : writtenHistory(history) };
+}
+
+function readPlace(offset: number, olderHistory: unknown, record: GroupRecord | null): HistoryPosition {
+  if (record !== null && offset > 0) return { term: record.term, offset };
+  return readHistory(olderHistory) ?? NO_HISTORY;
 }
 
 function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {

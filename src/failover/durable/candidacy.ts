@@ -12,7 +12,7 @@ import { invariant } from './invariant.js';
 import { MemberSearch } from './member-search.js';
 import type { MemberState } from './member-state.js';
 import type { Campaign, Tally } from './policy.js';
-import { SAVING_TIMEOUT_MS, type AddressedAnswer, type Poll, type Poller } from './poll.js';
+import type { AddressedAnswer, Poll, Poller } from './poll.js';
 import { answersNeeded } from './quorum.js';
 import type { GroupRandom, Step } from './steps.js';
 import {
@@ -24,10 +24,8 @@ import {
   type SuccessionRefusal,
 } from './succession.js';
 import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './term.js';
+import { SKEW_MS, STALL_MS } from './times.js';
 import { waitAfter, type Wait } from './wait.js';
-
-/** Two candidates wait for random times below this one, so that they do not outbid each other again. */
-const LONGEST_BACKOFF_MS = 100;
 
 export interface Victory {
   readonly kind: 'won';
@@ -195,7 +193,7 @@ export class Candidacy {
     invariant(compareTerms(term, this.member.promised) > 0, 'a candidate uses no term twice');
     const revision = this.member.promise(term);
     const confirmed = search.confirmedAddresses(poll);
-    const writes = { addresses: confirmed, timeoutMs: SAVING_TIMEOUT_MS + savingDelayMs([own, ...peers]) };
+    const writes = { addresses: confirmed, timeoutMs: STALL_MS + savingDelayMs([own, ...peers]) };
     this.#phase = {
       kind: 'vote',
       poll: this.poller.begin(step, search.voteAddresses(step, own, poll), term, writes),
@@ -238,7 +236,7 @@ export class Candidacy {
     const { why } = decision;
     if (why.kind !== 'outbid') return poll.isComplete ? defeat(why, poll) : null;
     if (why.isMaster || this.#retries++ === this.campaign.retries) return defeat(why, poll);
-    return this.#backOff(step, step.nowMs + this.random.integer(LONGEST_BACKOFF_MS));
+    return this.#backOff(step, step.nowMs + this.random.integer(SKEW_MS));
   }
 
   #backOff(step: Step, untilMs: number): null {

@@ -6,10 +6,10 @@
  */
 import type { GroupRecord } from './group-record.js';
 import { compareHistories, storedTerm, type HistoryPosition } from './history.js';
-import { DEFERRAL_MS } from './election-timer.js';
 import type { MemberState } from './member-state.js';
 import type { AddressedAnswer } from './poll.js';
 import type { Step } from './steps.js';
+import { DEFERRAL_MS } from './times.js';
 
 export class CatchUp {
   /** The longer history that last cost this server an election, and since when it has not grown. */

@@ -3,11 +3,7 @@
  * again for ever on disks that exceed them, so each limit grows by the time that these writes usually take.
  */
 import type { GroupAnswer } from './answer.js';
-
-/** The fixed limits have room for writes up to this time. */
-const QUICK_MS = 500;
-/** A write has two fsyncs, and no disk that works needs ten seconds for one. */
-const LONGEST_MS = 20_000;
+import { GIVE_UP_MS, RESPONSE_MS } from './times.js';
 
 export class DiskPace {
   /** The usual time of a write; undefined on a quick disk. */
@@ -16,8 +12,8 @@ export class DiskPace {
 
   /** One long write may have hung, so the shorter of the last two counts. */
   noteWrite(durationMs: number): void {
-    const usualMs = Math.min(durationMs, this.#lastMs, LONGEST_MS);
-    this.slowSaveMs = usualMs > QUICK_MS ? Math.ceil(usualMs) : undefined;
+    const usualMs = Math.min(durationMs, this.#lastMs, GIVE_UP_MS);
+    this.slowSaveMs = usualMs > RESPONSE_MS ? Math.ceil(usualMs) : undefined;
     this.#lastMs = durationMs;
   }
 }
@@ -25,5 +21,5 @@ export class DiskPace {
 /** The further time that these voters need for a promise. It may have to wait for the write before it. */
 export function savingDelayMs(voters: readonly Pick<GroupAnswer, 'slowSaveMs'>[]): number {
   const slowestMs = voters.reduce((ms, { slowSaveMs = 0 }) => Math.max(ms, slowSaveMs), 0);
-  return 2 * Math.min(slowestMs, LONGEST_MS);
+  return 2 * Math.min(slowestMs, GIVE_UP_MS);
 }

@@ -1,13 +1,7 @@
 /** The times by which a server's policy decides when it campaigns. They outlast a change of the policy. */
 import type { Moment } from './steps.js';
 import type { SuccessionRefusal } from './succession.js';
-
-/** A master with `durable-election-timeout` sends something at least this often. */
-export const HEARTBEAT_MS = 300;
-/** A candidate has this time to win before its voters campaign themselves. */
-const CANDIDATE_MS = 700;
-/** A better placed server has this time to win. It may not reach the voters that this one reaches. */
-export const DEFERRAL_MS = 2500;
+import { CANDIDATE_MS, DEFERRAL_MS, HEARTBEAT_MS } from './times.js';
 
 export class ElectionTimer {
   /** When this replica sends its next pre-vote. */

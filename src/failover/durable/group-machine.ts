@@ -31,13 +31,9 @@ import type {
 } from './steps.js';
 import { describeSuccessionRefusal, lacksAnswers, type SuccessionRefusal } from './succession.js';
 import { compareTerms, forcedTermAfter, NO_TERM, type MemberId, type Term } from './term.js';
+import { GIVE_UP_MS, REFUSAL_REPORT_MS } from './times.js';
 import { Voter } from './voter.js';
 import type { Wait } from './wait.js';
-
-/** An empty master waits this long after the last visit of a replica that has data. Then it begins a new group. */
-const STAND_ASIDE_MS = 20_000;
-/** A replica that was ordered to lead says for this time that another member has more of the data. */
-const BEHIND_MS = 5000;
 
 /**
  * The link to the master sends these events in the middle of its work. An election does not advance then, because a
@@ -262,7 +258,7 @@ export class GroupMachine implements Core {
   #advance(step: Step, isInsideLink: boolean): void {
     const { member } = this;
     if (member.saves.noteTime(step.nowMs)) step.actions.push(STALLED);
-    if (step.nowMs >= (this.timer.behindAtMs ?? Infinity) + BEHIND_MS) this.timer.behindAtMs = null;
+    if (step.nowMs >= (this.timer.behindAtMs ?? Infinity) + REFUSAL_REPORT_MS) this.timer.behindAtMs = null;
     if (!isInsideLink) this.#poller.advance(step);
     this.#watchMaster(step, isInsideLink);
     if (this.#candidacy === null) this.leader?.advance(step);
@@ -500,7 +496,8 @@ export class GroupMachine implements Core {
     }
     this.#endCandidacy(step);
     if (this.member.record !== null) this.member.leaveGroup();
-    this.#becomeDeposed(step, STAND_ASIDE_MS);
+    // It begins a new group when such replicas have stopped coming.
+    this.#becomeDeposed(step, GIVE_UP_MS);
   }
 
   /** Switches durable mode on or off when `min-replicas-to-acknowledge` has changed. */

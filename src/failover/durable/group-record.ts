@@ -60,7 +60,7 @@ export interface GroupRecord extends Membership {
   readonly master: MemberId;
   /** The members before a change that is not complete yet; null at other times. */
   readonly former: Membership | null;
-  /** 1 while a member may run an older release, which reads none of the following fields. */
+  /** 1 in a record from an earlier release in which all copies count. It ends when all voters are present. */
   readonly rules: 1 | 2;
   /** A record with a list has rules 3: its voters are declared. */
   readonly list?: VoterList;

@@ -16,13 +16,7 @@ import {
 } from './group-record.js';
 import type { HistoryPosition } from './history.js';
 import type { MemberState } from './member-state.js';
-import {
-  nextRecord,
-  RECONNECTION_MS,
-  revertedRecord,
-  SHORT_ABSENCE_MS,
-  type MembershipFacts,
-} from './membership-change.js';
+import { nextRecord, revertedRecord, type MembershipFacts } from './membership-change.js';
 import type { Poller } from './poll.js';
 import {
   onlyCopyOf,
@@ -35,9 +29,10 @@ import {
   type Requirement,
 } from './quorum.js';
 import { QuorumCheck } from './quorum-check.js';
-import { asMember, ReplicaTracker, SILENCE_MS } from './replica-tracker.js';
+import { asMember, ReplicaTracker } from './replica-tracker.js';
 import type { GroupAction, ReplicaLink, ServerFacts, Step } from './steps.js';
 import type { MemberId } from './term.js';
+import { GATHERING_MS, RECONNECTION_MS, SHORT_ABSENCE_MS, SILENCE_MS } from './times.js';
 import { waitOfMaster, type Wait } from './wait.js';
 import { WitnessTracker } from './witness-tracker.js';
 
@@ -53,9 +48,6 @@ const IN_CONTACT: GroupAction = {
   level: 'notice',
   text: 'This master reaches enough members of its durable group again.',
 };
-
-/** The first replica of a new group waits this long for the other listed servers, because a group of two survives no failure. */
-const GATHERING_MS = 3000;
 
 export class Leader {
   /** The conditions for the acknowledgement of a write. It is another array after each change. */
@@ -476,7 +468,6 @@ export class Leader {
       replicas: this.#admitted(present).map(asMember),
       witness: this.#witnesses.wanted(this.#record),
       expected: [...this.expected, ...this.reconnecting(nowMs).map(([id]) => id)],
-      hasOlderReplica: present.some(({ introduction }) => introduction.rules !== 2),
       acknowledged:
         facts.acknowledgedOffset > this.#startOffset
           ? { term: this.#record.term, offset: facts.acknowledgedOffset }

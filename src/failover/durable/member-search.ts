@@ -15,11 +15,10 @@ import type { MemberState } from './member-state.js';
 import type { Poll } from './poll.js';
 import type { Step } from './steps.js';
 import type { MemberId } from './term.js';
+import { RESPONSE_MS } from './times.js';
 
 /** A replica finds its master in the first round, and learns of the other replicas from it. */
 const HINT_ROUNDS = 2;
-/** After a power failure of all machines a member needs a moment to listen, and to make its new address known. */
-const SEARCH_MS = 500;
 
 export class MemberSearch {
   /** Further places at which members may be. */
@@ -35,7 +34,8 @@ export class MemberSearch {
 
   /** Returns the addresses for a pre-vote. */
   beginRound(step: Step): readonly MemberAddress[] {
-    this.#endMs = Math.min(this.#endMs, step.nowMs + SEARCH_MS);
+    // After a power failure of all machines a member needs a moment to listen, and to make its new address known.
+    this.#endMs = Math.min(this.#endMs, step.nowMs + RESPONSE_MS);
     return this.#allAddresses(step);
   }
 

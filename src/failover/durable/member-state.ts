@@ -18,7 +18,7 @@ import {
 } from './history.js';
 import { invariant } from './invariant.js';
 import { isClaimTrue, LogClaims, type LogOffsets } from './log-claim.js';
-import { hasLoggedAll, olderStateAt, placeWithoutTerm } from './older-releases/files.js';
+import { hasLoggedAll, olderStateAt, placeWithoutTerm } from './older-files.js';
 import type { PersistentState } from './persistent-state.js';
 import { SaveProgress } from './save-progress.js';
 import type { GroupRandom, LoadedDataset, ServerFacts, Start } from './steps.js';

@@ -14,19 +14,7 @@ import type { HistoryPosition } from './history.js';
 import { hasWitness } from './quorum.js';
 import type { ServerFacts } from './steps.js';
 import type { MemberId } from './term.js';
-
-/**
- * After this time an absent member's copy does not count, and the member is removed if the group survives as many failures without
- * it. A member that a new one replaces, or that is not listed any more, is removed at once.
- */
-export const SHORT_ABSENCE_MS = 1000;
-/**
- * Writes wait this long for a replica that has lost its link, before the master goes on as the only copy. The replica needs a
- * handshake, and may first wait 200 ms for a name server that is down.
- */
-export const RECONNECTION_MS = 400;
-/** After this time an absent member is removed if the group has more voters than the operator wants, or another member has its address. */
-export const LONG_ABSENCE_MS = 60_000;
+import { SHORT_ABSENCE_MS } from './times.js';
 
 export interface MembershipFacts {
   /** The master. */
@@ -44,8 +32,6 @@ export interface MembershipFacts {
   readonly retired: ReadonlySet<MemberId>;
   /** `min-replicas-to-acknowledge` */
   readonly acknowledgements: number;
-  /** One of the replicas runs an older release. */
-  readonly hasOlderReplica: boolean;
   /** No write beyond this place has been acknowledged. */
   readonly acknowledged: HistoryPosition;
 }
@@ -101,7 +87,8 @@ function withCounting(before: GroupRecord, members: GroupRecord, facts: Membersh
   const record = { ...members, witnesses };
   const isPresent = (id: MemberId): boolean => [facts.self, ...facts.replicas].some((each) => each.id === id);
   const absent = ids.filter((id) => !isPresent(id) && !witnesses.includes(id)).sort();
-  const rules = facts.hasOlderReplica ? 1 : absent.length === 0 ? 2 : before.rules;
+  // An absent voter of an old record may not know that copies can stop counting.
+  const rules = absent.length === 0 ? 2 : before.rules;
   const short = membershipsOf(record).filter(
     (each) => facts.replicas.filter(({ id }) => hasMember(each, id)).length < each.acknowledgements,
   );

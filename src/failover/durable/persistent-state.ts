@@ -2,8 +2,7 @@
 import { formatRecord, parseRecord, type GroupRecord } from './group-record.js';
 import { parseJsonObject } from './json-object.js';
 import { readClaim, writtenClaim, type LogClaim } from './log-claim.js';
-import { mainFormerId } from './older-releases/fields.js';
-import { readOlderState, writtenOlderState, type OlderState } from './older-releases/files.js';
+import { readOlderState, writtenOlderState, type OlderState } from './older-files.js';
 import {
   formatTerm,
   NO_TERM,
@@ -32,7 +31,7 @@ export function formatState(state: PersistentState, origin?: string): string {
   const fields = {
     format: 1,
     member: id,
-    formerMember: mainFormerId(formerIds, record),
+    formerMember: formerIds.at(0) ?? null,
     formerMembers: formerIds,
     inheritedMembers: inheritedIds,
     promised: formatTerm(promised),

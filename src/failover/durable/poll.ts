@@ -4,14 +4,7 @@ import { formatAddress, type GroupRecord, type MemberAddress } from './group-rec
 import { invariant } from './invariant.js';
 import type { AskResult, Step } from './steps.js';
 import { NO_TERM, type Term } from './term.js';
-import { STALL_MS } from './save-progress.js';
-
-/** Members that have not answered after this time count as unreachable, unless the others are slow too. */
-const TIMEOUT_MS = 500;
-/** A member that has just answered gets this time to save its promise, because its disk may be slow. */
-export const SAVING_TIMEOUT_MS = STALL_MS;
-/** On a busy machine or over a long distance all members are slow, and a new poll would be no faster. */
-const PATIENT_TIMEOUT_MS = 2000;
+import { RESPONSE_MS, STALL_MS } from './times.js';
 
 export interface AddressedAnswer {
   readonly address: MemberAddress;
@@ -50,7 +43,7 @@ export class Poll {
   ) {
     const deadlineMs = startMs + timeoutMsAfter(usualAnswerMs);
     this.#awaited = new Map(addresses.map((address) => [formatAddress(address), deadlineMs]));
-    const savedMs = Math.max(deadlineMs, startMs + (writes.timeoutMs ?? SAVING_TIMEOUT_MS));
+    const savedMs = Math.max(deadlineMs, startMs + (writes.timeoutMs ?? STALL_MS));
     for (const address of writes.addresses) this.#awaited.set(formatAddress(address), savedMs);
   }
 
@@ -62,7 +55,7 @@ export class Poll {
     invariant(this.writes.addresses.length === 0, 'a request for a promise is not repeated');
     this.#isExtended = true;
     this.#repeatMs = repeatMs;
-    this.#waitUpTo(PATIENT_TIMEOUT_MS);
+    this.#waitUpTo(STALL_MS);
   }
 
   #waitUpTo(timeoutMs: number): void {
@@ -81,7 +74,7 @@ export class Poll {
     this.#repetition = null;
     for (const address of repetition.addresses.map(formatAddress)) {
       this.#repeatedAtMs.set(address, nowMs);
-      this.#awaited.set(address, this.startMs + PATIENT_TIMEOUT_MS);
+      this.#awaited.set(address, this.startMs + STALL_MS);
     }
     return repetition.addresses;
   }
@@ -120,8 +113,9 @@ export class Poll {
   }
 }
 
+/** On a busy machine or over a long distance all members are slow, and a new poll would be no faster. */
 function timeoutMsAfter(answerMs: number): number {
-  return Math.min(PATIENT_TIMEOUT_MS, Math.max(TIMEOUT_MS, 2 * answerMs));
+  return Math.min(STALL_MS, Math.max(RESPONSE_MS, 2 * answerMs));
 }
 
 /** Runs one poll at a time. Late answers to an earlier poll are ignored, because they were given without the new promise. */

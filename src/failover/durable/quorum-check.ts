@@ -17,11 +17,8 @@ import type { AddressedAnswer, Poll, Poller } from './poll.js';
 import { acknowledgementsNeeded, hasFormed, isFormed } from './quorum.js';
 import type { ReplicaLink, Step } from './steps.js';
 import { compareTerms, NO_TERM, type MemberId } from './term.js';
+import { RESPONSE_MS, RETRY_MS } from './times.js';
 import type { WitnessTracker } from './witness-tracker.js';
-
-/** A replica that has only lost its connection is back within this time. */
-const PATIENCE_MS = 500;
-const INTERVAL_MS = 1000;
 
 export class QuorumCheck {
   /** The master cannot reach enough members to acknowledge anything. */
@@ -72,7 +69,7 @@ export class QuorumCheck {
     const isShort = cannotGrow || (!writesAlone && this.#lacksQuorum(record, isConnected));
     if (isShort && !this.isShort) {
       this.#lastPoll = null;
-      this.#nextPollMs = Math.min(this.#nextPollMs, nowMs + PATIENCE_MS);
+      this.#nextPollMs = Math.min(this.#nextPollMs, nowMs + RESPONSE_MS);
     }
     this.#shortSinceMs = isShort ? (this.#shortSinceMs ?? nowMs) : null;
 
@@ -87,19 +84,19 @@ export class QuorumCheck {
     if (addresses.length === 0) {
       this.poller.end(step);
       this.#poll = this.#lastPoll = null;
-      this.#nextPollMs = isShort ? nowMs + INTERVAL_MS : Infinity;
+      this.#nextPollMs = isShort ? nowMs + RETRY_MS : Infinity;
     } else if (isNews || (this.#poll === null && nowMs >= this.#nextPollMs)) {
       // A witness with nothing to save must not hold up the next poll, which may find its successor.
       const asked = witnesses.responsiveAddresses;
-      const timeoutMs = witnesses.informed(record).length === asked.length ? INTERVAL_MS : undefined;
+      const timeoutMs = witnesses.informed(record).length === asked.length ? RETRY_MS : undefined;
       this.#poll = this.poller.begin(step, addresses, NO_TERM, { addresses: asked, timeoutMs }, record);
-      this.#nextPollMs = nowMs + INTERVAL_MS;
+      this.#nextPollMs = nowMs + RETRY_MS;
     } else if (this.#nextPollMs === Infinity) {
-      this.#nextPollMs = nowMs + PATIENCE_MS;
+      this.#nextPollMs = nowMs + RESPONSE_MS;
     }
     this.isIsolated =
       this.#lastPoll !== null &&
-      nowMs >= (this.#shortSinceMs ?? Infinity) + PATIENCE_MS &&
+      nowMs >= (this.#shortSinceMs ?? Infinity) + RESPONSE_MS &&
       this.#lacksQuorum(record, (each) => isConnected(each) || this.#isWithinReach(each));
   }
 

@@ -8,9 +8,7 @@ import { isSameAddress } from './addresses.js';
 import type { GroupMember } from './group-record.js';
 import type { ReplicaLink, Step } from './steps.js';
 import type { MemberId } from './term.js';
-
-/** A replica acknowledges at least once per second. After this time without news or progress it counts as absent. */
-export const SILENCE_MS = 1500;
+import { SILENCE_MS } from './times.js';
 
 interface Progress {
   /** The replica counts when it has reached this offset. Null: no record is on its way. Infinity: one is being appended. */

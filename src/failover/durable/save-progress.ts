@@ -4,10 +4,7 @@
  */
 import { DiskPace, savingDelayMs } from './disk-pace.js';
 import { invariant } from './invariant.js';
-
-const RETRY_MS = 1000;
-/** On a quick disk a write that takes longer counts as failed until it ends. */
-export const STALL_MS = 2000;
+import { RETRY_MS, STALL_MS } from './times.js';
 
 export class SaveProgress {
   readonly pace = new DiskPace();

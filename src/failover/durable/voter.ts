@@ -17,7 +17,7 @@ export interface VoteRequest {
   readonly syncedOffset?: number;
   /** The port of any other server that asks. */
   readonly port: number | null;
-  /** The server that asks runs an older release. */
+  /** The server that asks runs 0.2.0 or earlier, and gets no vote. */
   readonly isOlder: boolean;
 }
 

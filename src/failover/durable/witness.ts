@@ -5,7 +5,7 @@
 import type { GroupAnswer } from './answer.js';
 import { compareRecords, type GroupRecord } from './group-record.js';
 import { NO_HISTORY } from './history.js';
-import { olderStateAt } from './older-releases/files.js';
+import { olderStateAt } from './older-files.js';
 import type { PersistentState } from './persistent-state.js';
 import { hasFormed } from './quorum.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';

@@ -8,6 +8,7 @@
  *
  * With `appendfsync always` on the master and on a member, that member counts by the offset of its log on disk.
  */
+import { SHORT_ABSENCE_MS } from '../../failover/durable/times.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Gate } from '../../server/dispatch/gates.js';
 import type { ReplicaConfirmation } from '../../server/clients/held-replies.js';
@@ -24,6 +25,7 @@ import {
 import { disconnectDataClients } from './former-clients.js';
 import { Lease } from './lease.js';
 import { MemberOffsets, type MeasuredGroup } from './member-offsets.js';
+import { REQUEST_INTERVAL_MS } from './times.js';
 
 /** The state of the group that the acknowledgement of writes depends on. */
 export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
@@ -58,15 +60,6 @@ const NO_GROUP: AcknowledgingGroup = {
   record: null,
   requirements: [],
 };
-
-/** The time between two requests while none is answered. */
-const REQUEST_INTERVAL_MS = 50;
-
-/**
- * A new master executes commands for this time although its replicas have not connected yet. So clients that come early
- * wait for a moment, and get no error.
- */
-const ARRIVAL_MS = 1000;
 
 const UNCONFIRMED =
   'UNCONFIRMED The outcome is unknown: too few replicas have confirmed it in time. It may or may not have taken effect.';
@@ -269,8 +262,10 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     if (group.isBlockedByDisk) {
       gate = this.blockedByDisk;
     } else if (group.isLeading) {
+      // Clients that reach a new master before its replicas wait for a moment, and get no error.
       const mayArrive =
-        (members.hasEnoughMembers || group.expectsReplicas) && this.nowMs - this.leadingSinceMs < ARRIVAL_MS;
+        (members.hasEnoughMembers || group.expectsReplicas) &&
+        this.nowMs - this.leadingSinceMs < SHORT_ABSENCE_MS;
       const isMending = group.awaitsWitness && !group.isIsolated;
       if ((!members.canConfirmWrites || group.isIsolated) && !mayArrive && !isMending)
         gate = this.tooFewMembers;

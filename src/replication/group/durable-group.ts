@@ -2,6 +2,7 @@
  * This server's durable group (`min-replicas-to-acknowledge`), as the rest of the server sees it. The getters read the
  * state machine, and the methods send it events.
  */
+import { LONGEST_LEASE_MS } from '../../config/directives/replication.js';
 import { hasAddress } from '../../failover/durable/addresses.js';
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { FollowingRefusal } from '../../failover/durable/following.js';
@@ -15,12 +16,11 @@ import {
   type MemberAddress,
 } from '../../failover/durable/group-record.js';
 import { compareHistories, storedTerm, type HistoryPosition } from '../../failover/durable/history.js';
-import { OLDER_LEASE_MS } from '../../failover/durable/older-releases/answers.js';
 import type { Requirement } from '../../failover/durable/quorum.js';
-import { SILENCE_MS } from '../../failover/durable/replica-tracker.js';
 import type { CampaignCause, LoadedDataset, LogFacts, ServerFacts } from '../../failover/durable/steps.js';
 import { isVoter } from '../../failover/durable/succession.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
+import { SILENCE_MS } from '../../failover/durable/times.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
 import { waitFor, waitWithoutMaster, type Wait } from '../../failover/durable/wait.js';
 import { systemErrorText } from '../../platform/system-errors.js';
@@ -30,8 +30,9 @@ import type { AcknowledgingGroup } from './acknowledged-stream.js';
 import { CopyFiles } from './copy-files.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
 import { GroupFileError, NO_FILE, type FoundFile } from './group-file.js';
+import type { OldReleases } from './old-releases.js';
+import { RecentAddresses } from './recent-addresses.js';
 import { readFacts, type FactSources } from './server-facts.js';
-import { WaitingReplicas } from './waiting-replicas.js';
 
 export interface DurableGroupContext extends GroupEffects, FactSources {
   /** The replies of this master wait for acknowledgements from now on, also those of this turn. */
@@ -80,7 +81,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     },
   };
   private readonly files: CopyFiles;
-  private readonly waiting = new WaitingReplicas();
+  private readonly waiting = new RecentAddresses();
   private finalWait: { readonly sinceMs: number; readonly end: () => void } | null = null;
   private stop: ServerFacts['stop'] = null;
   private lastKeeps: LogFacts['keeps'] = 'nothing';
@@ -145,8 +146,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return !this.isEnabled || this.machine.member.hasSavedRecord;
   }
 
-  get hasOlderMaster(): boolean {
-    return this.machine.follower.master?.rules !== 2;
+  get hasDurableMaster(): boolean {
+    return this.machine.follower.master !== null;
   }
 
   get awaitsWitness(): boolean {
@@ -349,6 +350,11 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.context.sessions().filter(({ options }) => options.introduction === null).length;
   }
 
+  get oldReleases(): OldReleases {
+    return this.driver.oldReleases;
+  }
+
+  /** The replicas that ask for this master while it does not lead. Sentinels can promote only the servers that they know. */
   get waitingReplicas(): readonly string[] {
     return this.waiting.addresses(this.nowMs);
   }
@@ -394,7 +400,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     this.hasStarted = true;
     const found = this.readFile();
     // The former process may have given the longest lease.
-    if (found.saved !== null) this.boundUntilMs = this.createdAtMs + OLDER_LEASE_MS;
+    if (found.saved !== null) this.boundUntilMs = this.createdAtMs + LONGEST_LEASE_MS;
     this.driver.send({ kind: 'started', dataset, ...found });
     const { record } = this;
     if (record !== null && dataset !== null && this.history.term.number > 0 && this.machine.leader === null)
@@ -490,7 +496,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   onSynchronised(): void {
     const { member, follower } = this.machine;
     const record = follower.master?.record ?? null;
-    // The snapshot of an older release has no term.
+    // A dataset from the files of an older release has no term.
     if (member.isDiscarded && record !== null) this.context.history.term ??= storedTerm(record);
     this.driver.send({
       kind: this.context.link()?.isCatchingUp === true ? 'caught-up' : 'synchronised',
@@ -499,7 +505,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** This replica sends an acknowledgement, which renews the lease of its master. */
   onAcknowledge(): void {
-    const leaseMs = Math.min(this.machine.follower.master?.leaseMs ?? OLDER_LEASE_MS, OLDER_LEASE_MS);
+    const leaseMs = Math.min(this.machine.follower.master?.leaseMs ?? LONGEST_LEASE_MS, LONGEST_LEASE_MS);
     this.boundUntilMs = Math.max(this.boundUntilMs, this.nowMs + leaseMs);
   }
 

@@ -18,6 +18,7 @@ import type { ReplicaSession } from '../master/replica-session.js';
 import { announceChange } from '../hand-over/announcement.js';
 import { GroupFile } from './group-file.js';
 import { MemberLinks } from './member-links.js';
+import { OldReleases } from './old-releases.js';
 
 /** The parts of replication that the actions use. */
 export interface GroupEffects {
@@ -37,6 +38,7 @@ export interface GroupEffects {
 export class GroupDriver {
   readonly machine: GroupMachine;
   readonly file: GroupFile;
+  readonly oldReleases: OldReleases;
   private readonly links: MemberLinks;
   private readonly campaigns = new Map<number, (refusal: string | null) => void>();
   private readonly votes = new Map<number, (answer: GroupAnswer | null) => void>();
@@ -57,6 +59,7 @@ export class GroupDriver {
     const { disk, random } = server.platform;
     this.machine = new GroupMachine(random, policiesOf);
     this.file = new GroupFile(disk, disk.absolutePath(server.config.values['durable-group-file']));
+    this.oldReleases = new OldReleases(server);
     this.links = new MemberLinks(server, effects.aof);
   }
 
@@ -100,9 +103,17 @@ export class GroupDriver {
     switch (action.do) {
       case 'ask': {
         const { poll, address, term, leading } = action;
-        return this.links.ask(address, term, leading, (result, peerHost) =>
-          this.sendInNewTurn({ kind: 'answered', poll, address, result, peerHost }),
-        );
+        return this.links.ask(address, term, leading, (result, peerHost) => {
+          const isOld = typeof result !== 'string' && result.rules === undefined;
+          if (isOld) this.oldReleases.note(address);
+          this.sendInNewTurn({
+            kind: 'answered',
+            poll,
+            address,
+            result: isOld ? 'refused' : result,
+            peerHost,
+          });
+        });
       }
       case 'hang-up':
         return this.links.hangUp();

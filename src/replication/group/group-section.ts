@@ -79,6 +79,8 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('durable_wait', wait?.reason ?? '');
   info.field('durable_wait_voters', formatVoters(wait?.voters ?? []));
   info.field('durable_wait_needs_voters', wait?.needsVoters === true);
+  const { addresses: oldReleases } = group.oldReleases;
+  if (oldReleases.length > 0) info.field('durable_old_releases', oldReleases.join(','));
   info.field('durable_refusal', group.refusal);
   info.field('durable_awaited_copies', group.awaitedCopies.map(formatAddress).join(','));
   info.field('durable_silent_members', group.silentMembers.map(formatAddress).join(','));

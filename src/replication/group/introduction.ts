@@ -1,10 +1,10 @@
 /** The REPLCONF messages of durable groups: introductions in the handshake, records, and requests for votes. */
 import { replicationPort } from '../../config/client-port.js';
+import { OLD_RELEASE } from '../../config/version.js';
 import { listedAddresses } from '../../failover/durable/addresses.js';
 import { formatAnswer, parseAnswer } from '../../failover/durable/answer.js';
 import { describeFollowingRefusal, hasDissolved } from '../../failover/durable/following.js';
 import { parseRecord } from '../../failover/durable/group-record.js';
-import { forOlderCandidate } from '../../failover/durable/older-releases/answers.js';
 import { parseVoteRequest } from '../../failover/durable/voter.js';
 import { LOADING } from '../../persistence/loading.js';
 import type { Client } from '../../server/clients/client.js';
@@ -34,6 +34,10 @@ export function groupIntroduction(
     text: formatAnswer({ ...group.answer, local, masterAddress: replicaof ?? undefined, listed }),
     refusal: (reply) => {
       const master = reply === null ? null : parseAnswer(reply);
+      if (master !== null && master.rules === undefined) {
+        if (replicaof !== null) group.oldReleases.note(replicaof);
+        return 'its release is too old';
+      }
       if (isHandingOver) {
         if (master !== null) group.onSuccessorIntroduced(master);
         return null;
@@ -60,10 +64,17 @@ export function introduceMember(
     reply.error(LOADING);
     return;
   }
+  const address = { host: options.addressOn(connection), port: options.listeningPort };
+  if (group.isEnabled && replica.rules === undefined) {
+    group.oldReleases.note(address);
+    // Those releases log the text of this error alone. After any other they take this server for a plain master.
+    reply.error(`LOADING Refused: the replica ${OLD_RELEASE}.`);
+    return;
+  }
   options.introduction = replica;
   if (group.isEnabled) {
     options.memberId = replica.id;
-    group.onReplicaIntroduced(replica, { host: options.addressOn(connection), port: options.listeningPort });
+    group.onReplicaIntroduced(replica, address);
   }
   const { answer } = group;
   if (group.isEnabled || hasDissolved(answer, replica)) reply.simple(`GROUP ${formatAnswer(answer)}`);
@@ -83,11 +94,12 @@ export function answerCandidate(group: DurableGroup, client: Client, words: read
   if (request === null) return reply.error('ERR Invalid term');
   if (!group.isEnabled) return reply.error('ERR This server is not in durable mode');
   if (!group.hasStarted) return reply.error(LOADING);
+  if (request.isOlder) return reply.error(`ERR The candidate ${OLD_RELEASE}`);
   const late = new LateReply(client);
   group.requestVote(request, client.connection?.remoteAddress ?? '', (answer) =>
     late.give(() => {
       if (answer === null) reply.error('MISCONF This server cannot write its durable-group-file');
-      else reply.bulk(formatAnswer(request.isOlder ? forOlderCandidate(answer) : answer));
+      else reply.bulk(formatAnswer(answer));
     }),
   );
   late.wait();

@@ -7,16 +7,14 @@
  * Pure: times and offsets go in.
  */
 import { Deque } from '../../keyspace/store/deque.js';
+import { RENEWAL_MARGIN_MS, SAMPLE_INTERVAL_MS } from './times.js';
 
 /** The clocks of two machines may differ in speed by this part of the lease. */
 const DRIFT_MARGIN = 0.1;
-/** Two samples of the stream are at least so far apart. */
-const SAMPLE_INTERVAL_MS = 10;
 /** Later samples are left out while so many wait for their acknowledgement. */
 const MOST_SAMPLES = 32;
 /** A renewal wakes all replicas, so it begins late: so many round trips and a margin before the end, but in the second half. */
 const RENEWAL_ROUND_TRIPS = 3;
-const RENEWAL_MARGIN_MS = 3;
 
 /** One moment on both clocks. The monotonic clock stands still while the machine is suspended; the wall clock may be set. */
 interface Moment {

@@ -1,5 +1,6 @@
 /** The connections on which this server sends REPLCONF PREPARE to other members of its durable group. */
 import type { CommandLink } from '../../client/command-link.js';
+import { GIVE_UP_MS } from '../../failover/durable/times.js';
 import { announcedReplicationPort } from '../announced-port.js';
 import { parseAnswer } from '../../failover/durable/answer.js';
 import {
@@ -16,9 +17,6 @@ import type { Aof } from '../../persistence/aof/aof.js';
 import type { Timer } from '../../platform/platform.js';
 import type { Server } from '../../server/server.js';
 import { openPeerLink } from '../peer-link.js';
-
-/** How long a link is kept whose TLS handshake has outlasted a poll. */
-const SLOW_LINK_MS = 10_000;
 
 type AnswerCallback = (result: AskResult, peerHost?: string) => void;
 
@@ -57,7 +55,7 @@ export class MemberLinks {
   hangUp(): void {
     for (const [name, member] of this.links) {
       if (member.link.isShakingHands)
-        member.expiry ??= this.server.platform.timers.after(SLOW_LINK_MS, () => this.lose(name));
+        member.expiry ??= this.server.platform.timers.after(GIVE_UP_MS, () => this.lose(name));
       else if (member.expiry === null) this.drop(name);
     }
   }

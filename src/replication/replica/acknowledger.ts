@@ -9,8 +9,7 @@ export interface AcknowledgingMember {
   /** The offset up to which the group may count on this replica. */
   readonly limitOffset: number;
   readonly hasSavedRecord: boolean;
-  /** The master would count whatever is acknowledged, because it runs an older release. */
-  readonly hasOlderMaster: boolean;
+  readonly hasDurableMaster: boolean;
   /** This server is about to send an acknowledgement. */
   onAcknowledge(): void;
   /** The master's port has begun to refuse connections. */
@@ -46,10 +45,8 @@ export class Acknowledger {
     this.saidDurable = diskOffset;
     const { limitOffset, hasSavedRecord } = member;
     this.hasSaidLimit = limitOffset < appliedOffset || !hasSavedRecord;
-    const isCapped = this.hasSaidLimit && member.hasOlderMaster;
-    const mostOffset = isCapped ? (hasSavedRecord ? limitOffset : 0) : Infinity;
-    const saysLimit = this.hasSaidLimit && !isCapped;
-    const saysReceived = applier.awaitsRest && !member.hasOlderMaster;
+    const saysLimit = this.hasSaidLimit;
+    const saysReceived = applier.awaitsRest && member.hasDurableMaster;
     const words =
       3 +
       (diskOffset === null ? 0 : 2) +
@@ -57,8 +54,8 @@ export class Acknowledger {
       (saysReceived ? 2 : 0) +
       (countsInMemory ? 2 : 0);
     const writer = this.writer.clear().begin(words).text('REPLCONF').text('ACK');
-    writer.integer(Math.min(appliedOffset, mostOffset));
-    if (diskOffset !== null) writer.text('FACK').integer(Math.min(diskOffset, mostOffset));
+    writer.integer(appliedOffset);
+    if (diskOffset !== null) writer.text('FACK').integer(diskOffset);
     if (saysLimit)
       writer.text(hasSavedRecord ? 'LIMIT' : 'UNSAVED').integer(Math.min(limitOffset, appliedOffset));
     if (saysReceived) writer.text('RECEIVED').integer(applier.receivedOffset);

@@ -2,6 +2,7 @@
  * The vote of a member without data (failover/durable/witness.ts). The servers ask it at the port for peers, as they ask each other.
  */
 import { dirname, join } from 'node:path';
+import { OLD_RELEASE } from '../../config/version.js';
 import { formatAnswer } from '../../failover/durable/answer.js';
 import { DiskPace } from '../../failover/durable/disk-pace.js';
 import {
@@ -82,6 +83,7 @@ export class Witness {
     };
     const request = words[1] === 'PREPARE' ? parseVoteRequest(words.slice(2)) : null;
     if (request === null) return finish('-ERR A witness only votes');
+    if (request.isOlder) return finish(`-ERR The candidate ${OLD_RELEASE}`);
     const next = witnessAfter(this.state, request.term, request.leading, () => this.newId());
     if (request.leading !== null && request.leading.master === next.record?.master)
       this.masterConnection = caller;

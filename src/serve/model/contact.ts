@@ -18,7 +18,7 @@ export type News =
       readonly grantsTurn?: boolean;
     }
   | {
-      readonly kind: 'absent' | 'wrong-password' | 'other-group' | 'removed';
+      readonly kind: 'absent' | 'wrong-password' | 'other-group' | 'removed' | 'old-release';
       readonly reason: string;
       /** The member with another name that answers there. */
       readonly found?: Report;

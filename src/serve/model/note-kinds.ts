@@ -98,17 +98,19 @@ export function waiting(text: string, detail?: string): Note {
 
 /** A contact without a report (peers/peers.ts). */
 interface Failure {
-  readonly kind: Refusal | 'absent' | 'removed';
+  readonly kind: Refusal | 'absent' | 'removed' | 'old-release';
   readonly reason: string;
 }
 
 export function missing(name: MemberName, { kind, reason }: Failure): Note {
+  if (kind === 'old-release') return { kind: 'problem', text: `${name} is refused: ${reason}.` };
   const refuses = REFUSALS.find((each) => each === kind);
   return { kind: 'missing', text: `${name} is missing: ${reason}.`, absent: { name, reason, refuses } };
 }
 
 /** A refusal does not end by waiting. */
 export function waitingFor(name: MemberName, failure: Failure): Note {
+  if (failure.kind === 'old-release') return missing(name, failure);
   const { absent } = missing(name, failure);
   const kind = absent?.refuses === undefined ? 'waiting' : 'problem';
   return { kind, text: `Waiting for ${name}: ${failure.reason}.`, absent };

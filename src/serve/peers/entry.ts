@@ -1,4 +1,5 @@
 /** Decides what the sender of a request may get from a member. Pure. */
+import { OLD_RELEASE } from '../../config/version.js';
 import type { Keyring } from '../model/keyring.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
@@ -8,8 +9,6 @@ export interface EntryFacts {
   /** Null before this member has a group. */
   readonly groupId: string | null;
   readonly keyring: Keyring;
-  /** Whether the secret has changed since the formation or separation. */
-  readonly hasRotated: boolean;
   /** The members that this one counts to the group. */
   readonly names: readonly MemberName[];
   /** This member, and the others that it hears from. */
@@ -32,6 +31,9 @@ export type Entry =
 
 export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   const { keyring, hasSecret, hasPassword, hasParts } = facts;
+  // Tools and proxies name no sender, and all their releases are served.
+  if (request.sender !== null && request.keyring === undefined)
+    return { refusal: `OLDRELEASE ${request.sender.name} ${OLD_RELEASE}` };
   const getsSecret = request.wantsSecret && !hasSecret && hasParts;
   if (facts.groupId === null || request.groupToken === null) {
     if (!hasPassword) return { refusal: 'WRONGPASS The password is missing or wrong.' };
@@ -44,8 +46,7 @@ export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   if (hasSecret) return { isFellow: true, getsKeyring: isWelcome, getsSecret };
 
   const isSameGroup = request.groupId === facts.groupId;
-  const isSameOrigin =
-    request.keyring === undefined ? facts.hasRotated : request.keyring.origin === keyring.origin;
+  const isSameOrigin = request.keyring?.origin === keyring.origin;
   if (isSameGroup && isSameOrigin) {
     const isAhead = (request.keyring?.serial ?? 0) >= keyring.serial;
     const mayReturn = isWelcome && (request.isNew === true || isListedByMost(request.sender.name, facts));

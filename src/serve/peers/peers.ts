@@ -3,6 +3,7 @@ import type { ClientPlatform } from '../../client/connection.js';
 import { reasonOf } from '../../client/errors.js';
 import { KeptConnection } from '../../client/kept-connection.js';
 import { ReplyError } from '../../client/reply.js';
+import { OLD_RELEASE } from '../../config/version.js';
 import { isError } from '../../platform/is-error.js';
 import type { Timer } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
@@ -167,6 +168,8 @@ class PeerLink {
       // A name may be outdated, or a second name of a listed machine.
       if (report.name !== this.name)
         return { kind: 'absent', reason: `it leads to the member ${report.name}`, found: report };
+      if (report.access === undefined && this.owner.request(this.name).sender !== null)
+        return { kind: 'old-release', reason: `it ${OLD_RELEASE}` };
       const { report: kept, secret, keyring, grantsTurn } = this.owner.take?.(answer) ?? answer;
       return { kind: 'answered', report: kept, secret, keyring, grantsTurn };
     }

@@ -9,7 +9,6 @@ import { MemberState } from '../../../src/failover/durable/member-state.js';
 import {
   nextRecord,
   revertedRecord,
-  SHORT_ABSENCE_MS,
   type MembershipFacts,
   type VoterChoice,
 } from '../../../src/failover/durable/membership-change.js';
@@ -24,6 +23,7 @@ import {
 } from '../../../src/failover/durable/quorum.js';
 import type { LogFacts, ServerFacts } from '../../../src/failover/durable/steps.js';
 import { decideSuccession } from '../../../src/failover/durable/succession.js';
+import { SHORT_ABSENCE_MS } from '../../../src/failover/durable/times.js';
 import { newWitness, witnessAfter, witnessAnswer } from '../../../src/failover/durable/witness.js';
 import {
   bit,
@@ -144,7 +144,6 @@ export class Rules {
         expected: [],
         retired: new Set(),
         acknowledgements: record.acknowledgements,
-        hasOlderReplica: false,
         acknowledged: historyOf(acknowledged),
       };
       const next = recordAfter(

@@ -83,6 +83,14 @@ describe('the source tree', () => {
     expect(core.filter((name) => kind.test(readFileSync(join(folder, name), 'utf8')))).toEqual([]);
   });
 
+  it('declares the times of durable groups in their tables', () => {
+    const parts = ['failover/durable', 'replication/group'].flatMap((part) =>
+      sourceFiles(join(SOURCE, part)),
+    );
+    const declaring = parts.filter((file) => /const \w+_MS =/.test(readFileSync(file, 'utf8')));
+    expect(declaring.filter((file) => !file.endsWith('times.ts'))).toEqual([]);
+  });
+
   it('hands backups their platform', () => {
     const own = files.filter((file) => folderOf(file) === 'backup');
     expect(own.flatMap(importsOf).filter((path) => path.includes('platform/node/'))).toEqual([]);

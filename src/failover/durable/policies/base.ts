@@ -6,14 +6,12 @@ import { formatAddress, type GroupRecord, type MemberAddress } from '../group-re
 import type { Campaign, Core, MasterOccasion, Policy } from '../policy.js';
 import type { AddressedAnswer } from '../poll.js';
 import type { CampaignRequest, Moment, ReplicaLink, ServerFacts, Step } from '../steps.js';
+import { RETRY_MS } from '../times.js';
 import { IncumbentCampaign, OrderedCampaign } from './campaigns.js';
 import { VOTER_POLICY } from './voters.js';
 
-/** The time between two polls in a group that others direct, and while a master is known to lead. */
-export const SLOW_POLL_MS = 1000;
-
 export abstract class BasePolicy implements Policy {
-  readonly pollIntervalMs: number = SLOW_POLL_MS;
+  readonly pollIntervalMs: number = RETRY_MS;
   readonly voters = VOTER_POLICY;
 
   constructor(protected readonly core: Core) {}
@@ -24,7 +22,7 @@ export abstract class BasePolicy implements Policy {
 
   /** The successor that others have chosen needs time to take over. */
   retryMs(): number {
-    return SLOW_POLL_MS + this.core.random.integer(SLOW_POLL_MS);
+    return RETRY_MS + this.core.random.integer(RETRY_MS);
   }
 
   /** Sentinels or the cluster replace an unable master. */

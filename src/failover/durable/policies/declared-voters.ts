@@ -9,8 +9,9 @@
  */
 import type { Declaration, NameList } from '../declaration.js';
 import { hasMember, type GroupMember, type GroupRecord, type VoterList } from '../group-record.js';
-import { SHORT_ABSENCE_MS, type MembershipFacts, type Voters } from '../membership-change.js';
+import type { MembershipFacts, Voters } from '../membership-change.js';
 import type { MemberId } from '../term.js';
+import { SHORT_ABSENCE_MS } from '../times.js';
 
 /** A dismissed member ends its server when it learns of that, so only the latest ones can still ask for a vote. */
 const KEPT_DISMISSED_IDS = 16;

@@ -4,8 +4,9 @@
  */
 import { areAskedAlike, countSameAddresses, hasAddress, isSameLocation } from '../addresses.js';
 import { hasMember, type GroupMember, type Membership } from '../group-record.js';
-import { LONG_ABSENCE_MS, SHORT_ABSENCE_MS, type MembershipFacts } from '../membership-change.js';
+import type { MembershipFacts } from '../membership-change.js';
 import type { MemberId } from '../term.js';
+import { LONG_ABSENCE_MS, SHORT_ABSENCE_MS } from '../times.js';
 
 /** The hints of `durable-peers` and `durable-witness`. */
 export interface PeerHints {

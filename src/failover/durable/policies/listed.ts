@@ -12,14 +12,10 @@ import type { Poll } from '../poll.js';
 import type { Moment, ReplicaLink, ServerFacts, Step } from '../steps.js';
 import { lacksAnswers, type SuccessionRefusal } from '../succession.js';
 import { compareTerms, NO_TERM } from '../term.js';
+import { QUICK_POLL_MS, SKEW_MS } from '../times.js';
 import { BasePolicy } from './base.js';
 import { haveLostMaster } from './campaigns.js';
 import { isMasterGone, UnorderedCampaign, type Answers } from './unordered-campaign.js';
-
-/** The time between two polls. */
-const QUICK_POLL_MS = 200;
-/** Two replicas hear a heartbeat at slightly different times. The later one must agree when the earlier one asks. */
-const AGREEMENT_MS = 100;
 
 export class ListedPolicy extends BasePolicy {
   override readonly pollIntervalMs = QUICK_POLL_MS;
@@ -45,7 +41,7 @@ export class ListedPolicy extends BasePolicy {
   watchMaster({ nowMs, facts }: Step): Campaign | null {
     const { timer } = this.core;
     timer.pollAtMs = facts.isLinkUp
-      ? Math.max(timer.contactAtMs + facts.electionTimeoutMs, this.#polledAtMs + AGREEMENT_MS)
+      ? Math.max(timer.contactAtMs + facts.electionTimeoutMs, this.#polledAtMs + SKEW_MS)
       : Math.min(timer.pollAtMs, nowMs + QUICK_POLL_MS);
     if (!facts.isMasterRefusing) this.#refusedSinceMs = null;
     else if (this.#refusedSinceMs === null) timer.pollAtMs = this.#refusedSinceMs = nowMs;
@@ -171,8 +167,7 @@ class TimerCampaign extends UnorderedCampaign {
     this.core.refusal = lacksAnswers(why) ? why : null;
     // The link to a machine without power would stay up for a minute, and hide from others that the group waits.
     if (master === null && lacksAnswers(why) && step.facts.isLinkUp) step.actions.push({ do: 'reconnect' });
-    // An older master sends no heartbeats, so a silent link to it may be sound.
-    if (master?.answer.rules === 2 || !step.facts.isLinkUp) this.policy.followWinner(step, lost);
+    this.policy.followWinner(step, lost);
   }
 }
 
@@ -185,5 +180,5 @@ function isWithoutMaster(core: Core, moment: Moment): boolean {
 /** A master that does not lead has no master to wait for, nor has a replica that has had none since its start. */
 function hasTimedOut({ timer }: Core, { nowMs, facts }: Moment): boolean {
   if (facts.master === null || timer.contactAtMs === -Infinity) return true;
-  return Math.min(facts.masterSilentMs, nowMs - timer.contactAtMs) >= facts.electionTimeoutMs - AGREEMENT_MS;
+  return Math.min(facts.masterSilentMs, nowMs - timer.contactAtMs) >= facts.electionTimeoutMs - SKEW_MS;
 }

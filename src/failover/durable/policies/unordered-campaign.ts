@@ -2,13 +2,12 @@
 import { answersFor, type GroupAnswer } from '../answer.js';
 import { defeat, type Defeat, type Outcome } from '../candidacy.js';
 import { compareHistories } from '../history.js';
-import { withOlderFacts } from '../older-releases/answers.js';
 import type { Core, Objection, Tally } from '../policy.js';
 import type { Moment, Step } from '../steps.js';
 import type { SuccessionRefusal } from '../succession.js';
 import { compareTerms } from '../term.js';
+import { RETRY_MS } from '../times.js';
 import { MASTER_IN_CONTACT, YieldingCampaign } from './campaigns.js';
-import { SLOW_POLL_MS } from './base.js';
 
 export type Answers = Pick<Tally, 'record' | 'own' | 'peers' | 'wiped'>;
 
@@ -45,7 +44,7 @@ export abstract class UnorderedCampaign extends YieldingCampaign {
     }
     const { timer } = this.core;
     if (hasFoundMaster(outcome)) timer.noteMaster(nowMs);
-    timer.pollAtMs = nowMs + (hasFoundMaster(outcome) ? SLOW_POLL_MS : policy.pollIntervalMs);
+    timer.pollAtMs = nowMs + (hasFoundMaster(outcome) ? RETRY_MS : policy.pollIntervalMs);
     this.stayReplica(step, outcome);
   }
 
@@ -56,7 +55,7 @@ export abstract class UnorderedCampaign extends YieldingCampaign {
   /** As {@link needsMaster}, with this server's own view of the master. */
   isNeeded(step: Step, answers: Answers): boolean {
     const own = { ...answers.own, hasLostMaster: this.isWithoutMaster(step) };
-    return this.needsMaster(step, { ...answers, own, peers: answers.peers.map(withOlderFacts) });
+    return this.needsMaster(step, { ...answers, own });
   }
 
   #reasonToStandBack(step: Step, { own, peers }: Tally): SuccessionRefusal | null {

@@ -1,5 +1,6 @@
 /** Findings about single members: down, not reachable, of another opinion. */
 import { fieldsOfValue } from '../../../client/info.js';
+import { OLD_RELEASE } from '../../../config/version.js';
 import { enumerated } from '../../format.js';
 import { addressIn, numberIn, partsOf } from '../../reading/member-text.js';
 import { isPingRefused, SUSPECTS_MASTER, viewOf } from '../sentinel-views.js';
@@ -16,6 +17,7 @@ export const MEMBER_RULES: readonly Rule[] = [
   otherLists,
   disagreements,
   brokenReplication,
+  oldReleases,
 ];
 
 export const LIST_SETTING = '--members';
@@ -274,4 +276,20 @@ function* brokenReplication({ groups, shell }: Scene): Iterable<Observation> {
       };
     }
   }
+}
+
+/** Under `vedette serve` the notes of the members tell this. */
+function* oldReleases({ topology, served }: Scene): Iterable<Observation> {
+  const refused = allServers(topology).flatMap(
+    ({ info }) => info.get('durable_old_releases')?.split(',') ?? [],
+  );
+  if (served !== null || refused.length === 0) return;
+  yield {
+    code: 'broken-replication',
+    severity: 'at-risk',
+    title: 'A durable server has too old a release',
+    members: [...new Set(refused)],
+    reason: `It ${OLD_RELEASE}.`,
+    commands: [],
+  };
 }

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import type { GroupAnswer } from '../../../../src/failover/durable/answer.js';
 import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
 import { storedTerm } from '../../../../src/failover/durable/history.js';
-import { DEFERRAL_MS } from '../../../../src/failover/durable/election-timer.js';
 import { PassedOverCampaign } from '../../../../src/failover/durable/policies/directed.js';
 import type { AskResult } from '../../../../src/failover/durable/steps.js';
+import { DEFERRAL_MS } from '../../../../src/failover/durable/times.js';
 import { answerOf, DrivenMachine, startReplica } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';
 

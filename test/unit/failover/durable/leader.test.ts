@@ -4,8 +4,8 @@ import type { GroupAnswer } from '../../../../src/failover/durable/answer.js';
 import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
 import { Leader } from '../../../../src/failover/durable/leader.js';
 import { Poller } from '../../../../src/failover/durable/poll.js';
-import { SILENCE_MS } from '../../../../src/failover/durable/replica-tracker.js';
 import type { ReplicaLink, ServerFacts, Step } from '../../../../src/failover/durable/steps.js';
+import { SILENCE_MS } from '../../../../src/failover/durable/times.js';
 import { answerOf, DrivenMachine } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';
 

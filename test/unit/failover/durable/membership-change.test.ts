@@ -11,7 +11,6 @@ const USUAL = {
   witness: null,
   expected: [],
   formerIds: [],
-  hasOlderReplica: false,
 };
 
 /** Where a server is, by its place in the group and by its machine. */

@@ -4,12 +4,10 @@ import {
   parseRecord,
   type GroupRecord,
 } from '../../../../src/failover/durable/group-record.js';
-import { formatAnswer, type GroupAnswer } from '../../../../src/failover/durable/answer.js';
+import { type GroupAnswer } from '../../../../src/failover/durable/answer.js';
 import {
-  LONG_ABSENCE_MS,
   nextRecord,
   revertedRecord,
-  SHORT_ABSENCE_MS,
   type MembershipFacts,
 } from '../../../../src/failover/durable/membership-change.js';
 import {
@@ -18,10 +16,10 @@ import {
   type PeerHints,
 } from '../../../../src/failover/durable/policies/guessed-voters.js';
 import { NO_HISTORY } from '../../../../src/failover/durable/history.js';
-import { forOlderCandidate } from '../../../../src/failover/durable/older-releases/answers.js';
 import { isCommitted, requirementsOf } from '../../../../src/failover/durable/quorum.js';
 import { decideSuccession } from '../../../../src/failover/durable/succession.js';
 import { NO_TERM, type MemberId, type Term } from '../../../../src/failover/durable/term.js';
+import { LONG_ABSENCE_MS, SHORT_ABSENCE_MS } from '../../../../src/failover/durable/times.js';
 
 const id = (letter: string): MemberId => letter.repeat(40) as MemberId;
 const A = id('a');
@@ -258,13 +256,6 @@ describe('A recovering server', () => {
     const answers = [answer(B, 40, { ...recovering, record: withoutC }), answer(A, 40, recovering)];
     expect(decide(...answers)).toMatchObject({ why: { kind: 'missing-copies', missing: [{ host: 'c' }] } });
   });
-
-  it('looks to a candidate of an older release like a server that has restarted there', () => {
-    const told = forOlderCandidate(answer(C, 100, recovering));
-    expect(JSON.parse(formatAnswer(told))).toMatchObject({ formerId: C, inheritedIds: [C] });
-    expect([A, B, C]).not.toContain(told.id);
-    expect(forOlderCandidate(answer(C, 100)).id).toBe(C);
-  });
 });
 
 describe('Beside a witness', () => {
@@ -298,7 +289,6 @@ describe('The members of a durable group', () => {
     witness: null,
     expected: [],
     formerIds: [],
-    hasOlderReplica: false,
     acknowledged: { term: FIRST, offset: 70 },
     absentMs: new Map(),
     retired: new Set(),
@@ -337,7 +327,8 @@ describe('The members of a durable group', () => {
     expect(after(SHORT_ABSENCE_MS)).toEqual(without);
     expect(after(LONG_ABSENCE_MS)).toEqual(without);
     expect(after(LONG_ABSENCE_MS, { replicas: [] })).toBeNull();
-    expect(after(LONG_ABSENCE_MS, { hasOlderReplica: true })).toMatchObject({ rules: 1, away: [] });
+    const absentMs = new Map([[C, LONG_ABSENCE_MS]]);
+    expect(guessedRecord({ ...THREE, rules: 1 }, { ...facts, replicas, absentMs })).toBeNull();
     expect(guessedRecord(without, { ...facts, replicas: [member(B), member(C)] })).toEqual({
       ...THREE,
       version: 5,

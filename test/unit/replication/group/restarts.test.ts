@@ -192,7 +192,8 @@ describe('with durable-election-timeout', () => {
       const group = safeGroup(ELECTING);
       group[fail]('a');
       group.advance(600);
-      expect(['b', 'c'].map((name) => group.info(name).role)).toEqual(['slave', 'slave']);
+      // Only the port of a killed master refuses connections.
+      expect(['b', 'c'].some((name) => group.info(name).role === 'master')).toBe(fail === 'kill');
       group.advance(1400);
       const master = ['b', 'c'].find((name) => group.info(name).durable_state === 'leading')!;
       expect(group.call(master, 'GET', 'key')).toBe('acknowledged');

@@ -1,14 +1,9 @@
-/**
- * The replicas that ask for a master which does not lead. They get no link, so INFO would not list them, and no record names one that
- * has joined lately. Yet it may have the most data, and sentinels can promote only the servers that they know.
- */
+/** Servers that keep asking and get no link. INFO would not list them otherwise. */
 import { MOST_VISITORS } from '../../failover/durable/answer.js';
 import { formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
+import { REFUSAL_REPORT_MS } from '../../failover/durable/times.js';
 
-/** A refused replica asks again every second. */
-const LISTED_MS = 5000;
-
-export class WaitingReplicas {
+export class RecentAddresses {
   readonly #askedAtMs = new Map<string, number>();
 
   note(address: MemberAddress, nowMs: number): void {
@@ -20,6 +15,6 @@ export class WaitingReplicas {
   }
 
   addresses(nowMs: number): string[] {
-    return [...this.#askedAtMs].filter(([, atMs]) => nowMs - atMs < LISTED_MS).map(([text]) => text);
+    return [...this.#askedAtMs].filter(([, atMs]) => nowMs - atMs < REFUSAL_REPORT_MS).map(([text]) => text);
   }
 }

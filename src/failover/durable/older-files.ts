@@ -1,9 +1,9 @@
 /** The files of 0.2.0 and before store no term with the data. Their group file says where the terms begin instead. */
-import type { GroupRecord } from '../group-record.js';
-import { NO_HISTORY, readHistory, writtenHistory, type HistoryPosition } from '../history.js';
-import { isObject } from '../json-object.js';
-import type { LoadedDataset } from '../steps.js';
-import { NO_TERM, type Term } from '../term.js';
+import type { GroupRecord } from './group-record.js';
+import { NO_HISTORY, readHistory, writtenHistory, type HistoryPosition } from './history.js';
+import { isObject } from './json-object.js';
+import type { LoadedDataset } from './steps.js';
+import { NO_TERM, type Term } from './term.js';
 
 interface TermStart extends HistoryPosition {
   readonly replicationId: string;
@@ -18,7 +18,7 @@ export interface OlderState {
   readonly termStarts?: readonly TermStart[];
 }
 
-/** The fields that an older release needs to read a file of this one. */
+/** The fields that 0.3.0 needs to read a file of this one. */
 export function olderStateAt(recordOffset: number): OlderState {
   return { recordOffset, loggedFromOffset: null };
 }
