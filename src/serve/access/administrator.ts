@@ -12,7 +12,7 @@ import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { AccessReport } from '../model/report.js';
 import type { ServerProcess } from '../parts/server-process.js';
 import type { Peers } from '../peers/peers.js';
-import { CHANGE_TIMEOUT_MS, NEWS_MS, TOMBSTONE_MS, URGENT_LOOK_MS } from '../times.js';
+import { CHANGE_TIMEOUT_MS, LOOK_MS, NEWS_MS, TOMBSTONE_MS, URGENT_LOOK_MS } from '../times.js';
 import { ChangeQueue, orderingMember } from './change-queue.js';
 import { Commit } from './commit.js';
 import { ConfigFiles } from './config-files.js';
@@ -65,9 +65,8 @@ export class Administrator {
   /** The round of questions that began after a closing of the gate. Before the first one a member asks in order to be informed. */
   private inquiry: { readonly closing: number; readonly round: number } | null = null;
   private keptReplicas: readonly string[] | undefined;
-  /** The other member for whose grant of the turn this one waits. */
-  private awaited: MemberName | null = null;
   private nextLook: Timer | null = null;
+  private nextQuestion: Timer | null = null;
 
   constructor(private readonly context: AdministratorContext) {
     const { platform, self, ledger, log } = context;
@@ -115,7 +114,6 @@ export class Administrator {
     const { ledger } = context;
     const status = link?.status ?? null;
     const confirms = outlook === null ? status?.doubt : this.inquire(outlook, status);
-    this.awaited = null;
     this.queue.ask(context.self, this.wantsTurn);
     if (status !== null) this.advance(outlook, status);
     if (outlook !== null) {
@@ -165,6 +163,7 @@ export class Administrator {
   close(): void {
     this.attach(null);
     this.nextLook?.cancel();
+    this.nextQuestion?.cancel();
   }
 
   /** Returns the closing of the gate that can end now. */
@@ -247,10 +246,19 @@ export class Administrator {
   }
 
   private hasTurnFrom(leader: MemberName, { contacts }: Outlook, round: number): boolean {
-    if (leader === this.context.self) return this.queue.ask(leader, true);
-    this.awaited = leader;
+    const { context } = this;
     const contact = contacts.get(leader);
-    return contact?.kind === 'answered' && contact.round >= round && contact.grantsTurn === true;
+    const isGranted =
+      leader === context.self
+        ? this.queue.ask(leader, true)
+        : contact?.kind === 'answered' && contact.round >= round && contact.grantsTurn === true;
+    if (!isGranted)
+      this.nextQuestion ??= context.platform.timers.after(URGENT_LOOK_MS, () => {
+        this.nextQuestion = null;
+        context.peers.ask(leader);
+        context.onChange();
+      });
+    return isGranted;
   }
 
   private releaseTurn(): void {
@@ -273,10 +281,14 @@ export class Administrator {
 
   private commit(done: (problem: string | null) => void): void {
     const { context } = this;
-    const askLeads: AdministratorContext['askLeads'] = (name, callback) =>
-      name === context.self && this.link !== null
-        ? this.link.askLeads(callback)
-        : context.askLeads(name, callback);
+    const askLeads: AdministratorContext['askLeads'] = (name, callback) => {
+      const onAnswer = (leads: boolean): void => {
+        callback(leads);
+        if (leads) context.onChange();
+      };
+      if (name === context.self && this.link !== null) this.link.askLeads(onAnswer);
+      else context.askLeads(name, onAnswer);
+    };
     this.commits.set(new Commit(context.platform.clock.monotonicMs(), askLeads), done);
     context.onChange();
   }
@@ -302,10 +314,10 @@ export class Administrator {
     );
   }
 
+  /** Events bring a change forward. This look is for its timeouts. */
   private lookAgainSoon(): void {
-    this.nextLook ??= this.context.platform.timers.after(URGENT_LOOK_MS, () => {
+    this.nextLook ??= this.context.platform.timers.after(LOOK_MS, () => {
       this.nextLook = null;
-      if (this.awaited !== null) this.context.peers.ask(this.awaited);
       this.context.onChange();
     });
   }
