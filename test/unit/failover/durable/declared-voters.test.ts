@@ -53,7 +53,6 @@ function settled(record: GroupRecord, running: string): GroupRecord {
     expected: [],
     retired: new Set(),
     acknowledgements: 1,
-    hasOlderReplica: false,
     acknowledged: { term: record.term, offset: 0 },
   };
   const next = nextRecord(record, facts, () => declaredVoters(record, facts, declarants) ?? record);
