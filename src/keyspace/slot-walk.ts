@@ -6,7 +6,7 @@ import type { SlotLists } from './store/slot-lists.js';
 import type { KeyTable } from './store/key-table.js';
 
 /** A position stands for the upper bits of a hash. */
-export const POSITION_COUNT = 2 ** 14;
+export const POSITION_COUNT = 2 ** 13;
 const HASHES_PER_POSITION = 2 ** 32 / POSITION_COUNT;
 /** A slot is taken whole if it has at most this many keys more than were asked for. */
 const SLACK_KEYS = 100;
@@ -16,6 +16,7 @@ const LONGEST_WALK = 131_072;
 const KEYS_AT_ONCE = 256;
 
 /**
+ * @param stride a power of two. The step is so many times as large, and ends at a multiple of it.
  * @param found receives the addresses of the keys
  * @returns the next position; {@link POSITION_COUNT} at the end of the slot
  */
@@ -23,7 +24,7 @@ export function walkSlot(
   table: KeyTable,
   lists: SlotLists,
   slot: number,
-  from: number,
+  { position: from, stride }: { readonly position: number; readonly stride: number },
   count: number,
   found: number[],
 ): number {
@@ -32,10 +33,10 @@ export function walkSlot(
     lists.forEachIn(slot, (address) => found.push(address));
     return POSITION_COUNT;
   }
-  // A failover begins the slot again, so the steps are twice as large as they were asked for.
+  // The steps are twice as large as they were asked for, so that all attempts at a slot together need the usual calls.
   const isSparse = table.size > MOST_LOOKS_PER_KEY * size && size <= LONGEST_WALK;
   const wanted = Math.max(2 * count, isSparse ? size / MOST_LOOKS_PER_KEY : 0);
-  const to = Math.min(POSITION_COUNT, from + Math.ceil((POSITION_COUNT * wanted) / size));
+  const to = Math.min(POSITION_COUNT, from + stride * Math.ceil((POSITION_COUNT * wanted) / size));
   const take = (address: number): void => {
     const position = Math.floor((table.hashOf(address) >>> 0) / HASHES_PER_POSITION);
     if (position >= from && position < to) found.push(address);

@@ -4,6 +4,8 @@
  *
  * A place is 0 at the start of a slot. Inside a slot it has a position and the tag of the process for which that holds. A slot that moves key
  * by key has two passes: first at its owner, and then at its target.
+ *
+ * A slot begins again at each other process, with steps of twice the size. So the scan ends however often the slot moves.
  */
 import { Entry } from '../../keyspace/entry.js';
 import { POSITION_COUNT, walkSlot } from '../../keyspace/slot-walk.js';
@@ -14,14 +16,23 @@ import type { SlotRules, SlotState } from '../../server/dispatch/slot-rules.js';
 
 const HALF_TAG_COUNT = 2 ** 11;
 const TAG_COUNT = HALF_TAG_COUNT ** 2;
-const PLACE_COUNT = 2 * TAG_COUNT * POSITION_COUNT;
+/** A position is a multiple of its stride, so `2 * position + stride` holds both: the lowest bit that is set is the stride. */
+const STEP_COUNT = 2 * POSITION_COUNT;
+const PLACE_COUNT = 2 * TAG_COUNT * STEP_COUNT;
 export const FIRST_OPTION = 5;
 
-interface Place {
+interface Step {
+  readonly position: number;
+  /** See `walkSlot`. It is 0 in the place at the start of a slot. */
+  readonly stride: number;
+}
+
+const FIRST_STEP: Step = { position: 0, stride: 1 };
+
+interface Place extends Step {
   /** In the second pass the upper half of the tag is the owner's, and the lower half the target's. */
   readonly isSecondPass: boolean;
   readonly tag: number;
-  readonly position: number;
 }
 
 /** Writes the reply up to its keys, or an error. Returns false after an error. @param visit called before anything is written */
@@ -58,11 +69,12 @@ export function scanSlots(
   }
   const entry = new Entry(database);
   const found: number[] = [];
-  for (let from = startOf(given, state, ownTag, openTag); ; from = 0) {
+  for (let from = startOf(given, state, ownTag, openTag); ; from = FIRST_STEP) {
+    const { stride } = from;
     found.length = 0;
     const position = walkSlot(table, table.slots, slot, from, count, found);
     for (const address of found) visit(entry.locateRecord(table, address));
-    visited += found.length;
+    visited += Math.ceil(found.length / stride);
     place = 0;
     if (position < POSITION_COUNT) {
       const isSecondPass = state === 'importing';
@@ -71,10 +83,10 @@ export function scanSlots(
         : state === 'migrating'
           ? openTag
           : ownTag;
-      place = numberOf({ isSecondPass, tag, position });
+      place = numberOf({ isSecondPass, tag, position, stride });
       visited = Math.max(visited, count);
     } else if (state === 'migrating') {
-      place = numberOf({ isSecondPass: true, tag: upperHalf(ownTag), position: 0 });
+      place = numberOf({ isSecondPass: true, tag: upperHalf(ownTag), position: 0, stride });
     }
     if (place !== 0 || ++slot === SLOT_COUNT || visited >= count) break;
     state = rules.stateOf(slot);
@@ -85,26 +97,29 @@ export function scanSlots(
   return true;
 }
 
-/** The position at which this process goes on. A target that has become the owner goes on with its pass. */
+/** The step with which this process goes on. A target that has become the owner goes on with its pass. */
 function startOf(
-  { isSecondPass, tag, position }: Place,
+  { isSecondPass, tag, position, stride }: Place,
   state: SlotState,
   ownTag: number,
   openTag: number,
-): number {
+): Step {
+  if (stride === 0) return FIRST_STEP;
   const isOwn = isSecondPass
     ? lowerHalf(tag) === lowerHalf(ownTag)
     : tag === ownTag || (tag === openTag && state === 'migrating');
-  return isOwn ? position : 0;
+  return isOwn ? { position, stride } : { position: 0, stride: Math.min(POSITION_COUNT, 2 * stride) };
 }
 
 function placeOf(number: number): Place {
-  const rest = Math.floor(number / POSITION_COUNT);
-  return { isSecondPass: rest >= TAG_COUNT, tag: rest % TAG_COUNT, position: number % POSITION_COUNT };
+  const rest = Math.floor(number / STEP_COUNT);
+  const step = number % STEP_COUNT;
+  const stride = step & -step;
+  return { isSecondPass: rest >= TAG_COUNT, tag: rest % TAG_COUNT, position: (step - stride) / 2, stride };
 }
 
-function numberOf({ isSecondPass, tag, position }: Place): number {
-  return ((isSecondPass ? TAG_COUNT : 0) + tag) * POSITION_COUNT + position;
+function numberOf({ isSecondPass, tag, position, stride }: Place): number {
+  return ((isSecondPass ? TAG_COUNT : 0) + tag) * STEP_COUNT + 2 * position + stride;
 }
 
 function lowerHalf(tag: number): number {

@@ -14,8 +14,6 @@ import { aggregate, bulk, integerIn, textIn } from './replies.js';
 
 /** The slot has 14 bits, and the place inside it (commands/generic/slot-scan.ts) 37. */
 const PLACE_BITS = 37n;
-/** The low bits of a place are the position in the slot. */
-const POSITION_COUNT = 2 ** 14;
 /** No cursor of scan.ts has both of these bits, because the cursors of a Vedette node are even. */
 const LOW_MARK = 1n << 21n;
 const HIGH_MARK = 1n << 52n;
@@ -33,8 +31,6 @@ export class SlotScan {
   private slot = 0;
   private place = 0;
   private visited = 0;
-  /** The {@link progress} of the client's cursor. */
-  private readonly formerProgress: number = 0;
   private readonly keys: Buffer[] = [];
   private readonly options = new Map<string, string>();
 
@@ -53,7 +49,6 @@ export class SlotScan {
     const value = (((cursor - HIGH_MARK) >> 22n) << 21n) + (cursor & (LOW_MARK - 1n));
     this.slot = Number(value >> PLACE_BITS);
     this.place = Number(value & ((1n << PLACE_BITS) - 1n));
-    this.formerProgress = this.progress;
   }
 
   /** @param width how many slots to list at a node that cannot scan them */
@@ -62,16 +57,9 @@ export class SlotScan {
     while (this.slot < SLOT_COUNT && owners.of(this.slot) === null) this.slot++;
     const owner = this.slot < SLOT_COUNT ? owners.of(this.slot) : null;
     const count = Math.max(1, Number(this.options.get('count') ?? DEFAULT_COUNT));
-    // A large slot begins again at another process. The call makes up for that while its reply has room.
-    const isBehind = this.place !== 0 && this.progress <= this.formerProgress && this.keys.length < count;
-    const isEnough = this.visited >= count && !isBehind;
-    if (owner === null || isEnough) this.end();
+    if (owner === null || this.visited >= count) this.end();
     else if (owner.knowsProxies) this.scan();
     else this.list(owner, width);
-  }
-
-  private get progress(): number {
-    return this.slot * POSITION_COUNT + (this.place % POSITION_COUNT);
   }
 
   private get hasValidOptions(): boolean {

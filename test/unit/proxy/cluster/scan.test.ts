@@ -90,6 +90,17 @@ describe('a large slot', () => {
     expect(disturbed.calls).toBeLessThanOrEqual(2 * usual.calls);
   });
 
+  it.each([1, 5, 12])('needs at most three times its calls if it moves after every %i of them', (period) => {
+    const cluster = new ProxiedCluster({ replicas: 0 });
+    const client = fill(cluster, keys);
+    const usual = scan(client, 'COUNT 20');
+    const disturbed = scan(client, 'COUNT 20', (call) => {
+      expect(call).toBeLessThan(3 * usual.calls);
+      if (call % period === 0) move(cluster, 'b', 'whole');
+    });
+    expect(disturbed.keys).toEqual(keys);
+  });
+
   it('misses no key while its keys leave one by one', () => {
     const cluster = new ProxiedCluster({ replicas: 0 });
     const client = fill(cluster, keys);
