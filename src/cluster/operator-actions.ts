@@ -257,6 +257,7 @@ export class OperatorActions implements ClusterActions {
     this.view.importingFrom.delete(slot);
     ownership.endedImports.add(SlotSet.of([slot]), source);
     const hasNewEpoch = ownership.bumpEpoch() !== null;
+    this.view.takenAtEpoch.set(slot, this.view.myself.configEpoch);
     if (hasNewEpoch) context.log.notice('configEpoch updated after importing slot');
     if (hasNewEpoch || this.keysIn(slot) > 0) messenger.broadcastPong();
     else messenger.broadcastPongSoon();

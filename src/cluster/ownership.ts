@@ -113,6 +113,7 @@ export class SlotOwnership {
 
   /** Applies the claims of a master, and corrects outdated claims with an UPDATE. */
   handleClaims(sender: KnownNode, header: MessageHeader): void {
+    sender.lastClaims.set(header.slots);
     this.applyHeaderClaims(sender, header);
     this.parts.leftOverSlots.handle(sender, header);
     // A new epoch comes after the sender's claims, because it would outrank them.

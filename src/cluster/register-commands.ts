@@ -1,17 +1,15 @@
 /**
  * Registers the client side of the cluster with a server: commands, redirections, and PUBLISH over the bus.
  */
-import { keySlot } from '../resp/key-slot.js';
 import { BeforeRepliesRank } from '../server/before-replies.js';
 import type { Server } from '../server/server.js';
 import type { ClusterActions } from './cluster-actions.js';
 import { dropMessages, killLinks } from './commands/debugging.js';
 import { clusterCommands } from './commands/index.js';
 import type { SubcommandContext } from './commands/subcommand.js';
+import { NodeMessaging } from './node-messaging.js';
 import { BlockedClientRedirector } from './redirection/blocked-client-redirector.js';
 import { Redirections } from './redirection/redirections.js';
-import type { ClusterView } from './view/cluster-view.js';
-import type { Slot } from './view/slots.js';
 
 /** For a node of a cluster. Its keyspace must have a slot index. */
 export function registerClusterCommands(server: Server, actions: ClusterActions): void {
@@ -25,21 +23,9 @@ export function registerClusterCommands(server: Server, actions: ClusterActions)
   );
   server.gates.add(redirections);
   server.slotRules = redirections;
-  server.cluster = {
-    publish: (channel, message, sharded) => actions.publish(channel, message, sharded),
-    rankOf: (key) => messageRank(actions.view, key),
-    gainCount: () => actions.view.gainCount,
-  };
+  server.cluster = new NodeMessaging(server, actions);
   const redirector = new BlockedClientRedirector(server, actions.view, redirections);
   server.beforeReplies.add(BeforeRepliesRank.SlotRedirection, redirector.check);
-}
-
-function messageRank(view: ClusterView, key: string | null): number {
-  const slot = key === null ? null : (keySlot(key) as Slot);
-  const owner = slot !== null && view.importingFrom.has(slot) ? view.ownerOf(slot) : null;
-  return owner === null || owner === view.myself
-    ? 2 * Number(view.myself.configEpoch)
-    : 2 * Number(owner.configEpoch) + 1;
 }
 
 /** For a server outside cluster mode, where the commands reply with an error. */

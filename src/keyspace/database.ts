@@ -123,7 +123,7 @@ export class Database {
       for (const address of due) {
         entry.locateRecord(table, address);
         // A key that is being moved expires at one end only.
-        if (hiddenSlots?.has(table.records.slot(address)) === true || hooks.isHeld(entry))
+        if (hiddenSlots?.has(table.records.slot(address)) === true || hooks.isMoving(entry))
           table.expiring.lookAgain(address, nowMs + MOVE_WAIT_MS);
         else entry.expire();
       }

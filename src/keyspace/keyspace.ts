@@ -32,8 +32,8 @@ export interface KeyspaceHooks {
   keyExpired(database: Database, key: string): void;
   /** A field of a hash has expired and is about to be removed. The server propagates the deletion. */
   fieldExpired(entry: Entry, field: Buffer, start: number, end: number): void;
-  /** Whether MIGRATE is moving the key. */
-  isHeld(entry: Entry): boolean;
+  /** Whether another node may have the key too, because of a move. It then expires only by a command that names it. */
+  isMoving(entry: Entry): boolean;
 }
 
 /** A running snapshot: saves entries before they change. */
@@ -54,7 +54,7 @@ const SILENT_HOOKS: KeyspaceHooks = {
   keyReady: () => undefined,
   keyExpired: () => undefined,
   fieldExpired: () => undefined,
-  isHeld: () => false,
+  isMoving: () => false,
 };
 
 export class Keyspace {

@@ -207,13 +207,14 @@ export class KeySender {
     const repeated = this.repeated.length > 0 ? this.repeated[0] : null;
     const key = repeated === null ? this.keys[this.nextKey] : repeated.key;
     const replaces = (repeated ?? this.request).replaces || this.targetCopies?.mayExist(key) === true;
+    // A key that expires while it is held counts as sent.
+    const entry = this.database.named(key).forPeek();
     const hold = server.keyHolds.hold(this.database, key, this.onReleased);
     if (hold === null) return null;
     const isCounted = repeated !== null || this.nextKey === 0;
     if (repeated === null) this.nextKey++;
     else this.repeated.shift();
-    const entry = this.database.named(key);
-    if (!(isCounted ? entry.forPeek() : entry.forInspection()).exists) {
+    if (!(isCounted ? entry : entry.forInspection()).exists) {
       if (this.targetCopies?.isPinned(key) === true) return this.addDeletion(key, hold);
       server.keyHolds.release(hold);
       return 0;

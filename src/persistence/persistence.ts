@@ -11,7 +11,7 @@ import { persistenceCommands, persistenceDebugSubcommands } from './commands.js'
 import { DatasetLoss } from './dataset-loss.js';
 import { Loading } from './loading.js';
 import type { SnapshotFacts } from './loading/keyspace-loader.js';
-import { decodeFunctionsPayload, encodeFunctionsPayload } from './rdb/dump-payload.js';
+import { decodeFunctionsPayload, DumpEncoder, encodeFunctionsPayload } from './rdb/dump-payload.js';
 import { ReplicaSnapshots } from './replica-snapshots.js';
 import { Saving } from './saving.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
@@ -39,6 +39,8 @@ export class Persistence {
     this.saving = new Saving(server, this.snapshots, this.temporaries);
     this.datasetLoss = new DatasetLoss(server, () => this.saving.path);
     this.replicaSnapshots = new ReplicaSnapshots(server, this.snapshots, this.saving);
+    server.payloadOf = (value) =>
+      new DumpEncoder({ compression: false }).whole(value, server.config.values['rdb-dialect']);
     server.functionPayloads = {
       encode: encodeFunctionsPayload,
       decode: (payload, mayExpand) => {

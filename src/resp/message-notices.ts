@@ -7,9 +7,9 @@
 export const PLACE_NOTICE = '#';
 /** The next message is not kept, so it does not count. */
 export const UNKEPT_NOTICE = '%';
-/** The next message is kept, and tells of an expiry that the other end of a move may publish too. */
-export const DOUBTFUL_NOTICE = '&';
+/** The subscriber has the messages from before the SESSION CHECKPOINT whose number follows. */
+export const CHECKPOINT_NOTICE = '&';
 /** The server is no master any more, and the subscriber has all its messages. */
 export const END_NOTICE = '.';
-/** `<rank>:<count of gains>` of the further messages for slots (server/cluster-messaging.ts). */
+/** `<low>:<high>:<count of gains>`: the rank of the further messages for slots (cluster/node-messaging.ts). */
 export const RANK_NOTICE = '$';

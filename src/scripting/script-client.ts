@@ -80,6 +80,7 @@ export class ScriptClient implements Undoer {
 
   /** Clears the state of the script that has ended. */
   end(): void {
+    this.guard?.release();
     this.run = this.guard = null;
     this.collector.clear();
     this.writer.clear();
@@ -116,15 +117,6 @@ export class ScriptClient implements Undoer {
     if (client.blocked !== null) server.blocking.forget(client);
     run.client.lastWriteOffset = server.replicationOffset;
     return collector.takeValue();
-  }
-
-  dump(key: string): string | null {
-    // The handler is called directly, because the copy is no command of the script.
-    const handler = this.server.commands.findFull('dump')?.handler ?? null;
-    if (handler === null) return null;
-    handler(this.client, requestOf(['DUMP', key]));
-    const payload = this.collector.takeValue();
-    return typeof payload === 'string' ? payload : null;
   }
 
   repair(words: readonly string[]): boolean {
@@ -212,7 +204,7 @@ export class ScriptClient implements Undoer {
   }
 }
 
-/** What a script does with a gate; see `Gates.refusalInScript`. */
+/** The effect of a gate on a script; see `Gates.refusalInScript`. */
 function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | string | null {
   const { flags, isOutOfMemory } = run.parts;
   switch (rank) {

@@ -2,12 +2,13 @@
  * Watches a script of a client that reaches a cluster through a proxy, and takes it for one server. A call that needs other shards ends
  * the script, also in `pcall`, and the script's writes are taken back.
  *
- * That needs a copy of each key before its first write. Ordinary scripts must not pay for it. So copies are made only if the source looks
- * as if it could make such a call, or from the first write outside the script's own slot on.
+ * That needs a copy of each key before its first write. Large values are only frozen. Ordinary scripts must not pay for it, so if the
+ * source shows that it makes no such call, copies begin with the first write outside the script's own slot.
  *
  * While the script's slot moves key by key, copies are always made. A call that may need the other node, or that could not be taken back,
  * postpones the script: its writes are taken back, and the proxy sends it again until the move is over.
  */
+import type { DetachedValue } from '../keyspace/value.js';
 import {
   ALL_SHARD_NAMES,
   allShardCallError,
@@ -15,23 +16,23 @@ import {
   NO_SLOTS,
   scopeOfCall,
 } from '../resp/all-shard-calls.js';
-import { toLowerAscii } from '../resp/ascii.js';
 import { BytesMap } from '../resp/bytes-map.js';
 import { slotOfRange } from '../resp/key-slot.js';
 import type { Request } from '../resp/request.js';
+import { LONGEST_STRING_BYTES } from '../resp/string-limits.js';
 import type { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
 import type { SlotRules, SlotState } from '../server/dispatch/slot-rules.js';
 
-/** The copies of one run take this much at most, because each run of a suspect script pays for them. */
-const MOST_COPIED_BYTES = 1024 * 1024;
-const LONGEST_NAME_BYTES = 10;
-/** Such a name as the first argument of a call, in a table or in a variable; or a name that is put together. */
-const NAMES_CALL = new RegExp(
-  `(?:[({]|[^=~]=|call\\s*,)\\s*(?:['"]|\\[\\[)(?:${ANY_ALL_SHARD_NAME})['"\\]]|call\\s*\\(\\s*['"]\\w*['"]\\s*\\.\\.`,
-  'i',
+/** A whole line of comment, a call with the literal name of a command for one shard, and the members of the API that call nothing. */
+const HARMLESS = new RegExp(
+  `^[ \\t]*--[^\\]\\r\\n]*$|\\b(?:redis|server)\\.(?:p?call\\s*\\(\\s*['"](?!(?:${ANY_ALL_SHARD_NAME})['"])\\w+['"]\\s*[,)]|(?!p?call)\\w)`,
+  'gim',
 );
-const COMPUTES_NAME = /call\s*(?:\(\s*[^\s'"]|,)/;
+/** The names by which a script can reach the API. */
+const REACHES_API = /\b(?:redis|server|_G|getfenv|load|loadstring)\b/;
+/** RESTORE needs the value as a payload, as a text, in its request, and decoded. */
+const COPIES_IN_RESTORE = 4;
 
 /** A script, or the library of a function. */
 export interface ScriptOrigin {
@@ -40,26 +41,30 @@ export interface ScriptOrigin {
 
 /** Runs the commands that take writes back. */
 export interface Undoer {
-  /** The result of DUMP for a key that exists; null if there is none. */
-  dump(key: string): string | null;
   /** Returns false if the command has failed. */
   repair(words: readonly string[]): boolean;
 }
 
-type Suspicion = 'none' | 'by arguments' | 'always';
+/** A key before the script's first write to it. */
+interface Original {
+  /** Null if the key did not exist. */
+  readonly value: DetachedValue | null;
+  readonly sizeBytes: number;
+  readonly expiresAtMs: number | null;
+}
 
-const suspicions = new WeakMap<ScriptOrigin, Suspicion>();
+const MISSING: Original = { value: null, sizeBytes: 0, expiresAtMs: null };
+
+const suspicions = new WeakMap<ScriptOrigin, boolean>();
 /** These are postponed at their first call, so that the further attempts write nothing and make no keyspace events. */
 const postponed = new WeakSet<ScriptOrigin>();
 
 export class ShardGuard {
   /** The script has ended with the error that makes the proxy send it again. */
   isPostponed = false;
-  /** For each key, the command that makes it as it was. Null while no copies are made. */
-  private repairs: BytesMap<readonly string[]> | null = null;
-  private copiedBytes = 0;
+  /** Null while no copies are made. */
+  private originals: BytesMap<Original> | null = null;
   private hasLastingEffects = false;
-  private isExamined = false;
   private readonly slot: number;
   private readonly state: SlotState;
 
@@ -72,7 +77,14 @@ export class ShardGuard {
     const { request } = caller;
     this.slot = request.safeInteger(2) > 0 ? slotOfArgument(request, 3) : NO_SLOTS;
     this.state = this.slot === NO_SLOTS ? 'elsewhere' : rules.stateOf(this.slot);
-    if (this.isSlotOpen) this.repairs = new BytesMap();
+    if (this.isSlotOpen || isSuspect(origin)) this.originals = new BytesMap();
+  }
+
+  /** Frees the copies. */
+  release(): void {
+    if (this.originals === null) return;
+    for (const { value } of this.originals.values()) value?.free();
+    this.originals = null;
   }
 
   /** Called before a command that nothing else refuses. Returns the error that ends the script, or null. */
@@ -105,17 +117,15 @@ export class ShardGuard {
     return this.state === 'migrating' || this.state === 'importing';
   }
 
-  /** Whether a key that the target of the slot lacks may be at the source. The source has looked only for the declared keys. */
+  /** Whether the source of the slot may have a key, which is then missing or outdated here. It has looked only for the declared keys. */
   private mayMissKey({ routingKeys }: Command, request: Request): boolean {
     if (this.state !== 'importing') return false;
-    const { database, request: call } = this.caller;
+    const { request: call } = this.caller;
     const declared = Array.from({ length: call.safeInteger(2) }, (_, at) => call.text(3 + at));
     const { positions, count } = routingKeys.find(request);
     for (let i = 0; i < count; i++) {
       const key = request.text(positions[i]);
-      const isKnown =
-        database.get(key) !== undefined || this.repairs?.has(key) === true || declared.includes(key);
-      if (!isKnown && slotOfArgument(request, positions[i]) === this.slot) return true;
+      if (!declared.includes(key) && slotOfArgument(request, positions[i]) === this.slot) return true;
     }
     return false;
   }
@@ -129,9 +139,9 @@ export class ShardGuard {
   }
 
   private end(error: string): string {
-    for (const words of this.repairs?.values() ?? [])
-      if (!this.undoer.repair(words)) this.hasLastingEffects = true;
-    this.repairs = null;
+    for (const [key, original] of this.originals ?? [])
+      if (!this.restore(key, original)) this.hasLastingEffects = true;
+    this.release();
     return `${error} ${this.hasLastingEffects ? 'Earlier calls of the script have taken effect.' : 'Nothing was changed.'}`;
   }
 
@@ -142,51 +152,54 @@ export class ShardGuard {
   }
 
   private copyKeys(command: Command, request: Request): void {
-    if (this.repairs === null) {
-      const isSuspect = (!this.isExamined && this.isSuspect()) || this.leavesSlot(command, request);
-      this.isExamined = true;
-      if (isSuspect) this.repairs = new BytesMap();
-      else this.hasLastingEffects = true;
+    if (this.originals === null && !this.leavesSlot(command, request)) {
+      this.hasLastingEffects = true;
+      return;
     }
-    const { repairs } = this;
-    if (repairs === null) return;
+    const originals = (this.originals ??= new BytesMap());
     const { positions, count } = command.keys.find(request);
-    const keys = Array.from({ length: count }, (_, at) => request.text(positions[at]));
-    for (const key of keys) {
-      const repair = repairs.has(key) ? undefined : this.repairOf(key);
-      if (repair === null) this.hasLastingEffects = true;
-      else if (repair !== undefined) repairs.set(key, repair);
+    for (let i = 0; i < count; i++) {
+      const key = request.text(positions[i]);
+      if (originals.has(key)) continue;
+      const entry = this.caller.database.get(key);
+      const exists = entry !== undefined && !entry.isExpired;
+      originals.set(
+        key,
+        exists
+          ? { value: entry.freeze(), sizeBytes: entry.sizeBytes, expiresAtMs: entry.expiresAtMs }
+          : MISSING,
+      );
     }
   }
 
-  /** Null if the key cannot be copied. */
-  private repairOf(key: string): readonly string[] | null {
-    const entry = this.caller.database.get(key);
-    const exists = entry !== undefined && !entry.isExpired;
-    this.copiedBytes += exists ? entry.memoryBytes : key.length;
-    if (this.copiedBytes > MOST_COPIED_BYTES) return null;
-    if (!exists) return ['DEL', key];
-    const expiry = String(entry.expiresAtMs ?? 0);
-    const payload = this.undoer.dump(key);
-    return payload === null ? null : ['RESTORE', key, expiry, payload, 'REPLACE', 'ABSTTL'];
+  /** Returns false if the key stays changed. */
+  private restore(key: string, { value, sizeBytes, expiresAtMs }: Original): boolean {
+    if (value === null) return this.undoer.repair(['DEL', key]);
+    const { server } = this.caller;
+    const payload = server.memory.process.take(COPIES_IN_RESTORE * sizeBytes)
+      ? server.payloadOf(value)
+      : null;
+    return (
+      payload !== null &&
+      payload.length <= LONGEST_STRING_BYTES &&
+      this.undoer.repair([
+        'RESTORE',
+        key,
+        String(expiresAtMs ?? 0),
+        payload.latin1Slice(),
+        'REPLACE',
+        'ABSTTL',
+      ])
+    );
   }
+}
 
-  private isSuspect(): boolean {
-    const { origin } = this;
-    const { request } = this.caller;
-    let suspicion = suspicions.get(origin);
-    if (suspicion === undefined) {
-      const { source } = origin;
-      suspicion = NAMES_CALL.test(source) ? 'always' : COMPUTES_NAME.test(source) ? 'by arguments' : 'none';
-      suspicions.set(origin, suspicion);
-    }
-    if (suspicion !== 'by arguments') return suspicion === 'always';
-    for (let i = 3; i < request.count; i++) {
-      const isShort = request.endOf(i) - request.startOf(i) <= LONGEST_NAME_BYTES;
-      if (isShort && ALL_SHARD_NAMES.has(toLowerAscii(request.text(i)))) return true;
-    }
-    return false;
-  }
+/** False only if the source shows the name of each command that it calls, and none is for all shards. */
+function isSuspect(origin: ScriptOrigin): boolean {
+  let result = suspicions.get(origin);
+  if (result === undefined)
+    suspicions.set(origin, (result = REACHES_API.test(origin.source.replace(HARMLESS, ' '))));
+  return result;
 }
 
 function slotOfArgument(request: Request, index: number): number {

@@ -1,3 +1,5 @@
+import type { Entry } from '../keyspace/entry.js';
+
 /**
  * Publishes messages to the other nodes of a cluster. The cluster implements it, because the server must not import
  * the cluster.
@@ -6,11 +8,12 @@ export interface ClusterMessaging {
   /** Sends a message to the other nodes, or with `sharded` to those of this shard only. */
   publish(channel: string, message: string, sharded: boolean): void;
   /**
-   * Orders this node's messages for the slot of a key or a shard channel among those of its other owners. It is twice the config epoch
-   * of the owner, and one more while this node imports the slot.
+   * The text of a `RANK_NOTICE`. It orders this node's messages for a key or a shard channel among those of other shards.
    * @param key null for any slot of this node
    */
-  rankOf(key: string | null): number;
-  /** Changes when this node gets slots. The greatest config epoch does not. */
-  gainCount(): number;
+  rankOf(key: string | null): string;
+  /** Whether this node's shard neither owns nor imports the slot of a key. */
+  isForeign(key: string): boolean;
+  /** Whether the key may be an outdated copy, whose expiry would be a false event for a proxy's subscriber. */
+  defersExpiry(entry: Entry): boolean;
 }

@@ -1,12 +1,12 @@
 /** Subscriptions to channels and patterns, and delivery of messages. */
 import { BytesMap, type BytesSet } from '../resp/bytes-map.js';
 import { isEventChannel } from '../resp/event-channels.js';
-import { DOUBTFUL_NOTICE, UNKEPT_NOTICE } from '../resp/message-notices.js';
+import { UNKEPT_NOTICE } from '../resp/message-notices.js';
 import { matchesGlob } from '../resp/glob.js';
 import type { Client } from './clients/client.js';
 import { writeMessage, type Message } from './clients/message.js';
 import { Subscriptions } from './clients/subscriptions.js';
-import type { KeptMessages } from './kept-messages.js';
+import { takeRankNotice, type KeptMessages } from './kept-messages.js';
 
 type SubscriberMap = BytesMap<Set<Client>>;
 
@@ -17,8 +17,6 @@ export type SubscriptionKind = 'channel' | 'pattern' | 'shard';
 export const enum Origin {
   /** It is among the kept messages of this server. */
   Kept,
-  /** It is kept, and tells of the expiry of a key that may also be on the target of a move. */
-  Doubtful,
   Unkept,
   /** Another master of the cluster has published it. A proxy that subscribes there too gets it from that master. */
   OtherMaster,
@@ -26,10 +24,6 @@ export const enum Origin {
   Move,
   /** It is a step of a failover, on one of Sentinel's channels. */
   Failover,
-}
-
-export function isKept(origin: Origin): boolean {
-  return origin === Origin.Kept || origin === Origin.Doubtful;
 }
 
 const WORDS = {
@@ -129,7 +123,7 @@ export class PubSub {
     if (this.ownChannels.length > 0 && (origin === Origin.Failover || this.ownChannels.includes(channel)))
       patterns = patternsThatName(patterns, channel);
     // A replay on another server must have the same order.
-    if (isKept(origin) && patterns.length > 1) patterns.sort();
+    if (origin === Origin.Kept && patterns.length > 1) patterns.sort();
     for (const pattern of patterns) {
       for (const client of this.patterns.get(pattern) ?? NO_CLIENTS) {
         if (deliver(client, 'pmessage', pattern, channel, message, origin)) receivers++;
@@ -226,8 +220,8 @@ function deliver(
     return false;
   // It gets the message with its replay.
   if (listener?.isPaused === true) return true;
-  let notice = isKept(origin) ? null : UNKEPT_NOTICE;
-  if (origin === Origin.Doubtful) notice = DOUBTFUL_NOTICE;
+  const notice =
+    origin === Origin.Kept ? takeRankNotice(listener, client.server.pubsub.kept?.rank ?? '') : UNKEPT_NOTICE;
   if (client.isReplying) {
     client.messagesAfterReply.push(() => writeMessage(client, word, pattern, channel, text, notice));
   } else {

@@ -10,6 +10,7 @@ import type { ServerConfig } from '../config/server-config.js';
 import type { Trial } from '../failover/checks.js';
 import { AccessFrequency } from '../keyspace/access-frequency.js';
 import { Keyspace, type KeyspaceHooks } from '../keyspace/keyspace.js';
+import type { Value } from '../keyspace/value.js';
 import type { Logger } from '../log/logger.js';
 import type { Request } from '../resp/request.js';
 import type { Listener, Platform, Timer } from '../platform/platform.js';
@@ -166,6 +167,8 @@ export class Server {
   functions: FunctionLibraries | null = null;
   /** Set by persistence. */
   functionPayloads: FunctionPayloads | null = null;
+  /** Set by persistence: the payload for RESTORE of a value, which may be frozen. */
+  payloadOf: (value: Value) => Buffer | null = () => null;
   scriptMemory: () => ScriptMemory = () => NO_SCRIPT_MEMORY;
   /** The memory of cached scripts and of functions. Unlike {@link scriptMemory}, it is cheap enough for every command. */
   scriptBytes: () => number = () => 0;
@@ -254,10 +257,12 @@ export class Server {
     }));
     this.commandLogs = createCommandLogs(this.config);
     this.acl = new Acl(this);
-    this.notifications = new Notifications(this.pubsub, parts.config, this.keyspace, {
-      hasLeft: (key) => this.slotDeletion.hasKey(key),
-      mayHaveCopy: (key) => this.targetCopies?.mayExist(key) === true || this.keyHolds.has(key),
-    });
+    this.notifications = new Notifications(
+      this.pubsub,
+      parts.config,
+      this.keyspace,
+      (key) => this.cluster?.isForeign(key) === true,
+    );
     this.blocking = new Blocking(this);
     this.pause = new Pause(this);
     this.keyHolds = new KeyHolds(this);
@@ -561,7 +566,8 @@ export class Server {
       keyTouched: (database, key) => {
         this.watching.keyTouched(database, key);
         if (!this.keyHolds.isIdle) this.keyHolds.noteChange(database, key);
-        if (this.targetCopies?.arePossible === true) this.targetCopies.noteChange(key);
+        const isHeld = !this.keyHolds.isIdle && this.keyHolds.has(key);
+        if (isHeld || this.targetCopies?.arePossible === true) this.targetCopies?.noteChange(key, isHeld);
         this.tracking.keyTouched(key);
       },
       keyReady: (database, key) => this.blocking.keyReady(database, key),
@@ -576,7 +582,8 @@ export class Server {
         this.propagation.begin(database.index, 3)?.text('HDEL').text(key).bytes(field, start, end);
         if (!this.dispatcher.isExecuting) this.scheduleTurnEnd();
       },
-      isHeld: (entry) => !this.keyHolds.isIdle && this.keyHolds.has(entry.key),
+      isMoving: (entry) =>
+        (!this.keyHolds.isIdle && this.keyHolds.has(entry.key)) || this.cluster?.defersExpiry(entry) === true,
     };
   }
 }

@@ -4,6 +4,7 @@ import type { Client } from '../server/clients/client.js';
 import type { CommandFlag, CommandHandler, CommandSpec } from '../server/dispatch/command.js';
 import { SUBFLOW_COUNT } from '../sharing/subflow.js';
 import { linkStateOf } from './link-states.js';
+import { tellCheckpoint } from './messages/listeners.js';
 import type { Sessions } from './sessions.js';
 import { formatToken, parseToken } from './token.js';
 
@@ -79,6 +80,7 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
       ...declare('listen', "Asks for the places of this connection's messages.", -2, LINK_FLAGS),
       handler: listen,
     },
+    subcommand('checkpoint', 'Puts a notice behind the messages of another connection.', 5, [], checkpoint),
     subcommand('replay', 'Sends the messages after a place again.', 4, ['may_replicate'], (client, request) =>
       replay(sessions, client, request),
     ),
@@ -225,8 +227,20 @@ function fence(client: Client, request: Request): void {
 function listen(client: Client, request: Request): void {
   const isPaused = request.count === 3 && request.isWord(2, 'paused');
   if (request.count > 2 && !isPaused) return client.reply.error('ERR syntax error');
-  client.listener = { isPaused, place: '' };
+  client.listener = { isPaused, place: '', rank: '' };
   client.reply.ok();
+}
+
+/** It needs no right, because only the proxy knows the mark of its connections. */
+function checkpoint(client: Client, request: Request): void {
+  const { server, reply } = client;
+  const subscriber = server.clients.find(request.safeInteger(2));
+  const number = request.safeInteger(4);
+  if (!(number >= 0)) return reply.error('ERR value is not an integer or out of range');
+  if (subscriber === client || subscriber?.fence?.mark !== request.text(3))
+    return reply.error('ERR No such client');
+  tellCheckpoint(subscriber, number);
+  reply.ok();
 }
 
 function replay({ messages }: Sessions, client: Client, request: Request): void {

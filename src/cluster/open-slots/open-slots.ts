@@ -51,6 +51,11 @@ export class OpenSlots {
     return this.recorded.groups.some(({ kind }) => kind !== 'migrating');
   }
 
+  /** The nodes that may still claim slots which this one has taken from their shards. */
+  get formerSources(): EndedImports['claimants'] {
+    return this.parts.endedImports.claimants;
+  }
+
   /** The target of a slot that this replica's master is migrating; null: there is no such slot. */
   targetOfMaster(slot: Slot): KnownNode | null {
     for (const { kind, peerId, slots } of this.recorded.groups) {

@@ -1,6 +1,7 @@
 /**
  * Keys that are on both ends of a move key by key. That happens when the target has stored a key and the source has not deleted
- * it: MIGRATE got no reply, or the source was replaced or restarted in between. The slot is *unsettled* from then on.
+ * it: MIGRATE got no reply, the key has changed on its way, or the source was replaced or restarted in between.
+ * The slot is *unsettled* from then on.
  *
  * Clients use the source's key, so MIGRATE replaces the copy. If a client deleted the key, ASK would lead to the old copy. So a
  * key that changes in an unsettled slot is *pinned*: it counts as a key of this node, whether or not it exists, until MIGRATE has
@@ -62,14 +63,17 @@ export class SlotTargetCopies implements TargetCopies {
     for (const slot of this.unsettled) if (!this.view.migratingTo.has(slot)) this.unsettled.delete(slot);
   }
 
-  noteChange(key: string): void {
-    if (key === this.movedKey) this.movedKey = null;
-    else if (this.mayExist(key) && !this.isPinned(key)) this.record('pinned', key);
+  noteChange(key: string, isHeld: boolean): void {
+    if (key === this.movedKey) {
+      this.movedKey = null;
+      return;
+    }
+    if (isHeld) this.noteUnsettled(key);
+    if (this.mayExist(key) && !this.isPinned(key)) this.record('pinned', key);
   }
 
   /** The record precedes the DEL. A successor that had only the DEL would delete the key at the target, too. */
   noteMoved(key: string): void {
-    if (!this.mayExist(key)) return;
     if (this.isPinned(key)) this.record('unpinned', key);
     this.movedKey = this.database.get(key) === undefined ? null : key;
   }

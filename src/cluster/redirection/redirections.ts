@@ -79,7 +79,14 @@ export class Redirections implements Gate, SlotRules {
     const [database] = server.keyspace.databases;
     const isStored = (key: string): boolean => {
       const entry = database.get(key);
-      return (entry !== undefined && !entry.isExpired) || server.targetCopies?.isPinned(key) === true;
+      if (entry !== undefined && !entry.isExpired) return true;
+      // An expiry here after a write at the target would come too late for subscribers, and would pin the key, which undoes the write.
+      const mustExpireFirst =
+        entry !== undefined &&
+        (server.pubsub.kept?.isOn === true ||
+          server.targetCopies?.mayExist(key) === true ||
+          server.keyHolds.has(key));
+      return mustExpireFirst || server.targetCopies?.isPinned(key) === true;
     };
     this.inquiry = new SlotInquiry(view, isStored, targetOfMaster);
   }

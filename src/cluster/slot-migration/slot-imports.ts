@@ -225,6 +225,7 @@ export class SlotImports {
     for (const [source, share] of view.byOwner(mark.slots))
       if (source !== null) ownership.endedImports.add(share, source);
     view.setOwnerOfAll(mark.slots, myself);
+    for (const slot of mark.slots) view.takenAtEpoch.set(slot, myself.configEpoch);
     openSlots.record();
     this.change(taken, 'success');
     this.foreignKeys.marks.reveal(mark);

@@ -60,6 +60,8 @@ export class ClusterView {
   size = 0;
   /** How often this node has been given slots. */
   gainCount = 0;
+  /** The config epoch with which this process has last taken a slot at the end of a move. */
+  readonly takenAtEpoch = new Map<Slot, Epoch>();
 
   /** `tls-cluster`: the bus speaks TLS, and the `port` of a node is its TLS port. */
   isBusTls = false;

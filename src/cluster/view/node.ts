@@ -72,6 +72,8 @@ export class KnownNode {
 
   /** The slots of a master. Only ClusterView changes them, together with the owners. */
   readonly slots = new SlotSet();
+  /** The bitmap of the slots in its last message. */
+  readonly lastClaims = new SlotSet().bitmap;
   /** The configuration epoch of a master. See {@link effectiveConfigEpoch} for replicas. */
   configEpoch: Epoch = NO_EPOCH;
   /** The replication offset in the node's last message. */

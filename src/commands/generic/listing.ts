@@ -67,6 +67,10 @@ function isListed(entry: Entry, pattern: string | null): boolean {
   return entry.keyspace.hiddenSlots?.hasKey(entry.key) !== true;
 }
 
+function isExpiryDeferred(entry: Entry): boolean {
+  return entry.isExpired && entry.keyspace.hooks.isMoving(entry);
+}
+
 function keys(client: Client, request: Request): void {
   const pattern = request.text(1);
   const { buffer } = request;
@@ -111,7 +115,7 @@ function scanForProxy(client: Client, request: Request, rules: SlotRules): void 
 
 function collector({ pattern, type }: ScanOptions, found: FoundKeys): (entry: Entry) => void {
   return (entry) => {
-    if (!isListed(entry, pattern) || !entry.forPeek().exists) return;
+    if (!isListed(entry, pattern) || isExpiryDeferred(entry) || !entry.forPeek().exists) return;
     if (type === null || isWord(type, typeOf(entry).name)) found.add(entry);
   };
 }
@@ -123,8 +127,9 @@ function randomkey({ database, reply, server }: Client): void {
     if (entry === undefined) return reply.nullBulk();
     if (keyspace.hiddenSlots?.hasKey(entry.key) === true) continue;
     // A replica or a paused master deletes no expired keys. When all keys may have expired, the search must end.
-    const deletes = keyspace.expiryMode === 'delete' && !keyspace.expiryPaused;
+    const isDeferred = isExpiryDeferred(entry);
+    const deletes = !isDeferred && keyspace.expiryMode === 'delete' && !keyspace.expiryPaused;
     const givesUp = !deletes && tries > MAX_TRIES && database.expiringSize === database.size;
-    if (entry.forPeek().exists || givesUp) return reply.bulk(entry.key);
+    if ((!isDeferred && entry.forPeek().exists) || givesUp) return reply.bulk(entry.key);
   }
 }

@@ -1,6 +1,6 @@
 /** How far a subscriber has got in the messages that a durable master keeps (src/sessions/messages/). */
 import {
-  DOUBTFUL_NOTICE,
+  CHECKPOINT_NOTICE,
   END_NOTICE,
   PLACE_NOTICE,
   RANK_NOTICE,
@@ -10,22 +10,29 @@ import { ReplyType } from '../framing/reply-scanner.js';
 
 const TWO = 50;
 
+/** A message precedes those of other shards whose range lies wholly above its own (src/cluster/node-messaging.ts). */
+export interface Rank {
+  readonly low: number;
+  readonly high: number;
+}
+
 export class MessagePlace {
   /** Whether the message that is being passed on is a kept one. */
   isKept = false;
-  /** Whether it tells of an expiry that the other end of a move may publish too. */
-  isDoubtful = false;
   /** The last link has ended because its server was no master any more, and has brought all messages of that server. */
   hasEnded = false;
   /** In a cluster: orders the shard's messages for a slot among those of other shards. */
-  rank = 0;
-  private rankNotice = '';
+  rank: Rank = { low: 0, high: Infinity };
+  /** In a cluster: the numbers of the last checkpoint, and of the last one that a notice has confirmed. */
+  lastCheckpoint = 0;
+  confirmedCheckpoint = 0;
+  /** How often the node has gained slots; null before the first rank. */
+  private gainCount: number | null = null;
   private hasNewRank = false;
   /** Empty while the server keeps no messages. */
   private place = '';
   private passed = 0;
-  /** The notice about the next message. */
-  private nextNotice = '';
+  private isNextKept = true;
 
   get isKnown(): boolean {
     return this.place !== '';
@@ -42,10 +49,14 @@ export class MessagePlace {
       this.place = line.slice(PLACE_NOTICE.length);
       this.passed = 0;
     } else if (line.startsWith(RANK_NOTICE)) {
-      this.hasNewRank ||= this.rankNotice !== '' && this.rankNotice !== line;
-      this.rankNotice = line;
-      this.rank = Number.parseInt(line.slice(RANK_NOTICE.length), 10);
-    } else if (line === UNKEPT_NOTICE || line === DOUBTFUL_NOTICE) this.nextNotice = line;
+      const [low, high, gainCount] = line.slice(RANK_NOTICE.length).split(':').map(Number);
+      this.hasNewRank ||=
+        this.gainCount !== null && (gainCount !== this.gainCount || high !== this.rank.high);
+      this.rank = { low, high };
+      this.gainCount = gainCount;
+    } else if (line.startsWith(CHECKPOINT_NOTICE)) {
+      this.confirmedCheckpoint = Number(line.slice(CHECKPOINT_NOTICE.length));
+    } else if (line === UNKEPT_NOTICE) this.isNextKept = false;
     else if (line === END_NOTICE) this.hasEnded = true;
     else return false;
     return true;
@@ -56,22 +67,21 @@ export class MessagePlace {
     const { hasNewRank } = this;
     this.hasNewRank = false;
     // The source of an import goes on serving the slot.
-    return hasNewRank || this.rank % 2 === 1;
+    return hasNewRank || this.rank.low % 2 === 1;
   }
 
   /** Counts something that the server has sent unasked. */
   count(push: Buffer): void {
     // A line of MONITOR, or an invalidation in RESP3.
     const isMessage = (push[0] as ReplyType) !== ReplyType.Simple && push[1] !== TWO;
-    this.isKept = isMessage && this.nextNotice !== UNKEPT_NOTICE;
-    this.isDoubtful = isMessage && this.nextNotice === DOUBTFUL_NOTICE;
-    if (isMessage) this.nextNotice = '';
+    this.isKept = isMessage && this.isNextKept;
+    if (isMessage) this.isNextKept = true;
     if (this.isKept) this.passed++;
   }
 
   /** @param resumes the new link continues from this place */
   onNewLink(resumes: boolean): void {
-    this.nextNotice = '';
+    this.isNextKept = true;
     this.hasEnded = false;
     if (!resumes) this.place = '';
   }

@@ -5,22 +5,11 @@ import type { Entry } from '../../keyspace/entry.js';
 import { KEY_MISS, type KeyEvent } from '../../keyspace/key-events.js';
 import type { Keyspace } from '../../keyspace/keyspace.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
-import { isKept, Origin, type PubSub } from '../pubsub.js';
+import { Origin, type PubSub } from '../pubsub.js';
 
 const LONGEST_KEY_IN_CHANNEL = LONGEST_STRING_BYTES - 64;
 
 const CHANNELS = KeyspaceEvents.Keyspace | KeyspaceEvents.Keyevent;
-
-/** The expiry of a key, and of fields of a hash. */
-const EXPIRIES = ['expired', 'hexpired'];
-
-/** What a cluster node knows about keys that another shard has too. */
-export interface MovingKeys {
-  /** The key's slot has left this node, which has not deleted the key yet. */
-  hasLeft(key: string): boolean;
-  /** MIGRATE may have stored a copy of the key at the target of its slot. */
-  mayHaveCopy(key: string): boolean;
-}
 
 export class Notifications {
   private isMoving = false;
@@ -29,7 +18,8 @@ export class Notifications {
     private readonly pubsub: PubSub,
     config: ServerConfig,
     private readonly keyspace: Keyspace,
-    private readonly movingKeys: MovingKeys,
+    /** Whether another shard serves the key, so that this node has only a leftover of a move. */
+    private readonly isForeign: (key: string) => boolean,
   ) {
     config.follow(['notify-keyspace-events'], ({ 'notify-keyspace-events': classes }) => {
       keyspace.notifiedClasses = (classes & CHANNELS) === 0 ? 0 : classes;
@@ -53,14 +43,10 @@ export class Notifications {
     const classes = this.keyspace.notifiedClasses;
     const { key, database } = entry;
     // The owner of a hidden slot, or of one that has left, publishes the events of its keys.
-    const isOfMove =
-      this.isMoving || this.keyspace.hiddenSlots?.hasKey(key) === true || this.movingKeys.hasLeft(key);
+    const isOfMove = this.isMoving || this.keyspace.hiddenSlots?.hasKey(key) === true || this.isForeign(key);
     // A read must add nothing to the replication stream.
     let origin = event === KEY_MISS ? Origin.Unkept : Origin.Kept;
-    if (this.keyspace.slotIndex !== null) {
-      if (isOfMove) origin = Origin.Move;
-      else if (EXPIRIES.includes(event.name) && this.movingKeys.mayHaveCopy(key)) origin = Origin.Doubtful;
-    }
+    if (isOfMove && this.keyspace.slotIndex !== null) origin = Origin.Move;
     // For a key of nearly the maximum length the name of the channel would exceed the maximum length of a string.
     if ((classes & KeyspaceEvents.Keyspace) !== 0 && key.length <= LONGEST_KEY_IN_CHANNEL)
       this.send(`__keyspace@${database.index}__:${key}`, event.name, origin);
@@ -68,11 +54,10 @@ export class Notifications {
       this.send(`__keyevent@${database.index}__:${event.name}`, key, origin);
   }
 
-  /** @param origin `Kept` or `Doubtful` if the event may be kept */
+  /** @param origin `Kept` if the event may be kept */
   private send(channel: string, text: string, origin: Origin): void {
     const { kept } = this.pubsub;
-    const isUnkept =
-      isKept(origin) && !(kept?.isOn === true && kept.keepEvent(channel, text, origin === Origin.Doubtful));
+    const isUnkept = origin === Origin.Kept && !(kept?.isOn === true && kept.keepEvent(channel, text));
     this.pubsub.publish(channel, text, isUnkept ? Origin.Unkept : origin);
   }
 }

@@ -13,8 +13,8 @@ export interface TargetCopies {
   isPinned(key: string): boolean;
   /** MIGRATE has sent this key and keeps it, because it does not know whether the target has stored it. */
   noteUnsettled(key: string): void;
-  /** The key was changed or deleted. */
-  noteChange(key: string): void;
+  /** The key was changed or deleted. @param isHeld MIGRATE is sending it */
+  noteChange(key: string, isHeld: boolean): void;
   /** The target has the last state of the key. Called before the key is deleted here. */
   noteMoved(key: string): void;
 }

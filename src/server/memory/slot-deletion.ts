@@ -12,7 +12,6 @@
  */
 import type { Timer } from '../../platform/platform.js';
 import { DELETED } from '../../keyspace/key-events.js';
-import { keySlot } from '../../resp/key-slot.js';
 import type { Client } from '../clients/client.js';
 import type { Server } from '../server.js';
 
@@ -37,10 +36,6 @@ export class SlotDeletion {
   /** Whether a slot still has keys to delete. */
   isPending(slot: number): boolean {
     return this.pending.has(slot);
-  }
-
-  hasKey(key: string): boolean {
-    return this.pending.size > 0 && this.pending.has(keySlot(key));
   }
 
   /** Deletes the remaining keys of a slot at once, if the slot is being deleted. */

@@ -6,7 +6,8 @@
  */
 import type { Client } from '../../server/clients/client.js';
 import { writeMessage, type Message } from '../../server/clients/message.js';
-import { DOUBTFUL_NOTICE, END_NOTICE, PLACE_NOTICE, RANK_NOTICE } from '../../resp/message-notices.js';
+import { CHECKPOINT_NOTICE, END_NOTICE, PLACE_NOTICE } from '../../resp/message-notices.js';
+import { takeRankNotice } from '../../server/kept-messages.js';
 import { matchingPatterns } from '../../server/pubsub.js';
 import type { Server } from '../../server/server.js';
 import type { KeptMessage, MessageBacklog } from './message-backlog.js';
@@ -40,14 +41,6 @@ export class Listeners {
     if (this.server.dispatcher.deniesBlocking) client.listener = null;
     this.clients.add(client);
     tell(client, placeIn(backlog));
-  }
-
-  /** It applies from the next message on. A paused listener gets it with its replay. */
-  tellRankToAll(rank: string): void {
-    for (const client of this.clients) {
-      if (client.isReplying) client.messagesAfterReply.push(() => tellRank(client, rank));
-      else tellRank(client, rank);
-    }
   }
 
   tick(backlog: MessageBacklog | null): void {
@@ -104,10 +97,10 @@ export class Listeners {
     const deliver = (
       word: Message['word'],
       pattern: string | null,
-      { channel, text, isDoubtful }: KeptMessage,
+      { channel, text, rank }: KeptMessage,
     ): void => {
       if (skipped < passed) skipped++;
-      else writeMessage(client, word, pattern, channel, text, isDoubtful === true ? DOUBTFUL_NOTICE : null);
+      else writeMessage(client, word, pattern, channel, text, takeRankNotice(client.listener, rank));
     };
     const take = (message: KeptMessage): void => {
       const { subscriptions } = client;
@@ -124,8 +117,7 @@ export class Listeners {
     for (const span of spans) {
       // The count must not go on over the messages of two masters.
       if (span !== spans[0]) tell(client, `${span.id}:${span.start}`);
-      if (backlog?.read(span, take, (rank) => tellRank(client, rank)) === true && skipped === passed)
-        continue;
+      if (backlog?.read(span, take) === true && skipped === passed) continue;
       client.listener.isPaused = true;
       return 'it lacks messages of the former master';
     }
@@ -147,7 +139,12 @@ function tell(client: Client, place: string): void {
 }
 
 export function tellRank(client: Client, rank: string): void {
-  if (client.listener?.isPaused === false) notify(client, RANK_NOTICE + rank);
+  const notice = client.listener?.isPaused === false ? takeRankNotice(client.listener, rank) : null;
+  if (notice !== null) notify(client, notice);
+}
+
+export function tellCheckpoint(client: Client, number: number): void {
+  if (client.listener?.isPaused === false) notify(client, `${CHECKPOINT_NOTICE}${number}`);
 }
 
 function notify(client: Client, notice: string): void {

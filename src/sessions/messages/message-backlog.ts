@@ -13,8 +13,8 @@ import { Request } from '../../resp/request.js';
 
 export interface KeptMessage {
   readonly isSharded: boolean;
-  /** It tells of an expiry that the other end of a move may publish too. */
-  readonly isDoubtful?: boolean;
+  /** See `ClusterMessaging.rankOf`. Empty for a message that belongs to no slot. */
+  readonly rank: string;
   readonly channel: string;
   readonly text: string;
 }
@@ -27,16 +27,10 @@ export interface Span {
 }
 
 const MOST_MASTERS = 16;
-/** Begins a record with the text of a `RANK_NOTICE`. */
-export const RANK_RECORD = `${MESSAGE_RECORD_PREFIX}rank `;
 
-/**
- * The text that carries a message which is no command of the stream: `message <kind><length of the channel> <channel><text>`.
- * The kinds are p (plain), s (sharded) and d (doubtful).
- */
-export function messageRecord({ isSharded, isDoubtful, channel, text }: KeptMessage): string {
-  const ordinaryKind = isDoubtful === true ? 'd' : 'p';
-  return `${MESSAGE_RECORD_PREFIX}${isSharded ? 's' : ordinaryKind}${channel.length} ${channel}${text}`;
+/** The text that carries a message which is no command of the stream: `message <p or s><rank> <length of the channel> <channel><text>`. */
+export function messageRecord({ isSharded, rank, channel, text }: KeptMessage): string {
+  return `${MESSAGE_RECORD_PREFIX}${isSharded ? 's' : 'p'}${rank} ${channel.length} ${channel}${text}`;
 }
 
 export class MessageBacklog {
@@ -86,11 +80,7 @@ export class MessageBacklog {
   }
 
   /** Returns false if the span does not begin with a message. */
-  read(
-    { start, end }: Span,
-    take: (message: KeptMessage) => void,
-    takeRank: (rank: string) => void,
-  ): boolean {
+  read({ start, end }: Span, take: (message: KeptMessage) => void): boolean {
     const bytes = allocateBytes(end - start);
     const cursor = this.bytes.open(toOffset(start + 1));
     for (let at = 0; at < bytes.length;) at += cursor.read(bytes.length - at)!.copy(bytes, at);
@@ -98,9 +88,7 @@ export class MessageBacklog {
     const request = new Request();
     for (let at = 0; at < bytes.length; at = request.end) {
       if (!request.locate(bytes, at, bytes.length) || request.count !== 3) return false;
-      if (request.isWord(0, 'replconf') && request.startsWith(2, RANK_RECORD))
-        takeRank(request.text(2).slice(RANK_RECORD.length));
-      else take(messageIn(request));
+      take(messageIn(request));
     }
     return true;
   }
@@ -109,13 +97,14 @@ export class MessageBacklog {
 function messageIn(request: Request): KeptMessage {
   const text = request.text(2);
   if (!request.isWord(0, 'replconf'))
-    return { isSharded: request.isWord(0, 'spublish'), channel: request.text(1), text };
+    return { isSharded: request.isWord(0, 'spublish'), rank: '', channel: request.text(1), text };
   const kindAt = MESSAGE_RECORD_PREFIX.length;
-  const channelStart = text.indexOf(' ', kindAt) + 1;
-  const channelEnd = channelStart + Number(text.slice(kindAt + 1, channelStart));
+  const rankEnd = text.indexOf(' ', kindAt);
+  const channelStart = text.indexOf(' ', rankEnd + 1) + 1;
+  const channelEnd = channelStart + Number(text.slice(rankEnd, channelStart));
   return {
     isSharded: text[kindAt] === 's',
-    isDoubtful: text[kindAt] === 'd',
+    rank: text.slice(kindAt + 1, rankEnd),
     channel: text.slice(channelStart, channelEnd),
     text: text.slice(channelEnd),
   };

@@ -15,13 +15,12 @@ import { keyOfEvent } from '../../resp/event-channels.js';
 import type { Request } from '../../resp/request.js';
 import { BeforeRepliesRank } from '../../server/before-replies.js';
 import type { Client } from '../../server/clients/client.js';
-import type { ClusterMessaging } from '../../server/cluster-messaging.js';
 import { HELLO_CHANNEL } from '../../server/hello-channel.js';
 import type { KeptMessages } from '../../server/kept-messages.js';
 import type { Server } from '../../server/server.js';
 import { recordCommand } from '../records.js';
 import { Listeners, tellRank } from './listeners.js';
-import { MessageBacklog, messageRecord, RANK_RECORD, type KeptMessage } from './message-backlog.js';
+import { MessageBacklog, messageRecord } from './message-backlog.js';
 
 const BACKLOG_RECORD = `${MESSAGE_RECORD_PREFIX}backlog`;
 /** An id begins with so many characters of its master's replication id, and ends with random ones. */
@@ -29,6 +28,7 @@ const REPLID_CHARACTERS = 12;
 
 export class MessageKeeper implements KeptMessages {
   isOn = false;
+  rank = '';
   readonly listeners: Listeners;
   private current: MessageBacklog | null = null;
   /** The replication id under which this master has begun its own messages. */
@@ -41,8 +41,6 @@ export class MessageKeeper implements KeptMessages {
   private stream: Backlog | null = null;
   private onlineReplicas = 0;
   private neededAtMs = 0;
-  /** The last rank in the backlog; empty if a listener may have been told another one. */
-  private rank = '';
   private readonly writer = new CommandWriter();
 
   constructor(
@@ -70,15 +68,15 @@ export class MessageKeeper implements KeptMessages {
     if (request.is(1, HELLO_CHANNEL) || (role === 'replica' && client.kind !== 'master')) return false;
     if (role === 'master') {
       if (cluster !== null || propagation.audience === 'log' || propagation.audience === 'nobody')
-        return this.record({ isSharded, channel: request.text(1), text: request.text(2) });
+        return this.record(isSharded, request.text(1), request.text(2));
       this.announce();
     }
     this.current?.append(request.buffer, request.start, request.end);
     return true;
   }
 
-  keepEvent(channel: string, text: string, isDoubtful: boolean): boolean {
-    return this.server.role === 'master' && this.record({ isSharded: false, isDoubtful, channel, text });
+  keepEvent(channel: string, text: string): boolean {
+    return this.server.role === 'master' && this.record(false, channel, text);
   }
 
   beforeChange(client: Client): void {
@@ -86,10 +84,7 @@ export class MessageKeeper implements KeptMessages {
     const { cluster } = this.server;
     const isNew = !this.listeners.has(client);
     this.listeners.add(client, this.ownBacklog());
-    if (cluster === null || !isNew) return;
-    const rank = rankText(cluster, null);
-    if (rank !== this.rank) this.rank = '';
-    tellRank(client, rank);
+    if (cluster !== null && isNew) tellRank(client, cluster.rankOf(null));
   }
 
   /** SESSION REPLAY. Returns the reason if messages may be missing. */
@@ -133,18 +128,17 @@ export class MessageKeeper implements KeptMessages {
     this.replid = this.replication.history.identity.replid;
     const id = this.replid.slice(0, REPLID_CHARACTERS) + server.platform.random.hex(8);
     this.formerId = former?.id ?? '-';
-    this.rank = '';
     former?.continueUnder(id);
     this.replace(former ?? new MessageBacklog(id, 0, this.sizeBytes));
     this.toldReplicas = null;
     this.neededAtMs = server.steadyNowMs;
   }
 
-  private record(message: KeptMessage): boolean {
+  private record(isSharded: boolean, channel: string, text: string): boolean {
     this.announce();
-    this.recordRank(message);
-    if (message.channel.length + message.text.length <= this.sizeBytes) {
-      this.keep(messageRecord(message));
+    this.rank = this.rankOf(isSharded, channel, text);
+    if (channel.length + text.length <= this.sizeBytes) {
+      this.keep(messageRecord({ isSharded, rank: this.rank, channel, text }));
     } else {
       // No earlier place is of use after a message that the backlog cannot hold.
       this.begin(null);
@@ -153,15 +147,11 @@ export class MessageKeeper implements KeptMessages {
     return true;
   }
 
-  private recordRank({ isSharded, channel, text }: KeptMessage): void {
+  private rankOf(isSharded: boolean, channel: string, text: string): string {
     const { cluster } = this.server;
-    if (cluster === null) return;
+    if (cluster === null) return '';
     const key = isSharded ? channel : keyOfEvent(channel, text);
-    const rank = key === null ? this.rank : rankText(cluster, key);
-    if (rank === this.rank) return;
-    this.rank = rank;
-    this.keep(RANK_RECORD + rank);
-    this.listeners.tellRankToAll(rank);
+    return key === null ? '' : cluster.rankOf(key);
   }
 
   private keep(record: string): void {
@@ -230,8 +220,4 @@ export class MessageKeeper implements KeptMessages {
     }
     listeners.tick(this.ownBacklog());
   }
-}
-
-function rankText(cluster: ClusterMessaging, key: string | null): string {
-  return `${cluster.rankOf(key)}:${cluster.gainCount()}`;
 }

@@ -24,14 +24,14 @@ export function earliestFieldMs(entry: Entry): number {
 }
 
 /** MIGRATE sends a key again if it has changed, so it would never finish with a hash whose fields expire all the time. */
-function isHeld(entry: Entry): boolean {
-  return entry.keyspace.hooks.isHeld(entry);
+function isMoving(entry: Entry): boolean {
+  return entry.keyspace.hooks.isMoving(entry);
 }
 
 /** Whether a command that only reads may delete fields. They are hidden in any case. */
 export function readerMayExpire(entry: Entry): boolean {
   const { expiryMode, expiryPaused } = entry.keyspace;
-  return expiryMode === 'delete' && !expiryPaused && !isHeld(entry);
+  return expiryMode === 'delete' && !expiryPaused && !isMoving(entry);
 }
 
 /** Deletes the expired ones among the fields in every `step`th argument of a range. The key may be gone afterwards. */
@@ -76,7 +76,7 @@ export function expireDueFields(database: Database, mostSteps: number): number {
     address = hashes.due(keyspace.nowMs)
   ) {
     entry.locateRecord(table, address);
-    if (keyspace.hiddenSlots?.hasKey(entry.key) === true || isHeld(entry)) {
+    if (keyspace.hiddenSlots?.hasKey(entry.key) === true || isMoving(entry)) {
       entry.scheduleExpiry(keyspace.nowMs + MOVE_WAIT_MS);
       steps++;
       continue;

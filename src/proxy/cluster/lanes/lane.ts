@@ -3,7 +3,7 @@
  * It adds the fence: after a redirection no later command of the lane runs, until the redirected one is sent again.
  */
 import { encodeCommand } from '../../../resp/command-writer.js';
-import { Kind } from '../../commands/kinds.js';
+import { isBlocking, Kind } from '../../commands/kinds.js';
 import { isScriptCall, mayFollowEffect, refusalOf, RefusalJudge } from '../../commands/refusals.js';
 import type { ProxyContext } from '../../context.js';
 import { argumentsOf } from '../../framing/command-scanner.js';
@@ -114,6 +114,11 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
 
   get answeredCount(): number {
     return this.queue.head;
+  }
+
+  /** Whether the next reply is that to a blocking command. */
+  get isBlocked(): boolean {
+    return !this.isClosed && !this.isEmpty && isBlocking(this.queue.kindOf(this.queue.head));
   }
 
   get hasUnsentCommands(): boolean {

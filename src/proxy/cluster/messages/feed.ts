@@ -2,6 +2,7 @@
 import type { BytesSet } from '../../../resp/bytes-map.js';
 import { PROXY_PING } from '../../../resp/observers.js';
 import { Kind } from '../../commands/kinds.js';
+import type { ServerLink } from '../../links/server-link.js';
 import type { ConnectionState, SubscribeCommand } from '../../state/connection-state.js';
 import type { Lane } from '../lanes/lane.js';
 import type { Shard } from '../map/shard.js';
@@ -15,6 +16,8 @@ export interface Checkpoint {
   readonly lane: Lane;
   /** It is reached when the lane has the replies to so many commands. */
   readonly count: number;
+  /** It is also reached when the server confirms this number. */
+  readonly number: number;
 }
 
 const FAMILIES = ['subscribe', 'psubscribe', 'ssubscribe'] as const;
@@ -35,6 +38,8 @@ export class Feed {
   private first: Checkpoint;
   /** Later messages of other shards have been passed on although these were not reached. It has the last one of each lane. */
   private readonly overtaken = new Map<Lane, Checkpoint>();
+  /** The last SESSION CHECKPOINT, unless it has failed. */
+  private asked: { readonly link: ServerLink; readonly number: number } | null = null;
 
   constructor(
     public lane: Lane,
@@ -68,8 +73,8 @@ export class Feed {
       this.overtaken.set(checkpoint.lane, checkpoint);
   }
 
-  isOvertakenAt({ lane, count }: Checkpoint): boolean {
-    return (this.overtaken.get(lane)?.count ?? -1) >= count;
+  isOvertakenAt({ lane, number }: Checkpoint): boolean {
+    return (this.overtaken.get(lane)?.number ?? -1) >= number;
   }
 
   /** The next lane resumes with the subscriptions for which the place was counted. */
@@ -98,16 +103,32 @@ export class Feed {
   hasReached(checkpoint: Checkpoint): boolean {
     const { lane } = this;
     if (checkpoint.lane !== lane) return this.hasReached(this.first);
-    // A blocked command delays the replies behind it, but no messages.
     return (
       lane.answeredCount >= checkpoint.count ||
-      (!lane.isClosed && (lane.upstream.usableLeg?.sender.blockedKind ?? null) !== null)
+      (lane.state.place?.confirmedCheckpoint ?? 0) >= checkpoint.number
     );
+  }
+
+  /** A PING waits behind a blocked command, but messages do not. So the proxy's own connection asks for a notice among them. */
+  bypassBlockedCommand(mark: string): void {
+    const { lane, asked } = this;
+    const { place } = lane.state;
+    if (place === null || place.confirmedCheckpoint >= place.lastCheckpoint || !lane.isBlocked) return;
+    const link = lane.upstream.usableLeg?.link;
+    const number = place.lastCheckpoint;
+    if (link === undefined || (asked?.link === link && asked.number === number)) return;
+    this.asked = { link, number };
+    link.server.ask(['SESSION', 'CHECKPOINT', String(link.clientId), mark, String(number)], (reply) => {
+      // The client's next tick asks again.
+      if (reply !== 'OK') this.asked = null;
+    });
   }
 
   private pointAtEnd(): Checkpoint {
     const { lane } = this;
-    return { feed: this, lane, count: lane.isClosed ? Infinity : lane.commandCount };
+    const { place } = lane.state;
+    const number = place === null ? Infinity : ++place.lastCheckpoint;
+    return { feed: this, lane, count: lane.isClosed ? Infinity : lane.commandCount, number };
   }
 
   private alignSubscriptions(): Checkpoint {

@@ -76,8 +76,10 @@ export class Feeds {
     if (this.needsReview) this.reviewFeeds();
     if (this.routing.isClosed) return;
     const { change, feeds, order } = this;
-    const contradicting = order.advance(this.isWorthWaiting);
-    if (contradicting !== null) return this.fail(contradicting, 'and another one disagree about their order');
+    for (const feed of feeds.values()) feed.bypassBlockedCommand(this.routing.map.mark);
+    const unordered = order.advance(this.isWorthWaiting);
+    if (unordered !== null)
+      return this.fail(unordered, 'and another one have sent some whose order is unknown');
     if (change === null) return;
     for (const feed of feeds.values()) if (!feed.hasReached(feed.latest) && this.isWorthWaiting(feed)) return;
     if (!change.adds && order.holdsAnyOf((change.heldCount ??= order.heldCount))) return;
@@ -96,9 +98,6 @@ export class Feeds {
     const { place } = lane.state;
     if (feed === undefined || place === null) return routing.replies.message(message);
     if (feed.isLate) return this.fail(feed, 'was away when the client subscribed');
-    // The event of the copy may have passed, may follow or may never come, and looks like that of a new key.
-    if (place.isDoubtful)
-      return this.fail(feed, 'has expired a key that may also be on the target of an interrupted move');
     if (feed.isOvertaken) return this.fail(feed, 'has sent older ones too late');
     const subject = subjectOf(message);
     if (subject === null) return order.add(feed, message);

@@ -1,9 +1,10 @@
 /**
  * Keeps the order of a subscriber's messages when their source passes from one shard to another. Each feed has its own order. The link
  * to a former shard may be slow or broken, so a message waits until other feeds have reached checkpoints. The messages that have
- * arrived by then are merged by their ranks, because a slot may have moved several times.
+ * arrived by then are merged by their ranks, because a slot may have moved several times. If the ranks prove no order, none passes.
  */
 import { exceedsLimits, type ProxyContext } from '../../context.js';
+import type { Rank } from '../../messages/message-place.js';
 import { Fifo } from '../order/fifo.js';
 import type { ReplyOrder } from '../order/reply-order.js';
 import type { Checkpoint, Feed } from './feed.js';
@@ -11,16 +12,15 @@ import type { Checkpoint, Feed } from './feed.js';
 /** The messages of one subject have an order. It is the slot of a shard channel, the key of an event, or null for all others. */
 export type Subject = number | string | null;
 
-/** What a message follows. */
+/** The place of a message among those of other feeds. */
 interface Position {
   readonly subject: Subject;
-  /** It follows the messages of its subject that have a lower one. */
-  readonly rank: number;
+  readonly rank: Rank;
   readonly checkpoints: readonly Checkpoint[];
 }
 
 /** Of a message without a slot. Its rank comes from the losses. */
-const ORDINARY: Position = { subject: null, rank: 0, checkpoints: [] };
+const ORDINARY: Position = { subject: null, rank: { low: 0, high: 0 }, checkpoints: [] };
 
 interface HeldMessage extends Position {
   readonly number: number;
@@ -30,7 +30,7 @@ interface HeldMessage extends Position {
 /** The held messages of one feed. */
 interface Queue {
   readonly messages: Fifo<HeldMessage>;
-  readonly ranks: Map<Subject, Fifo<number>>;
+  readonly ranks: Map<Subject, Fifo<Rank>>;
 }
 
 export class MessageOrder {
@@ -64,12 +64,12 @@ export class MessageOrder {
     this.forgetLosses();
     const lossRank = this.losses.find(({ checkpoint }) => checkpoint.feed === feed)?.rank ?? this.lossCount;
     const earlier = this.losses.filter(({ rank }) => rank < lossRank).map(({ checkpoint }) => checkpoint);
-    const rank = subject === null ? lossRank : slotRank;
+    const rank = subject === null ? { low: lossRank, high: lossRank } : slotRank;
     const queue = queues.get(feed) ?? {
       messages: new Fifo<HeldMessage>(),
-      ranks: new Map<Subject, Fifo<number>>(),
+      ranks: new Map<Subject, Fifo<Rank>>(),
     };
-    const ranks = queue.ranks.get(subject) ?? new Fifo<number>();
+    const ranks = queue.ranks.get(subject) ?? new Fifo<Rank>();
     queues.set(feed, queue);
     queue.ranks.set(subject, ranks);
     ranks.push(rank);
@@ -84,7 +84,7 @@ export class MessageOrder {
   }
 
   /**
-   * Passes on the messages whose turn has come. Returns a feed whose ranks contradict those of another one, or null.
+   * Passes on the messages whose turn has come. Returns a feed whose next message has no proven turn, or null.
    * @param isWorthWaiting false for a feed that may be away for long
    */
   advance(isWorthWaiting: (feed: Feed) => boolean): Feed | null {
@@ -95,7 +95,7 @@ export class MessageOrder {
       !exceedsLimits(this.context, this.heldBytes);
     while (queues.size > 0) {
       const ready = [...queues].filter(([, { messages }]) => !messages.at(0).checkpoints.some(isAwaited));
-      let next = ready.find(([, queue]) => !this.followsOther(queue));
+      let next = ready.find(([, queue]) => !this.mayFollowOther(queue));
       if (next === undefined && ready.length < queues.size) break;
       // The queues wait for each other. The rank of an ordinary message only says that its publisher may have changed the shard.
       next ??= ready.find(([, { messages }]) => messages.at(0).subject === null);
@@ -106,10 +106,14 @@ export class MessageOrder {
     return null;
   }
 
-  private followsOther(queue: Queue): boolean {
+  private mayFollowOther(queue: Queue): boolean {
     const { subject, rank } = queue.messages.at(0);
-    for (const other of this.queues.values())
-      if (other !== queue && (other.ranks.get(subject)?.at(0) ?? rank) < rank) return true;
+    for (const other of this.queues.values()) {
+      const rival = other === queue ? undefined : other.ranks.get(subject)?.at(0);
+      // Ordinary messages with equal ranks are from different publishers.
+      if (rival !== undefined && (subject === null ? rival.low < rank.high : rival.low <= rank.high))
+        return true;
+    }
     return false;
   }
 

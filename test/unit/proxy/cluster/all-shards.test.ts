@@ -1,5 +1,6 @@
 /** The proxy of a cluster never answers for one shard as if for all. */
 import { beforeEach, describe, expect, it } from 'vitest';
+import { hasFrozenValues } from '../../../../src/keyspace/store/blocks.js';
 import { ALL_SHARDS } from '../../../../src/proxy/cluster/commands/all-shards.js';
 import { CONNECTIONS } from '../../../../src/proxy/cluster/commands/connections.js';
 import { SPLIT_STEPS } from '../../../../src/proxy/cluster/commands/keys.js';
@@ -122,12 +123,32 @@ describe('a script', () => {
     [`${WRITES} local call = redis.call pcall(call, "FLUSHALL") return 1`, '1', '{b}list'],
     [`${WRITES} return redis.call(ARGV[1])`, '1', '{b}list', 'dbsize'],
     [`${WRITES} return redis.call('random' .. 'key')`, '1', '{b}list'],
+    [`${WRITES} return redis.call(unpack(cjson.decode(ARGV[1])))`, '1', '{b}list', '["keys", "*"]'],
+    [`${WRITES} local run = redis['call'] return run(string.reverse('nacs'), 0)`, '1', '{b}list'],
     ["for _, key in ipairs(ARGV) do redis.pcall('DEL', key) end return 1", '0', 'b', 'a', 'c'],
     ["for _, key in ipairs(ARGV) do redis.call('DEL', key) end", '1', '{f}', 'b', 'a'],
   ])('that needs other shards gets an error and changes nothing: %s', (source, ...args) => {
     const before = fill();
     expect(run(source, ...args)).toEqual(error(/Nothing was changed/));
     expect(digests()).toEqual(before);
+  });
+
+  it('is taken back whatever the size and the type of its keys', () => {
+    const write = `for i = ARGV[1], ARGV[2] do local text = string.rep('x', 2000) .. i
+      redis.call('APPEND', '{b}string', text) redis.call('LPUSH', '{b}list', text) redis.call('SADD', '{b}set', text)
+      redis.call('HSET', '{b}hash', i % 600, text) redis.call('ZADD', '{b}sorted', i, text) redis.call('XADD', '{b}stream', '*', 'a', text) end`;
+    expect(run(write, '1', 'b', '1', '600')).toBeNull();
+    const before = digests();
+    expect(
+      run(
+        `${write} redis.call('DEL', '{b}set', '{b}sorted') redis.call('KEYS', '*')`,
+        '1',
+        'b',
+        '601',
+        '610',
+      ),
+    ).toEqual(error(/Nothing was changed/));
+    expect([digests(), hasFrozenValues()]).toEqual([before, false]);
   });
 
   it('is taken back at the replicas too, also as a function', () => {

@@ -1,5 +1,6 @@
 /** Subscribers of a cluster's proxy, in virtual time: they get every message in order, or their connection ends. */
 import { expect, it } from 'vitest';
+import type { Slot } from '../../../../src/cluster/view/slots.js';
 import { keySlot } from '../../../../src/resp/key-slot.js';
 import { moveWholeSlots } from '../../../../src/simulator/run/whole-slot-move.js';
 import { PORT } from '../../../support/cluster-world.js';
@@ -114,6 +115,90 @@ it('a subscriber is closed if a shard returns with messages that later ones have
   expect(closings(cluster)).toContain('has sent older ones too late');
 });
 
+it('a subscriber that is blocked at the former owner of a slot gets its messages in order, and stays blocked', () => {
+  const cluster = new ProxiedCluster();
+  const { world } = cluster;
+  const subscriber = cluster.connect();
+  subscriber.pipeline('HELLO 3', 'SSUBSCRIBE b');
+  expect(cluster.ownerOf('f')).toBe('m1');
+  subscriber.send('BLPOP f 0');
+  world.advance(20);
+  cluster.network.setLatency(['proxy'], ['m1'], 200);
+  world.call('m1', 'SPUBLISH', 'b', 'earlier');
+  cluster.moveWhole('b', 'm2');
+  world.until(() => world.cluster('m2').view.myself.slots.has(keySlot('b') as Slot));
+  world.call('m2', 'SPUBLISH', 'b', 'later');
+  world.advance(900);
+  expect(textsOf(subscriber)).toEqual(['earlier', 'later']);
+  world.call('m1', 'RPUSH', 'f', 'element');
+  expect(subscriber.take(1)).toEqual([['f', 'element']]);
+});
+
+it.each([
+  ['has heard of it', ['del', 'set']],
+  ['has not heard of it', []],
+])(
+  'the source of a move takes a greater epoch, and no event comes too early if the target %s',
+  (_, events) => {
+    const cluster = new ProxiedCluster({ directives: ['notify-keyspace-events K$g'] });
+    const { world, network } = cluster;
+    cluster.startProxy('other-proxy');
+    const [subscriber, writer] = [cluster.connect(), cluster.connect('other-proxy')];
+    writer.call('SET b 1');
+    subscriber.call('SUBSCRIBE __keyspace@0__:b');
+    cluster.moveByKeys('b', 'm2', undefined, 2);
+    world.advance(200);
+    if (events.length === 0)
+      network.partition(
+        ['m2'],
+        world.names.filter((name) => !/^.2/.test(name)),
+      );
+    world.send('m1', ['CLUSTER', 'BUMPEPOCH'], () => undefined);
+    world.advance(events.length === 0 ? 20 : 2000);
+    network.setLatency(['proxy'], ['m1'], 100);
+    expect(writer.pipeline('DEL b', 'SET b 2')).toEqual([1, 'OK']);
+    world.advance(600);
+    expect(textsOf(subscriber)).toEqual(events);
+    expect(closings(cluster).includes('whose order is unknown')).toBe(events.length === 0);
+  },
+);
+
+it('a subscriber is closed if a slot moves on to a node that has not heard of its last move', () => {
+  const cluster = new ProxiedCluster();
+  const { world, network } = cluster;
+  const subscriber = cluster.connect();
+  subscriber.call('SSUBSCRIBE b');
+  network.partition(
+    ['m3'],
+    world.names.filter((name) => !/^.3/.test(name)),
+  );
+  world.pause('proxy');
+  for (const [source, target] of [
+    ['m1', 'm2'],
+    ['m2', 'm3'],
+  ]) {
+    for (const [node, step, peer] of [
+      [target, 'IMPORTING', source],
+      [source, 'MIGRATING', target],
+      [target, 'NODE', target],
+      [source, 'NODE', target],
+    ]) {
+      world.send(
+        node,
+        ['CLUSTER', 'SETSLOT', keySlot('b'), step, world.cluster(peer).view.myself.id],
+        () => undefined,
+      );
+      world.advance(20);
+    }
+    expect(world.call(target, 'SPUBLISH', 'b', target)).toBe(1);
+  }
+  world.advance(20);
+  world.resume('proxy');
+  world.advance(100);
+  expect(textsOf(subscriber)).toEqual([]);
+  expect(closings(cluster)).toContain('whose order is unknown');
+});
+
 /** A subscriber of expiries, and a key of m1 that expires after a second. */
 function withExpiringKey(): { cluster: ProxiedCluster; subscriber: VirtualClient } {
   const cluster = new ProxiedCluster({ directives: ['notify-keyspace-events Ex'] });
@@ -139,45 +224,94 @@ function copyWithoutReply(cluster: ProxiedCluster, timeoutMs: number): () => voi
   return heal;
 }
 
+function finishMove(cluster: ProxiedCluster): void {
+  let isDone = false;
+  cluster.moveByKeys('b', 'm2', () => (isDone = true));
+  cluster.world.untilHolds(() => isDone);
+  cluster.world.advance(500);
+}
+
 it.each(['a MIGRATE without a reply', 'a failover of the source'])(
-  'only the subscriber of an expiry ends, and gets no second event, when %s has left the key on two shards',
+  'a key expires once when %s has left it on two shards',
   (cause) => {
     const { cluster, subscriber } = withExpiringKey();
-    const other = cluster.connect();
-    other.call('SUBSCRIBE news');
     const heal = copyWithoutReply(cluster, 100);
     if (cause === 'a failover of the source') cluster.world.losePower('m1');
     cluster.world.advance(200);
     heal();
-    cluster.world.until(() => subscriber.isClosed || subscriber.received.length > 1, 20_000);
-    expect(subscriber.received.length).toBeLessThan(2);
-    expect(closings(cluster)).toContain('may also be on the target of an interrupted move');
-    expect(other.isClosed).toBe(false);
+    cluster.world.until(() => subscriber.isClosed || subscriber.received.length > 0, 20_000);
+    cluster.world.advance(500);
+    expect(textsOf(subscriber)).toEqual(['b']);
+    finishMove(cluster);
+    expect([textsOf(subscriber), closings(cluster)]).toEqual([[], '']);
   },
 );
 
-it('a replay does not bring the second expiry of a key on two shards', () => {
+it.each([
+  ['PERSIST b', 'finished'],
+  ['DEL b', 'finished'],
+  ['PERSIST b', 'given up'],
+])('the outdated copy of a key has no expiry after %s, when the move is %s', (change, end) => {
   const { cluster, subscriber } = withExpiringKey();
   const { world } = cluster;
   const heal = copyWithoutReply(cluster, 100);
   world.advance(200);
   heal();
-  cluster.network.partitionOneWay(['m1'], ['proxy']);
-  world.advance(1000);
-  world.losePower('m1');
-  world.until(() => subscriber.isClosed || subscriber.received.length > 1, 20_000);
-  expect(subscriber.received.length).toBeLessThan(2);
-  expect(closings(cluster)).toContain('may also be on the target of an interrupted move');
+  const client = cluster.connect();
+  expect(client.call(change)).toBe(1);
+  world.advance(1200);
+  world.call('m2', 'SCAN', 0);
+  for (let left = 10; left > 0; left--) world.call('m2', 'RANDOMKEY');
+  if (end === 'finished') finishMove(cluster);
+  else world.send('m2', ['CLUSTER', 'SETSLOT', keySlot('b'), 'STABLE'], () => undefined);
+  world.advance(500);
+  expect([textsOf(subscriber), closings(cluster)]).toEqual([[], '']);
+  expect(client.call('TTL b')).toBe(change === 'DEL b' ? -2 : -1);
 });
 
-it('a key whose time ends while MIGRATE waits for the target expires once', () => {
+it('a key that is written again just after its time in an interrupted move keeps the new value', () => {
   const { cluster, subscriber } = withExpiringKey();
-  const heal = copyWithoutReply(cluster, 5000);
-  cluster.world.advance(1100);
+  const { world } = cluster;
+  const { activeExpiry } = world.service('m1').server;
+  const heal = copyWithoutReply(cluster, 100);
+  activeExpiry.enabled = false;
+  world.advance(200);
   heal();
-  cluster.world.advance(3000);
-  expect(textsOf(subscriber)).toEqual(['b']);
-  expect(subscriber.isClosed).toBe(false);
+  world.advance(1000);
+  const client = cluster.connect();
+  client.call('SET b new');
+  activeExpiry.enabled = true;
+  finishMove(cluster);
+  expect([client.call('GET b'), textsOf(subscriber)]).toEqual(['new', ['b']]);
+});
+
+it.each(['PING', 'GET b'])(
+  'a key whose time ends while MIGRATE waits for the target expires once: %s',
+  (read) => {
+    const { cluster, subscriber } = withExpiringKey();
+    const heal = copyWithoutReply(cluster, 5000);
+    cluster.world.advance(1100);
+    cluster.connect().call(read);
+    heal();
+    cluster.world.advance(2000);
+    finishMove(cluster);
+    expect([textsOf(subscriber), closings(cluster)]).toEqual([['b'], '']);
+  },
+);
+
+it('a key that MIGRATE finds expired closes no subscriber', () => {
+  const { cluster, subscriber } = withExpiringKey();
+  const { world } = cluster;
+  world.service('m1').server.activeExpiry.enabled = false;
+  cluster.moveByKeys('b', 'm2', undefined, 2);
+  world.advance(1100);
+  world.send(
+    'm1',
+    ['MIGRATE', world.address('m2'), PORT, '', 0, 1000, 'KEYS', '{b}first', 'b'],
+    () => undefined,
+  );
+  world.advance(100);
+  expect([textsOf(subscriber), closings(cluster)]).toEqual([['b'], '']);
 });
 
 it('keys that expire while the former owner of their slot deletes them have one event each', () => {

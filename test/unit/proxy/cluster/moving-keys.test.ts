@@ -124,6 +124,22 @@ describe('a script whose slot moves key by key', () => {
     ]);
   });
 
+  it('does not read an outdated copy at the target', () => {
+    const { cluster, client } = halfMoved();
+    const { world } = cluster;
+    const migrate = (option: string): void => {
+      world.send('m1', ['MIGRATE', world.address('m2'), PORT, '{b}3', 0, 1000, option], () => undefined);
+      world.advance(20);
+    };
+    migrate('COPY');
+    client.call('SET {b}3 new');
+    client.send(script("redis.call('GET', '{b}3')", '{b}1'));
+    world.advance(50);
+    migrate('REPLACE');
+    cluster.moveByKeys('b', 'm2');
+    expect(client.take(1)).toEqual([[2, 'new']]);
+  });
+
   it('runs at once if its keys are at one node, and a node keeps the behaviour of Redis', () => {
     const { cluster, client } = halfMoved();
     const calls = [script("redis.call('GET', '{b}3')", '{b}2'), script('0', '{b}1'), script('0', '{b}new')];
