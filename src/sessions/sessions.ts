@@ -35,7 +35,7 @@ import { applySharedMark, isSharedMark } from './shared-mark.js';
 import { SpentSession } from './spent-session.js';
 import { handleOf, hasPartedBefore, ID_LENGTHS, type Token } from './token.js';
 
-/** What has become of a session's commands. */
+/** The outcome of a session's commands. */
 export interface Outcome {
   /** Commands with greater numbers have not run, and never will. */
   readonly last: number;

@@ -7,8 +7,11 @@ import { elementsOf, isErrorReply } from '../framing/reply-scanner.js';
 import type { CommandQueue } from '../state/command-queue.js';
 import { Kind } from './kinds.js';
 
-/** An answer that comes later than this has waited for a server, and other clients may have added entries meanwhile. */
-const LATE_MS = 20;
+/**
+ * A later answer has waited for a server, and other clients may have added entries meanwhile. A quicker one is like the command's own way
+ * to the server, and is not worth a further round trip.
+ */
+const USUAL_ROUND_TRIP_MS = 20;
 const LAST_SEQUENCE = '18446744073709551615';
 
 interface StreamEnd {
@@ -83,7 +86,7 @@ export function resolveStreamEnds(
       if (lastId !== null) filled.push({ idIndex, lastMs: parseInt(lastId) });
     }
     const waitedMs = asker.waitedMs();
-    if (waitedMs < LATE_MS || filled.length === 0) return then(resolved);
+    if (waitedMs < USUAL_ROUND_TRIP_MS || filled.length === 0) return then(resolved);
     // The ids that a server makes have its time, so they tell which entries are newer than the command.
     asker.ask([{ key: ends[0].key, args: ['TIME'] }], ([time]) => {
       const [seconds, microseconds] = isErrorReply(time) ? [] : elementsOf(time).map(textIn).map(Number);

@@ -1,4 +1,4 @@
-/** What a proxy gets on a link to a server that it takes for a working master. */
+/** The replies that a proxy gets on a link to a server that it takes for a working master. */
 import { expect, it } from 'vitest';
 import { SessionWorld } from '../../support/session-world.js';
 

@@ -8,10 +8,9 @@ import { isErrorReply } from '../../framing/reply-scanner.js';
 import { noMaster } from '../../own-replies.js';
 import { gapIn, unsettledShards, type Holdings } from '../map/holdings.js';
 import type { Shard } from '../map/shard.js';
+import { LONGEST_DELAY_MS } from '../order/dispatcher.js';
 import type { Answer, Job } from './job.js';
 import { partlyExecuted } from './replies.js';
-
-const PAUSE_MS = 25;
 
 export class AllKeys {
   private readonly receivers = new Set<Shard>();
@@ -78,7 +77,7 @@ export class AllKeys {
     const retry = (reason: string): void => {
       if (this.endsByTime(reason)) return;
       context.platform.timers.after(
-        PAUSE_MS,
+        LONGEST_DELAY_MS,
         job.later(() => this.withHoldings(then)),
       );
     };

@@ -1,5 +1,5 @@
 /**
- * What each master says of its own slots. Two such accounts, taken before and after a command for all shards, tell whether keys can have
+ * Each master's account of its own slots. Two such accounts, taken before and after a command for all shards, tell whether keys can have
  * escaped it. The map cannot tell that: it merges hearsay, and stays as it is when a node does not answer. Pure.
  */
 import { rangesOf, type NodeView } from '../../../client/cluster-nodes.js';

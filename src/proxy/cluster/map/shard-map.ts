@@ -27,8 +27,11 @@ const SHRINKING_MS = 3000;
 /** The nodes of a new cluster may have slots before they know each other. */
 const MEETING_MS = 5000;
 
-/** Longer than a failover with the default of `cluster-node-timeout`. */
-const RECOVERY_MS = 20_000;
+/**
+ * Messages wait so long for a shard's next master, which covers the default of `cluster-node-timeout`. No event ends the wait for a shard
+ * that only the proxy cannot reach.
+ */
+const LONGEST_FAILOVER_MS = 20_000;
 
 /** A node in the latest view. */
 export interface ClusterNode {
@@ -116,7 +119,7 @@ export class ShardMap {
 
   /** Whether a shard that keeps messages has just lost its master, and has enough nodes for another one. */
   isRecovering({ keepsMessages, slotCount, lostAtMs, masterId, members }: Shard): boolean {
-    const limitMs = Math.min(RECOVERY_MS, this.context.settings.maxWaitMs / 2);
+    const limitMs = Math.min(LONGEST_FAILOVER_MS, this.context.settings.maxWaitMs / 2);
     if (keepsMessages !== true || slotCount === 0 || this.nowMs - lostAtMs >= limitMs) return false;
     const living = [masterId, ...members].filter(
       (id) => this.nodes.get(id)?.view.flags.has('fail') === false,

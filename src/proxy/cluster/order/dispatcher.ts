@@ -27,7 +27,7 @@ import type { ReplyOrder } from './reply-order.js';
 const LARGEST_WINDOW = 4096;
 /** The attempts that follow a redirection at once, and the longest delay of the others. */
 const QUICK_ATTEMPTS = 3;
-const LONGEST_DELAY_MS = 50;
+export const LONGEST_DELAY_MS = 50;
 const LEAST_BLOCKED_MS = 500;
 const AVOIDED_MS = 1000;
 /** It applies to the next command, as CLIENT CACHING does, so the proxy puts nothing between them. */
