@@ -44,6 +44,8 @@ export const LINES = {
       "seconds that a session outlives its connection; choose more than the proxy's `--max-wait`",
     'message-backlog-size':
       'bytes of recent [messages](clients.md#each-message-once) that a durable server keeps while a proxy has subscribers; from 16384 to 256 MB',
+    'reported-redis-version':
+      'the [version](compatibility.md#the-reported-version) that clients and scripts see',
     'rdb-version':
       '10 (Redis 7.0) or 11 (7.2): the [format](compatibility.md#which-format-is-written) of snapshots',
     'rdb-back-lengths':

@@ -2,7 +2,6 @@
  * The commands about the connection itself: authentication, protocol version, selected database, PING and
  * QUIT.
  */
-import { REDIS_VERSION } from '../config/version.js';
 import { isWord } from '../resp/ascii.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
@@ -114,7 +113,7 @@ function writeGreeting(client: Client): void {
   reply.bulk('server');
   reply.bulk('redis');
   reply.bulk('version');
-  reply.bulk(REDIS_VERSION);
+  reply.bulk(server.config.values['reported-redis-version']);
   reply.bulk('proto');
   reply.integer(reply.protocol);
   reply.bulk('id');

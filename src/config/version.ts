@@ -1,7 +1,10 @@
 /** The version numbers of this software. */
 
-/** The Redis release with the same behaviour. INFO and HELLO report it as the server's version. */
-export const REDIS_VERSION = '7.2.6';
+/**
+ * The newest Redis whose commands and types this server has in full; the default of `reported-redis-version`. From 8.0 on
+ * clients expect JSON, search and vector sets.
+ */
+export const REDIS_VERSION = '7.4.7';
 
 /** Said of a durable server or a member that is older than the release before this one. */
 export const OLD_RELEASE =

@@ -1,5 +1,4 @@
 /** `redis.*`: the functions through which scripts use the server. Each function works for the script that is running. */
-import { REDIS_VERSION } from '../config/version.js';
 import { withoutLineBreaks } from '../resp/ascii.js';
 import type { Audience } from '../server/dispatch/propagation.js';
 import type { ScriptEngine } from './script-engine.js';
@@ -16,6 +15,7 @@ import type { ScriptRun } from './script-run.js';
 export interface ScriptHost {
   /** The running script, or null while a library of functions is loaded. */
   readonly running: ScriptRun | null;
+  readonly redisVersion: string;
   sha1Hex(bytes: string): string;
   log(level: ScriptLogLevel, message: string): void;
 }
@@ -26,6 +26,8 @@ const LOG_LEVELS: readonly ScriptLogLevel[] = ['debug', 'verbose', 'notice', 'wa
 
 /** Indexed by the flags of redis.set_repl: 1 is the append-only log, 2 the replicas. */
 const AUDIENCES: readonly Audience[] = ['nobody', 'log', 'replicas', 'all'];
+/** Valkey's scripts compare it. Valkey has no 7.4, and this server lacks parts of Valkey 8. */
+const VALKEY_VERSION = '7.2.6';
 const CONSTANTS: Readonly<Record<string, number | string>> = {
   LOG_DEBUG: 0,
   LOG_VERBOSE: 1,
@@ -36,12 +38,9 @@ const CONSTANTS: Readonly<Record<string, number | string>> = {
   REPL_REPLICA: 2,
   REPL_ALL: 3,
   REPL_NONE: 0,
-  REDIS_VERSION,
-  REDIS_VERSION_NUM: versionNumber(REDIS_VERSION),
-  // Valkey's scripts compare these. Valkey has a release with the number and the behaviour of this Redis release.
   SERVER_NAME: 'vedette',
-  VALKEY_VERSION: REDIS_VERSION,
-  VALKEY_VERSION_NUM: versionNumber(REDIS_VERSION),
+  VALKEY_VERSION,
+  VALKEY_VERSION_NUM: versionNumber(VALKEY_VERSION),
 };
 
 /** The globals that hold the table `redis`. Valkey's scripts and libraries call it `server`. */
@@ -51,6 +50,11 @@ export const API_NAMES = ['redis', 'server'] as const;
 function versionNumber(version: string): number {
   const [major, minor, patch] = version.split('.').map(Number);
   return (major << 16) | (minor << 8) | patch;
+}
+
+export function setRedisVersion(library: LuaTable, version: string): void {
+  library.set('REDIS_VERSION', version);
+  library.set('REDIS_VERSION_NUM', versionNumber(version));
 }
 
 /** The table `redis` of running scripts. Its functions for debugging do nothing, as in Redis without a debugger. */
@@ -75,6 +79,7 @@ export function redisLibrary(engine: ScriptEngine, host: ScriptHost): LuaTable {
 export function libraryWithoutCalls(engine: ScriptEngine, host: ScriptHost): LuaTable {
   const library = new LuaTable(engine.machine.heap);
   for (const [name, value] of Object.entries(CONSTANTS)) library.set(name, value);
+  setRedisVersion(library, host.redisVersion);
   return addFunctions(library, {
     log: (args, machine) => writeLog(host, machine, args),
     sha1hex: (args, machine) => {

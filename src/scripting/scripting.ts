@@ -13,8 +13,15 @@ import { functionCommands } from './functions/commands.js';
 import { FunctionStore } from './functions/store.js';
 import type { LuaFunction } from './lua/function.js';
 import { Heap } from './lua/heap.js';
+import type { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
-import { API_NAMES, redisLibrary, type ScriptHost, type ScriptLogLevel } from './redis-api.js';
+import {
+  API_NAMES,
+  redisLibrary,
+  setRedisVersion,
+  type ScriptHost,
+  type ScriptLogLevel,
+} from './redis-api.js';
 import { ScriptCache } from './script-cache.js';
 import { ScriptClient } from './script-client.js';
 import { scriptCommand } from './script-commands.js';
@@ -53,12 +60,14 @@ export class Scripting implements ScriptHost {
   readonly cache: ScriptCache;
   readonly functions: FunctionStore;
   readonly declaredFlags = new DeclaredFlags();
+  redisVersion: string;
   private allowsDeniedCommands = false;
   private readonly onRunEnd = (): void => {
     this.running = null;
   };
 
   constructor(readonly server: Server) {
+    this.redisVersion = server.config.values['reported-redis-version'];
     this.cache = new ScriptCache(this);
     this.functions = new FunctionStore(this);
     server.functions = this.functions;
@@ -69,6 +78,15 @@ export class Scripting implements ScriptHost {
       this.allowsDeniedCommands = request.text(2) === '1';
       reply.ok();
     });
+    server.config.follow(['reported-redis-version'], () => this.updateRedisVersion());
+  }
+
+  private updateRedisVersion(): void {
+    const version = this.server.config.values['reported-redis-version'];
+    if (version === this.redisVersion) return;
+    this.redisVersion = version;
+    for (const { engine } of [this.cache, this.functions])
+      setRedisVersion(engine.machine.globals.getString('redis') as LuaTable, version);
   }
 
   /** Creates an engine with the table `redis`. The caller adds its own globals and then makes them read-only. */

@@ -126,7 +126,7 @@ function file(name: string, text: string): string {
 
 function fatal(line: number, text: string, reason: string): string {
   return (
-    '\n*** FATAL CONFIG FILE ERROR (Redis 7.2.6) ***\n' +
+    '\n*** FATAL CONFIG FILE ERROR (Redis 7.4.7) ***\n' +
     `Reading the configuration file, at line ${line}\n>>> '${text}'\n${reason}\n`
   );
 }
@@ -135,7 +135,7 @@ describe('the executables', () => {
   it('the executables print their version and usage', async () => {
     const version = await run('vedette-server', ['--version']);
     expect(version).toMatchObject({ code: 0, stderr: '' });
-    expect(version.stdout).toMatch(/^Vedette server v=\d+\.\d+\.\d+ redis=7\.2\.6 malloc=v8 bits=64\n$/);
+    expect(version.stdout).toMatch(/^Vedette server v=\d+\.\d+\.\d+ redis=7\.4\.7 malloc=v8 bits=64\n$/);
     expect((await run('vedette-sentinel', ['-v'])).stdout).toMatch(/^Vedette sentinel v=/);
     const help = await run('vedette-server', ['--help']);
     expect(help.code).toBe(1);

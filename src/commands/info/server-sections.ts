@@ -1,7 +1,7 @@
 /** INFO sections about the process and its connections: server, clients, cpu, modules, cluster. */
 import { shownPort } from '../../config/client-port.js';
 import { supervisorOf } from '../../config/supervisor.js';
-import { REDIS_VERSION, VEDETTE_VERSION } from '../../config/version.js';
+import { VEDETTE_VERSION } from '../../config/version.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import type { InfoSection, InfoWriter } from '../../server/info.js';
 import type { Server } from '../../server/server.js';
@@ -24,7 +24,7 @@ function write(server: Server, info: InfoWriter): void {
   const { platform, config, statistics, shutdown } = server;
   const { processes, clock } = platform;
   const uptimeSeconds = Math.max(0, Math.floor((clock.nowMs() - statistics.startedAtMs) / 1000));
-  info.field('redis_version', REDIS_VERSION);
+  info.field('redis_version', config.values['reported-redis-version']);
   info.field('vedette_version', VEDETTE_VERSION);
   info.field('redis_git_sha1', '00000000');
   info.field('redis_git_dirty', 0);

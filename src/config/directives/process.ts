@@ -4,10 +4,20 @@ import type { DirectiveTable } from '../directive.js';
 import { oomScores, shutdownOptions, workingDirectory } from '../special-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, optionalText, text, yesNo } from '../value-types.js';
 import { checkTitleTemplate } from '../title-template.js';
+import { REDIS_VERSION } from '../version.js';
 
 const noneAtStart = { immutable: true, effect: 'none' } as const;
 
+/** Scripts get the version as one number, with a byte for each part. */
+function checkVersion(version: string): string | null {
+  const parts = version.split('.');
+  const isByte = (part: string): boolean => /^(0|[1-9][0-9]*)$/.test(part) && Number(part) <= 255;
+  return parts.length === 3 && parts.every(isByte) ? null : 'must be three numbers up to 255, such as 8.0.0';
+}
+
 export const processDirectives = {
+  // Not in Redis: the version for clients that choose their features by it. It changes no behaviour and no format.
+  'reported-redis-version': text({ default: REDIS_VERSION, check: checkVersion }),
   daemonize: yesNo(false, { immutable: true }),
   supervised: choice(['upstart', 'systemd', 'auto', 'no'], 'no', { immutable: true }),
   pidfile: optionalText({ immutable: true }),

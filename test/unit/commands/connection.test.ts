@@ -72,7 +72,7 @@ describe('HELLO', () => {
     expect(client.call('hello', '3')).toEqual({
       map: [
         ['server', 'redis'],
-        ['version', '7.2.6'],
+        ['version', '7.4.7'],
         ['proto', 3],
         ['id', 1],
         ['mode', 'standalone'],

@@ -198,7 +198,7 @@ describe('include', () => {
   it('an error names the included file', () => {
     const error = errorOf('include other.conf', { files: { '/start/other.conf': '\nport x' } });
     expect(error.report()).toBe(
-      '\n*** FATAL CONFIG FILE ERROR (Redis 7.2.6) ***\n' +
+      '\n*** FATAL CONFIG FILE ERROR (Redis 7.4.7) ***\n' +
         "Reading the configuration file, at line 2 of 'other.conf'\n" +
         ">>> 'port x'\n" +
         "argument couldn't be parsed into an integer\n",
@@ -235,7 +235,7 @@ describe('errors in redis.conf', () => {
 
   it('an error has four lines, as in Redis', () => {
     expect(errorOf('port 1\n  maxmemory lots  ').report()).toBe(
-      '\n*** FATAL CONFIG FILE ERROR (Redis 7.2.6) ***\n' +
+      '\n*** FATAL CONFIG FILE ERROR (Redis 7.4.7) ***\n' +
         'Reading the configuration file, at line 2\n' +
         ">>> 'maxmemory lots'\n" +
         'argument must be a memory value\n',
@@ -309,7 +309,7 @@ describe('errors in redis.conf', () => {
   it('settings that contradict each other are refused', () => {
     const error = errorOf('cluster-enabled yes\nreplicaof a 1');
     expect(error.report()).toBe(
-      '\n*** FATAL CONFIG FILE ERROR (Redis 7.2.6) ***\nreplicaof directive not allowed in cluster mode\n',
+      '\n*** FATAL CONFIG FILE ERROR (Redis 7.4.7) ***\nreplicaof directive not allowed in cluster mode\n',
     );
   });
 
