@@ -16,6 +16,7 @@ const ACTIVITIES: Readonly<Record<ReaderState, string>> = {
   key: 'read-key',
   value: 'read-object-value',
   'module data': 'read-module-aux',
+  'hash template': 'read-hash-template',
   checksum: 'check-sum',
   complete: 'end',
   failed: 'end',

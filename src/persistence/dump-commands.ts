@@ -4,6 +4,7 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../commands/error-texts.js';
 import { mayTake } from '../commands/memory-room.js';
 import { DELETED, keyEvent } from '../keyspace/key-events.js';
 import { RdbInput } from '../rdb/input.js';
+import { quoteBytes } from '../resp/ascii.js';
 import { withinInt64 } from '../resp/numbers.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
@@ -24,6 +25,7 @@ import {
 
 export const RESTORED = keyEvent('Generic', 'restore');
 
+const LONGEST_SHOWN_KEY = 128;
 const RESTORE_SYNTAX =
   'key@0 ttl:integer serialized-value [REPLACE^3.0.0] [ABSTTL^5.0.0] [IDLETIME=seconds:integer^5.0.0] [FREQ=frequency:integer^5.0.0]';
 
@@ -145,8 +147,9 @@ function restore(
   if (!decoded.ok) {
     if (decoded.problem === 'memory') return reply.error(DOES_NOT_FIT);
     if (decoded.problem === 'footer') return reply.error('ERR DUMP payload version or checksum are wrong');
-    server.log.warning(`RESTORE: ${decoded.reason}`);
-    return reply.error(`ERR Bad data format${decoded.problem === 'format' ? '' : `: ${decoded.reason}`}`);
+    const reason = `${decoded.reason} (key ${quoteBytes(request.text(1).slice(0, LONGEST_SHOWN_KEY))})`;
+    server.log.warning(`RESTORE: ${reason}`);
+    return reply.error(`ERR Bad data format${decoded.problem === 'format' ? '' : `: ${reason}`}`);
   }
   if (config.values['sanitize-dump-payload'] !== 'no') server.statistics.dumpPayloadSanitizations++;
   const entry = database.at(request, 1).forWrite();

@@ -7,7 +7,7 @@
  */
 import type { WritableRdbVersion } from './format.js';
 
-/** `classic`: up to version 11, which all servers read. `redis`: versions 12 to 14. `valkey`: version 80. */
+/** `classic`: up to version 11, which all servers read. `redis`: versions 12 to 79. `valkey`: from version 80 on. */
 export type Dialect = 'classic' | 'redis' | 'valkey';
 
 /** A part of a value that the classic format cannot hold. */
@@ -20,10 +20,14 @@ export type Extension =
   | 'released-entries';
 
 export const NEWEST_CLASSIC_VERSION = 11;
-/** The version of Redis 8.8. */
+/** The version of Redis 8.8, and the newest one that is written. */
 export const NEWEST_REDIS_VERSION = 14;
+/** The version of Redis 8.10, which adds hash templates. */
+export const TEMPLATES_VERSION = 15;
 /** The version of Valkey 9. */
 export const VALKEY_VERSION = 80;
+/** Valkey's magic has three digits. */
+const LAST_VERSION = 999;
 
 interface ExtensionFacts {
   /** Completes the sentence "The key …". */
@@ -49,9 +53,14 @@ export function dialectOf(version: number): Dialect {
   return version < VALKEY_VERSION ? 'redis' : 'valkey';
 }
 
-/** Whether this server reads DUMP payloads of a version. */
+/** A later version is read as far as its types are known, because Redis and Valkey give each new layout a new type. */
 export function isReadableVersion(version: number): boolean {
-  return version <= NEWEST_REDIS_VERSION || version === VALKEY_VERSION;
+  return version <= LAST_VERSION;
+}
+
+/** Whether a version is later than all that this server writes, so that it may have unknown types. */
+export function isLaterVersion(version: number): boolean {
+  return version > NEWEST_REDIS_VERSION && version !== VALKEY_VERSION;
 }
 
 /** The oldest version of a dialect that holds an extension; null if the dialect cannot hold it. */

@@ -2,6 +2,7 @@
  * The errors of a bad snapshot. The decoders throw them, and the reader's owner gets one error with the offset. The
  * decoders throw no other errors for any input.
  */
+import { isLaterVersion } from './dialect.js';
 
 /**
  * - `signature`: the magic or the version is not supported
@@ -48,4 +49,11 @@ export function corrupt(reason: string): never {
 
 export function unsupported(reason: string): never {
   throw new MalformedPart('unsupported', reason);
+}
+
+/** An unknown type or opcode means damage, unless the version may have added it. */
+export function unknownCode(byte: number, version: number): never {
+  const reason = `Unknown RDB encoding type ${byte}`;
+  if (!isLaterVersion(version)) corrupt(reason);
+  return unsupported(`${reason}: this server reads only a part of format version ${version}`);
 }

@@ -12,6 +12,8 @@ export const FOOTER_BYTES = 10;
 export type WritableRdbVersion = 10 | 11 | 12 | 13 | 14 | 80;
 
 export const enum Opcode {
+  /** In Redis: the names of fields that several hashes share. */
+  HashTemplate = 0xf2,
   /** In Redis: data that a module has attached to the next key. In Valkey: an import of slots that is running. */
   KeyMetadataOrSlotImport = 0xf3,
   SlotInfo = 0xf4,
@@ -60,9 +62,20 @@ export const enum ValueTypeCode {
   /** As StreamWithProducers, with the released entries of each group. */
   StreamWithReleased = 27,
   Array = 28,
+  /** The names of a hash's fields, and a listpack with a template's id and the values. */
+  TemplateListpack = 29,
+  /** Only that listpack. */
+  TemplateListpackById = 30,
+  /** The names of a hash's fields, and a string for each value. */
+  TemplateStrings = 31,
+  /** A template's id, and those strings. */
+  TemplateStringsById = 32,
   /** Byte 22 in Valkey's dialect: a hash with an expire time after each value. */
   ValkeyHashWithExpiry = 0x100 | 22,
 }
+
+/** Added to a type's byte where it does not have its meaning of Redis 8.10. */
+export const OTHER_MEANING = 0x100;
 
 /** The first byte of a string that is not stored as a length and bytes. */
 export const enum StringEncoding {

@@ -15,9 +15,10 @@ import { sliceBytes } from '../resp/short-bytes.js';
 import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../resp/string-limits.js';
 import type { ExpansionCheck } from './compact-elements.js';
 import type { Blob } from './compact-encodings.js';
-import { dialectOf, type Dialect } from './dialect.js';
-import { DEFAULT_RDB_VERSION, StringEncoding, ValueTypeCode } from './format.js';
+import { dialectOf, TEMPLATES_VERSION, type Dialect } from './dialect.js';
+import { DEFAULT_RDB_VERSION, OTHER_MEANING, StringEncoding, ValueTypeCode } from './format.js';
 import { corrupt, NoRoomToExpand, unsupported } from './errors.js';
+import type { HashTemplates } from './hash-templates.js';
 import { expandInWorkspace, expandLzf, fitsWorkspace, LARGEST_LZF_EXPANSION } from './lzf.js';
 
 /** Thrown when more bytes are needed. It does not mean an error. */
@@ -42,6 +43,8 @@ export class RdbInput {
   mayExpand: ExpansionCheck | null = null;
   /** A loaded value is used up before anything else is read, so it may refer to bytes of the input or of a shared buffer. */
   lendsBytes = false;
+  /** Those that the snapshot has defined so far. */
+  templates: HashTemplates | null = null;
   private window = NO_BYTES;
   private view = viewOf(NO_BYTES);
   private position = 0;
@@ -57,6 +60,10 @@ export class RdbInput {
 
   get dialect(): Dialect {
     return dialectOf(this.version);
+  }
+
+  get mayHaveTemplates(): boolean {
+    return this.version >= TEMPLATES_VERSION && this.dialect === 'redis';
   }
 
   /** Bytes from the start of the snapshot to the next unread byte. */
@@ -146,9 +153,8 @@ export class RdbInput {
   /** Reads the type of a value. The dialects use the bytes after those of version 11 for different types. */
   valueType(): ValueTypeCode {
     const byte = this.byte() as ValueTypeCode;
-    if (byte <= ValueTypeCode.Stream3 || this.dialect !== 'valkey') return byte;
-    if (byte === (ValueTypeCode.ValkeyHashWithExpiry & 0xff)) return ValueTypeCode.ValkeyHashWithExpiry;
-    return corrupt(`Unknown RDB encoding type ${byte}`);
+    if (byte <= ValueTypeCode.Stream3 || this.mayHaveTemplates) return byte;
+    return byte <= ValueTypeCode.Array && this.dialect !== 'valkey' ? byte : OTHER_MEANING | byte;
   }
 
   int32(): number {

@@ -5,7 +5,7 @@
  * This server writes the oldest form that has the effect of a write, so its own stream has few of them: the expire times of
  * fields and the additions of Redis 8 to streams. The stream of a master of Redis 8 or Valkey 9 may have all.
  */
-import { dialectOf } from '../rdb/dialect.js';
+import { dialectOf, isLaterVersion } from '../rdb/dialect.js';
 import { FOOTER_BYTES } from '../rdb/format.js';
 import { quoteBytes, toUpperAscii } from '../resp/ascii.js';
 import { Request } from '../resp/request.js';
@@ -20,6 +20,7 @@ export interface NewerCommand {
 /** Returns the kinds that execute a request; null if all do. */
 type Rule = (request: Request) => readonly LimitedKind[] | null;
 
+const NONE: readonly LimitedKind[] = [];
 const REDIS: readonly LimitedKind[] = ['redis8'];
 const VALKEY: readonly LimitedKind[] = ['valkey9'];
 const BOTH: readonly LimitedKind[] = ['redis8', 'valkey9'];
@@ -175,7 +176,10 @@ function trimmingRule(request: Request): readonly LimitedKind[] | null {
 function payloadRule(request: Request, index: number): readonly LimitedKind[] | null {
   if (request.count <= index || request.lengthOf(index) < FOOTER_BYTES) return null;
   const end = request.endOf(index);
-  const dialect = dialectOf(request.buffer.readUInt16LE(end - FOOTER_BYTES));
+  const version = request.buffer.readUInt16LE(end - FOOTER_BYTES);
+  // No handshake tells that a stock replica reads such a version.
+  if (isLaterVersion(version)) return NONE;
+  const dialect = dialectOf(version);
   if (dialect === 'valkey') return VALKEY;
   return dialect === 'redis' ? REDIS : null;
 }

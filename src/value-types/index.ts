@@ -3,7 +3,7 @@ import type { EncodingLimits } from '../keyspace/encoding-limits.js';
 import type { Entry } from '../keyspace/entry.js';
 import { DetachedValue, HAS_EXTENSION, type TypeCode, type Value } from '../keyspace/value.js';
 import type { Extension } from '../rdb/dialect.js';
-import { corrupt, unsupported } from '../rdb/errors.js';
+import { unknownCode, unsupported } from '../rdb/errors.js';
 import { ValueTypeCode } from '../rdb/format.js';
 import type { RdbInput } from '../rdb/input.js';
 import { HASH } from './hash/type.js';
@@ -70,7 +70,7 @@ export function loadWhole(rdbType: ValueTypeCode, value: DetachedValue, input: R
 }
 
 /** Throws MalformedPart for a type byte that does not exist or is not supported. */
-export function beginLoad(rdbType: ValueTypeCode, limits: EncodingLimits): Load {
+export function beginLoad(rdbType: ValueTypeCode, version: number, limits: EncodingLimits): Load {
   const loader = BY_RDB_TYPE.get(rdbType);
   if (loader !== undefined) {
     const value = new DetachedValue(loader.code, limits);
@@ -78,7 +78,7 @@ export function beginLoad(rdbType: ValueTypeCode, limits: EncodingLimits): Load 
   }
   if (rdbType === ValueTypeCode.ModulePreRelease)
     return unsupported('The value belongs to a module of a Redis pre-release');
-  return corrupt(`Unknown RDB encoding type ${String(rdbType)}`);
+  return unknownCode(rdbType & 0xff, version);
 }
 
 /** Whether writing the value takes more than a fraction of a millisecond, so that it is frozen and written in steps. */

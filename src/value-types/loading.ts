@@ -13,11 +13,10 @@ import type { LoadStep } from './value-type.js';
 const hashed = new ByteRange();
 const sharedCells = new Int32Array(4096);
 
+const readLength = (input: RdbInput): number => input.lengthOf();
+
 /** A count and that many pieces. @param readHead reads what stands before the pieces, and returns their number */
-export function counted(
-  readPiece: (input: RdbInput) => void,
-  readHead = (input: RdbInput): number => input.lengthOf(),
-): LoadStep {
+export function counted(readPiece: (input: RdbInput) => void, readHead = readLength): LoadStep {
   let remaining = -1;
   return (input) => {
     if (remaining === -1) remaining = readHead(input);
@@ -39,11 +38,12 @@ export function distinct(
   expect: (count: number) => void,
   readItem: (input: RdbInput) => boolean,
   repeated: string,
+  readCount = readLength,
 ): LoadStep {
   let remaining = -1;
   return (input) => {
     if (remaining === -1) {
-      remaining = input.lengthOf();
+      remaining = readCount(input);
       expect(remaining);
       value.large?.expect(remaining);
     } else if (readItem(input)) remaining--;

@@ -3,13 +3,16 @@
  * stay undecoded, because most of them reach their target as they are. The scanner needs memory for the largest entry.
  */
 import { DEFAULT_ENCODING_LIMITS } from '../../keyspace/encoding-limits.js';
-import { RdbError } from '../../rdb/errors.js';
+import { MalformedPart, RdbError } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
-import type { RdbInput } from '../../rdb/input.js';
+import { RdbInput } from '../../rdb/input.js';
+import { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../resp/byte-range.js';
 import { NO_BYTES } from '../../resp/byte-ranges.js';
+import { templateLoaders } from '../../value-types/hash/template-loaders.js';
 import { RdbReader, type RdbSink } from './reader.js';
-import { ValueExtent } from './value-extent.js';
+import { ValueExtent, withLoadedValue } from './value-extent.js';
+import { beginValue, runToEnd } from './value-writing.js';
 
 /** `redis-cli --rdb -` cannot remove the mark that ends a transfer from its output. */
 const END_MARK = /^[0-9a-f]{40}$/;
@@ -43,6 +46,7 @@ export interface EntrySink extends Pick<RdbSink, 'onFunction' | 'onModuleAux'> {
 
 export class EntryScanner {
   private readonly entry = new RawEntry();
+  private readonly rewritten = { output: new RdbOutput(false), input: new RdbInput() };
   private readonly reader: RdbReader;
   /** The first bytes after the snapshot. */
   private rest = '';
@@ -98,15 +102,37 @@ export class EntryScanner {
 
   private readEntry(input: RdbInput, expiresAtMs: number): void {
     const { entry } = this;
+    this.readHead(input);
+    try {
+      const source = templateLoaders[entry.type] === undefined ? input : this.withoutTemplate(input);
+      entry.measure(source, entry.type);
+      entry.bytes = source.bytes;
+      entry.end = source.mark;
+    } catch (problem) {
+      if (!(problem instanceof MalformedPart)) throw problem;
+      throw new MalformedPart(problem.code, `${problem.reason} (key '${entry.keyText}')`);
+    }
+    entry.version = input.version;
+    entry.expiresAtMs = expiresAtMs;
+    this.sink.onEntry(entry);
+  }
+
+  private readHead(input: RdbInput): void {
+    const { entry } = this;
     entry.start = input.mark;
     entry.type = input.valueType();
     input.range(entry.key);
     entry.valueStart = input.mark;
-    entry.measure(input, entry.type);
-    entry.version = input.version;
-    entry.expiresAtMs = expiresAtMs;
-    entry.bytes = input.bytes;
-    entry.end = input.mark;
-    this.sink.onEntry(entry);
+  }
+
+  /** Makes the entry an ordinary hash, because its target lacks the template. Returns an input that stands before the new value. */
+  private withoutTemplate(snapshot: RdbInput): RdbInput {
+    const { type, keyText } = this.entry;
+    const { output, input } = this.rewritten;
+    output.clear();
+    withLoadedValue(snapshot, type, (value) => runToEnd(beginValue(output, keyText, value)));
+    input.restart(output.collected, output.length);
+    this.readHead(input);
+    return input;
   }
 }

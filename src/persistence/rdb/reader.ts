@@ -9,8 +9,9 @@
 import type { EncodingLimits } from '../../keyspace/encoding-limits.js';
 import { DetachedValue, TypeCode } from '../../keyspace/value.js';
 import { Crc64 } from '../../rdb/crc64.js';
-import { MalformedPart, RdbError, type RdbErrorCode } from '../../rdb/errors.js';
+import { MalformedPart, RdbError, unknownCode, type RdbErrorCode } from '../../rdb/errors.js';
 import { FIRST_VERSION_WITH_CHECKSUM, Opcode, ValueTypeCode } from '../../rdb/format.js';
+import { HashTemplates } from '../../rdb/hash-templates.js';
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import { MAGIC_BYTES, parseMagic } from '../../rdb/magic.js';
 import { ByteRange } from '../../resp/byte-range.js';
@@ -83,13 +84,13 @@ function textOf({ bytes, start, length }: ByteRange): string {
 
 /** The item that is read next. */
 export type ReaderState =
-  'magic' | 'opcode' | 'key' | 'value' | 'module data' | 'checksum' | 'complete' | 'failed';
+  'magic' | 'opcode' | 'key' | 'value' | 'module data' | 'hash template' | 'checksum' | 'complete' | 'failed';
 
 /** The sink gets the running imports of a Valkey node as an aux field of this name: a line with name and slots for each. */
 export const VALKEY_IMPORT_FIELD = 'valkey-slot-import';
 
-/** Lower bytes are types of values. */
-const FIRST_OPCODE: number = Opcode.KeyMetadataOrSlotImport;
+/** Types count up from 0, and opcodes down from 255. No key follows an unknown opcode. */
+const FIRST_OPCODE = 0xe0;
 
 export class RdbReader {
   /** Valid when the snapshot is complete. */
@@ -228,6 +229,9 @@ export class RdbReader {
         if (!skipModuleValue(input)) return;
         this.state = 'opcode';
         return this.sink.onModuleAux(this.moduleName);
+      case 'hash template':
+        if ((input.templates ??= new HashTemplates()).readOn(input)) this.state = 'opcode';
+        return;
       case 'checksum':
         return this.readChecksum();
       case 'complete':
@@ -323,8 +327,14 @@ export class RdbReader {
         return this.fail('unsupported', 'Pre-release function format not supported.');
       case Opcode.ModuleAux:
         return this.readModuleAux();
-      default:
+      case Opcode.HashTemplate:
+        if (!input.mayHaveTemplates) unknownCode(code, input.version);
+        this.state = 'hash template';
+        return;
+      case Opcode.End:
         return this.finishBody();
+      default:
+        return unknownCode(code, input.version);
     }
   }
 

@@ -13,7 +13,7 @@ const VECTOR_SET_MODULE = 'vectorset';
 export function beginSupportedLoad(type: ValueTypeCode, input: RdbInput, limits: EncodingLimits): Load {
   if (type === ValueTypeCode.Array)
     unsupported('The value is an array of Redis 8, which this server cannot hold');
-  if (type !== ValueTypeCode.Module) return beginLoad(type, limits);
+  if (type !== ValueTypeCode.Module) return beginLoad(type, input.version, limits);
   const name = readModuleName(input);
   return unsupported(
     name === VECTOR_SET_MODULE

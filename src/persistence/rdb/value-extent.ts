@@ -20,7 +20,7 @@ export function withLoadedValue<Result>(
   type: ValueTypeCode,
   use: (value: DetachedValue) => Result,
 ): Result {
-  const { value, step } = beginLoad(type, DEFAULT_ENCODING_LIMITS);
+  const { value, step } = beginLoad(type, input.version, DEFAULT_ENCODING_LIMITS);
   try {
     while (!step(input));
     return use(value);

@@ -20,6 +20,7 @@ import {
 } from '../loading.js';
 import { NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { HAD_TIMES, Hash, IS_TABLE, LATEST_MS } from './hash.js';
+import { templateLoaders } from './template-loaders.js';
 
 /** Valkey's time for a field that has none. Redis writes 0. */
 const VALKEY_NEVER = -1;
@@ -99,6 +100,7 @@ export const loaders: ValueType['loaders'] = {
     afterEarliest((earliestMs) => loadTimedPairs(value, earliestMs - 1)),
   [ValueTypeCode.HashListpackEx]: (value) => afterEarliest(() => loadTriples(value)),
   [ValueTypeCode.ValkeyHashWithExpiry]: (value) => loadPairs(value, addValkeyPair),
+  ...templateLoaders,
 };
 
 export const wholeLoaders: ValueType['wholeLoaders'] = {

@@ -245,7 +245,7 @@ it.each<[ValueTypeCode, fc.Arbitrary<(string | number)[]>]>([
         if (!loadWhole(type, whole, input)) return;
         loaded++;
         input.rewind(0);
-        const { value, step } = beginLoad(type, limits);
+        const { value, step } = beginLoad(type, input.version, limits);
         while (!step(input));
         expect(contentOf(whole)).toEqual(contentOf(value));
       },

@@ -68,7 +68,9 @@ describe('the commands that only some replicas execute', () => {
   it.each([
     [10, 'all'],
     [14, 'redis8'],
+    [15, ''],
     [80, 'valkey9'],
+    [81, ''],
   ])('depend on the version %d of a payload', (version, kinds) => {
     expect(executedBy(['RESTORE', 'k', '0', payload(version)])).toBe(kinds);
     expect(executedBy(['RESTORE-ASKING', 'k', '0', payload(version), 'REPLACE'])).toBe(kinds);

@@ -45,7 +45,7 @@ function encoded(value: Value, version: WritableRdbVersion): [ValueTypeCode, Buf
 function loaded(type: ValueTypeCode, bytes: Buffer): Value {
   const input = new RdbInput();
   input.append(bytes);
-  const { value, step } = beginLoad(type, DEFAULT_ENCODING_LIMITS);
+  const { value, step } = beginLoad(type, input.version, DEFAULT_ENCODING_LIMITS);
   while (!step(input));
   expect(input.availableBytes).toBe(0);
   return value;

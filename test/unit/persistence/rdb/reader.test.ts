@@ -171,13 +171,6 @@ describe('RdbReader refuses', () => {
       9,
     ],
     [
-      'a version from the future',
-      Buffer.from('REDIS0015\xff'),
-      'signature',
-      /Can't handle RDB format version 15/,
-    ],
-    ['a later version of Valkey', Buffer.from('VALKEY081\xff'), 'signature', /format version 81/],
-    [
       'the version of Valkey after the name of Redis',
       Buffer.from('REDIS0080\xff'),
       'signature',

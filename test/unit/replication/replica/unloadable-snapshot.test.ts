@@ -11,7 +11,7 @@ function snapshot(body: string, magic = 'REDIS0010', checksum = NO_CHECKSUM): Bu
 }
 
 const UNLOADABLE: readonly [string, Buffer, string][] = [
-  ['a later version', snapshot('', 'REDIS0015'), "Can't handle RDB format version 15"],
+  ['a type of a later version', snapshot('\x28\x01x\x01y', 'REDIS0016'), "format version 16 (key 'x')"],
   ['another format', snapshot('', 'MEMCACHE1'), 'Wrong signature'],
   ['an array', snapshot('\x1c\x01a\x00', 'REDIS0014'), 'an array of Redis 8'],
   ['an unknown type', snapshot('\x63\x01x\x01y'), 'Unknown RDB encoding type 99'],
@@ -85,6 +85,16 @@ describe.each([
     fixture.restart();
     expect(fixture.replica.call('GET', 'precious')).toBe('data');
   });
+});
+
+it.each(['disabled', 'swapdb'])('a replica loads the known types of a later version (%s)', (load) => {
+  const payload = snapshot('\xf2\x00\x01\x01f\x20\x01h\x00\x01v', 'REDIS0016');
+  const fixture = new Fixture(payload, { 'repl-diskless-load': load, appendonly: 'yes' });
+  fixture.world.follow(fixture.replica, fixture.master);
+  fixture.world.advance(2000);
+  fixture.restart();
+  expect(fixture.replica.call('GET', 'k')).toBe('v');
+  expect(fixture.replica.call('HGETALL', 'h')).toEqual(['f', 'v']);
 });
 
 describe('a replica that has refused a snapshot', () => {
