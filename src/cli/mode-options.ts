@@ -1,5 +1,6 @@
 /** The command-line options that select a mode, such as `--scan`, and the settings of the modes. */
 import { bytesFromText, splitWords } from '../resp/ascii.js';
+import { durationSeconds } from './durations.js';
 import { CliError } from './errors.js';
 import { leadingInteger } from './leading-number.js';
 
@@ -100,7 +101,7 @@ const SETTINGS: Readonly<Record<string, (options: ModeOptions, value: string) =>
   },
   '--intrinsic-latency': (options, value) => {
     options.chosen.add('intrinsic-latency');
-    options.intrinsicSeconds = leadingInteger(value);
+    options.intrinsicSeconds = durationSeconds(value) ?? leadingInteger(value);
   },
   '--rdb': (options, value) => {
     options.chosen.add('rdb');
@@ -110,7 +111,8 @@ const SETTINGS: Readonly<Record<string, (options: ModeOptions, value: string) =>
     options.chosen.add('functions-rdb');
     options.snapshotPath = value;
   },
-  '--pipe-timeout': (options, value) => (options.pipeTimeoutSeconds = leadingInteger(value)),
+  '--pipe-timeout': (options, value) =>
+    (options.pipeTimeoutSeconds = durationSeconds(value) ?? leadingInteger(value)),
   '--eval': (options, value) => (options.scriptPath = value),
   '--test_hint': (options, value) => {
     options.chosen.add('hint');

@@ -3,13 +3,14 @@ import type { Credentials } from '../client/credentials.js';
 import { decodeEscaping } from '../platform/escaped-bytes.js';
 import { bytesFromText } from '../resp/ascii.js';
 import { ClusterCommandLine } from './cluster/command-line.js';
+import { durationMs } from './durations.js';
 import { CliError } from './errors.js';
 import { leadingInteger } from './leading-number.js';
 import { LOGIN_FLAGS, type LoginFlags } from './logins.js';
 import { ModeOptions } from './mode-options.js';
 import type { OutputMode } from './reply-format.js';
 import { TlsOptions } from './tls-options.js';
-import { parseRedisUri } from './uri.js';
+import { isRedisUri, parseRedisUri } from './uri.js';
 
 export interface CliOptions {
   host: string;
@@ -79,11 +80,12 @@ const FLAGS: Readonly<Record<string, Flag>> = {
 
 /** Options with a value. */
 const SETTINGS: Readonly<Record<string, Setting>> = {
-  '-h': (options, value) => (options.host = value),
+  '-h': (options, value) => (isRedisUri(value) ? useUri(options, value) : (options.host = value)),
   '-p': (options, value) => (options.port = portNumber(value)),
   '-s': (options, value) => (options.socketPath = value),
   '-r': (options, value) => (options.repeat = leadingInteger(value)),
-  '-i': (options, value) => (options.intervalMs = (Number.parseFloat(value) || 0) * 1000),
+  '-i': (options, value) =>
+    (options.intervalMs = durationMs(value) ?? (Number.parseFloat(value) || 0) * 1000),
   '-t': (options, value) => (options.timeoutMs = timeoutMsOf(value)),
   '-n': (options, value) => (options.database = leadingInteger(value)),
   '-a': (options, value) => (options.loginFlags.password = value),
@@ -142,6 +144,8 @@ export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
     throw new CliError('Options -c and -s are mutually exclusive.');
   }
   options.modes.check();
+  options.cluster.replaceUris((uri) => useUri(options, uri));
+  if (options.cluster.replaceSourceUri()) options.tls.isOn = true;
   // The warning concerns passwords on the command line, which other users of the machine can see.
   options.warnsOfPassword &&=
     (options.loginFlags.password ?? options.loginFlags.sentinelPassword) !== undefined;
@@ -220,8 +224,9 @@ function portNumber(text: string): number {
 }
 
 function timeoutMsOf(text: string): number | null {
-  if (!/^([0-9]+(?:\.[0-9]*)?|\.[0-9]+)$/.test(text))
+  const withUnitMs = durationMs(text);
+  if (withUnitMs === null && !/^([0-9]+(?:\.[0-9]*)?|\.[0-9]+)$/.test(text))
     throw new CliError('Invalid connection timeout for -t.');
-  const seconds = Number(text);
-  return seconds === 0 ? null : Math.min(Math.max(1, Math.round(seconds * 1000)), LONGEST_TIMEOUT_MS);
+  const ms = withUnitMs ?? Number(text) * 1000;
+  return ms === 0 ? null : Math.min(Math.max(1, Math.round(ms)), LONGEST_TIMEOUT_MS);
 }

@@ -9,6 +9,7 @@ import { bytesFromText, isWord, splitWords } from '../resp/ascii.js';
 import { runClusterManager } from './cluster/program.js';
 import { CommandRunner, type RunOutcome } from './command-runner.js';
 import { CliError } from './errors.js';
+import { withoutPasswords } from './hidden-passwords.js';
 import { HelpLoader } from './help/help-loader.js';
 import { History } from './history.js';
 import { helpText, InteractiveSession } from './interactive.js';
@@ -47,7 +48,7 @@ export async function runCli(
     }
   } catch (error) {
     if (!(error instanceof CliError || error instanceof PasswordFileError)) throw error;
-    terminal.writeError(`${bytesFromText(error.message)}\n`);
+    terminal.writeError(`${bytesFromText(withoutPasswords(error.message))}\n`);
     return 1;
   }
 }

@@ -11,10 +11,14 @@ export interface UriParts {
   readonly database?: number;
 }
 
-/** @throws CliError when the text is not such a URI */
+export function isRedisUri(text: string): boolean {
+  return /^rediss?:\/\//i.test(text);
+}
+
+/** A query is ignored, because it has the options of a client library. @throws CliError when the text is not such a URI */
 export function parseRedisUri(uri: string): UriParts {
   const match =
-    /^redis(s?):\/\/(?:(?:([^:@/]*):)?([^@]*)@)?(?:\[([^\]]*)\]|([^:/]*))(?::([0-9]+))?(?:\/([0-9]*))?$/i.exec(
+    /^redis(s?):\/\/(?:(?:([^:@/]*):)?(.*)@)?(?:\[([^\]]*)\]|([^:/?]*))(?::([0-9]+))?(?:\/([0-9]*))?(?:\?.*)?$/i.exec(
       uri,
     );
   if (match === null) throw new CliError('Invalid URI scheme');

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { LOGIN_FLAGS } from '../cli/logins.js';
 
 export function addLoginOptions(command: Command): Command {
-  for (const [flag, , value, description] of LOGIN_FLAGS) command.option(`${flag} ${value}`, description);
+  for (const [flag, , value, description] of LOGIN_FLAGS)
+    command.option(`${flag === '--password' ? '-a, ' : ''}${flag} ${value}`, description);
   return command;
 }

@@ -24,6 +24,7 @@ export function addMonitoringCommands(
 
   addTargetOptions(
     program.command('status').description('tell whether a failover would work now, and what to mend'),
+    platform,
   )
     .option('--all', 'leave out no server, sentinel, verdict or command')
     .option('--json', 'print one JSON object')
@@ -39,7 +40,10 @@ export function addMonitoringCommands(
       );
     });
 
-  addTargetOptions(program.command('history').description('print the last failovers as one timeline'))
+  addTargetOptions(
+    program.command('history').description('print the last failovers as one timeline'),
+    platform,
+  )
     .option('--json', 'print one JSON object')
     .action(async (_member: unknown, flags: PrintFlags, command: Command) => {
       const { history } = await import('./status/history.js');
@@ -49,7 +53,7 @@ export function addMonitoringCommands(
   const watchCommand = program.command('watch').description('serve a live page, metrics and health checks');
   addListenTlsOptions(watchCommand);
   addSiteOptions(
-    addTargetOptions(watchCommand).option(
+    addTargetOptions(watchCommand, platform).option(
       '--port <port>',
       'the port for HTTP',
       portNumber,

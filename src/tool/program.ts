@@ -1,6 +1,7 @@
 /** The command line of `vedette`. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { BackupError } from '../backup/errors.js';
+import { withoutPasswords } from '../cli/hidden-passwords.js';
 import { loginOptions, LoginSource, type LoginFlags } from '../cli/logins.js';
 import { PasswordFileError } from '../cli/password-file.js';
 import type { HostAndPort } from '../client/address.js';
@@ -14,13 +15,20 @@ import { ServeError } from '../serve/model/errors.js';
 import { LabError } from '../topologies/errors.js';
 import { addBackupCommand } from './backup/backup-command.js';
 import { addRestoreCommands } from './backup/restore-commands.js';
+import { addAddressOptions } from './address-flags.js';
 import { changeLog } from './change-log.js';
 import { compareOptions, settingsOf, type CompareFlags } from './compare/command.js';
 import { findEngines } from './compare/engines.js';
 import { discover, discoverCluster } from './discover.js';
 import { addLoginOptions } from './login-flags.js';
 import { addMonitoringCommands } from './monitoring-commands.js';
-import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
+import {
+  addressesWithPort,
+  countFrom,
+  millisecondsFrom,
+  SENTINEL_PORT,
+  SERVER_PORT,
+} from './option-values.js';
 import { addProxyCommand } from './proxy-command.js';
 import { refuseRepeatedOptions } from './repeated-options.js';
 import { Screen } from './screen.js';
@@ -65,6 +73,7 @@ export async function runVedette(
     .configureOutput({
       writeOut: (text) => terminal.write(bytesFromText(text)),
       writeErr: (text) => terminal.writeError(bytesFromText(text)),
+      outputError: (text, write) => write(withoutPasswords(text)),
     });
 
   addServeCommand(program, platform, (exitStatus) => (status = exitStatus));
@@ -93,9 +102,10 @@ export async function runVedette(
     )
     .option('--key <key>', 'only the master of that key')
     .option('--name <name>', "the master's name", 'mymaster')
-    .option('--timeout <ms>', 'time for each sentinel or node to reply', countFrom(1), 500)
+    .option('--timeout <time>', 'time for each sentinel or node to reply', millisecondsFrom(1), 500)
     .option('--watch', 'continue, and print each change')
     .option('--json', 'print JSON, one object a line');
+  addAddressOptions(discoverCommand, platform, 'sentinel');
   addTlsOptions(addLoginOptions(discoverCommand)).action(async (flags: DiscoverFlags, command: Command) => {
     const screen = screenFor(flags);
     const watch = flags.watch ?? false;
@@ -143,8 +153,12 @@ export async function runVedette(
     await program.parseAsync(args, { from: 'user' });
     return status;
   } catch (error) {
-    // Commander has already printed its message. For help and version its status is 0.
-    if (error instanceof CommanderError) return error.exitCode;
+    if (error instanceof CommanderError) {
+      // Commander has already printed its message. For help its status is 0, which a health check would take for HEALTHY.
+      if (error.exitCode !== 0 || !isMeantAsHost(program, args)) return error.exitCode;
+      terminal.writeError('error: -h names no host here, so only the help was printed\n');
+      return 1;
+    }
     const isExplained =
       error instanceof LabError ||
       error instanceof ServeError ||
@@ -153,9 +167,18 @@ export async function runVedette(
       error instanceof TlsFileError ||
       error instanceof PasswordFileError;
     if (!isExplained) throw error;
-    terminal.writeError(bytesFromText(`vedette: ${error.message}\n`));
+    terminal.writeError(bytesFromText(`vedette: ${withoutPasswords(error.message)}\n`));
     return 1;
   }
+}
+
+/** Whether more than the name of a command follows `-h`. */
+function isMeantAsHost(program: Command, args: readonly string[]): boolean {
+  if (!args.includes('-h') || args.includes('--help')) return false;
+  const names = program.commands
+    .flatMap((command) => [command, ...command.commands])
+    .map((command) => command.name());
+  return args.slice(args.indexOf('-h') + 1).some((word) => !names.includes(word));
 }
 
 function slotNumber(text: string): number {

@@ -9,9 +9,17 @@ import type { Platform } from '../platform/platform.js';
 import type { ProxyError } from '../proxy/errors.js';
 import { Proxy } from '../proxy/proxy.js';
 import { DEFAULTS, LEAST_REPLICA_LAG_MS, type ProxySettings } from '../proxy/settings.js';
+import { addAddressOptions } from './address-flags.js';
 import { addListenTlsOptions, listenTlsFor } from './listen-tls.js';
 import { addLoginOptions } from './login-flags.js';
-import { addressesWithPort, countFrom, portNumber, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
+import {
+  addressesWithPort,
+  countFrom,
+  millisecondsFrom,
+  portNumber,
+  SENTINEL_PORT,
+  SERVER_PORT,
+} from './option-values.js';
 import { onAskedToEnd } from './signals.js';
 import { addSiteOptions, listenAs, type SiteFlags } from './site-flags.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
@@ -60,12 +68,17 @@ export function addProxyCommand(program: Command, platform: Platform): void {
     .option('--port <port>', 'the port that reaches the master', portNumber, PROXY_PORT)
     .option('--replica-port <port>', 'a second port, for reads from replicas', portNumber)
     .option(
-      '--max-replica-lag <ms>',
+      '--max-replica-lag <time>',
       'how far a replica may be behind to get reads',
-      countFrom(LEAST_REPLICA_LAG_MS),
+      millisecondsFrom(LEAST_REPLICA_LAG_MS),
       DEFAULTS.maxReplicaLagMs,
     )
-    .option('--max-wait <ms>', 'how long commands wait for a master', countFrom(1), DEFAULTS.maxWaitMs)
+    .option(
+      '--max-wait <time>',
+      'how long commands wait for a master',
+      millisecondsFrom(1),
+      DEFAULTS.maxWaitMs,
+    )
     .option('--max-client-bytes <size>', 'commands that are kept for one client (default: 32mb)', memorySize)
     .option(
       '--max-total-bytes <size>',
@@ -74,9 +87,9 @@ export function addProxyCommand(program: Command, platform: Platform): void {
     )
     .option('--max-clients <count>', 'clients at a time', countFrom(1), DEFAULTS.maxClients)
     .option(
-      '--shutdown-timeout <ms>',
+      '--shutdown-timeout <time>',
       'time for commands in flight after SIGTERM',
-      countFrom(0),
+      millisecondsFrom(0),
       DEFAULTS.shutdownTimeoutMs,
     )
     .addOption(
@@ -99,7 +112,7 @@ export function addProxyCommand(program: Command, platform: Platform): void {
       new Option('--loglevel <level>').choices(['verbose', 'notice', 'warning', 'nothing']).default('notice'),
     )
     .addOption(new Option('--log-format <format>').choices(['redis', 'json']).default('redis'));
-  addLoginOptions(command);
+  addLoginOptions(addAddressOptions(command, platform, 'sentinel'));
   addSiteOptions(
     command.option('--metrics-port <port>', 'serve /live, /ready and /metrics by HTTP', portNumber),
   );

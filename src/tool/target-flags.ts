@@ -7,11 +7,11 @@ import type { LoginWords } from '../monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../monitoring/reading/survey.js';
 import type { Platform } from '../platform/platform.js';
 import { ServeError } from '../serve/model/errors.js';
-import { parseMemberName } from '../serve/model/member-list.js';
 import type { Report } from '../serve/model/report.js';
 import { changeLog } from './change-log.js';
+import { addAddressOptions, membersOf } from './address-flags.js';
 import { addLoginOptions } from './login-flags.js';
-import { addressesWithPort, countFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
+import { addressesWithPort, millisecondsFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
 import { targetOfMembers } from './serve/member-target.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { typedCommand } from './typed-command.js';
@@ -36,9 +36,8 @@ export interface Access {
   readonly absence?: string;
 }
 
-export function addTargetOptions(command: Command): Command {
-  command
-    .argument('[member]', 'a member of `vedette serve`, as HOST or HOST:PORT; or several, with commas')
+export function addTargetOptions(command: Command, platform: Platform): Command {
+  addAddressOptions(command, platform, 'member')
     .option('--sentinel <host:port>', 'a sentinel; may be repeated', addressesWithPort(SENTINEL_PORT))
     .addOption(
       new Option('--cluster <host:port>', 'a node of a cluster; may be repeated')
@@ -46,7 +45,7 @@ export function addTargetOptions(command: Command): Command {
         .conflicts(['sentinel', 'name']),
     )
     .option('--name <name>', 'only this master of the sentinels')
-    .option('--timeout <ms>', 'time for each member to reply', countFrom(1), DEFAULT_TIMEOUT_MS);
+    .option('--timeout <time>', 'time for each member to reply', millisecondsFrom(1), DEFAULT_TIMEOUT_MS);
   return addTlsOptions(addLoginOptions(command));
 }
 
@@ -68,7 +67,7 @@ export async function accessFrom(
     const { MemberAccess } = await import('./serve/member-access.js');
     const access = new MemberAccess(platform, flags);
     const { firstReports } = await import('./serve/first-reports.js');
-    const names = member.split(',').map((each) => parseMemberName(each));
+    const names = membersOf(command);
     const words = { program: typedWords(platform, 'vedette'), options: orderOptions(flags) };
     const common = { timeoutMs: flags.timeout, logins };
     let reports: Report[];

@@ -1,8 +1,10 @@
 /** Parses `--cluster <subcommand> <words>` and the `--cluster-...` options. */
 import { pushAll } from '../../platform/arrays.js';
 import { bytesFromText } from '../../resp/ascii.js';
+import { durationMs } from '../durations.js';
 import { CliError } from '../errors.js';
 import { leadingFraction, leadingInteger } from '../leading-number.js';
+import { isRedisUri, parseRedisUri } from '../uri.js';
 
 export interface ClusterOptions {
   /** For each master. */
@@ -58,7 +60,7 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   '--cluster-from': (options, value) => (options.from = value),
   '--cluster-to': (options, value) => (options.to = value),
   '--cluster-slots': (options, value) => (options.slots = leadingInteger(value)),
-  '--cluster-timeout': (options, value) => (options.timeoutMs = leadingInteger(value)),
+  '--cluster-timeout': (options, value) => (options.timeoutMs = durationMs(value) ?? leadingInteger(value)),
   '--cluster-pipeline': (options, value) => (options.keysPerMigrate = atLeastOne(value)),
   '--cluster-threshold': (options, value) => (options.thresholdPercent = leadingFraction(value)),
   '--cluster-from-user': (options, value) => (options.fromUsername = bytesFromText(value)),
@@ -122,6 +124,27 @@ export class ClusterCommandLine {
     return 2 + words.length;
   }
 
+  /** Puts `host:port` in the place of each node's URI. @param use takes the rest of the URI */
+  replaceUris(use: (uri: string) => void): void {
+    this.words = this.words.map((word, index) => {
+      // The further words of `call` are a command.
+      if (!isRedisUri(word) || (this.subcommand === 'call' && index > 0)) return word;
+      use(word);
+      return addressIn(word);
+    });
+  }
+
+  /** Does the same for the source of `import`, which has a login of its own. Returns whether its URI asks for TLS. */
+  replaceSourceUri(): boolean {
+    const { options } = this;
+    if (options.from === null || !isRedisUri(options.from)) return false;
+    const { username = null, password = null, hasTls = false } = parseRedisUri(options.from);
+    options.from = addressIn(options.from);
+    options.fromUsername ??= username;
+    options.fromPassword ??= password;
+    return hasTls;
+  }
+
   /** The subcommand's words may follow its options. They must be in one place, because others would be ignored. */
   private parseWords(args: readonly string[], index: number): number {
     if (this.words.length > 0) {
@@ -140,6 +163,11 @@ export class ClusterCommandLine {
     pushAll(this.options.weights, weights);
     return 1 + weights.length;
   }
+}
+
+function addressIn(uri: string): string {
+  const { host = '127.0.0.1', port = 6379 } = parseRedisUri(uri);
+  return `${host}:${port}`;
 }
 
 /** The words up to the next option. */

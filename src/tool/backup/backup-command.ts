@@ -2,9 +2,8 @@
 import type { Command } from 'commander';
 import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
-import { countFrom } from '../option-values.js';
+import { countFrom, parseDuration } from '../option-values.js';
 import { Screen } from '../screen.js';
-import { parseDuration } from './durations.js';
 import { addServerOptions, type ServerFlags } from './server-flags.js';
 
 export interface BackupFlags extends ServerFlags {
@@ -34,10 +33,12 @@ export function addBackupCommand(
     .option('--buffer-mb <number>', 'memory for writes while the storage fails', countFrom(1), 128)
     .option('--client-name <name>', 'the name of its connections in CLIENT LIST')
     .option('--json', 'print JSON, one object a line');
-  addServerOptions(backupCommand).action(async (_member: unknown, flags: BackupFlags, command: Command) => {
-    if (flags.snapshotEvery !== undefined && flags.follow === undefined)
-      command.error('error: --snapshot-every needs --follow');
-    const { backup } = await import('./backup.js');
-    onStatus(await backup(platform, new Screen(terminal, platform, flags.json ?? false), flags, command));
-  });
+  addServerOptions(backupCommand, platform).action(
+    async (_member: unknown, flags: BackupFlags, command: Command) => {
+      if (flags.snapshotEvery !== undefined && flags.follow === undefined)
+        command.error('error: --snapshot-every needs --follow');
+      const { backup } = await import('./backup.js');
+      onStatus(await backup(platform, new Screen(terminal, platform, flags.json ?? false), flags, command));
+    },
+  );
 }

@@ -55,8 +55,10 @@ export function addRestoreCommands(
     .addOption(
       new Option('--to-file <file>', 'write an RDB file').conflicts(['server', 'sentinel', 'cluster']),
     );
-  addServerOptions(restoreCommand).action(async (_member: unknown, flags: RestoreFlags, command: Command) => {
-    const { restore } = await import('./restore.js');
-    onStatus(await restore(platform, new Screen(terminal, platform, flags.json ?? false), flags, command));
-  });
+  addServerOptions(restoreCommand, platform).action(
+    async (_member: unknown, flags: RestoreFlags, command: Command) => {
+      const { restore } = await import('./restore.js');
+      onStatus(await restore(platform, new Screen(terminal, platform, flags.json ?? false), flags, command));
+    },
+  );
 }

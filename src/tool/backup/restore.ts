@@ -13,6 +13,7 @@ import { plainFiles } from '../../backup/restoring/plain-file.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from '../../backup/restoring/request.js';
 import { ServerRestore } from '../../backup/restoring/server-restore.js';
 import { counted, formatBytes, formatDuration, listed } from '../../monitoring/format.js';
+import { withoutPasswords } from '../../cli/hidden-passwords.js';
 import { withStorage } from '../../platform/node/storage/index.js';
 import type { Platform } from '../../platform/platform.js';
 import { bytesFromText } from '../../resp/ascii.js';
@@ -96,7 +97,7 @@ async function sourceAt(
   if (from.length > 1)
     throw new RestoreError(
       'SOURCE',
-      `only RDB files can be merged, and ${place} is a place. Write its data into a file with --to-file.`,
+      `only RDB files can be merged, and ${withoutPasswords(place)} is a place. Write its data into a file with --to-file.`,
     );
   const has = (name: string): boolean => disk.statusSync(`${place}/${name}`) !== null;
   if (!place.includes('://') && has('manifest.json') && !has(ARCHIVE_NAME))

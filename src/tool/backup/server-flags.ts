@@ -10,11 +10,11 @@ export interface ServerFlags extends TargetFlags {
   readonly server?: readonly HostAndPort[];
 }
 
-export function addServerOptions(command: Command): Command {
+export function addServerOptions(command: Command, platform: Platform): Command {
   const server = new Option('--server <host:port>', 'a single server')
     .argParser((text) => addressesWithPort(SERVER_PORT)(text))
     .conflicts(['sentinel', 'cluster', 'name']);
-  return addTargetOptions(command.addOption(server));
+  return addTargetOptions(command.addOption(server), platform);
 }
 
 /** @throws TlsFileError, PasswordFileError, ServeError */

@@ -1,7 +1,7 @@
 /** The command-line options of `vedette compare`. */
 import { InvalidArgumentError, type Command } from 'commander';
 import { maxOf } from '../../platform/arrays.js';
-import { ENGINE_NAMES, type EngineName } from '../option-values.js';
+import { ENGINE_NAMES, millisecondsFrom, type EngineName } from '../option-values.js';
 import { ELECTION_DELAYS, FAULTS, type CompareSettings, type ElectionDelay, type Fault } from './settings.js';
 
 export interface CompareFlags {
@@ -42,7 +42,12 @@ export function compareOptions(
   return command
     .option('--fault <name>', 'one of the faults below', faultName, 'kill')
     .option('--trials <count>', 'trials of each kind', countFrom(1), 10)
-    .option('--down-after <ms>', 'down-after-milliseconds, and cluster-node-timeout', countFrom(1), 1000)
+    .option(
+      '--down-after <time>',
+      'down-after-milliseconds, and cluster-node-timeout',
+      millisecondsFrom(1),
+      1000,
+    )
     .option('--rate <ops>', 'operations per second, at fixed times', countFrom(1), 500)
     .option('--clients <count>', 'clients that share these operations', countFrom(2), 10)
     .option(

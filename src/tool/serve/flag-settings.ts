@@ -128,15 +128,14 @@ export function memberSettings(
     machineName: flags.machine,
     shardLabel: flags.shard ?? '',
     downAfterMs: flags.downAfter,
-    maxMemoryBytes: Math.max(
-      LEAST_MAX_MEMORY_BYTES,
-      MIB * Math.floor((DATA_SHARE * (shareBytes - IDLE_BYTES)) / MIB),
-    ),
+    maxMemoryBytes:
+      flags.maxmemory ??
+      Math.max(LEAST_MAX_MEMORY_BYTES, MIB * Math.floor((DATA_SHARE * (shareBytes - IDLE_BYTES)) / MIB)),
     tlsFiles:
       cert === undefined || certKey === undefined || cacert === undefined
         ? null
         : { certificate: absolute(cert), key: absolute(certKey), authority: absolute(cacert) },
-    config: operatorConfig(platform, flags.config === undefined ? null : absolute(flags.config)),
+    config: operatorConfig(platform, flags.config === undefined ? null : absolute(flags.config), flags),
     source: access.list.witnesses.includes(self) ? null : sourceOf(machine, flags),
     logLevel: flags.loglevel,
     logFormat: flags.logFormat,
@@ -161,7 +160,7 @@ function sourceOf(machine: Machine, flags: ServeFlags): Source | null {
   if (usesTls && flags.cert === undefined)
     refuse('--source-tls needs --cert, and the authority of the source in --cacert');
   const password =
-    readSecrets(platform, machine.logOf('member'), flags.sourcePasswordFile, undefined, [
+    readSecrets(platform, machine.logOf('member'), flags.sourcePasswordFile, flags.sourcePassword, [
       'VEDETTE_SOURCE_PASSWORD',
     ]).at(0) ?? (flags.sourcePasswordFile === undefined ? undefined : '');
   return {
@@ -174,7 +173,7 @@ function sourceOf(machine: Machine, flags: ServeFlags): Source | null {
   };
 }
 
-function operatorConfig(platform: Platform, path: string | null): OperatorConfig {
+function operatorConfig(platform: Platform, path: string | null, flags: ServeFlags): OperatorConfig {
   const config = new ServerConfig(platform.processes, 'server');
   let lines: LoadedLines;
   try {
@@ -187,6 +186,9 @@ function operatorConfig(platform: Platform, path: string | null): OperatorConfig
     );
   }
   checkLines(lines, path);
+  const limit = lines.places.get('maxmemory');
+  if (limit !== undefined && flags.maxmemory !== undefined)
+    refuse(`${path}, line ${limit.lineNumber}: --maxmemory sets maxmemory too. Remove one of the two.`);
   const { values } = config;
   const logName = textFromBytes(values.appendfilename);
   return {

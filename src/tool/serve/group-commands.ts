@@ -3,8 +3,10 @@ import { Option, type Command } from 'commander';
 import type { LoginFlags } from '../../cli/logins.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
-import { parseMemberName, type MemberName } from '../../serve/model/member-list.js';
+import type { MemberName } from '../../serve/model/member-list.js';
 import { addLoginOptions } from '../login-flags.js';
+import { addAddressOptions, membersOf } from '../address-flags.js';
+import { givenAddresses } from '../given-address.js';
 import { Screen } from '../screen.js';
 import { addTlsOptions, type TlsFlags } from '../tls-flags.js';
 import type { MemberAccess } from './member-access.js';
@@ -20,6 +22,11 @@ interface GroupFlags extends LoginFlags, TlsFlags {
   readonly formerMembersFile?: string;
 }
 
+interface Recipient {
+  readonly access: MemberAccess;
+  readonly member: MemberName;
+}
+
 export function addGroupCommands(
   program: Command,
   platform: Platform,
@@ -31,21 +38,24 @@ export function addGroupCommands(
   const add = (
     name: string,
     description: string,
-    run: (connect: () => MemberAccess, member: MemberName, flags: GroupFlags) => Promise<void>,
+    run: (connect: () => Promise<Recipient>, flags: GroupFlags, command: Command) => Promise<void>,
   ): Command =>
     addTlsOptions(
-      addLoginOptions(group.command(name).description(description).argument('<member>', 'HOST or HOST:PORT')),
-    ).action(async (member: string, flags: GroupFlags) => {
+      addLoginOptions(addAddressOptions(group.command(name).description(description), platform, 'member')),
+    ).action(async (_member: unknown, flags: GroupFlags, command: Command) => {
+      const names = membersOf(command);
+      if (names.length === 0) command.error('error: a member or VEDETTE_MEMBERS must be given');
       const { MemberAccess } = await import('./member-access.js');
-      await run(() => new MemberAccess(platform, flags), parseMemberName(member), flags);
+      await run(() => recipientAmong(new MemberAccess(platform, flags), names), flags, command);
     });
 
   add(
     'take-over',
     'end --replicate-from: the source refuses writes, and the group forms from its data',
-    async (connect, member, flags) => {
+    async (connect, flags) => {
       const { takeOver } = await import('./orders.js');
-      await takeOver(connect(), screen, member, {
+      const { access, member } = await connect();
+      await takeOver(access, screen, member, {
         areWritersStopped: flags.writersStopped === true,
         isDryRun: flags.dryRun === true,
       });
@@ -57,41 +67,43 @@ export function addGroupCommands(
   add(
     'changes',
     'list the users and settings that commands have changed, or take a change back',
-    async (connect, member, flags) => {
+    async (connect, flags) => {
       const { changes } = await import('./access-orders.js');
-      await changes(connect(), screen, member, flags);
+      const { access, member } = await connect();
+      await changes(access, screen, member, flags);
     },
   )
     .option('--revert <directive>', 'give this directive the value of --config again')
     .option('--revert-user <name>', 'make this user that of --config again, or delete it if it is not there');
 
-  add(
-    'rotate-secret',
-    'change the secret with which the members log in to each other',
-    async (connect, member) => {
-      const { rotateSecret } = await import('./access-orders.js');
-      await rotateSecret(connect(), screen, member);
-    },
-  );
+  add('rotate-secret', 'change the secret with which the members log in to each other', async (connect) => {
+    const { rotateSecret } = await import('./access-orders.js');
+    const { access, member } = await connect();
+    await rotateSecret(access, screen, member);
+  });
 
   add(
     'accept-loss',
     "go on with this member's data, although the last writes may be missing",
-    async (connect, member) => {
+    async (connect, _flags, command) => {
+      if (membersOf(command).length > 1)
+        command.error('error: name the one member whose data are to be kept');
       const { acceptLoss } = await import('./orders.js');
-      await acceptLoss(connect(), screen, member);
+      const { access, member } = await connect();
+      await acceptLoss(access, screen, member);
     },
   );
 
-  add('separate', 'make members with copied folders a group of their own', async (connect, member) => {
+  add('separate', 'make members with copied folders a group of their own', async (connect) => {
     const { separate } = await import('./orders.js');
-    await separate(connect(), screen, member);
+    const { access, member } = await connect();
+    await separate(access, screen, member);
   });
 
   add(
     'rebalance',
     'move slots to the new shards of a cluster, and away from those that leave',
-    async (connect, member, flags) => {
+    async (connect, flags) => {
       const { rebalance, removesMembers } = await import('./rebalance.js');
       const { only, members, formerMembersFile: file } = flags;
       // Before the first installation not even the password exists.
@@ -102,10 +114,18 @@ export function addGroupCommands(
         !removesMembers(platform.disk, file, members)
       )
         return screen.line('No member leaves, so no slot has to move.');
-      onStatus(await rebalance(connect(), terminal, member, flags));
+      const { access, member } = await connect();
+      onStatus(await rebalance(access, terminal, member, flags));
     },
   )
-    .option('--members <names>', 'the list that the members are going to get (default: that of this member)')
+    .option(
+      '--members <names>',
+      'the list that the members are going to get (default: that of this member)',
+      (text) =>
+        givenAddresses(text)
+          .map(({ address }) => address)
+          .join(','),
+    )
     .addOption(
       new Option(
         '--only <moment>',
@@ -118,4 +138,11 @@ export function addGroupCommands(
         'with --only before: ask no member if this file is missing, or if all in its list stay',
       ).env('VEDETTE_FORMER_MEMBERS_FILE'),
     );
+}
+
+/** The first member that answers. If none does, the order goes to the first name, and fails or waits with its own reason. */
+async function recipientAmong(access: MemberAccess, names: readonly MemberName[]): Promise<Recipient> {
+  if (names.length === 1) return { access, member: names[0] };
+  const answers = names.map((name) => access.ask(name).then(() => name));
+  return { access, member: await Promise.any(answers).catch(() => names[0]) };
 }

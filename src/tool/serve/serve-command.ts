@@ -1,11 +1,12 @@
 /** The command line of `vedette serve`. Its code is loaded when it runs. */
-import { Option, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import { parseMemorySize } from '../../config/memory-units.js';
 import type { LogFormat, LogLevel } from '../../log/logger.js';
 import type { Platform } from '../../platform/platform.js';
 import { CLIENT_PORT } from '../../serve/model/member-list.js';
 import { DEFAULT_DOWN_AFTER_MS } from '../../serve/times.js';
-import { parseDuration } from '../backup/durations.js';
-import { countFrom, portNumber } from '../option-values.js';
+import { commonLogin, givenAddress, givenAddresses } from '../given-address.js';
+import { isNo, millisecondsFrom, parseDuration, portNumber } from '../option-values.js';
 
 export interface ServeFlags {
   readonly members?: string;
@@ -15,6 +16,7 @@ export interface ServeFlags {
   readonly port: number;
   readonly bind?: string;
   readonly config?: string;
+  readonly maxmemory?: number;
   readonly cluster?: true;
   readonly zone?: string;
   readonly machine?: string;
@@ -31,15 +33,26 @@ export interface ServeFlags {
   readonly backupKeep?: number;
   readonly replicateFrom?: string;
   readonly sourceUser?: string;
+  /** From the URL of `--replicate-from`. */
+  readonly sourcePassword?: string;
   readonly sourcePasswordFile?: string;
   readonly sourceTls?: true;
   readonly loglevel: LogLevel;
   readonly logFormat: LogFormat;
 }
 
-/** Commander would take any value of such a variable for yes. */
-const NO = /^(|0|no|false|off)$/i;
 const LEAST_DOWN_AFTER_MS = 200;
+/** A smaller number has probably lost its unit. */
+const LEAST_MEMORY_LIMIT_BYTES = 1024 * 1024;
+const ACCESS_GROUP = 'Passwords and TLS:';
+
+const EXAMPLE = `
+Example, on each of three machines:
+  export VEDETTE_PASSWORD=...
+  vedette serve --members a.example,b.example,c.example \\
+    --dir /var/lib/vedette --maxmemory 2gb --down-after 3s
+
+Clients connect to port 6379 of any member, with that password.`;
 
 export function addServeCommand(
   program: Command,
@@ -49,68 +62,123 @@ export function addServeCommand(
   const command = program
     .command('serve')
     .description('run one member of a group that forms and keeps itself; the same line on each machine')
-    .addHelpText(
-      'after',
-      '\nThe password of clients is in VEDETTE_PASSWORD, or in the file of --password-file.',
-    );
+    .addHelpText('after', EXAMPLE);
   const { environment } = platform.processes;
   const add = (option: Option): void => {
     const variable = `VEDETTE_${option.name().toUpperCase().replaceAll('-', '_')}`;
     const value = environment[variable];
-    const isOff = value !== undefined && (option.isBoolean() ? NO.test(value) : value === '');
+    // Commander would take any value of a switch's variable for yes.
+    const isOff = value !== undefined && (option.isBoolean() ? isNo(value) : value === '');
     command.addOption(isOff ? option : option.env(variable));
   };
-  [
-    new Option(
-      '--members <names>',
-      'all members, as HOST or HOST:PORT with commas (default: one on loopback)',
+  for (const [heading, options] of Object.entries(optionGroups()))
+    for (const option of options) add(option.helpGroup(heading));
+  command.addOption(
+    new Option('-a, --password <password>', 'the password of clients; better in VEDETTE_PASSWORD').helpGroup(
+      ACCESS_GROUP,
     ),
-    new Option('--dir <folder>', "this member's data and state").default('vedette-data'),
-    new Option('--self <name>', 'this member in the list (default: by host name or address)'),
-    new Option('--bind <address>', 'the addresses to listen on, with commas (default: those of its name)'),
-    new Option('--port <port>', 'the port for clients of members without one')
-      .argParser(portNumber)
-      .default(CLIENT_PORT),
-    new Option('--witness <names>', 'members with a sentinel only'),
-    new Option('--cluster', 'make shards of three, for clients of Redis Cluster'),
-    new Option('--zone <name>', "this member's zone; the copies of a shard lie in different ones"),
-    new Option(
-      '--machine <name>',
-      "the machine of this member's container, for status and as a missing zone",
-    ),
-    new Option('--shard <label>', 'make a shard only with members that have the same label'),
-    new Option('--proxy-only', 'be no member, but a further address for clients of the group'),
-    new Option('--config <file>', 'further directives of redis.conf'),
-    new Option('--down-after <ms>', 'the time after which a silent master is replaced')
-      .argParser(countFrom(LEAST_DOWN_AFTER_MS))
-      .default(DEFAULT_DOWN_AFTER_MS),
-    new Option(
-      '--stop-wait <duration>',
-      'at SIGTERM, go on for at most this time while the group needs this member',
-    ).argParser(parseDuration),
-    new Option('--password-file <file>', 'the password of clients; further lines are further passwords'),
-    new Option('--cert <file>', "use TLS for all connections, with this member's certificate"),
-    new Option('--cert-key <file>', 'its private key'),
-    new Option('--cacert <file>', "the authority of the members' certificates"),
-    new Option('--backup <place>', 'archive every write in a shared folder or in s3://bucket/prefix'),
-    new Option('--backup-keep <duration>', 'how long moments stay restorable (default: 7d)').argParser(
-      parseDuration,
-    ),
-    new Option('--replicate-from <host:port>', 'follow this server until `vedette group take-over`'),
-    new Option('--source-user <name>', 'the user at that server'),
-    new Option('--source-password-file <file>', 'its password, or VEDETTE_SOURCE_PASSWORD'),
-    new Option('--source-tls', 'that server uses TLS'),
-    new Option('--loglevel <level>', 'verbose adds all lines of the server, the sentinel and the proxy')
-      .choices(['verbose', 'notice', 'warning', 'nothing'])
-      .default('notice'),
-    new Option('--log-format <format>').choices(['redis', 'json']).default('redis'),
-  ].forEach(add);
-  command.option('--password <password>', 'the password of clients; better in VEDETTE_PASSWORD');
+  );
   command.action(async (flags: ServeFlags) => {
     // As in all commands, the command line comes before the environment.
     if (flags.password !== undefined && command.getOptionValueSource('passwordFile') === 'env')
       command.setOptionValue('passwordFile', undefined);
     const { serve } = await import('./serve.js');
-    onStatus(await serve(platform, flags));
+    onStatus(await serve(platform, withoutUrls(flags)));
   });
+}
+
+/** By their headings in the help. */
+function optionGroups(): Record<string, Option[]> {
+  return {
+    'Group:': [
+      new Option(
+        '--members <names>',
+        'all members, as HOST or HOST:PORT with commas (default: one on loopback)',
+      ),
+      new Option('--witness <names>', 'members with a sentinel only'),
+      new Option('--self <name>', 'this member in the list (default: by host name or address)'),
+      new Option('--proxy-only', 'be no member, but a further address for clients of the group'),
+      new Option('--down-after <time>', 'the time after which a silent master is replaced')
+        .argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS))
+        .default(DEFAULT_DOWN_AFTER_MS),
+      new Option(
+        '--stop-wait <duration>',
+        'at SIGTERM, go on for at most this time while the group needs this member',
+      ).argParser(parseDuration),
+    ],
+    'Addresses:': [
+      new Option('--bind <address>', 'the addresses to listen on, with commas (default: those of its name)'),
+      new Option('-p, --port <port>', 'the port for clients of members without one')
+        .argParser(portNumber)
+        .default(CLIENT_PORT),
+    ],
+    'Data:': [
+      new Option('--dir <folder>', "this member's data and state").default('vedette-data'),
+      new Option(
+        '--maxmemory <size>',
+        'the limit for data, such as 2gb, or 0 for none (default: about half of the memory)',
+      ).argParser(memoryLimit),
+      new Option('--config <file>', 'further directives of redis.conf'),
+      new Option('--backup <place>', 'archive every write in a shared folder or in s3://bucket/prefix'),
+      new Option('--backup-keep <duration>', 'how long moments stay restorable (default: 7d)').argParser(
+        parseDuration,
+      ),
+    ],
+    [ACCESS_GROUP]: [
+      new Option('--password-file <file>', 'the password of clients; further lines are further passwords'),
+      new Option('--cert <file>', "use TLS for all connections, with this member's certificate"),
+      new Option('--cert-key <file>', 'its private key'),
+      new Option('--cacert <file>', "the authority of the members' certificates"),
+    ],
+    'Shards and placement:': [
+      new Option('--cluster', 'make shards of three, for clients of Redis Cluster'),
+      new Option('--shard <label>', 'make a shard only with members that have the same label'),
+      new Option('--zone <name>', "this member's zone; the copies of a shard lie in different ones"),
+      new Option(
+        '--machine <name>',
+        "the machine of this member's container, for status and as a missing zone",
+      ),
+    ],
+    'Moving in from a running server:': [
+      new Option('--replicate-from <host:port>', 'follow this server or URL until `vedette group take-over`'),
+      new Option('--source-user <name>', 'the user at that server'),
+      new Option('--source-password-file <file>', 'its password, or VEDETTE_SOURCE_PASSWORD'),
+      new Option('--source-tls', 'that server uses TLS'),
+    ],
+    'Log:': [
+      new Option('--loglevel <level>', 'verbose adds all lines of the server, the sentinel and the proxy')
+        .choices(['verbose', 'notice', 'warning', 'nothing'])
+        .default('notice'),
+      new Option('--log-format <format>').choices(['redis', 'json']).default('redis'),
+    ],
+  };
+}
+
+function memoryLimit(text: string): number {
+  const bytes = parseMemorySize(text);
+  if (text === '0' || (bytes >= LEAST_MEMORY_LIMIT_BYTES && Number.isSafeInteger(bytes))) return bytes;
+  throw new InvalidArgumentError('It must be 0, or a size from 1mb on, such as 512mb or 2gb.');
+}
+
+/** Puts addresses in the place of URLs, whose logins count where no flag gives one. @throws RangeError */
+export function withoutUrls(typed: ServeFlags): ServeFlags {
+  const flags = { ...typed };
+  const members = (['members', 'witness', 'self'] as const).flatMap((name) => {
+    const addresses = givenAddresses(typed[name] ?? '');
+    flags[name] &&= addresses.map(({ address }) => address).join(',');
+    return addresses;
+  });
+  if (members.some(({ hasTls }) => hasTls) && flags.cert === undefined)
+    throw new RangeError('a member with rediss:// needs --cert, --cert-key and --cacert');
+  const { user = 'default', password } = commonLogin(members) ?? {};
+  if (user !== 'default')
+    throw new RangeError("a member's URL can have only the password of the default user");
+  flags.password ??= password;
+  if (flags.replicateFrom === undefined) return flags;
+  const source = givenAddress(flags.replicateFrom);
+  flags.replicateFrom = source.address;
+  flags.sourceUser ??= source.user;
+  flags.sourcePassword = source.password;
+  if (source.hasTls === true) flags.sourceTls = true;
+  return flags;
 }

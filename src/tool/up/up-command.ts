@@ -4,7 +4,7 @@ import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
 import type { Demonstration } from './demonstration.js';
 import { KeptDirectory } from './kept-directory.js';
-import { countFrom, engineName, portNumber, type EngineName } from '../option-values.js';
+import { countFrom, engineName, millisecondsFrom, portNumber, type EngineName } from '../option-values.js';
 import type { Engine } from '../../topologies/programs.js';
 import { findStockEngine } from '../../topologies/stock-programs.js';
 import { Screen } from '../screen.js';
@@ -66,7 +66,12 @@ export function addUpCommands(
         "the first sentinel's port; the others follow (default: 20000 above --port)",
         portNumber,
       )
-      .option('--down-after <ms>', 'time without a reply after which the master is down', countFrom(1), 1000)
+      .option(
+        '--down-after <time>',
+        'time without a reply after which the master is down',
+        millisecondsFrom(1),
+        1000,
+      )
       .option('--proxy', 'also start a proxy: one address that always reaches the master')
       .option('--proxy-port <port>', PROXY_PORT_HELP, portNumber)
       .option('--demo', '--proxy with a running counter; also --fast and --durable where they are possible'),
@@ -89,9 +94,9 @@ export function addUpCommands(
         DEFAULT_NODE_PORT,
       )
       .option(
-        '--node-timeout <ms>',
+        '--node-timeout <time>',
         'time without a reply after which a node is suspected',
-        countFrom(1),
+        millisecondsFrom(1),
         1000,
       )
       .option('--proxy', 'also start a proxy: one address for the whole cluster')

@@ -20,6 +20,32 @@ describe('the command line', () => {
     });
   });
 
+  test('every address may be a URI', () => {
+    expect(options(['-h', 'redis://:p@ss@there:7?timeout=1'])).toMatchObject({
+      host: 'there',
+      port: 7,
+      loginFlags: { password: 'p@ss' },
+    });
+    expect(options(['--cluster', 'call', 'rediss://u:p@a', 'ECHO', 'redis://b'])).toMatchObject({
+      cluster: { words: ['a:6379', 'ECHO', 'redis://b'] },
+      loginFlags: { user: 'u', password: 'p' },
+      tls: { isOn: true },
+    });
+    const { cluster } = options(['--cluster', 'import', 'a:1', '--cluster-from', 'redis://:p@b:2']);
+    expect(cluster.options).toMatchObject({ from: 'b:2', fromPassword: 'p' });
+  });
+
+  test('every time may have a unit', () => {
+    expect(
+      options(['-t', '3s', '-i', '20ms', '--cluster-timeout', '1.5s', '--pipe-timeout', '2m']),
+    ).toMatchObject({
+      timeoutMs: 3000,
+      intervalMs: 20,
+      cluster: { options: { timeoutMs: 1500 } },
+      modes: { pipeTimeoutSeconds: 120 },
+    });
+  });
+
   test('arguments are converted to bytes', () => {
     expect(options(['ECHO', 'caf\u00e9']).command).toEqual(['ECHO', 'caf\xc3\xa9']);
   });

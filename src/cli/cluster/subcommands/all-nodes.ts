@@ -2,6 +2,7 @@
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { bytesFromText } from '../../../resp/ascii.js';
 import type { WireReply } from '../../../resp/reply-reader.js';
+import { durationMs } from '../../durations.js';
 import { leadingInteger } from '../../leading-number.js';
 import { formatReply } from '../../reply-format.js';
 import { Cluster } from '../cluster.js';
@@ -43,7 +44,7 @@ export const setNodeTimeout: Subcommand = {
   async run(session, [word = '', milliseconds = '']) {
     const { report } = session;
     const address = readAddress([word]);
-    const timeoutMs = leadingInteger(milliseconds);
+    const timeoutMs = durationMs(milliseconds) ?? leadingInteger(milliseconds);
     if (timeoutMs < LEAST_TIMEOUT_MS) {
       report.standardError(
         `Setting a node timeout of less than ${LEAST_TIMEOUT_MS} milliseconds is a bad idea.`,
