@@ -1,5 +1,5 @@
 # The base needs Node 20 or later, npm and sh.
-ARG BASE=node:22-slim
+ARG BASE=node:24-slim
 
 FROM ${BASE} AS build
 WORKDIR /source
@@ -22,4 +22,7 @@ RUN touch -t 200001010000 /opt/vedette/dist/bundles/*.cjs \
 USER 1000:1000
 VOLUME /data
 EXPOSE 6379 8379
+# /ready would fail while a member waits for the others, and some platforms end or hide such a container.
+HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["node", "/opt/vedette/bin/container/health-check", "live"]
+ENTRYPOINT ["sh", "/opt/vedette/bin/container/init"]
 CMD ["vedette", "serve"]

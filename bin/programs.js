@@ -7,6 +7,9 @@ const { loadBundle } = require('./compiled-bundle.js');
 
 const DIST = join(__dirname, '..', 'dist');
 
+// Tools that rotate logs send this signal. Without a listener Node opens its debugger, which has no password.
+process.on('SIGUSR1', () => undefined);
+
 /** Runs a program from its compiled bundle, which starts fast. `keeps` is the parameter of loadBundle. */
 exports.runBundle = function runBundle(name, keeps) {
   const path = join(DIST, 'bundles', `${name}.cjs`);

@@ -11,10 +11,11 @@ import { soon } from './event-loop.js';
 
 /**
  * The first line of output says that the threads have started. The process kills itself, because an exit would wait for
- * the threads. With `-e` Node provides its modules as variables.
+ * the threads. With `-e` Node provides its modules as variables. SIGUSR1 would open a debugger.
  */
 const PROGRAM = `
 process.title = 'vedette-names';
+process.on('SIGUSR1', () => {});
 const end = () => process.kill(process.pid, 'SIGKILL');
 const say = (answer) => process.stdout.write(JSON.stringify(answer) + '\\n');
 process.stdout.on('error', end);
