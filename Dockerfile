@@ -5,11 +5,10 @@ FROM ${BASE} AS build
 WORKDIR /source
 COPY . .
 RUN npm ci --no-audit --no-fund \
- && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
- && mkdir /package \
- && cp -R LICENSE package.json bin dist node_modules /package \
- && cd /package \
- && rm -rf dist/simulator dist/types dist/bundles/*.cache node_modules/.cache
+ && rm -f dist/bundles/*.cache \
+ && mkdir -p /package/dist \
+ && cp -R LICENSE package.json bin /package \
+ && cp -R dist/*.* dist/bundles dist/loaders dist/page /package/dist
 
 FROM ${BASE}
 COPY --from=build /package /opt/vedette

@@ -2,7 +2,6 @@
 'use strict';
 const { existsSync } = require('node:fs');
 const { join } = require('node:path');
-const { pathToFileURL } = require('node:url');
 const { loadBundle } = require('./compiled-bundle.js');
 
 const DIST = join(__dirname, '..', 'dist');
@@ -10,22 +9,11 @@ const DIST = join(__dirname, '..', 'dist');
 // Tools that rotate logs send this signal. Without a listener Node opens its debugger, which has no password.
 process.on('SIGUSR1', () => undefined);
 
-/** Runs a program from its compiled bundle, which starts fast. `keeps` is the parameter of loadBundle. */
-exports.runBundle = function runBundle(name, keeps) {
+/** Runs a program from its compiled bundle, which starts fast. `keeps` is the parameter of loadBundle, and `args` go to its `main`. */
+exports.runBundle = function runBundle(name, keeps, ...args) {
   const path = join(DIST, 'bundles', `${name}.cjs`);
-  if (existsSync(path)) loadBundle(path, keeps).main();
+  if (existsSync(path)) loadBundle(path, keeps).main(...args);
   else sayThatNothingIsBuilt();
-};
-
-/** Runs a program from its modules. The module exports the function `run`, which resolves to the exit status. */
-exports.runModule = async function runModule(module, run) {
-  if (!existsSync(DIST)) return sayThatNothingIsBuilt();
-  const load = (path) => import(pathToFileURL(join(DIST, path)).href);
-  const program = await load(module);
-  const { createNodePlatform } = await load('platform/node/index.js');
-  const { createNodeTerminal } = await load('platform/node/terminal.js');
-  const { programArguments } = await load('platform/node/arguments.js');
-  process.exit(await program[run](createNodePlatform(), createNodeTerminal(), programArguments()));
 };
 
 function sayThatNothingIsBuilt() {

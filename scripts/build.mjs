@@ -1,23 +1,27 @@
 /**
  * Builds dist/ from src/: every module, and bundles for the servers, for vedette-cli and for programs that
  * import the package. A server would spend most of its start on loading hundreds of single modules, and a topology
- * starts many servers.
+ * starts many servers. The package has only the bundles; tests and the simulator use the modules.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { dist, root, write } from './build/dist.mjs';
+import { dist, root } from './build/dist.mjs';
 import { bundleExecutables, writeUnbundledExecutables } from './build/executables.mjs';
 import { compileKernels } from './build/kernels.mjs';
 import { bundleLibrary, writeUnbundledLibrary } from './build/library.mjs';
-import { bundlePage } from './build/page.mjs';
+import { writeLicences } from './build/licences.mjs';
+import { bundlePage, copyChartLibrary } from './build/page.mjs';
+import { describeTypes } from './build/types.mjs';
 
 const startedAtMs = Date.now();
 
 compile();
 await compileKernels();
 describeTypes();
-const isBundled = await bundle();
+copyChartLibrary();
+export const isBundled = await bundle();
+writeLicences();
 removeStale(dist);
 if (isBundled) compileAhead();
 
@@ -26,16 +30,6 @@ function compile() {
   const options = { cwd: root, stdio: 'inherit' };
   const { status } = spawnSync(process.execPath, [compiler, '-p', 'tsconfig.build.json'], options);
   if (status !== 0) process.exit(status ?? 1);
-}
-
-/**
- * The types are those of a CommonJS package, which both kinds of modules may use. So TypeScript treats an imported and
- * a required class as the same.
- */
-function describeTypes() {
-  write('types/package.json', '{ "type": "commonjs" }\n');
-  write('index.d.ts', "export * from './types/index.js';\n");
-  write('client.d.ts', "export * from './types/client/index.js';\n");
 }
 
 /** Returns whether bundles were written, instead of files that load the modules. */

@@ -18,12 +18,21 @@ if (!isInnerInstall) {
   // Bun, too, installs no development packages for a package from git.
   if (!existsSync(join(ROOT, 'node_modules', 'typescript-native'))) installTools();
   if (link !== null) restoreFolder(link);
-  await import('./build.mjs');
+  const { isBundled } = await import('./build.mjs');
+  const isForPackage = isClone() || ['pack', 'publish'].includes(process.env.npm_command);
+  if (isForPackage && !isBundled)
+    throw new Error(
+      'The package needs its bundles. Run `npm pack` on another machine, and install that file.',
+    );
+}
+
+function isClone() {
+  return basename(ROOT).startsWith('git-clone');
 }
 
 function globalLinkToClone() {
   const prefix = process.env.npm_config_global_prefix;
-  if (prefix === undefined || !basename(ROOT).startsWith('git-clone')) return null;
+  if (prefix === undefined || !isClone()) return null;
   const path = join(prefix, process.platform === 'win32' ? '' : 'lib', 'node_modules', 'vedette');
   return existsSync(path) && lstatSync(path).isSymbolicLink() && realpathSync(path) === ROOT ? path : null;
 }

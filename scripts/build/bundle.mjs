@@ -1,14 +1,24 @@
 /** Makes one file of a module and everything that it imports. */
 import { createHash } from 'node:crypto';
 import { write } from './dist.mjs';
+import { noteCopied } from './licences.mjs';
 
 /** Returns rolldown's chunk. rolldown is imported here, because some machines cannot run it. */
 export async function bundle(input, output) {
   const { rolldown } = await import('rolldown');
   const build = await rolldown({ platform: 'node', logLevel: 'warn', ...input });
+  // The comments of the sources would count towards the size of the package, and of a user's bundle.
+  const comments = { legal: true, jsdoc: false };
   // `import` does not work in code from a cache, so CommonJS bundles load each other by `require`.
-  const generated = await build.generate({ codeSplitting: false, dynamicImportInCjs: false, ...output });
-  return generated.output[0];
+  const generated = await build.generate({
+    codeSplitting: false,
+    dynamicImportInCjs: false,
+    comments,
+    ...output,
+  });
+  const [chunk] = generated.output;
+  chunk.moduleIds.forEach(noteCopied);
+  return chunk;
 }
 
 /** Writes the code of a CommonJS bundle in the form that bin/compiled-bundle.js needs: ASCII text after its hash. */

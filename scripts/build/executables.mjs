@@ -1,4 +1,4 @@
-/** The bundles of the servers, of vedette and of vedette-cli. */
+/** The bundles of the servers, of vedette, of vedette-cli and of the checkers. */
 import { basename, dirname, join, resolve } from 'node:path';
 import { bundle, writeCommonJs } from './bundle.mjs';
 import { dist, write } from './dist.mjs';
@@ -8,6 +8,7 @@ const CLI = 'bundles/cli.cjs';
 const EXECUTABLES = {
   'bundles/server.cjs': 'launch/main.js',
   'bundles/tool.cjs': 'tool/main.js',
+  'bundles/check.cjs': 'check/main.js',
   [CLI]: 'cli/main.js',
 };
 /** The client's own table of commands needs the whole server code. It is seldom used, so it has a bundle of its own. */
@@ -24,7 +25,7 @@ export async function bundleExecutables() {
 /** Writes files that load the modules, in place of the bundles. */
 export function writeUnbundledExecutables() {
   for (const [path, entry] of Object.entries(EXECUTABLES)) {
-    write(path, `exports.main = async () => (await import('../${entry}')).main();\n`);
+    write(path, `exports.main = async (...args) => (await import('../${entry}')).main(...args);\n`);
   }
 }
 

@@ -3,12 +3,15 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { root, write } from './dist.mjs';
+import { noteCopied } from './licences.mjs';
 
 const CODE = join(root, 'src', 'kernels', 'code');
 const COMPILER = join(root, 'node_modules', 'assemblyscript', 'package.json');
 const FLAGS = '-O3 --noAssert --runtime stub --enable simd --importMemory --noExportMemory'.split(' ');
 
 export async function compileKernels() {
+  // The compiler adds parts of its standard library.
+  noteCopied(COMPILER);
   if (!existsSync(COMPILER))
     return console.warn('AssemblyScript is not installed: the kernels run as JavaScript.');
   const sources = readSources();

@@ -77,8 +77,7 @@ async function writeBundles(shared, format) {
   for (const [name, sources] of Object.entries(bundles)) {
     const plugins = [replacing(sources), withoutLogTransports, ...(format === 'esm' ? [withoutRequire] : [])];
     const input = { input: ENTRY, external: [clientFile], makeAbsoluteExternalsRelative: false, plugins };
-    // The comments of the sources would count towards the size of a user's bundle.
-    const { code } = await bundle(input, { format, comments: { legal: true, jsdoc: false } });
+    const { code } = await bundle(input, { format });
     const path = `bundles/${name}.${extension}`;
     if (format === 'cjs') writeCommonJs(path, code);
     else write(path, checkedForBundlers(path, code));

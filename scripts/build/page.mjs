@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundle } from './bundle.mjs';
 import { root, write } from './dist.mjs';
+import { noteCopied } from './licences.mjs';
 
 const SOURCE = join(root, 'src', 'page');
 
@@ -16,4 +17,12 @@ export async function bundlePage() {
   const licence = readFileSync(join(root, 'node_modules', 'preact', 'LICENSE'), 'utf8');
   write('page/page.js', `/* Contains Preact.\n${licence}*/\n${code}`);
   for (const name of ['index.html', 'page.css']) write(`page/${name}`, readFileSync(join(SOURCE, name)));
+}
+
+/** The standalone build of Chart.js, for the reports of `vedette compare`. It contains a library for colors. */
+export function copyChartLibrary() {
+  const path = join(root, 'node_modules', 'chart.js', 'dist', 'chart.umd.min.js');
+  write('page/chart.js', readFileSync(path, 'utf8').replace(/^\/\/# sourceMappingURL=.*$/m, ''));
+  noteCopied(path);
+  noteCopied(join(root, 'node_modules', '@kurkle', 'color'));
 }

@@ -1,4 +1,4 @@
-/** The built files of the live page. This module and the bundle of `vedette` lie at the same depth of the build. */
+/** The built files of the live page and of reports. This module and the bundle of `vedette` lie at the same depth of the build. */
 import { fileURLToPath } from 'node:url';
 
 export function pageFilePath(name: string): string {

@@ -13,8 +13,10 @@ import {
   realpathSync,
   renameSync,
   rmSync,
+  statSync,
   symlinkSync,
 } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -26,7 +28,8 @@ import { BUNDLERS } from '../support/bundlers.js';
 import { exampleOf, shellBlocks } from '../support/documentation.js';
 import { FLAGS_FOR_A_SURE_END, InstalledPackage } from '../support/installed-package.js';
 import { needs, pathOf } from '../support/programs.js';
-import { freePort } from '../support/ports.js';
+import { freeMemberPort, freePort } from '../support/ports.js';
+import { ServedMembers } from '../support/served-members.mjs';
 
 const run = promisify(execFile);
 const MODULES = resolve(import.meta.dirname, '../../node_modules');
@@ -51,6 +54,26 @@ test('the package contains the samples and guides, but no code that V8 compiled'
   expect(packed.filter((name) => name.endsWith('.cache'))).toEqual([]);
 });
 
+const packedText = (name: string): string => readFileSync(join(installed.directory, name), 'utf8');
+
+test('an installation is small, and has the licences of the bundled libraries', () => {
+  const { dependencies } = JSON.parse(packedText('package.json')) as { dependencies: object };
+  expect(Object.keys(dependencies)).toEqual(['eventemitter3']);
+  expect(packed.length).toBeLessThan(2400);
+  const sizes = packed.map((name) => statSync(join(installed.directory, name)).size);
+  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(29_000_000);
+  for (const name of ['@aws-sdk/client-s3', 'chart.js', 'commander', 'pino', 'preact'])
+    expect(packedText('dist/THIRD-PARTY-LICENSES.txt')).toContain(`\n${name} `);
+});
+
+test('the bundles need no other package', () => {
+  const required = packed
+    .filter((name) => /^dist.*\.cjs$/.test(name))
+    .flatMap((name) => packedText(name).match(/(?<=\b(?:__)?require\(")[^."][^"]*/g) ?? []);
+  expect(required).toContain('node:net');
+  expect(required.filter((name) => !isBuiltin(name))).toEqual([]);
+});
+
 test('README.md installs the file that `npm pack` makes', () => {
   const commands = shellBlocks('README.md')[1]!;
   const names = new Set(commands.match(/vedette-\d\S*\.tgz/g));
@@ -63,6 +86,22 @@ describe('the executables', () => {
   test.each(PROGRAMS)('%s prints its version', async (name) => {
     expect((await run(installed.bin(name), ['--version'])).stdout).toMatch(/\d+\.\d+\.\d+/);
     expect((await run(process.execPath, [installed.bin(name), '--version'])).stdout).toMatch(/\d+\.\d+\.\d+/);
+  });
+
+  test('a member backs up its data, and the checker reads them', async () => {
+    const members = new ServedMembers(await freeMemberPort(), installed.bin('vedette'));
+    onTestFinished(() => members.close(), 60_000);
+    members.start(1, [1]);
+    await members.untilReady(1);
+    const url = `redis://:secret@${members.nameOf(1)}`;
+    const [place, file] = ['backups', 'restored.rdb'].map((name) => join(members.directory, name));
+    await run(installed.bin('vedette-cli'), ['-u', url, 'SET', 'k', 'v']);
+    await run(installed.bin('vedette'), ['backup', url, '--to', place]);
+    await run(installed.bin('vedette'), ['restore', '--from', place, '--to-file', file]);
+    expect((await run(installed.bin('vedette-check-rdb'), [file])).stdout).toContain('1 keys read');
+    const headers = { authorization: `Basic ${btoa(':secret')}` };
+    for (const path of ['/page.js', '/chart.js', '/metrics'])
+      expect(await members.statusOf(1, path, { headers })).toBe(200);
   });
 
   test('the client reaches the server', async () => {

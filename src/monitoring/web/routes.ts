@@ -1,6 +1,5 @@
 /** The paths of `vedette watch`: the page with its stream of events, JSON, metrics and health checks. */
 import type { EventEmitter } from 'eventemitter3';
-import { chartLibraryPath } from '../../platform/node/chart-library.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Monitor } from '../live/monitor.js';
 import { pageFilePath } from '../page-files.js';
@@ -22,7 +21,7 @@ const FILES: ReadonlyMap<string, readonly [file: () => string, type: string]> = 
   ['/', [() => pageFilePath('index.html'), 'text/html']],
   ['/page.css', [() => pageFilePath('page.css'), 'text/css']],
   ['/page.js', [() => pageFilePath('page.js'), 'text/javascript']],
-  ['/chart.js', [chartLibraryPath, 'text/javascript']],
+  ['/chart.js', [() => pageFilePath('chart.js'), 'text/javascript']],
 ]);
 
 export function routesOf(

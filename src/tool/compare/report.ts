@@ -1,5 +1,5 @@
 /** Renders the report: one HTML file that includes all data and the charting library. */
-import { chartLibraryPath } from '../../platform/node/chart-library.js';
+import { pageFilePath } from '../../monitoring/page-files.js';
 import type { Platform } from '../../platform/platform.js';
 import { chartsOf, COLUMN_COLORS, type ReportChart } from './charts.js';
 import { capitalised, comparesDurability, countOfTrials, triedOf } from './figures.js';
@@ -144,8 +144,5 @@ function escape(text: string): string {
 
 /** The standalone build of Chart.js. */
 function chartLibrary({ disk }: Pick<Platform, 'disk'>): string {
-  return disk
-    .readFileSync(chartLibraryPath())
-    .toString('utf8')
-    .replace(/^\/\/# sourceMappingURL=.*$/m, '');
+  return disk.readFileSync(pageFilePath('chart.js')).toString('utf8');
 }

@@ -1,0 +1,36 @@
+/** The type declarations of the package. */
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { dist, write } from './dist.mjs';
+
+const TYPES = join(dist, 'types');
+
+/**
+ * The types are those of a CommonJS package, which both kinds of modules may use. So TypeScript treats an imported and
+ * a required class as the same.
+ */
+export function describeTypes() {
+  write('types/package.json', '{ "type": "commonjs" }\n');
+  write('index.d.ts', "export * from './types/index.js';\n");
+  write('client.d.ts', "export * from './types/client/index.js';\n");
+  removeUnreachable([join(dist, 'index.d.ts'), join(dist, 'client.d.ts')]);
+}
+
+function removeUnreachable(entries) {
+  const reached = new Set(entries);
+  for (const path of reached) {
+    for (const [, module] of readFileSync(path, 'utf8').matchAll(
+      /(?:from |import[ (])['"](\.[^'"]*)\.js['"]/g,
+    ))
+      reached.add(join(dirname(path), `${module}.d.ts`));
+  }
+  removeOthers(TYPES, reached);
+}
+
+function removeOthers(folder, kept) {
+  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) removeOthers(path, kept);
+    else if (path.endsWith('.d.ts') && !kept.has(path)) rmSync(path);
+  }
+}
