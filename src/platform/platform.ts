@@ -344,6 +344,8 @@ export interface ChildOptions {
   readonly workingDirectory?: string;
   /** Runs the child in a session of its own, in which it outlives this process. */
   readonly detached?: boolean;
+  /** With `detached`, `kill` also reaches the processes that the child has started. Not on Windows. */
+  readonly signalsGroup?: boolean;
   /**
    * Receives standard output and standard error, which are ignored if this is absent. If it is there, `onExit` is
    * called after the last output.

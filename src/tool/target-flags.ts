@@ -7,6 +7,7 @@ import type { LoginWords } from '../monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../monitoring/reading/survey.js';
 import type { Platform } from '../platform/platform.js';
 import { ServeError } from '../serve/model/errors.js';
+import type { MemberName } from '../serve/model/member-list.js';
 import type { Report } from '../serve/model/report.js';
 import { changeLog } from './change-log.js';
 import { addAddressOptions, membersOf } from './address-flags.js';
@@ -59,32 +60,10 @@ export async function accessFrom(
   command: Command,
   absentMember: 'fail' | 'show' = 'fail',
 ): Promise<Access> {
-  const cli = [...typedWords(platform, 'vedette-cli'), ...tlsOptions(flags, 'key')];
-  const logins = loginWords(flags);
   const seeds = flags.cluster ?? flags.sentinel;
   const member = command.args.at(0);
-  if (member !== undefined && seeds === undefined) {
-    const { MemberAccess } = await import('./serve/member-access.js');
-    const access = new MemberAccess(platform, flags);
-    const { firstReports } = await import('./serve/first-reports.js');
-    const names = membersOf(command);
-    const words = { program: typedWords(platform, 'vedette'), options: orderOptions(flags) };
-    const common = { timeoutMs: flags.timeout, logins };
-    let reports: Report[];
-    try {
-      reports = await firstReports(access, names, flags.timeout);
-    } catch (error) {
-      if (absentMember === 'fail' || !(error instanceof ServeError) || error.code !== 'NO_ANSWER')
-        throw error;
-      // The servers may answer although no member does.
-      const list = { names, witnesses: [], isCluster: false };
-      const target = { ...targetOfMembers(list, access.credentials), ...common };
-      return { machine: access.machine, target, cli, absence: error.message };
-    }
-    const current = access.keptCurrent(reports);
-    const target = { ...targetOfMembers(reports[0].list, access.credentials, current, words), ...common };
-    return { machine: access.machine, target, cli, reports };
-  }
+  if (member !== undefined && seeds === undefined)
+    return accessToMembers(platform, flags, membersOf(command), absentMember);
   if (seeds === undefined || member !== undefined)
     command.error('error: one of a member, --sentinel or --cluster must be given');
   const log = changeLog(platform);
@@ -96,9 +75,41 @@ export async function accessFrom(
     serverCredentials: credentialsFromText(server.username, server.password),
     sentinelCredentials: credentialsFromText(sentinel.username, sentinel.password),
     timeoutMs: flags.timeout,
-    logins,
+    logins: loginWords(flags),
   };
-  return { machine: platformFor(platform, flags, log), target, cli };
+  return { machine: platformFor(platform, flags, log), target, cli: cliWords(platform, flags) };
+}
+
+/** See {@link accessFrom}. */
+export async function accessToMembers(
+  platform: Platform,
+  flags: TargetFlags,
+  names: readonly MemberName[],
+  absentMember: 'fail' | 'show',
+): Promise<Access> {
+  const cli = cliWords(platform, flags);
+  const { MemberAccess } = await import('./serve/member-access.js');
+  const access = new MemberAccess(platform, flags);
+  const { firstReports } = await import('./serve/first-reports.js');
+  const words = { program: typedWords(platform, 'vedette'), options: orderOptions(flags) };
+  const common = { timeoutMs: flags.timeout, logins: loginWords(flags) };
+  let reports: Report[];
+  try {
+    reports = await firstReports(access, names, flags.timeout);
+  } catch (error) {
+    if (absentMember === 'fail' || !(error instanceof ServeError) || error.code !== 'NO_ANSWER') throw error;
+    // The servers may answer although no member does.
+    const list = { names, witnesses: [], isCluster: false };
+    const target = { ...targetOfMembers(list, access.credentials), ...common };
+    return { machine: access.machine, target, cli, absence: error.message };
+  }
+  const current = access.keptCurrent(reports);
+  const target = { ...targetOfMembers(reports[0].list, access.credentials, current, words), ...common };
+  return { machine: access.machine, target, cli, reports };
+}
+
+function cliWords(platform: Platform, flags: TlsFlags): string[] {
+  return [...typedWords(platform, 'vedette-cli'), ...tlsOptions(flags, 'key')];
 }
 
 function typedWords(platform: Platform, program: string): string[] {

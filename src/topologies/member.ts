@@ -41,6 +41,8 @@ export interface MemberOptions {
    * connections, because it may want a password or be no server.
    */
   readonly command?: readonly [program: string, ...args: string[]];
+  /** The command runs processes of its own. Faults hit these too, given `ownSession`, and its output goes to the log file. */
+  readonly isSupervisor?: boolean;
   /** Further environment variables of the process. */
   readonly environment?: Readonly<Record<string, string>>;
 }
@@ -130,6 +132,7 @@ export class Member extends EventEmitter<MemberEvents> {
         ...(environment === undefined ? {} : { environment }),
         workingDirectory: this.directory,
         detached: this.options.ownSession ?? false,
+        signalsGroup: this.options.isSupervisor ?? false,
         ...this.options.guard?.options,
         onOutput: (_source, text) => this.keepOutput(text),
       },
@@ -265,7 +268,8 @@ export class Member extends EventEmitter<MemberEvents> {
   }
 
   private keepOutput(text: string): void {
-    this.output = (this.output + text).slice(-KEPT_OUTPUT_LENGTH);
+    if (this.options.isSupervisor === true) this.platform.logs.file(this.logFile).write(bytesFromText(text));
+    else this.output = (this.output + text).slice(-KEPT_OUTPUT_LENGTH);
   }
 
   private exited(error: Error | null, exit: ChildExit): void {

@@ -58,7 +58,7 @@ export class NodeProcesses implements Processes {
       return null;
     }
     listenForExit(child, options, onExit);
-    return child.pid === undefined ? null : new StartedProcess(child, child.pid);
+    return child.pid === undefined ? null : new StartedProcess(child, child.pid, options);
   }
 
   isRunning(pid: number): boolean {
@@ -97,6 +97,7 @@ class StartedProcess implements ChildProcess {
   constructor(
     private readonly child: NodeChild,
     readonly pid: number,
+    private readonly options: ChildOptions,
   ) {}
 
   /** Standard input, or null if it is not open. */
@@ -105,7 +106,12 @@ class StartedProcess implements ChildProcess {
   }
 
   kill(signal: NodeJS.Signals): void {
-    this.child.kill(signal);
+    const { child, options } = this;
+    const hasGroup =
+      options.signalsGroup === true && options.detached === true && process.platform !== 'win32';
+    // After the child's end its id may belong to another process.
+    if (hasGroup && child.exitCode === null && child.signalCode === null) process.kill(-this.pid, signal);
+    else child.kill(signal);
   }
 
   write(text: string): void {

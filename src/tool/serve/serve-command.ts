@@ -41,7 +41,7 @@ export interface ServeFlags {
   readonly logFormat: LogFormat;
 }
 
-const LEAST_DOWN_AFTER_MS = 200;
+export const LEAST_DOWN_AFTER_MS = 200;
 /** A smaller number has probably lost its unit. */
 const LEAST_MEMORY_LIMIT_BYTES = 1024 * 1024;
 const ACCESS_GROUP = 'Passwords and TLS:';

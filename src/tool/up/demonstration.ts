@@ -2,6 +2,7 @@
 import type { LocalObserver } from '../../monitoring/live/local-observer.js';
 import type { Member } from '../../topologies/member.js';
 import type { Screen } from '../screen.js';
+import type { Access } from '../target-flags.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Topology } from '../../topologies/topology.js';
 
@@ -11,6 +12,8 @@ export interface Demonstration {
   readonly proxy: TopologyProxy | null;
   /** A master at the start. */
   readonly firstMaster: Member;
+  /** The topology as a target for the code of `vedette status`. */
+  access(): Promise<Access>;
   /** Environment variables for a command that --exec runs. Several addresses are separated by commas. */
   environment(): Record<string, string>;
   /** Fields of the first JSON object. */

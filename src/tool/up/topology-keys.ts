@@ -1,14 +1,11 @@
 /** The keys of `vedette up`, which apply faults. */
-import { formatAddress } from '../../client/address.js';
 import type { Terminal } from '../../platform/terminal.js';
 import type { Demonstration } from './demonstration.js';
 import { effectOf, type MasterFault } from './durable-notes.js';
 import type { Member } from '../../topologies/member.js';
-import type { Platform } from '../../platform/platform.js';
 import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from '../status/member-table.js';
 import { groupColumn, printSummary } from '../status/status-screen.js';
 import { readStatus } from '../status/status.js';
-import { accessTo } from './topology-access.js';
 import type { Screen } from '../screen.js';
 import type { EventPrinter } from './event-printer.js';
 
@@ -22,7 +19,6 @@ export class TopologyKeys {
   private busy: Promise<void> = Promise.resolve();
 
   constructor(
-    private readonly platform: Platform,
     terminal: Terminal,
     private readonly screen: Screen,
     private readonly demonstration: Demonstration,
@@ -109,9 +105,9 @@ export class TopologyKeys {
 
   private async printStatus(): Promise<void> {
     const { screen } = this;
-    const status = await readStatus(accessTo(this.platform, this.demonstration.topology));
+    const status = await readStatus(await this.demonstration.access());
     const memberAt = (address: string) =>
-      this.members.find(({ announced }) => formatAddress(announced) === address);
+      this.members.find(({ name }) => name === this.demonstration.observer.nameOf(address));
     const name: Column = { title: 'PROCESS', cell: ({ address }) => memberAt(address)?.name ?? '' };
     const pid: Column = { title: 'PID', cell: ({ address }) => String(memberAt(address)?.pid ?? '') };
     const detail = status.mode === 'cluster' ? groupColumn(status) : VERSION;

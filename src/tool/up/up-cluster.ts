@@ -12,8 +12,10 @@ import { addressesOf, type Demonstration } from './demonstration.js';
 import type { Member } from '../../topologies/member.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Screen } from '../screen.js';
+import type { Access } from '../target-flags.js';
 import { typedCommand } from '../typed-command.js';
 import { introduceTls, tlsFlagsFor } from './tls-notes.js';
+import { accessTo } from './topology-access.js';
 
 export async function demonstrateCluster(
   platform: Platform,
@@ -38,6 +40,10 @@ class ClusterDemonstration implements Demonstration {
 
   get firstMaster(): Member {
     return this.topology.firstMasters[0]!;
+  }
+
+  access(): Promise<Access> {
+    return Promise.resolve(accessTo(this.platform, this.topology));
   }
 
   environment(): Record<string, string> {

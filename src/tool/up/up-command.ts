@@ -2,18 +2,20 @@
 import { Option, type Command } from 'commander';
 import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
+import { DEFAULT_DOWN_AFTER_MS } from '../../serve/times.js';
 import type { Demonstration } from './demonstration.js';
 import { KeptDirectory } from './kept-directory.js';
 import { countFrom, engineName, millisecondsFrom, portNumber, type EngineName } from '../option-values.js';
 import type { Engine } from '../../topologies/programs.js';
 import { findStockEngine } from '../../topologies/stock-programs.js';
 import { Screen } from '../screen.js';
+import { LEAST_DOWN_AFTER_MS } from '../serve/serve-command.js';
 import { DEFAULT_MASTER_PORT } from './sentinel-ports.js';
 import { DEFAULT_NODE_PORT, planCluster, type UpClusterFlags } from './up-cluster-plan.js';
 import { planSentinel, type UpSentinelFlags } from './up-sentinel-plan.js';
 import { up } from './up.js';
 
-/** Options of both topologies. */
+/** Options of `up sentinel` and `up cluster`. */
 export interface UpFlags {
   readonly replicas: number;
   readonly port: number;
@@ -38,6 +40,11 @@ type Typed<Flags extends UpFlags> = Omit<Flags, 'engine'> & {
   readonly stockBin?: string;
 };
 
+interface UpServeFlags extends Pick<UpFlags, 'port' | 'dir' | 'json' | 'exec' | 'verbose' | 'watchPort'> {
+  readonly downAfter: number;
+}
+
+const DIR_HELP = 'keep configuration, logs and data there, and continue with them next time';
 const PROXY_PORT_HELP = "the proxy's port; implies --proxy (default: the one below --port, or a free one)";
 
 /** The topology to start: its description, and the function that starts it. */
@@ -54,6 +61,7 @@ export function addUpCommands(
   terminal: Terminal,
   onStatus: (status: number) => void,
 ): void {
+  addUpServe(upCommand, platform, terminal, onStatus);
   commonOptions(
     upCommand
       .command('sentinel')
@@ -109,6 +117,46 @@ export function addUpCommands(
   });
 }
 
+function addUpServe(
+  upCommand: Command,
+  platform: Platform,
+  terminal: Terminal,
+  onStatus: (status: number) => void,
+): void {
+  outputOptions(
+    upCommand
+      .command('serve')
+      .description('three members of `vedette serve`, with a running counter and the live page')
+      .option(
+        '--port <port>',
+        "the first member's port; the others follow, and a proxy is one below",
+        portNumber,
+        DEFAULT_MASTER_PORT,
+      )
+      .option(
+        '--down-after <time>',
+        'the time after which a silent master is replaced',
+        millisecondsFrom(LEAST_DOWN_AFTER_MS),
+        DEFAULT_DOWN_AFTER_MS,
+      )
+      .option('--dir <directory>', DIR_HELP)
+      .option('--watch-port <port>', 'the port of the page (default: a free one)', portNumber),
+  ).action(async (flags: UpServeFlags) => {
+    const { demonstrateServe } = await import('./up-serve.js');
+    const settings = { port: flags.port, downAfterMs: flags.downAfter, directory: flags.dir };
+    onStatus(
+      await up(platform, terminal, new Screen(terminal, platform, flags.json ?? false), {
+        summary: 'three members of vedette serve',
+        start: () => demonstrateServe(platform, settings),
+        command: flags.exec,
+        page: { port: flags.watchPort },
+        isVerbose: flags.verbose ?? false,
+        hasCounter: true,
+      }),
+    );
+  });
+}
+
 function engineOf(platform: Platform, { engine, stockBin }: Typed<UpFlags>): Engine {
   return engine === 'vedette'
     ? engine
@@ -116,8 +164,8 @@ function engineOf(platform: Platform, { engine, stockBin }: Typed<UpFlags>): Eng
 }
 
 function commonOptions(command: Command): Command {
-  return command
-    .option('--dir <directory>', 'keep configuration, logs and data there, and continue with them next time')
+  command
+    .option('--dir <directory>', DIR_HELP)
     .option(
       '--engine <name>',
       'vedette, redis, valkey, or stock for whichever of the two is installed',
@@ -138,7 +186,12 @@ function commonOptions(command: Command): Command {
       new Option('--watch-port <port>', 'the port of that page (default: 8379, or a free one)')
         .argParser(portNumber)
         .implies({ watch: true }),
-    )
+    );
+  return outputOptions(command);
+}
+
+function outputOptions(command: Command): Command {
+  return command
     .option('--exec <command>', 'run a shell command against it and end with its status')
     .option('--json', 'one JSON object per event')
     .option('--verbose', 'print every event, not only the main steps');

@@ -11,7 +11,6 @@ import { DEFAULT_PAGE_PORT, listenAs } from '../site-flags.js';
 import type { Access } from '../target-flags.js';
 import type { Demonstration } from './demonstration.js';
 import { SmallLoad } from './small-load.js';
-import { accessTo } from './topology-access.js';
 
 /** @param port undefined: the usual one, or any free one if that is in use */
 export async function openPage(
@@ -19,7 +18,7 @@ export async function openPage(
   demonstration: Demonstration,
   port: number | undefined,
 ): Promise<{ url: string; close(): void }> {
-  const access = accessTo(platform, demonstration.topology);
+  const access = await demonstration.access();
   const monitor = new Monitor(access.machine, access.target, access.cli, demonstration.observer);
   const buttons = new Buttons(access, demonstration, monitor);
   const route = routesOf(platform, monitor, buttons);

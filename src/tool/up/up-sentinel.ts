@@ -13,8 +13,10 @@ import {
   type SentinelTopologySettings,
 } from '../../topologies/sentinel-topology.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
+import type { Access } from '../target-flags.js';
 import { typedCommand } from '../typed-command.js';
 import { introduceTls, tlsFlagsFor } from './tls-notes.js';
+import { accessTo } from './topology-access.js';
 
 export async function demonstrateSentinel(
   platform: Platform,
@@ -39,6 +41,10 @@ class SentinelDemonstration implements Demonstration {
 
   get proxy(): TopologyProxy | null {
     return this.topology.proxy;
+  }
+
+  access(): Promise<Access> {
+    return Promise.resolve(accessTo(this.platform, this.topology));
   }
 
   environment(): Record<string, string> {

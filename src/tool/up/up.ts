@@ -113,7 +113,7 @@ async function show(
       hasKeys,
     );
   }
-  const keys = hasKeys ? new TopologyKeys(platform, terminal, screen, demonstration, printer) : null;
+  const keys = hasKeys ? new TopologyKeys(terminal, screen, demonstration, printer) : null;
   const counter =
     hasKeys && hasCounter && proxy !== null
       ? new RunningCounter(platform, topology, proxy, {
