@@ -13,7 +13,7 @@ export class ServedMembers {
   program: string;
   environment: Record<string, string>;
   readonly members: Map<number, ServedMember>;
-  constructor(port: number);
+  constructor(port: number, program?: string);
   hostOf(number: number): string;
   nameOf(number: number): string;
   folderOf(number: number): string;
@@ -25,3 +25,5 @@ export class ServedMembers {
   run(...args: string[]): Promise<{ status: number; output: string }>;
   close(): Promise<void>;
 }
+
+export function pidsFrom(pid: number): number[];
