@@ -56,7 +56,14 @@ function portsIn(readings: Readings, roster: Roster, views: readonly PortView[])
   const listed = roster.members
     .filter(({ state }) => state !== 'idle')
     .map(({ name }) => roster.addressOf(name, 'sentinel'));
-  const named = views.flatMap(({ sentinels }) => sentinels.map((fields) => addressIn(fields)));
+  const named = views
+    .flatMap(({ sentinels }) => sentinels.map((fields) => addressIn(fields)))
+    // A port also names each typo in the list of its member.
+    .filter(
+      (address) =>
+        readings.byAddress.get(address)?.answer ??
+        roster.members.some(({ addresses }) => addresses.includes(address)),
+    );
   // No server has a link to a witness, so the word of the other members counts.
   const ofWitnesses = roster.members.flatMap(({ isWitness, addresses }) => (isWitness ? addresses : []));
   return peersAt([...listed, ...named], readings, views).map((port) => ({
