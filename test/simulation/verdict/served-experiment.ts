@@ -118,13 +118,16 @@ export async function readingsAt(
     process,
     targetOfMembers(reports[0].list, credentialsFromText(undefined, PASSWORD), () => reports),
   );
+  return settled(world, survey.readAll()).finally(() => survey.close());
+}
+
+/** Lets virtual time pass until the work has ended. Its promises go on between the events of the world. */
+export async function settled<Result>(world: ServedWorld, work: Promise<Result>): Promise<Result> {
   const progress = { isDone: false };
-  const readings = survey.readAll().finally(() => (progress.isDone = true));
+  void Promise.allSettled([work]).then(() => (progress.isDone = true));
   while (!progress.isDone) {
     world.advance(2);
-    // The survey is written with promises, which go on between the events of the world.
     await new Promise(setImmediate);
   }
-  survey.close();
-  return readings;
+  return work;
 }

@@ -1,8 +1,11 @@
 /** What `vedette status` prints in each state of the table of failures (docs/durability.md). */
 import { expect, test } from 'vitest';
 import { joinedSentences } from '../../../src/monitoring/format.js';
-import type { ServedWorld } from '../../../src/simulator/serve/served-world.js';
-import { statusAt } from '../../simulation/verdict/served-experiment.js';
+import { parseMemberName } from '../../../src/serve/model/member-list.js';
+import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { firstReports } from '../../../src/tool/serve/first-reports.js';
+import { MemberAccess } from '../../../src/tool/serve/member-access.js';
+import { settled, statusAt } from '../../simulation/verdict/served-experiment.js';
 import { printed } from '../../support/printed-status.js';
 import { call, formed, THREE } from '../../support/served-calls.js';
 
@@ -55,6 +58,17 @@ test('a machine that has just lost power is down, and one that only this program
   expect((await statusAt(world, 'b', ['a'])).served![0].state).toBe('unreachable');
   world.losePower('a');
   expect((await statusAt(world, 'b')).causes).toMatchObject([{ severity: 'down', title: 'a is down' }]);
+});
+
+test('the server of a member that hangs leads to the other members', async () => {
+  const world = formed();
+  world.machine('c').process.pause();
+  const access = new MemberAccess(world.virtualWorld.createProcess('status'), {
+    password: PASSWORD,
+    timeout: 500,
+  });
+  const reports = await settled(world, firstReports(access, [parseMemberName('c')], 500));
+  expect(reports.map(({ name }) => name).sort()).toEqual(['a:6379', 'b:6379']);
 });
 
 test('a sentence that announces a command stands directly before it', () => {
