@@ -52,7 +52,7 @@ export class DurableWorld {
     this.group = {
       isEnabled: true,
       isLeading: true,
-      isStanding: false,
+      isCampaigningMaster: false,
       limitOffset: Infinity,
       awaitsWitness: false,
       requirements: requirementsOf(recordOf(replicas, acknowledgements), []),

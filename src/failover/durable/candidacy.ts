@@ -10,7 +10,6 @@ import { isOtherGroup } from './following.js';
 import type { GroupRecord, MemberAddress } from './group-record.js';
 import { invariant } from './invariant.js';
 import { MemberSearch } from './member-search.js';
-import type { MemberState } from './member-state.js';
 import type { Campaign, Tally } from './policy.js';
 import type { AddressedAnswer, Poll, Poller } from './poll.js';
 import { answersNeeded } from './quorum.js';
@@ -26,6 +25,7 @@ import {
 import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './term.js';
 import { SKEW_MS, STALL_MS } from './times.js';
 import { waitAfter, type Wait } from './wait.js';
+import type { VoterState } from './voter-state.js';
 
 export interface Victory {
   readonly kind: 'won';
@@ -77,7 +77,7 @@ export class Candidacy {
   readonly #search: MemberSearch;
 
   constructor(
-    private readonly member: MemberState,
+    private readonly member: VoterState,
     private readonly poller: Poller,
     private readonly random: GroupRandom,
     readonly campaign: Campaign,

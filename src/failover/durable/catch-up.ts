@@ -6,10 +6,10 @@
  */
 import type { GroupRecord } from './group-record.js';
 import { compareHistories, storedTerm, type HistoryPosition } from './history.js';
-import type { MemberState } from './member-state.js';
 import type { AddressedAnswer } from './poll.js';
 import type { Step } from './steps.js';
 import { DEFERRAL_MS } from './times.js';
+import type { VoterState } from './voter-state.js';
 
 export class CatchUp {
   /** The longer history that last cost this server an election, and since when it has not grown. */
@@ -21,7 +21,7 @@ export class CatchUp {
     readonly wasRestored: boolean;
   } | null = null;
 
-  constructor(private readonly member: MemberState) {}
+  constructor(private readonly member: VoterState) {}
 
   /** This server has lost an election because of the one that is `ahead`. */
   noteDefeat(step: Step, ahead: AddressedAnswer): void {

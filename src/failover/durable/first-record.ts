@@ -1,13 +1,13 @@
 /** The record with which a master of a durable group begins its term. */
 import type { Victory } from './candidacy.js';
 import { hasMember, type GroupMember, type GroupRecord, type Membership } from './group-record.js';
-import type { MemberState } from './member-state.js';
 import type { VoterPolicy } from './membership-change.js';
 import type { ServerFacts } from './steps.js';
 import { termAfter } from './term.js';
+import type { VoterState } from './voter-state.js';
 
 /** The first record of a group, whose only member is its master. */
-export function foundingRecord(member: MemberState, facts: ServerFacts, group = member.newId()): GroupRecord {
+export function foundingRecord(member: VoterState, facts: ServerFacts, group = member.newId()): GroupRecord {
   return {
     group,
     term: termAfter(member.id, [member.promised]),
@@ -24,7 +24,7 @@ export function foundingRecord(member: MemberState, facts: ServerFacts, group = 
 }
 
 /** An heir takes the place of the id whose file it has. That changes no quorum. */
-function withOwnId({ acknowledgements, members }: Membership, { id, persistent }: MemberState): Membership {
+function withOwnId({ acknowledgements, members }: Membership, { id, persistent }: VoterState): Membership {
   const voter = [id, ...persistent.inheritedIds].find((each) =>
     hasMember({ acknowledgements, members }, each),
   );
@@ -33,7 +33,7 @@ function withOwnId({ acknowledgements, members }: Membership, { id, persistent }
 
 /** The first record after an election. */
 export function successorRecord(
-  member: MemberState,
+  member: VoterState,
   facts: ServerFacts,
   victory: Victory,
   policy: VoterPolicy,

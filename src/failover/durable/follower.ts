@@ -9,10 +9,10 @@ import type { GroupAnswer } from './answer.js';
 import { follow, followingRefusal, hasDissolved, isOtherGroup, type FollowingRefusal } from './following.js';
 import type { GroupMember, GroupRecord } from './group-record.js';
 import { compareHistories } from './history.js';
-import type { MemberState } from './member-state.js';
 import { isFormed } from './quorum.js';
 import type { ServerFacts, Step } from './steps.js';
 import { compareTerms, type MemberId } from './term.js';
+import type { VoterState } from './voter-state.js';
 
 /** The parts of a replica's introduction that its master relies on. */
 interface Introduction {
@@ -37,7 +37,7 @@ export class Follower {
   /** The server to which this one hands over in the present handshake. */
   #successorId: MemberId | null = null;
 
-  constructor(private readonly member: MemberState) {}
+  constructor(private readonly member: VoterState) {}
 
   /** The refused master leads another group, which has enough members to acknowledge writes. */
   get isSentToWorkingGroup(): boolean {

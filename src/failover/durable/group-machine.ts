@@ -15,7 +15,6 @@ import { hasDissolved, yieldsToOtherGroup } from './following.js';
 import type { GroupRecord } from './group-record.js';
 import { invariant } from './invariant.js';
 import { Leader } from './leader.js';
-import { MemberState } from './member-state.js';
 import type { Campaign, Core, MasterOccasion, Policy } from './policy.js';
 import { Poller } from './poll.js';
 import { SeenPeers } from './seen-peers.js';
@@ -34,6 +33,7 @@ import { compareTerms, forcedTermAfter, NO_TERM, type MemberId, type Term } from
 import { GIVE_UP_MS, REFUSAL_REPORT_MS } from './times.js';
 import { Voter } from './voter.js';
 import type { Wait } from './wait.js';
+import { VoterState } from './voter-state.js';
 
 /**
  * The link to the master sends these events in the middle of its work. An election does not advance then, because a
@@ -85,7 +85,7 @@ const FOLLOWER: Role = { kind: 'follower' };
 const DEPOSED: Role = { kind: 'deposed' };
 
 export class GroupMachine implements Core {
-  readonly member: MemberState;
+  readonly member: VoterState;
   readonly follower: Follower;
   readonly voter: Voter;
   readonly timer = new ElectionTimer();
@@ -117,7 +117,7 @@ export class GroupMachine implements Core {
     readonly random: GroupRandom,
     policiesOf: (core: Core) => (facts: ServerFacts) => Policy,
   ) {
-    this.member = new MemberState(random);
+    this.member = new VoterState(random);
     this.follower = new Follower(this.member);
     this.voter = new Voter(this.member);
     this.#catchUp = new CatchUp(this.member);

@@ -15,7 +15,6 @@ import {
   type GroupRecord,
 } from './group-record.js';
 import type { HistoryPosition } from './history.js';
-import type { MemberState } from './member-state.js';
 import { nextRecord, revertedRecord, type MembershipFacts } from './membership-change.js';
 import type { Poller } from './poll.js';
 import {
@@ -35,6 +34,7 @@ import type { MemberId } from './term.js';
 import { GATHERING_MS, RECONNECTION_MS, SHORT_ABSENCE_MS, SILENCE_MS } from './times.js';
 import { waitOfMaster, type Wait } from './wait.js';
 import { WitnessTracker } from './witness-tracker.js';
+import type { VoterState } from './voter-state.js';
 
 const ISOLATED: GroupAction = {
   do: 'log',
@@ -88,7 +88,7 @@ export class Leader {
 
   /** Begins the term with its first record. The promise for the term is on disk, unless the group is new. */
   constructor(
-    private readonly member: MemberState,
+    private readonly member: VoterState,
     poller: Poller,
     step: Step,
     private readonly firstRecord: GroupRecord,

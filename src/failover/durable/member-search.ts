@@ -11,11 +11,11 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
-import type { MemberState } from './member-state.js';
 import type { Poll } from './poll.js';
 import type { Step } from './steps.js';
 import type { MemberId } from './term.js';
 import { RESPONSE_MS } from './times.js';
+import type { VoterState } from './voter-state.js';
 
 /** A replica finds its master in the first round, and learns of the other replicas from it. */
 const HINT_ROUNDS = 2;
@@ -27,7 +27,7 @@ export class MemberSearch {
   #endMs = Infinity;
 
   constructor(
-    private readonly member: MemberState,
+    private readonly member: VoterState,
     /** The latest record that the candidate knows of. It names the members to ask. */
     public record: GroupRecord,
   ) {}

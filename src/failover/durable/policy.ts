@@ -9,16 +9,16 @@ import type { Follower } from './follower.js';
 import type { GroupRecord, MemberAddress } from './group-record.js';
 import type { Leader } from './leader.js';
 import type { MemberSearch } from './member-search.js';
-import type { MemberState } from './member-state.js';
 import type { VoterPolicy } from './membership-change.js';
 import type { AddressedAnswer, Poll } from './poll.js';
 import type { CampaignRequest, GroupRandom, Moment, ReplicaLink, ServerFacts, Step } from './steps.js';
 import type { SuccessionRefusal } from './succession.js';
 import type { MemberId } from './term.js';
+import type { VoterState } from './voter-state.js';
 
 /** The state machine, as a policy sees it. */
 export interface Core {
-  readonly member: Pick<MemberState, 'noteAnnouncement' | 'noteAddressHint'>;
+  readonly member: Pick<VoterState, 'noteAnnouncement' | 'noteAddressHint'>;
   readonly follower: Pick<Follower, 'refusal' | 'isSentToWorkingGroup'>;
   readonly leader: Pick<Leader, 'isUnable'> | null;
   readonly timer: ElectionTimer;

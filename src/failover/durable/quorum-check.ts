@@ -12,13 +12,13 @@
 import { addressesOf, hasTakenPlace, isSameAddress, localAddressesOf } from './addresses.js';
 import { answersFor } from './answer.js';
 import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
-import type { MemberState } from './member-state.js';
 import type { AddressedAnswer, Poll, Poller } from './poll.js';
 import { acknowledgementsNeeded, hasFormed, isFormed } from './quorum.js';
 import type { ReplicaLink, Step } from './steps.js';
 import { compareTerms, NO_TERM, type MemberId } from './term.js';
 import { RESPONSE_MS, RETRY_MS } from './times.js';
 import type { WitnessTracker } from './witness-tracker.js';
+import type { VoterState } from './voter-state.js';
 
 export class QuorumCheck {
   /** The master cannot reach enough members to acknowledge anything. */
@@ -33,7 +33,7 @@ export class QuorumCheck {
   #announced: GroupRecord | null = null;
 
   constructor(
-    private readonly member: MemberState,
+    private readonly member: VoterState,
     private readonly poller: Poller,
     private readonly witnesses: WitnessTracker,
   ) {}

@@ -4,9 +4,9 @@
  */
 import type { GroupAnswer } from './answer.js';
 import { parseAddress, parseRecord, type GroupRecord } from './group-record.js';
-import type { MemberState } from './member-state.js';
 import type { Step } from './steps.js';
 import { compareTerms, NO_TERM, parseTerm, type Term } from './term.js';
+import type { VoterState } from './voter-state.js';
 
 export interface VoteRequest {
   /** `NO_TERM` in a pre-vote. */
@@ -36,7 +36,7 @@ export class Voter {
   /** The requests whose answers wait for a revision of the persistent state. */
   #waiting: { readonly request: number; readonly revision: number }[] = [];
 
-  constructor(private readonly member: MemberState) {}
+  constructor(private readonly member: VoterState) {}
 
   /** Returns true for a new promise. */
   takeRequest({ actions }: Step, request: number, term: Term): boolean {

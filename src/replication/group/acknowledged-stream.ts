@@ -34,7 +34,7 @@ export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
   /** This server is the group's master in the term of the record. */
   readonly isLeading: boolean;
   /** This master campaigns. It executes commands, and their replies wait for the outcome. */
-  readonly isStanding: boolean;
+  readonly isCampaigningMaster: boolean;
   /** Nothing beyond this offset is acknowledged: the group's files or the log are not far enough. */
   readonly limitOffset: number;
   /** The master is about to go on without a missing replica, so clients wait for that. */
@@ -48,7 +48,7 @@ export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
 const NO_GROUP: AcknowledgingGroup = {
   isEnabled: false,
   isLeading: false,
-  isStanding: false,
+  isCampaigningMaster: false,
   limitOffset: Infinity,
   awaitsWitness: false,
   isBlockedByDisk: false,
@@ -269,7 +269,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
       const isMending = group.awaitsWitness && !group.isIsolated;
       if ((!members.canConfirmWrites || group.isIsolated) && !mayArrive && !isMending)
         gate = this.tooFewMembers;
-    } else if (!group.isStanding) {
+    } else if (!group.isCampaigningMaster) {
       gate = this.notLeading;
     }
     const { pause } = this.server;

@@ -24,7 +24,6 @@ import { SILENCE_MS } from '../../failover/durable/times.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
 import { waitFor, waitWithoutMaster, type Wait } from '../../failover/durable/wait.js';
 import { systemErrorText } from '../../platform/system-errors.js';
-import type { ShutdownParticipant } from '../../server/shutdown.js';
 import type { AcknowledgingMember } from '../replica/acknowledger.js';
 import type { AcknowledgingGroup } from './acknowledged-stream.js';
 import { CopyFiles } from './copy-files.js';
@@ -33,6 +32,7 @@ import { GroupFileError, NO_FILE, type FoundFile } from './group-file.js';
 import type { OldReleases } from './old-releases.js';
 import { RecentAddresses } from './recent-addresses.js';
 import { readFacts, type FactSources } from './server-facts.js';
+import { StopClaim } from './stop-claim.js';
 
 export interface DurableGroupContext extends GroupEffects, FactSources {
   /** The replies of this master wait for acknowledgements from now on, also those of this turn. */
@@ -67,23 +67,9 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   readonly stepListeners: (() => void)[] = [];
   private readonly driver: GroupDriver;
   private readonly machine: GroupMachine;
-  /** The file says where the server has stopped. This part must finish after those that save the data. */
-  readonly shutdown: ShutdownParticipant = {
-    report: () => {
-      this.stop = 'saving';
-      this.look();
-    },
-    finish: (_options, done) => {
-      this.stop = 'saved';
-      this.look();
-      this.finalWait = { sinceMs: this.nowMs, end: () => done(true) };
-      this.noteStep();
-    },
-  };
+  readonly shutdown: StopClaim;
   private readonly files: CopyFiles;
   private readonly waiting = new RecentAddresses();
-  private finalWait: { readonly sinceMs: number; readonly end: () => void } | null = null;
-  private stop: ServerFacts['stop'] = null;
   private lastKeeps: LogFacts['keeps'] = 'nothing';
   private readonly createdAtMs: number;
   private boundUntilMs = 0;
@@ -98,6 +84,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     );
     this.files = new CopyFiles(context.server, context.aof);
     this.machine = this.driver.machine;
+    this.shutdown = new StopClaim(context.server, this.machine.member, () => this.look());
     this.createdAtMs = this.nowMs;
     context.server.logStall.listeners.push(() => this.look());
     context.server.config.follow(SETTINGS, () => this.onSettingChanged());
@@ -121,7 +108,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.leader !== null || (!this.isEnabled && this.isMaster);
   }
 
-  get isStanding(): boolean {
+  get isCampaigningMaster(): boolean {
     return this.machine.isCampaigning && this.isMaster;
   }
 
@@ -541,7 +528,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   private look(): void {
     // A write of the file may still hang after the mode was switched off, and only a step notices that.
-    if (this.hasStarted && (this.isEnabled || this.finalWait !== null)) this.driver.send({ kind: 'look' });
+    if (this.hasStarted && (this.isEnabled || this.shutdown.isWaiting)) this.driver.send({ kind: 'look' });
   }
 
   /** The replies are looked at next in this turn, so no further turn is needed. */
@@ -554,16 +541,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   private noteStep(): void {
     if (!this.isReportingProgress && this.isEnabled) this.context.onChange();
     for (const listener of this.stepListeners) listener();
-    this.checkFinalWait();
-  }
-
-  private checkFinalWait(): void {
-    const { finalWait } = this;
-    if (finalWait === null) return;
-    const { claims, saves } = this.machine.member;
-    if (!claims.isSettled && saves.isWorthWaiting(this.nowMs - finalWait.sinceMs)) return;
-    this.finalWait = null;
-    finalWait.end();
+    this.shutdown.check();
   }
 
   private onSettingChanged(): void {
@@ -591,7 +569,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return readFacts(this.context, {
       boundForMs,
       log: this.files.facts,
-      stop: this.context.server.shutdown.isFinishing ? this.stop : null,
+      stop: this.shutdown.stage,
       hasLostMaster: this.hasLostMaster(),
       shardAddresses: this.shardAddresses(),
       isOnlyClusterNode: this.isOnlyClusterNode(),

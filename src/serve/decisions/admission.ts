@@ -63,9 +63,7 @@ export function decideAdmission(facts: AdmissionFacts): Admission {
   const listed = answersIn(contacts).filter(
     ({ name, group }) => names.includes(name) && (group === null || group.id === facts.group.id),
   );
-  const isReached = listed.some(
-    (other) => other.reachedRuns === undefined || reachedRun(other, own) === own.runId,
-  );
+  const isReached = listed.some((other) => reachedRun(other, own) === own.runId);
   if (savedName === own.name && isReached && workingListed(facts).length > 0) return { kind: 'admit' };
   if (
     !formerNames.every((name) => names.includes(name) || isTried(name)) ||

@@ -103,12 +103,6 @@ export class Folder {
     return keyring?.secret === secret ? keyring : firstKeyring(this.platform.hash, secret);
   }
 
-  /** Whether the secret has changed since the formation or separation. */
-  get hasRotated(): boolean {
-    const { origin, secret } = this.keyring;
-    return firstKeyring(this.platform.hash, secret).origin !== origin;
-  }
-
   /** Saves a change, and repeats that until it succeeds. Does nothing while another change is being saved. */
   save(change: Partial<MemberState>, then: () => void): void {
     if (this.pending !== null) return;

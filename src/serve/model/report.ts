@@ -178,7 +178,7 @@ export interface Report {
   readonly notes: readonly string[];
   /** The same with kinds and fields. Absent in 0.2.0. */
   readonly typedNotes?: readonly Note[];
-  /** Absent in 0.2.0, whose witness does not vote. */
+  /** Members of 0.3.0 need it to give the witness a vote. */
   readonly knowsWitnesses?: boolean;
   /** Absent in releases whose members keep no users and settings for the group. */
   readonly access?: AccessReport;

@@ -5,7 +5,7 @@ import { successorRecord } from '../../../src/failover/durable/first-record.js';
 import { allMembers, hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
 import { NO_HISTORY, storedTerm } from '../../../src/failover/durable/history.js';
 import { isClaimTrue, type LogClaim } from '../../../src/failover/durable/log-claim.js';
-import { MemberState } from '../../../src/failover/durable/member-state.js';
+import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import {
   nextRecord,
   revertedRecord,
@@ -179,7 +179,7 @@ export class Rules {
         haveRivalsFailed: true,
       });
       if (decision.kind === 'refuse') return null;
-      const member = new MemberState({ hex: () => idOf(candidate), integer: () => 0 });
+      const member = new VoterState({ hex: () => idOf(candidate), integer: () => 0 });
       member.record = decision.record;
       const isEarly = this.has('`since` of a first record is the history of its master');
       const history = historyOf(servers[candidate].stream + (isEarly ? '' : term));

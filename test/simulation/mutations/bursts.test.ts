@@ -1,6 +1,6 @@
 /** Deliberate faults after which the bare servers of a durable group do not get over a burst of faults. */
 import { CatchUp } from '../../../src/failover/durable/catch-up.js';
-import { MemberState } from '../../../src/failover/durable/member-state.js';
+import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { SeededRandom } from '../../../src/platform/virtual/index.js';
 import type { Burst } from '../bursts/plans.js';
 import { BurstRun } from '../bursts/run.js';
@@ -40,10 +40,10 @@ testMutationsWith(runBurst, [
     name: 'a master that has written during its campaign is recovering after its next start',
     apply: () =>
       patch(
-        MemberState,
+        VoterState,
         'restore',
         (original) =>
-          function (this: MemberState, start, facts) {
+          function (this: VoterState, start, facts) {
             const saved = start.saved && { ...start.saved, claim: null };
             original.call(this, start.dataset?.ending === 'unplaced' ? { ...start, saved } : start, facts);
           },

@@ -1,18 +1,18 @@
 /** Patches of durable groups that the mutations of several subjects use. */
 import { GroupMachine } from '../../../src/failover/durable/group-machine.js';
-import { MemberState } from '../../../src/failover/durable/member-state.js';
+import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import type { ServerFacts } from '../../../src/failover/durable/steps.js';
 import { patch, type Patch } from './patch.js';
 
-type Description = ReturnType<MemberState['describe']>;
+type Description = ReturnType<VoterState['describe']>;
 
 /** Changes the description that each server gives of itself. */
 export function patchAnswer(change: (answer: Description) => Description): Patch[] {
   return patch(
-    MemberState,
+    VoterState,
     'describe',
     (original) =>
-      function (this: MemberState, facts) {
+      function (this: VoterState, facts) {
         return change(original.call(this, facts));
       },
   );
@@ -33,10 +33,10 @@ export function patchFacts(change: (facts: ServerFacts, machine: GroupMachine) =
 /** Each server takes its copy for whole after a restart. */
 export function takeRecoveringForWhole(): Patch[] {
   return patch(
-    MemberState,
+    VoterState,
     'restore',
     (original) =>
-      function (this: MemberState, start, facts) {
+      function (this: VoterState, start, facts) {
         original.call(this, start, facts);
         this.noteWhole();
       },

@@ -3,7 +3,7 @@ import { MasterFitness } from '../../../src/cluster/master-fitness.js';
 import { CatchUp } from '../../../src/failover/durable/catch-up.js';
 import { GroupMachine } from '../../../src/failover/durable/group-machine.js';
 import { allMembers } from '../../../src/failover/durable/group-record.js';
-import { MemberState } from '../../../src/failover/durable/member-state.js';
+import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
 import { lastWritesAtPriorityZeroScenario } from '../../../src/simulator/scenarios/durable-scenarios.js';
 import {
@@ -44,10 +44,10 @@ testMutations([
     name: 'a replaced replica stays a member',
     apply: () =>
       patch(
-        MemberState,
+        VoterState,
         'propose',
         (original) =>
-          function (this: MemberState, record, position) {
+          function (this: VoterState, record, position) {
             // The master proposes the removal again and again. A revision that is never saved ends that.
             const removesOnly =
               record.former !== null && record.members.length < record.former.members.length;

@@ -2,7 +2,7 @@
 import { isSameAddress } from '../../../src/failover/durable/addresses.js';
 import { GroupMachine } from '../../../src/failover/durable/group-machine.js';
 import { hasMember } from '../../../src/failover/durable/group-record.js';
-import { MemberState } from '../../../src/failover/durable/member-state.js';
+import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { SaveProgress } from '../../../src/failover/durable/save-progress.js';
 import { NO_TERM } from '../../../src/failover/durable/term.js';
 import { Voter } from '../../../src/failover/durable/voter.js';
@@ -70,10 +70,10 @@ testMutations([
     name: 'a master counts its own copy of a write for members that do not know it',
     apply: () =>
       patch(
-        MemberState,
+        VoterState,
         'adopt',
         (original) =>
-          function (this: MemberState, record, offset) {
+          function (this: VoterState, record, offset) {
             const { master, former } = record;
             if (master === this.id && former !== null && !hasMember(former, master))
               this.formerIds = [former.members[0]!.id];
@@ -126,10 +126,10 @@ testMutations([
     name: 'a restarted member forgets whom it has promised to ignore',
     apply: () =>
       patch(
-        MemberState,
+        VoterState,
         'restore',
         (original) =>
-          function (this: MemberState, start, facts) {
+          function (this: VoterState, start, facts) {
             original.call(this, start, facts);
             this.promised = NO_TERM;
           },

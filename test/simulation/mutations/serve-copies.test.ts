@@ -1,6 +1,6 @@
 /** Deliberate faults in the judgement of which copies of a `vedette serve` group have all writes. */
 import { LogClaims } from '../../../src/failover/durable/log-claim.js';
-import { MemberState } from '../../../src/failover/durable/member-state.js';
+import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { Poller } from '../../../src/failover/durable/poll.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
 import { GroupFile } from '../../../src/replication/group/group-file.js';
@@ -78,10 +78,10 @@ testMutations([
     name: 'a restored file is taken to have the latest record',
     apply: () =>
       patch(
-        MemberState,
+        VoterState,
         'describe',
         (original) =>
-          function (this: MemberState, facts) {
+          function (this: VoterState, facts) {
             const answer = original.call(this, facts);
             return answer.isRecovering ? { ...answer, id: answer.inheritedIds[0] ?? answer.id } : answer;
           },

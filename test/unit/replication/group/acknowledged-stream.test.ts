@@ -336,9 +336,9 @@ describe('a master with too few replicas', () => {
 describe('a new master', () => {
   function startLeading(): ReturnType<typeof start> {
     const durable = start();
-    durable.change({ isLeading: false, isStanding: true });
+    durable.change({ isLeading: false, isCampaigningMaster: true });
     durable.master.replication.replicas.disconnectAll();
-    durable.change({ isLeading: true, isStanding: false });
+    durable.change({ isLeading: true, isCampaigningMaster: false });
     return durable;
   }
 
@@ -364,13 +364,13 @@ describe('a master that asks whether it may lead', () => {
   it('executes commands, and replies when it leads', () => {
     const durable = start();
     const { world, master, client } = durable;
-    durable.change({ isLeading: false, isStanding: true });
+    durable.change({ isLeading: false, isCampaigningMaster: true });
     master.send(client, 'SET', 'a', '1');
     expect(master.call('PING')).toBe('PONG');
     world.advance(ROUND_TRIP_MS * 5);
     expect(client.replies()).toEqual([]);
     expect(master.dataset()).toHaveProperty('0/a');
-    durable.change({ isLeading: true, isStanding: false });
+    durable.change({ isLeading: true, isCampaigningMaster: false });
     world.advance(ROUND_TRIP_MS + 1);
     expect(client.replies()).toEqual(['OK']);
   });

@@ -142,7 +142,7 @@ describe('writes of a master that has never led', () => {
     for (const name of ['b', 'c']) group.pause(name);
     group.kill('a');
     group.restart('a');
-    group.untilHolds(() => group.member('a').dataService?.replication.group.isStanding === true);
+    group.untilHolds(() => group.member('a').dataService?.replication.group.isCampaigningMaster === true);
     const { replication } = group.service('a');
     const offsetBefore = replication.history.offset;
     group.client('a', []).send(['SET', 'key', 'unconfirmed'], () => undefined);

@@ -27,7 +27,7 @@ import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
 /** So many former ids are kept besides those that the record names. A later record of the master may name them. */
 const KEPT_FORMER_IDS = 8;
 
-export class MemberState {
+export class VoterState {
   readonly saves = new SaveProgress();
   readonly claims = new LogClaims(this.saves);
   id: MemberId;
