@@ -20,12 +20,14 @@ const CACHE_WRITE_LIMIT_MS = 60_000;
  * different flags.
  */
 const MOST_CACHES = 8;
+/** The flags of the executables on which compiled code depends. */
+const HEAP_FLAG = /^--[a-z-]*(space-size|growing-percent)=/;
 /** Every bundle begins with a hash of its other lines. */
 const FIRST_LINE = /^\/\/ ([0-9a-f]+)\n/;
 
 /**
  * Returns the exports of the bundle.
- * @param keeps the functions in a new cache: `all`, or those that were `used` until the process ended, which load
+ * @param keeps the functions in a new cache: `all`, `all-apart` if another process compiles them, or those that were `used` until the process ended, which load
  * faster
  */
 exports.loadBundle = function loadBundle(bundlePath, keeps = 'all') {
@@ -65,6 +67,14 @@ function compiledBundle(bundlePath, keeps) {
   let script = null;
   if (keeps === 'all') {
     keepCache(bundlePath, cachePath, () => (script = compileWhole(source, bundlePath)).createCachedData());
+  }
+  if (keeps === 'all-apart') {
+    keepCache(bundlePath, cachePath, () => {
+      const code = compileApart(bundlePath);
+      script = code === null ? null : new Script(source, { filename: bundlePath, cachedData: code });
+      if (script?.cachedDataRejected === false) return code;
+      return (script = compileWhole(source, bundlePath)).createCachedData();
+    });
   }
   script ??= new Script(source, { filename: bundlePath });
   if (keeps === 'used') {
@@ -147,6 +157,27 @@ function removeOldCaches(bundlePath) {
   for (const { path } of caches.slice(MOST_CACHES)) fs.rmSync(path, { force: true });
 }
 
+/**
+ * Lets a child process make the code, because the compiler's 40 MB would stay with this process for its whole life. Null if
+ * that fails.
+ */
+function compileApart(bundlePath) {
+  // In a program that is packed with Node, the executable does not run scripts.
+  if (!/^node/i.test(basename(process.execPath)) || process.permission !== undefined) return null;
+  const flags = process.execArgv.filter((flag) => HEAP_FLAG.test(flag));
+  const { status, stdout } = require('node:child_process').spawnSync(
+    process.execPath,
+    [...flags, join(__dirname, 'compile.js'), bundlePath],
+    {
+      env: { ...process.env, NODE_OPTIONS: '', NODE_EXTRA_CA_CERTS: '' },
+      maxBuffer: Infinity,
+      timeout: CACHE_WRITE_LIMIT_MS,
+      windowsHide: true,
+    },
+  );
+  return status === 0 ? stdout : null;
+}
+
 /** Compiles every function of the script, not only those that run at the start. */
 function compileWhole(source, filename) {
   setFlagsFromString('--no-lazy');
@@ -156,3 +187,4 @@ function compileWhole(source, filename) {
     setFlagsFromString('--lazy');
   }
 }
+exports.compileWhole = compileWhole;

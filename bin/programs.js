@@ -8,7 +8,7 @@ const { loadBundle } = require('./compiled-bundle.js');
 const DIST = join(__dirname, '..', 'dist');
 
 /** Runs a program from its compiled bundle, which starts fast. `keeps` is the parameter of loadBundle. */
-exports.runBundle = function runBundle(name, keeps) {
+exports.runBundle = function runBundle(name, keeps = 'all-apart') {
   const path = join(DIST, 'bundles', `${name}.cjs`);
   if (existsSync(path)) loadBundle(path, keeps).main();
   else sayThatNothingIsBuilt();
