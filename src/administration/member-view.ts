@@ -20,6 +20,8 @@ export class MemberView {
   /** Set in cluster mode. The member asks for the nodes behind this command. */
   cluster: { readonly fingerprint: string } | null = null;
   private revision = 0;
+  /** Null after a step of the group, or when time has passed. */
+  private knownGroupState: string | null = null;
   private told: { readonly client: Client; readonly server: string; readonly group: string } | null = null;
   private waiting: { readonly client: Client; readonly timer: Timer; isOver: boolean } | null = null;
 
@@ -36,11 +38,13 @@ export class MemberView {
 
   /** Runs the postponed command again at the end of this turn, when the state is consistent. */
   private check(): void {
+    this.knownGroupState = null;
     if (this.waiting !== null) this.server.resumeLater(this.waiting.client);
   }
 
   answer(client: Client, request: Request): void {
-    const { told, waiting, serverState, groupState } = this;
+    const { told, waiting, serverState } = this;
+    const groupState = (this.knownGroupState ??= this.groupState);
     const hasChanged = told?.client !== client || told.server !== serverState || told.group !== groupState;
     if (!hasChanged && waiting?.isOver !== true) return this.postpone(client, request);
     // A question on another connection ends the wait.

@@ -146,7 +146,10 @@ export class Exchange {
       reports: [{ name: settings.self, list: settings.list }, ...peers.reports],
       hasParts: this.owner.hasParts(),
       hasSecret: groupToken !== null && users.accepts('peer', groupToken),
-      hasPassword: passwords.accepts(request.passwordTokens),
+      // A listed member with the secret needs no password, whose check takes several digests.
+      get hasPassword() {
+        return passwords.accepts(request.passwordTokens);
+      },
     });
     if ('refusal' in entry) return reply(new ReplyError(entry.refusal));
     const { isFellow, getsKeyring, getsSecret } = entry;

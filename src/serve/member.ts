@@ -309,7 +309,10 @@ export class Member {
       this.peers.watch([]);
       this.lookSoon();
     };
-    return new Admitter({ machine, settings, folder, log }, { ...this.peersOwner(), onSecretChange });
+    return new Admitter(
+      { machine, settings, folder, log },
+      { ...this.peersOwner(), onSecretChange, ownRunId: this.runId },
+    );
   }
 
   private lookSoon(): void {

@@ -1,5 +1,5 @@
 /** The memory limit that Linux's control groups put on this process: that of a container, or `MemoryMax` of systemd. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 
 /** The usual mount points, and the files with a limit. Above `memory.high` the kernel nearly stops the process. */
@@ -28,7 +28,8 @@ export function controlGroupLimitBytes(read: (path: string) => string = textOrNo
 /** Other systems have none of these files, and Linux has only some. */
 function textOrNothing(path: string): string {
   try {
-    return readFileSync(path, 'latin1');
+    // An exception costs many times as much as this question.
+    return existsSync(path) ? readFileSync(path, 'latin1') : '';
   } catch {
     return '';
   }

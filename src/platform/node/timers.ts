@@ -7,6 +7,8 @@ import { eventLoop, uptimeMs } from './event-loop.js';
 
 /** Node turns longer delays into 1 ms, so longer waits consist of several steps. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
+/** From this delay on a further millisecond is cheaper than waking up too early, and then again. */
+const LONG_DELAY_MS = 500;
 
 class OneShotTimer implements Timer {
   private readonly dueMs: number;
@@ -26,7 +28,7 @@ class OneShotTimer implements Timer {
   }
 
   private wait(delayMs: number): Timer {
-    const stepMs = Math.min(Math.ceil(delayMs), LONGEST_DELAY_MS);
+    const stepMs = Math.min(Math.ceil(delayMs) + (delayMs >= LONG_DELAY_MS ? 1 : 0), LONGEST_DELAY_MS);
     return eventLoop.timeout(stepMs, () => this.fire(), this.isBackground);
   }
 

@@ -50,7 +50,7 @@ export class Admitter {
     const request: PeersOwner['request'] = (name) => ({ ...owner.request(name), sender: null });
     this.ownPlaces = new Peers(
       { timers, network: machine.network },
-      { onChange: () => owner.onChange(), request },
+      { onChange: () => owner.onChange(), request, ownRunId: owner.ownRunId },
     );
     this.conditions = new ConditionTimer(clock);
     const { port } = addressOf(folder.state.name, 'clients');

@@ -42,8 +42,9 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
 };
 
 export class Users {
-  /** A member needs the same few digests at each look. */
+  /** A member needs the same few digests and commands at each look. */
   private readonly digests = new Map<string, string>();
+  private readonly commands = new Map<string, { readonly basis: string; readonly commands: string[][] }>();
 
   /** @param keyring gives the present secrets, which change while the parts run */
   constructor(
@@ -93,8 +94,12 @@ export class Users {
   }
 
   /** The commands that give the users of a running part exactly the present passwords. */
-  passwordCommands(part: PartKind | 'node', clientHashes: readonly string[]): string[][] {
-    return [
+  passwordCommands(part: PartKind | 'node', clientHashes: readonly string[]): readonly (readonly string[])[] {
+    const { secret, other } = this.keyring();
+    const basis = `${secret} ${other} ${clientHashes.join()}`;
+    const known = this.commands.get(part);
+    if (known?.basis === basis) return known.commands;
+    const commands = [
       ['ACL', 'SETUSER', 'default', ...this.defaultRules(clientHashes)],
       ...usersOf(part).map((user) => [
         'ACL',
@@ -103,6 +108,8 @@ export class Users {
         ...this.passwordRules(user),
       ]),
     ];
+    this.commands.set(part, { basis, commands });
+    return commands;
   }
 
   private defaultRules(clientHashes: readonly string[]): string[] {

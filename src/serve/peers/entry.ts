@@ -30,19 +30,19 @@ export type Entry =
     };
 
 export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
-  const { keyring, hasSecret, hasPassword, hasParts } = facts;
+  const { keyring, hasSecret, hasParts } = facts;
   // Tools and proxies name no sender, and all their releases are served.
   if (request.sender !== null && request.keyring === undefined)
     return { refusal: `OLDRELEASE ${request.sender.name} ${OLD_RELEASE}` };
   const getsSecret = request.wantsSecret && !hasSecret && hasParts;
   if (facts.groupId === null || request.groupToken === null) {
-    if (!hasPassword) return { refusal: 'WRONGPASS The password is missing or wrong.' };
+    if (!facts.hasPassword) return { refusal: 'WRONGPASS The password is missing or wrong.' };
     return { isFellow: false, getsKeyring: getsSecret, getsSecret };
   }
   // A member that is new to the group could as well join again with the password.
   const isWelcome =
     request.sender !== null &&
-    (facts.names.includes(request.sender.name) || (request.isNew === true && hasPassword));
+    (facts.names.includes(request.sender.name) || (request.isNew === true && facts.hasPassword));
   if (hasSecret) return { isFellow: true, getsKeyring: isWelcome, getsSecret };
 
   const isSameGroup = request.groupId === facts.groupId;
@@ -50,7 +50,7 @@ export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   if (isSameGroup && isSameOrigin) {
     const isAhead = (request.keyring?.serial ?? 0) >= keyring.serial;
     const mayReturn = isWelcome && (request.isNew === true || isListedByMost(request.sender.name, facts));
-    if (hasPassword && (mayReturn || isAhead))
+    if (facts.hasPassword && (mayReturn || isAhead))
       return { isFellow: mayReturn, getsKeyring: mayReturn, getsSecret: getsSecret && mayReturn };
     if (isAhead) return { refusal: 'WRONGPASS The password is missing or wrong.' };
     return {
@@ -60,7 +60,7 @@ export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
     };
   }
   // Copies get their new secret one by one.
-  const isSeparating = hasPassword && isSameGroup && (request.wantsSecret || !hasParts);
+  const isSeparating = facts.hasPassword && isSameGroup && (request.wantsSecret || !hasParts);
   if (!isSeparating) return { refusal: 'OTHERGROUP This member belongs to another group.' };
   return { isFellow: false, getsKeyring: getsSecret, getsSecret };
 }

@@ -10,10 +10,12 @@ import { isSystemError, systemErrorText } from '../../platform/system-errors.js'
 import type { Contact, Contacts, News } from '../model/contact.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
-import { HEARTBEAT_MS, PEER_TIMEOUT_MS, RECONNECT_MS, ROUND_MS, URGENT_LOOK_MS } from '../times.js';
+import { HEARTBEAT_MS, NEWS_MS, PEER_TIMEOUT_MS, RECONNECT_MS, ROUND_MS, URGENT_LOOK_MS } from '../times.js';
 import { askMember, type PeerAnswer, type PeerRequest } from './protocol.js';
 
 export interface PeersOwner {
+  /** A member also asks its own name, to find a clone. While this run answers there, it asks less often. */
+  readonly ownRunId?: string;
   request(receiver: MemberName): PeerRequest;
   /** Sees each answer of the right member first, and returns the one to keep. */
   take?(answer: PeerAnswer): PeerAnswer;
@@ -155,8 +157,9 @@ class PeerLink {
     if (!isError(answer)) this.seenStamp = this.answeredStamp = answer.stamp;
     const contact = (this.contact = { round, ...this.newsIn(answer) });
     const isNewRun = contact.kind === 'answered' && runOf(contact) !== runOf(before);
+    const heartbeatMs = runOf(contact) === this.owner.ownRunId ? NEWS_MS : HEARTBEAT_MS;
     const delayMs =
-      this.state === 'asking-again' || isNewRun ? 0 : contact.kind === 'absent' ? RECONNECT_MS : HEARTBEAT_MS;
+      this.state === 'asking-again' || isNewRun ? 0 : contact.kind === 'absent' ? RECONNECT_MS : heartbeatMs;
     this.state = 'idle';
     this.timer = this.platform.timers.after(delayMs, () => this.ask());
     if (this.answeredStamp !== answeredStamp || !isSameNews(before, contact)) this.owner.onChange();
