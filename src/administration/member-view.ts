@@ -52,7 +52,10 @@ export class MemberView {
     waiting?.timer.cancel();
     this.waiting = null;
     this.told = { client, server: serverState, group: groupState };
-    if (hasChanged) this.revision++;
+    if (hasChanged) {
+      this.revision++;
+      this.server.cronTimer.noteUse();
+    }
     const { reply } = client;
     reply.arrayHeader(3);
     reply.integer(this.revision);

@@ -3,6 +3,7 @@
  * backlog that no replica has used for `repl-backlog-ttl` seconds.
  */
 import { HEARTBEAT_MS } from '../failover/durable/times.js';
+import { CRON_MS } from '../server/cron-timer.js';
 import type { Server } from '../server/server.js';
 import type { Replication } from './replication.js';
 
@@ -53,7 +54,8 @@ export class PeriodicWork {
   private sendHeartbeat(nowMs: number): void {
     const { history } = this.replication;
     if (history.offset !== this.lastOffset) this.lastPingMs = nowMs;
-    this.pingReplicas(nowMs, HEARTBEAT_MS);
+    // A run that comes a little early must not leave the heartbeat to the next one.
+    this.pingReplicas(nowMs, HEARTBEAT_MS - CRON_MS / 2);
     this.lastOffset = history.offset;
   }
 

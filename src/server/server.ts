@@ -22,6 +22,7 @@ import type { Client } from './clients/client.js';
 import { addressOf, Clients } from './clients/clients.js';
 import { HeldReplies } from './clients/held-replies.js';
 import type { ClusterMessaging } from './cluster-messaging.js';
+import { CronTimer } from './cron-timer.js';
 import { CommandTable } from './dispatch/command-table.js';
 import type { Command, CommandHandler } from './dispatch/command.js';
 import { SharedLinks } from './clients/shared-links.js';
@@ -211,7 +212,8 @@ export class Server {
 
   /** Tasks that run before replies are written. */
   readonly beforeReplies = new BeforeReplies();
-  /** Periodic tasks. They run ten times a second. */
+  readonly cronTimer: CronTimer;
+  /** Periodic tasks. They run ten times a second, unless the timer rests. */
   readonly cronTasks: ((nowMs: number) => void)[] = [];
   /** Called after FLUSHALL has emptied the keyspace. A save that is running is then useless. */
   readonly flushAllListeners: (() => void)[] = [];
@@ -229,7 +231,6 @@ export class Server {
   private turnBeganMs = -1;
   private commandsBeforeTurn = 0;
   private evictedBeforeTurn = 0;
-  private cronTimer: Timer | null = null;
   private expiryTimer: Timer | null = null;
   private cronRuns = 0;
   readonly listeners: Listener[] = [];
@@ -280,6 +281,8 @@ export class Server {
       finish: (_options, done) => this.configWriter.whenIdle(() => done(true)),
     });
     this.clients = new Clients(this);
+    const mayRest = (): boolean => this.clients.ownTraffic.isAlone && this.persistenceStatus.loading === null;
+    this.cronTimer = new CronTimer(this.platform.timers, () => this.cron(), mayRest);
     this.dispatcher = new Dispatcher(this);
     this.suspension = new Suspension(this);
     this.logStall = new LogStall(this.log);
@@ -306,12 +309,12 @@ export class Server {
   start(): void {
     this.memory.start();
     this.stalls.start();
-    this.cronTimer = this.platform.timers.every(100, () => this.cron());
+    this.cronTimer.start();
   }
 
   /** Stops everything that this server owns. The process continues. */
   close(): void {
-    this.cronTimer?.cancel();
+    this.cronTimer.cancel();
     this.expiryTimer?.cancel();
     this.slotDeletion.close();
     this.compaction.close();
@@ -465,7 +468,9 @@ export class Server {
     if (this.turnBeganMs < 0) return;
     const elapsedMs = this.platform.clock.monotonicMs() - this.turnBeganMs;
     this.turnBeganMs = -1;
-    this.statistics.endTurn(elapsedMs, this.statistics.totalCommandsProcessed - this.commandsBeforeTurn);
+    const commands = this.statistics.totalCommandsProcessed - this.commandsBeforeTurn;
+    if (commands > 0) this.cronTimer.noteUse();
+    this.statistics.endTurn(elapsedMs, commands);
   }
 
   private cron(): void {

@@ -36,6 +36,11 @@ export class OwnTraffic {
       for (const each of [command, ...(command.subcommands?.values() ?? [])]) each.mayBeHidden = true;
   }
 
+  /** All connections of this server are the group's own. */
+  get isAlone(): boolean {
+    return this.unshown !== null && this.connections.size === this.server.clients.count;
+  }
+
   has(client: Client): boolean {
     return this.connections.has(client);
   }

@@ -35,3 +35,17 @@ test('a member knows of the election of its server within a round trip', () => {
   world.virtualWorld.advance(5);
   expect(world.machine(world.masters[0]).member!.report.server?.isLeading).toBe(true);
 });
+
+test('an unused server does its periodic work less often, until a write reaches it', () => {
+  const world = formed();
+  const replica = THREE.members.find((host) => !world.masters.includes(host))!;
+  world.virtualWorld.advance(10_000);
+  let runs = 0;
+  world.serverOf(replica)!.server.cronTasks.push(() => runs++);
+  world.virtualWorld.advance(3000);
+  expect(runs).toBe(10);
+  expect(call(world, 'a', 'SET', 'key', 'value')).toBe('OK');
+  runs = 0;
+  world.virtualWorld.advance(1000);
+  expect(runs).toBe(10);
+});
