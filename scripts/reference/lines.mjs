@@ -133,6 +133,8 @@ export const LINES = {
     durable_is_joining: '1: a change of members that adds this server is not complete',
     durable_recovering: '1: it may lack writes that it has acknowledged',
     durable_counts: '1: it has caught up, and its acknowledgements count',
+    'durable_list durable_voters':
+      'at a master of `vedette serve`: the agreed list of members, and those with a vote, as committed',
     'durable_witnesses durable_copies': 'the voters without data, and the servers whose copies count',
     durable_members: 'the servers that vote, with absent ones',
     durable_replicas: 'the addresses of the replicas among them',

@@ -15,6 +15,13 @@ function untilAllNameMaster(group: MixedGroup, hosts = group.hosts): void {
   group.until(() => hosts.every((host) => namedMaster(group, host).host === group.master));
 }
 
+function untilVotersAreDeclared(group: MixedGroup): void {
+  const { current, hosts } = group;
+  const voters = () =>
+    hosts.flatMap((host) => current.machine(host).member?.report.server?.committed?.voters ?? []);
+  group.until(() => voters().length === hosts.length);
+}
+
 function survivesItsMaster(group: MixedGroup): void {
   const { master } = group;
   group.worldOf(master).kill(master);
@@ -36,6 +43,7 @@ describe.each([
         expect(epoch).toBeGreaterThanOrEqual(before[index].epoch + Number(master !== before[index].host));
       }
     }
+    untilVotersAreDeclared(group);
     survivesItsMaster(group);
   });
 
@@ -130,5 +138,6 @@ test('a cluster is upgraded, although a master fails meanwhile', () => {
   group.start(master, group.worldOf(master));
   group.untilReady();
   for (const host of 'gcdh') group.restart(host);
+  untilVotersAreDeclared(group);
   survivesItsMaster(group);
 });
