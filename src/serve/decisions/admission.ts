@@ -149,8 +149,10 @@ function copiedFolder(facts: AdmissionFacts): Objection | null {
   const originality = (twin: Report): number =>
     Number(own.formerName === twin.name) - Number(twin.formerName === own.name);
   // A copy that has got the vote meanwhile keeps it until the others can give it back without this one.
+  const others = workingListed(facts).filter(({ id }) => id !== own.id);
   const isNeeded =
-    own.server?.counts === true && workingListed(facts).length < majorityOf(own.list.names.length);
+    others.length < majorityOf(own.list.names.length) &&
+    others.some(({ server }) => server?.recorded?.includes(own.name));
   const isPreferred = (twin: Report): boolean =>
     twin.phase === 'running' &&
     !isNeeded &&

@@ -59,6 +59,8 @@ export interface ServerView {
   readonly acknowledgements: number;
   /** The number of voters in its record, and one more during a change of members. Only 0.3.0 reads it. */
   readonly voters?: number;
+  /** The members that its latest record names, whether or not that is committed. */
+  readonly recorded?: readonly MemberName[];
   /** From a leader whose committed record has a list: that list, and the members with a vote. */
   readonly committed?: { readonly list: readonly MemberName[]; readonly voters: readonly MemberName[] };
   /** The term and the offset order the histories of a durable group. */
@@ -282,6 +284,7 @@ export const reportShape: Shape<Report> = v.object({
       wait: v.fallback(v.optional(waitShape), undefined),
       isRecovering: v.optional(v.boolean()),
       voters: v.optional(count),
+      recorded: v.optional(names),
       committed: v.optional(v.object({ list: names, voters: names })),
       acknowledgements: count,
       term: count,

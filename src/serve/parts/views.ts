@@ -61,6 +61,7 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
   const [list, voters] = ['durable_list', 'durable_voters'].map((name) =>
     info.get(name)?.split(',').filter(isMemberName),
   );
+  const record = typeof recordText === 'string' && recordText !== '' ? parseRecord(recordText) : null;
   const shared: ServerView = {
     master: !isMaster && isMemberName(master) ? master : null,
     isLeading,
@@ -69,6 +70,7 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
     isRecovering: count('durable_recovering') === 1,
     acknowledgements,
     voters: count('durable_members') + count('durable_witnesses') + count('durable_members_changing'),
+    recorded: record?.members.map(({ name }) => name).filter(isMemberName),
     committed: list && voters && { list, voters },
     term: term?.number ?? 0,
     termOwner: term?.owner,
@@ -83,7 +85,6 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
     answersNeeded: count('durable_answers_needed'),
     refusal: info.get('durable_refusal') || undefined,
   };
-  const record = typeof recordText === 'string' && recordText !== '' ? parseRecord(recordText) : null;
   return { shared, revision: Number(revision), info, record, replicas, nodes };
 }
 
