@@ -172,6 +172,7 @@ export class Voters extends SimulatedSentinels {
     const ignore = (): void => undefined;
     const witness = new Witness({
       machine: { platform },
+      settings: { self: WITNESS, list: { names: this.founders, witnesses: [WITNESS], isCluster: false } },
       folder: { configPath: () => `/${WITNESS}/sentinel.conf` },
       users: { loginOf: () => ({ username: 'default' }), accepts: () => true },
       log: { warning: ignore },
