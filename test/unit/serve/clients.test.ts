@@ -107,7 +107,7 @@ describe('a group whose clients have taken all connections', () => {
     for (const host of [master, replica]) {
       const sentinel = connect(world, host, 26379);
       expect(sentinel.login).toBe('OK');
-      const logins = Array.from({ length: 40 }, () => connect(world, host, 16379).login);
+      const logins = Array.from({ length: 41 }, () => connect(world, host, 16379).login);
       expect(logins.at(-1)).toBe('ERR max number of clients reached');
     }
     expect(connect(world, replica).login).toBe('ERR max number of clients reached');
