@@ -63,9 +63,7 @@ export function decideAdmission(facts: AdmissionFacts): Admission {
   const listed = answersIn(contacts).filter(
     ({ name, group }) => names.includes(name) && (group === null || group.id === facts.group.id),
   );
-  const isReached = listed.some(
-    (other) => other.reachedRuns === undefined || reachedRun(other, own) === own.runId,
-  );
+  const isReached = listed.some((other) => reachedRun(other, own) === own.runId);
   if (savedName === own.name && isReached && workingListed(facts).length > 0) return { kind: 'admit' };
   if (
     !formerNames.every((name) => names.includes(name) || isTried(name)) ||
@@ -151,8 +149,10 @@ function copiedFolder(facts: AdmissionFacts): Objection | null {
   const originality = (twin: Report): number =>
     Number(own.formerName === twin.name) - Number(twin.formerName === own.name);
   // A copy that has got the vote meanwhile keeps it until the others can give it back without this one.
+  const others = workingListed(facts).filter(({ id }) => id !== own.id);
   const isNeeded =
-    own.server?.counts === true && workingListed(facts).length < majorityOf(own.list.names.length);
+    others.length < majorityOf(own.list.names.length) &&
+    others.some(({ server }) => server?.recorded?.includes(own.name));
   const isPreferred = (twin: Report): boolean =>
     twin.phase === 'running' &&
     !isNeeded &&
