@@ -60,7 +60,7 @@ describe('after all parts have passed', () => {
     expect(changedParts(root)).toEqual(['mutations']);
     rmSync(join(root, 'docs/operating.md'));
     write('src/serve/new.ts');
-    expect(changedParts(root).sort()).toEqual(['guides', 'members', 'mutations']);
+    expect(changedParts(root).sort()).toEqual(['guides', 'members', 'mutations', 'upgrades']);
   });
 
   test('a helper belongs to a part unless a test of each change uses it', () => {
