@@ -49,7 +49,7 @@ groups:
         annotations:
           summary: 'The proxy {{ $labels.instance }} has no master.'
       - alert: VedetteMemberDown
-        # A member of `vedette serve` stands for its server and its sentinel.
+        # A member of `vedette serve` stands for its server and its port for Sentinel clients.
         expr: >-
           max without (instance, pod, container, endpoint) (
           vedette_member_up == 0 or (redis_up == 0 unless on (namespace, job) vedette_member_up))

@@ -146,6 +146,7 @@ export const LINES = {
     durable_answers_needed: 'the servers that must answer in an election',
     durable_replicas_without_mode: 'replicas that are not in durable mode',
     durable_isolated: '1: the master reaches too few replicas',
+    durable_master_lost: '`refused` or `silent`, if this replica has lost its master',
     durable_disk_problem: '1: an fsync of the AOF hangs, or the group file cannot be written',
     durable_priority: '`replica-priority` as it is set, also at a master',
     durable_keeps_messages: '1: this release can send a proxy the messages that its subscribers have missed',

@@ -11,7 +11,7 @@ import { median, printTable, readOptions, sum, until, using } from './support/ha
 import { NamespacedMembers } from './support/namespaced-members.mjs';
 
 const THREE = [1, 2, 3];
-/** Sentinels wait for their timeout if masters die more often than this. */
+/** Servers wait for their timeout if masters die more often than this. */
 const REST_MS = 3600;
 const options = readOptions({
   trials: 5,

@@ -35,6 +35,8 @@ test(
     expect(await sleeping).toBe('OK');
     await expect.poll(() => member.log, PATIENTLY).toContain('which has ended');
 
+    await expect(client.eval('while true do end', 0)).rejects.toThrow(/killed by user/);
+
     await expect(client.call('DEBUG', 'SEGFAULT')).rejects.toThrow(/^UNCONFIRMED /);
     await expect.poll(() => member.log, PATIENTLY).toContain(`The server has ended while it ran ${origin}`);
     expect(await client.get('key')).toBe('kept');

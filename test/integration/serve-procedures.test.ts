@@ -1,5 +1,5 @@
 /** `vedette serve` with real processes: each procedure of docs/production.md, under the writes of a client without retries. */
-// Runs alone, because the 24 processes of its cluster would starve the sentinels of other files.
+// Runs alone, because the processes of its cluster would starve the sentinels of other files.
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cluster, type RedisOptions } from 'ioredis';

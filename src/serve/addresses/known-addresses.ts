@@ -78,7 +78,7 @@ export class KnownAddresses {
     this.save();
   }
 
-  /** Lets the sentinel and the proxy reach their own member directly, if its name leads elsewhere on this machine or to a NAT. */
+  /** Lets the proxy and the page reach their own member directly, if its name leads elsewhere on this machine or to a NAT. */
   private pointAtThisMachine(): void {
     const { addresses, settings } = this;
     const { self, list, bindHost, otherBindHosts = [] } = settings;

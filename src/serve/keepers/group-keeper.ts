@@ -226,14 +226,19 @@ export class GroupKeeper implements Keeper {
       conditions.isDue('busy', server.isBusy, RETRY_MS)
     )
       server.order(['SCRIPT', 'KILL']);
-    // Only the servers of a durable group find a new master by themselves.
-    const isAstray =
-      own.server?.term === 0 && leader !== null && leader !== own && own.server.master !== leader.name;
-    if (conditions.isDue('astray', isAstray && own.sentinel?.master === leader.name, RETRY_MS) && isAstray) {
-      const { host, port } = addressOf(leader.name, 'server');
-      server.order(['REPLICAOF', host, String(port)]);
-    }
+    this.redirectPlainServer(own, leader);
     return notes;
+  }
+
+  /** Only the servers of a durable group find a new master by themselves. */
+  private redirectPlainServer({ name, server, sentinel }: Report, leader: Report | null): void {
+    const isNamed = leader !== null && leader.name !== name && leader.name === sentinel?.master;
+    const isAstray = isNamed && server?.term === 0 && server.master !== leader.name;
+    // A master may have taken over a moment ago, and be named next.
+    const isDue = this.conditions.isDue('astray', isAstray, server?.master === null ? RETRY_MS : 0);
+    if (!isAstray || !isDue) return;
+    const { host, port } = addressOf(leader.name, 'server');
+    this.server?.order(['REPLICAOF', host, String(port)]);
   }
 
   private saveProgress(outlook: Outlook): void {

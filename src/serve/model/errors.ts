@@ -4,7 +4,7 @@
  * - `BAD_FOLDER`: the folder cannot be used, or belongs to another group or member.
  * - `FOREIGN_DATA`: the folder has data that the group would replace.
  * - `PORT_IN_USE`: a port cannot be opened.
- * - `PART_FAILED`: the server or the sentinel keeps ending.
+ * - `PART_FAILED`: the server keeps ending.
  * - `NO_ANSWER`, `REFUSED`: an operator's command has not reached a member, or the member cannot carry it out.
  */
 export type ServeErrorCode =

@@ -15,6 +15,8 @@ export interface ProcessLimits {
 const MIB = 1024 * 1024;
 /** For Node itself, files, the pipes of the parts, and the links to parts and other members. */
 const OWN_DESCRIPTORS = 96;
+/** Of these, the links to further shards. A group has Sentinel clients in their place. */
+const CLUSTER_DESCRIPTORS = 32;
 const PORT_SHARE = 1 / 16;
 const SENTINEL_SHARE = 1 / 8;
 const MOST_PORT_CONNECTIONS = 1000;
@@ -29,7 +31,8 @@ const CLIENT_BYTES = 8 * 1024;
 export function processLimits(descriptors: number, memoryBytes: number): ProcessLimits {
   const portConnections = Math.min(MOST_PORT_CONNECTIONS, Math.ceil(descriptors * PORT_SHARE));
   const sentinelClients = Math.min(USUAL_CLIENTS, Math.ceil(descriptors * SENTINEL_SHARE));
-  const forProxy = Math.max(2, descriptors - OWN_DESCRIPTORS - 2 * portConnections - sentinelClients);
+  const forSentinelPort = Math.max(0, sentinelClients - CLUSTER_DESCRIPTORS);
+  const forProxy = Math.max(2, descriptors - OWN_DESCRIPTORS - 2 * portConnections - forSentinelPort);
   const proxyBytes = Math.max(
     LEAST_PROXY_BYTES,
     Math.min(MOST_PROXY_BYTES, Math.floor(memoryBytes * PROXY_SHARE)),
@@ -39,7 +42,7 @@ export function processLimits(descriptors: number, memoryBytes: number): Process
     proxyBytes,
     portConnections,
     sentinelClients,
-    firstReservedDescriptor: forProxy + sentinelClients + OWN_DESCRIPTORS / 2,
+    firstReservedDescriptor: forProxy + forSentinelPort + OWN_DESCRIPTORS / 2,
   };
 }
 

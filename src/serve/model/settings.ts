@@ -35,7 +35,7 @@ export interface MemberSettings extends AccessSettings {
   readonly shardLabel: string;
   readonly downAfterMs: number;
   readonly maxMemoryBytes: number;
-  /** Absolute paths, for the server and the sentinel. */
+  /** Absolute paths, for the server. */
   readonly tlsFiles: {
     readonly certificate: string;
     readonly key: string;
@@ -55,7 +55,6 @@ export interface OperatorConfig {
   readonly snapshotFile: string;
   readonly oldLogFile: string;
   readonly manifestFile: string;
-  readonly minReplicasToWrite: number;
   readonly hasBacklogSize?: boolean;
 }
 

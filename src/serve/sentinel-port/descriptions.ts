@@ -36,8 +36,8 @@ export function fieldsOf(group: ShownGroup, instance: Instance): Fields {
     ['link-pending-commands', 0],
     ['link-refcount', 1],
     ['last-ping-sent', silentMs],
-    ['last-ok-ping-reply', silentMs],
-    ['last-ping-reply', silentMs],
+    ['last-ok-ping-reply', group.ageOf(instance.heardAtMs)],
+    ['last-ping-reply', group.ageOf(instance.heardAtMs)],
   ];
   if (downSinceMs !== null) fields.push(['s-down-time', group.ageOf(downSinceMs)]);
   if (confirmedSinceMs !== null) fields.push(['o-down-time', group.ageOf(confirmedSinceMs)]);

@@ -19,6 +19,8 @@ export interface Instance {
   /** The last view of a server, which stays while it is away. */
   view: ServerView | null;
   roleSinceMs: number;
+  /** Its member has answered at this time or later. */
+  heardAtMs: number;
   silentSinceMs: number | null;
   downSinceMs: number | null;
   unlinkedSinceMs: number | null;
@@ -37,12 +39,14 @@ export class ShownGroup {
   master: Instance;
   /** Since when most members have lost the master. */
   confirmedSinceMs: number | null = null;
+  private updatedAtMs: number;
 
   constructor(
     private readonly parts: ShownGroupParts,
     public outlook: Outlook,
     public announcement: Announcement,
   ) {
+    this.updatedAtMs = this.nowMs;
     this.master = this.instanceOf(announcement.master, 'server');
   }
 
@@ -71,6 +75,7 @@ export class ShownGroup {
 
   /** @param promisedTerm the latest term for which the member's own server has voted */
   update(outlook: Outlook, announcement: Announcement, promisedTerm: number): void {
+    const { contacts: formerContacts } = this.outlook;
     const { own, list, others } = (this.outlook = outlook);
     const former = this.announcement;
     this.announcement = announcement;
@@ -88,6 +93,16 @@ export class ShownGroup {
       if (view !== null) sentinel.id = this.parts.idOf(sentinel.name);
       this.judge(sentinel, view !== null);
     }
+    for (const instance of [...this.servers.values(), ...this.sentinels.values()]) {
+      // Each answer is a new contact.
+      const contact = outlook.contacts.get(instance.name);
+      if (
+        instance.silentSinceMs === null &&
+        (contact?.kind !== 'answered' || contact !== formerContacts.get(instance.name))
+      )
+        instance.heardAtMs = this.updatedAtMs;
+    }
+    this.updatedAtMs = this.nowMs;
     const agreeing =
       1 + others.filter(({ sentinel }) => sentinel?.servers.includes(announcement.master) === false).length;
     // A candidate asks for promises only when enough voters have lost the master.
@@ -106,6 +121,7 @@ export class ShownGroup {
       id: kind === 'server' ? '' : this.parts.idOf(name),
       view: null,
       roleSinceMs: this.nowMs,
+      heardAtMs: this.nowMs,
       silentSinceMs: null,
       downSinceMs: null,
       unlinkedSinceMs: null,

@@ -293,7 +293,6 @@ export class ServedWorld {
         snapshotFile: 'dump.rdb',
         oldLogFile: logName,
         manifestFile: `${valueOf('appenddirname') ?? 'appendonlydir'}/${logName}.manifest`,
-        minReplicasToWrite: 0,
       },
       source:
         source === undefined

@@ -194,7 +194,6 @@ function operatorConfig(platform: Platform, path: string | null): OperatorConfig
     snapshotFile: textFromBytes(values.dbfilename),
     oldLogFile: logName,
     manifestFile: join(textFromBytes(values.appenddirname), `${logName}.manifest`),
-    minReplicasToWrite: values['min-replicas-to-write'],
     hasBacklogSize: lines.places.has('repl-backlog-size'),
   };
 }

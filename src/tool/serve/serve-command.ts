@@ -71,7 +71,7 @@ export function addServeCommand(
     new Option('--port <port>', 'the port for clients of members without one')
       .argParser(portNumber)
       .default(CLIENT_PORT),
-    new Option('--witness <names>', 'members with a sentinel only'),
+    new Option('--witness <names>', 'members that vote, and have no data'),
     new Option('--cluster', 'make shards of three, for clients of Redis Cluster'),
     new Option('--zone <name>', "this member's zone; the copies of a shard lie in different ones"),
     new Option(
@@ -100,7 +100,7 @@ export function addServeCommand(
     new Option('--source-user <name>', 'the user at that server'),
     new Option('--source-password-file <file>', 'its password, or VEDETTE_SOURCE_PASSWORD'),
     new Option('--source-tls', 'that server uses TLS'),
-    new Option('--loglevel <level>', 'verbose adds all lines of the server, the sentinel and the proxy')
+    new Option('--loglevel <level>', 'verbose adds all lines of the server and the proxy')
       .choices(['verbose', 'notice', 'warning', 'nothing'])
       .default('notice'),
     new Option('--log-format <format>').choices(['redis', 'json']).default('redis'),

@@ -2,11 +2,11 @@
 import type { MembershipFacts, Voters } from '../../../src/failover/durable/membership-change.js';
 import { VOTER_POLICY } from '../../../src/failover/durable/policies/voters.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
-import { Outlook } from '../../../src/serve/decisions/outlook.js';
 import { Departure } from '../../../src/serve/keepers/departure.js';
 import { GroupKeeper } from '../../../src/serve/keepers/group-keeper.js';
 import type { KeeperContext } from '../../../src/serve/keepers/keeper.js';
 import { Peers } from '../../../src/serve/peers/peers.js';
+import { Announcer } from '../../../src/serve/sentinel-port/announcer.js';
 import type { ServedPlan } from '../../../src/simulator/plan/plan.js';
 import { at } from '../../../src/simulator/scenarios/scenarios.js';
 import {
@@ -71,17 +71,22 @@ function leaveWhenOthersAreReady(): Patch[] {
 
 testMutations([
   {
-    name: 'a master ends durable mode before its sentinel names it',
-    apply: () =>
-      patch(
-        GroupKeeper as unknown as { prototype: { saveProgress(outlook: Outlook): void } },
-        'saveProgress',
+    name: 'without durable mode the former master starts as the master, and not the named one',
+    apply: () => {
+      let former: Announcer['current'] | undefined;
+      return patch(
+        Announcer,
+        'follow',
         (original) =>
-          function (this: GroupKeeper, { own, group, contacts }) {
-            const sentinel = own.sentinel && { ...own.sentinel, master: own.name };
-            original.call(this, new Outlook({ ...own, sentinel }, group, contacts));
+          function (this: Announcer, outlook) {
+            original.call(this, outlook);
+            const { own, list, group } = outlook;
+            if (list.names.length === 1 && own.server?.master === this.current.master) former = this.current;
+            if (former !== undefined && list.names.length === 2 && group.size.acknowledgements === 0)
+              this.current = { ...this.current, master: former.master };
           },
-      ),
+      );
+    },
     plan: withProcedure('one member and back'),
     rules: ['durable-writes'],
   },

@@ -6,8 +6,10 @@ import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 test('it is refused while a member with data is starting', () => {
   const world = formed();
-  const [, b, c] = ['a', 'b', 'c'].map((host) => ({ ...world.machine(host).member!.report, sentinel: null }));
-  expect(objectionToLoss(b!, [{ ...c!, server: null }])).toContain('c:6379 is starting');
+  const [, b, c] = ['a', 'b', 'c'].map((host) => world.machine(host).member!.report);
+  expect(
+    objectionToLoss({ ...b!, server: { ...b!.server!, counts: false } }, [{ ...c!, server: null }]),
+  ).toContain('c:6379 is starting');
 });
 
 test('it is refused if a member with more of the data has returned since the last reports', () => {
@@ -19,6 +21,8 @@ test('it is refused if a member with more of the data has returned since the las
   world.loseDisk('a');
   world.start('c');
   world.advance(8000);
+  // Only the members meet again, because the servers would elect b before the order is judged.
+  world.virtualWorld.network.partition(['b/server'], ['c/server']);
   heal();
   expect(world.order('c', 'accept-loss')).toContain('b:6379 has more of the data');
 });

@@ -44,6 +44,9 @@ test.each([
     's_down,slave,disconnected',
     'slave',
   ]);
+  const [lost, alive] = column(ask(world, other, 'REPLICAS mymaster'), 'last-ok-ping-reply').map(Number);
+  expect(lost).toBeGreaterThan(3900);
+  expect(alive).toBeLessThan(2000);
   expect(ask(world, other, 'CKQUORUM mymaster')).toBe('NOTSAFE');
 });
 
