@@ -196,7 +196,6 @@ function operatorConfig(platform: Platform, path: string | null, flags: ServeFla
     snapshotFile: textFromBytes(values.dbfilename),
     oldLogFile: logName,
     manifestFile: join(textFromBytes(values.appenddirname), `${logName}.manifest`),
-    minReplicasToWrite: values['min-replicas-to-write'],
     hasBacklogSize: lines.places.has('repl-backlog-size'),
   };
 }

@@ -146,7 +146,7 @@ function optionGroups(): Record<string, Option[]> {
       new Option('--source-tls', 'that server uses TLS'),
     ],
     'Log:': [
-      new Option('--loglevel <level>', 'verbose adds all lines of the server, the sentinel and the proxy')
+      new Option('--loglevel <level>', 'verbose adds all lines of the server and the proxy')
         .choices(['verbose', 'notice', 'warning', 'nothing'])
         .default('notice'),
       new Option('--log-format <format>').choices(['redis', 'json']).default('redis'),
