@@ -86,7 +86,7 @@ metrics:
 # `never`: not even then. Choose it if nodes are removed before their replacements join.
 # `allowed`: whenever fewer than three nodes take pods.
 sharedNodes: auto
-# How long a member goes on after its pod is deleted, while its group cannot spare it. 0: it stops at once.
+# How long a member goes on after its pod is deleted, while its group cannot spare it. 0: only for a member that is starting, and 25 at most.
 stopWaitSeconds: 86400
 
 # Placement of all pods. Members and proxies are spread over nodes and zones in any case.

@@ -237,6 +237,11 @@ export class Member {
       [...this.peers.contacts.values()].every(({ kind, round }) => kind !== 'answered' || round >= first);
   }
 
+  /** Calls back when the absent members too have had a moment to answer. */
+  afterRound(callback: () => void): void {
+    this.peers.afterRound(callback);
+  }
+
   get proxy(): Proxy | null {
     return this.keeper?.proxy ?? null;
   }

@@ -1,8 +1,8 @@
 /**
- * Decides when a member that was asked to stop may do so (`--stop-wait`). Pure.
+ * Decides when a member that was asked to stop may do so. Pure.
  *
  * A rollout of Kubernetes stops the next member although another one is down. With a shorter list it stops the removed members
- * and the last kept one together. So the members take turns themselves.
+ * and the last kept one together. So with `--stop-wait` the members take turns themselves.
  */
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
@@ -13,6 +13,23 @@ export type StopTurn =
   | { readonly kind: 'wait'; readonly reason: string }
   /** The member stops if this has been the decision for `afterMs`. */
   | { readonly kind: 'stop'; readonly afterMs: number };
+
+/**
+ * The member for which a stop without `--stop-wait` waits: it runs, is not ready yet, and will complete the majority.
+ * A member that is down may be so for good, and is never awaited.
+ */
+export function awaitedStarter(own: Report, others: readonly Report[]): MemberName | null {
+  const names = matesOf(own);
+  const majority = majorityOf(names.length);
+  const staying = others.filter((other) => names.includes(other.name) && mayServeSoon(other));
+  if (!own.isReady || staying.length < majority || staying.filter(isSound).length >= majority) return null;
+  return staying.find((other) => !isSound(other))?.name ?? null;
+}
+
+function mayServeSoon({ phase, isLeaving, isReady, trouble }: Report): boolean {
+  const needsOperator = !isReady && trouble !== undefined && trouble.isRepairable !== true;
+  return phase !== 'stopping' && isLeaving !== true && !needsOperator;
+}
 
 /** @param others the reports of the other members that answer */
 export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn {

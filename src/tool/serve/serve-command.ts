@@ -103,8 +103,8 @@ function optionGroups(): Record<string, Option[]> {
         .default(DEFAULT_DOWN_AFTER_MS),
       new Option(
         '--stop-wait <duration>',
-        'at SIGTERM, go on for at most this time while the group needs this member',
-      ).argParser(parseDuration),
+        'at SIGTERM, go on for at most this time while the group needs this member, or 0 (default: 25s, and only for a member that is starting)',
+      ).argParser((text) => (/^0s?$/.test(text) ? 0 : parseDuration(text))),
     ],
     'Addresses:': [
       new Option('--bind <address>', 'the addresses to listen on, with commas (default: those of its name)'),

@@ -21,8 +21,9 @@ import { LocalMachine } from './local-machine.js';
 import type { MemberBackup } from './member-backup.js';
 import { openMemberSite } from './member-site.js';
 import { findPlace, listeningError } from './own-place.js';
-import { patientStop } from './patient-stop.js';
+import { DEFAULT_STOP_WAIT_MS, patientStop } from './patient-stop.js';
 import type { ServeFlags } from './serve-command.js';
+import { UnitState } from './unit-state.js';
 
 /** The processes of a member that was killed a moment ago may still have its ports and its folder. */
 const PORT_WAIT_MS = 2000;
@@ -53,13 +54,19 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
     settings === null ? new Front(machine, access, self, onEnd) : new Member(machine, settings, onEnd);
   const backup = service instanceof Member ? await backupOf(machine, flags, service) : null;
   const site = await openMemberSite(machine, access, self, service, flags.cacert);
-  stop = () => (backup === null ? service.stop() : backup.stop(() => service.stop()));
-  if (service instanceof Member && flags.stopWait !== undefined)
-    stop = patientStop(platform, service, log, flags.stopWait, stop);
+  const unit = UnitState.follow(platform, service, log);
+  const stopNow = (): void => (backup === null ? service.stop() : backup.stop(() => service.stop()));
+  const askToStop =
+    service instanceof Member ? patientStop(platform, service, log, flags.stopWait, stopNow) : stopNow;
+  stop = () => {
+    unit?.beginStop(flags.stopWait ?? DEFAULT_STOP_WAIT_MS);
+    askToStop();
+  };
   service.start();
   backup?.start();
   announce(log, access, self, flags);
   const error = await ended;
+  unit?.close();
   if (backup !== null) await new Promise<void>((resolve) => backup.stop(resolve));
   site.close();
   machine.close();

@@ -1,25 +1,32 @@
 import { expect, test } from 'vitest';
-import { decideStopTurn } from '../../../src/serve/decisions/stop-turn.js';
+import { awaitedStarter, decideStopTurn } from '../../../src/serve/decisions/stop-turn.js';
 import type { Report } from '../../../src/serve/model/report.js';
+import type { ServedOptions, ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { patientStop } from '../../../src/tool/serve/patient-stop.js';
-import { formed } from '../../support/served-calls.js';
+import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 /**
- * Decides for the member `*` of a group with a letter for each member: `r` ready, `u` unready, `a` ready but apart from the master, `l` leaving, `-` silent, and `n`
- * ready with a list of the first three. The result is the awaited member, or the delay of the stop.
+ * The reports at the member `*` of a group with a letter for each member: `r` ready, `u` unready, `a` ready but apart from the master, `l` leaving, `-` silent, and `n`
+ * ready with a list of the first three. `t` is unready with a trouble.
  */
-function turnIn(letters: string, own: object = {}): string | number {
+function reportsIn(letters: string, own: object = {}): [Report, Report[]] {
   const names = letters.split('').map((_, index) => `m${index}`);
   const reports = letters.split('').map((letter, index) => ({
     name: names[index],
     list: { names: letter === 'n' ? names.slice(0, 3) : names, witnesses: [], isCluster: false },
     phase: 'running',
-    isReady: letter !== 'u',
+    isReady: !'ut'.includes(letter),
+    trouble: letter === 't' ? {} : undefined,
     server: { counts: letter !== 'a' },
     isLeaving: 'l*'.includes(letter),
   })) as unknown as Report[];
   const others = reports.filter((_, index) => !'*-'.includes(letters[index]));
-  const turn = decideStopTurn({ ...reports[letters.indexOf('*')], ...own }, others);
+  return [{ ...reports[letters.indexOf('*')], ...own }, others];
+}
+
+/** The awaited member, or the delay of the stop. */
+function turnIn(letters: string, own: object = {}): string | number {
+  const turn = decideStopTurn(...reportsIn(letters, own));
   return turn.kind === 'stop' ? turn.afterMs : /m\d+/.exec(turn.reason)![0];
 }
 
@@ -96,4 +103,89 @@ test('a member does not rely on the last report of one that has just gone silent
   expect(world.holdsWithin(() => hasStopped, 10_000)).toBe(false);
   heal();
   world.until(() => hasStopped, 20_000);
+});
+
+test.each([
+  ['waits for a starting one that the majority needs', 'ur*', 'm0'],
+  ['waits for one that has not found the new master yet', 'ra*', 'm1'],
+  ['of five waits while two are starting', 'uu*rr', 'm0'],
+  ['of five does not wait while one is starting', 'ur*rr', null],
+  ['does not wait for one that is down', '-r*', null],
+  ['does not wait for one that needs the operator', 'tr*', null],
+  ['does not wait if the majority ends anyway', 'ul*', null],
+  ['of two does not wait', 'u*', null],
+])('by default a member %s', (_, letters, awaited) => {
+  expect(awaitedStarter(...reportsIn(letters))).toBe(awaited);
+});
+
+/** Returns the function that stands for SIGTERM. */
+function signalOf(world: ServedWorld, host: string, stopWaitMs?: number): () => void {
+  const { process, member } = world.machine(host);
+  const log = { notice: () => undefined, warning: () => undefined };
+  return patientStop(process, member!, log as never, stopWaitMs, () => world.terminate(host));
+}
+
+function isStopping(world: ServedWorld, host: string): boolean {
+  return !world.isRunning(host) || world.machine(host).member!.report.phase === 'stopping';
+}
+
+test.each<[string, ServedOptions]>([
+  ['three', THREE],
+  ['two and a witness', { members: ['a', 'b'], witnesses: ['c'] }],
+  ['a cluster', { members: 'abcdefghi'.split(''), isCluster: true }],
+])('a rolling restart of %s that does not wait for readiness keeps the majority', (_, options) => {
+  const world = formed(options);
+  const shard = world.machine('a').member!.report.group!.layout?.shards[0];
+  const hosts = shard?.members.map((name) => name[0]) ?? THREE.members;
+  for (const host of [...hosts, hosts[0]]) {
+    signalOf(world, host)();
+    world.until(() => isStopping(world, host), 10_000);
+    expect(hosts.filter((other) => !world.isReady(other))).toEqual([host]);
+    world.until(() => !world.isRunning(host), LIMIT_MS);
+    world.start(host);
+    world.advance(5);
+  }
+});
+
+/** The server of c never finishes its start. */
+function withSlowStarter(): ServedWorld {
+  const world = formed();
+  world.kill('c');
+  world.onSpawn = (_kind, process) => process.pause();
+  world.start('c');
+  world.advance(500);
+  return world;
+}
+
+test('by default a member serves while it waits, and gives up after 25 seconds', () => {
+  const world = withSlowStarter();
+  signalOf(world, 'b')();
+  world.advance(24_000);
+  expect(call(world, 'b', 'INCR', 'n')).toBe(1);
+  expect(world.holdsWithin(() => isStopping(world, 'b'), 2000)).toBe(true);
+});
+
+test.each([
+  ['a second signal', 2, undefined],
+  ['--stop-wait 0', 1, 0],
+])('%s stops a member that is needed', (_, signals, stopWaitMs) => {
+  const world = withSlowStarter();
+  const signal = signalOf(world, 'b', stopWaitMs);
+  for (let sent = 0; sent < signals; sent++) signal();
+  expect(world.holdsWithin(() => isStopping(world, 'b'), 100)).toBe(true);
+});
+
+test('members that stop together do not wait for a starting one', () => {
+  const world = withSlowStarter();
+  for (const host of THREE.members) signalOf(world, host)();
+  expect(world.holdsWithin(() => THREE.members.every((host) => isStopping(world, host)), 300)).toBe(true);
+});
+
+test.each(['abc', 'cba'])('members that stop for good in the order %s do not wait', (order) => {
+  const world = formed();
+  for (const host of order) {
+    signalOf(world, host)();
+    expect(world.holdsWithin(() => isStopping(world, host), 100)).toBe(true);
+    world.until(() => !world.isRunning(host), LIMIT_MS);
+  }
 });
