@@ -41,6 +41,8 @@ password:
   # A Secret with the password of clients. Empty: the chart generates one, and keeps it.
   existingSecret: ''
   key: password
+# Lets clients in without a login. Members, orders and the metrics still need the password. See also `networkPolicy`.
+clientsWithoutPassword: false
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. All connections then use TLS. Choose it at the installation.

@@ -45,6 +45,7 @@ export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolea
 
 export class ServedServer implements Administration {
   readonly view: MemberView;
+  isOpenToClients = false;
   private readonly gate: AccessGate;
   private readonly batches: Batches;
   private readonly inquiry: ReplicaInquiry;
@@ -91,6 +92,9 @@ export class ServedServer implements Administration {
 
   /** Applies the member's copy of the changes. Called before the data are loaded, because some settings concern the load. */
   start(lines: OtherLines): void {
+    const { acl, config } = this.server;
+    // The member's own lines decide, because an earlier CONFIG SET of protected-mode would lock the other members out.
+    this.isOpenToClients = acl.defaultUser.isOpen && !config.values['protected-mode'];
     this.values = new GroupValues(this.server, lines);
     this.readFile(this.values);
     this.server.cronTasks.push(() => this.tick());

@@ -41,7 +41,7 @@ function auth(client: Client, request: Request): void {
   client.hideArgument(1);
   if (args.length === 3) client.hideArgument(2);
   const { defaultUser } = client.server.acl;
-  if (args.length === 2 && defaultUser.noPassword) {
+  if (args.length === 2 && defaultUser.noPassword && client.server.administration?.isOpenToClients !== true) {
     client.reply.error(NO_PASSWORD_CONFIGURED);
     return;
   }

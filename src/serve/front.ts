@@ -22,7 +22,7 @@ export class Front {
   private readonly notes: Notes;
   private readonly peers: Peers;
   private timer: Timer | null = null;
-  private running: { readonly proxy: Proxy; keyring: Keyring } | null = null;
+  private running: { readonly proxy: Proxy; readonly users: Users; keyring: Keyring } | null = null;
   private isStopping = false;
 
   /** @param self gives the port for clients */
@@ -50,8 +50,7 @@ export class Front {
   }
 
   get observerLogin(): Credentials | null {
-    const { running } = this;
-    return running && new Users(this.machine.platform.hash, () => running.keyring).loginOf('observer');
+    return this.running?.users.loginOf('observer') ?? null;
   }
 
   get otherReports(): Report[] {
@@ -90,6 +89,7 @@ export class Front {
       this.proxy,
       contacts.flatMap(([, contact]) => (contact.kind === 'answered' ? [contact.report] : [])),
     );
+    running?.users.notePasswords(this.otherReports.flatMap(({ passwordHashes }) => passwordHashes));
     this.isReady ||= running?.proxy.isReady === true;
     const notes = contacts.flatMap(([name, contact]) => {
       if ('reason' in contact) return [waitingFor(name, contact)];
@@ -110,6 +110,7 @@ export class Front {
     const users = new Users(hash, () => this.running?.keyring ?? keyring);
     this.running = {
       keyring,
+      users,
       proxy: startGroupProxy(machine, this.settings, this.self, users, (error) => this.stop(error), 'front'),
     };
   }

@@ -221,6 +221,7 @@ export class Member {
       isChangingSecret: keyring.step !== 'settled',
       hasOldPassword: this.passwords.hasGivenUpPassword,
       arePasswordsDisputed: this.passwords.areDisputed,
+      isOpenToClients: this.settings.isOpenToClients,
       ...this.administrator.report,
     };
   }
@@ -413,6 +414,7 @@ export class Member {
     if (keeper === null) return isBehind ? undefined : this.begin(outlook);
     if (!isBehind && !admitter.keeps(outlook)) return this.withdraw(keeper);
     this.passwords.learn(outlook);
+    this.users.notePasswords(this.passwords.acceptedHashes);
     const condition = keeper.look(outlook);
     if (condition.hasLogins) this.noteLogins(outlook);
     this.secretKeeper.look(outlook);
@@ -522,7 +524,12 @@ export class Member {
       users,
       ledger,
       serverWatch: this.serverWatch,
-      configurationFacts: () => ({ settings, users, passwordHashes: passwords.acceptedHashes }),
+      // ACL LIST shows hashes, and that of the password is enough to join the group.
+      configurationFacts: () => ({
+        settings,
+        users,
+        passwordHashes: settings.isOpenToClients === true ? [] : passwords.acceptedHashes,
+      }),
       mayStart: () => this.keeper === null || this.repair.mayStart(),
       onChange: () => this.lookSoon(),
       onFailure: (error) => this.stop(error),

@@ -4,6 +4,8 @@ import type { Client } from './clients/client.js';
 import type { Command } from './dispatch/command.js';
 
 export interface Administration {
+  /** `--clients-without-password`. Protected mode is off, and AUTH succeeds, because tools and backups send the group's password. */
+  readonly isOpenToClients: boolean;
   /** Called before a command is queued or executed. Returns an error text, true if it has postponed the command, or false. */
   intercept(client: Client, command: Command, request: Request): string | boolean;
   /** Whether CONFIG GET leaves out the directive for this client. */

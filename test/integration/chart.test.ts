@@ -208,6 +208,14 @@ describe('the chart', () => {
     expect(variablesOf(memberWith({ stopWaitSeconds: 0 }))).not.toHaveProperty('VEDETTE_STOP_WAIT');
   });
 
+  test('lets clients in without a password only on request', () => {
+    const [usual, open] = [{}, { clientsWithoutPassword: true }].map((values) =>
+      variablesOf(podsIn(ofKind(render(values), 'StatefulSet'))[0]),
+    );
+    expect(usual).not.toHaveProperty('VEDETTE_CLIENTS_WITHOUT_PASSWORD');
+    expect(open).toEqual({ ...usual, VEDETTE_CLIENTS_WITHOUT_PASSWORD: 'yes' });
+  });
+
   test('takes the values of a release that lacks the newer ones', () => {
     const [older, newer] = [{ nameOverride: null, sharedNodes: null, stopWaitSeconds: null }, {}].map(
       (values) => render(values),

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { codeBlocks, GuideProject, shellBlocks } from '../support/documentation.js';
-import { freePort } from '../support/ports.js';
+import { freeMemberPort, freePort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
 import { SteadyWriter } from '../support/steady-writer.js';
@@ -90,6 +90,32 @@ test('a sentinel notifies systemd, and `--supervised auto` detects systemd', asy
   await until(() => messages().includes('READY=1'));
   child.kill('SIGTERM');
   await until(() => messages().at(-1) === 'STOPPING=1');
+});
+
+test('a member notifies systemd when it is ready, and asks for the time of --stop-wait', async () => {
+  const port = await freeMemberPort();
+  const members = ['127.0.7.1', '127.0.7.2'].map((host) => `${host}:${port}`);
+  const argsOf = (index: number): string[] => [
+    'serve',
+    '--members',
+    members.join(),
+    '--self',
+    members[index],
+    '--dir',
+    `m${index}`,
+    '-a',
+    'secret',
+  ];
+  const { child, messages } = superviseIn(project, 'vedette', [...argsOf(0), '--stop-wait', '1h']);
+  await until(() => messages().some((message) => message.startsWith(`STATUS=Waiting for ${members[1]}`)));
+  expect(messages()).not.toContain('READY=1');
+  children.push(spawn('vedette', argsOf(1), { cwd: project.directory, env: project.environment({}) }));
+  await until(() => messages().includes('READY=1'));
+  for (const each of children) each.kill('SIGTERM');
+  await until(
+    () => children.every(({ exitCode }) => exitCode !== null) && messages().at(-2) === 'STOPPING=1',
+  );
+  expect([child.exitCode, messages().at(-1)]).toEqual([0, 'EXTEND_TIMEOUT_USEC=3660000000']);
 });
 
 test('docs/production.md: the health check fails unless the server answers', async () => {

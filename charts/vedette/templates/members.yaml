@@ -15,6 +15,9 @@
   "VEDETTE_CLUSTER" (dict "value" "yes")
   "VEDETTE_SHARD" (dict "value" (toString $shard))) }}
 {{- end }}
+{{- if $.Values.clientsWithoutPassword }}
+{{- $env = set $env "VEDETTE_CLIENTS_WITHOUT_PASSWORD" (dict "value" "yes") }}
+{{- end }}
 {{- with $stopWait }}
 {{- $env = set $env "VEDETTE_STOP_WAIT" (dict "value" (printf "%ds" .)) }}
 {{- end }}

@@ -156,6 +156,7 @@ export const FINDING_CODES = [
   'unwritable-file',
   'left-over-sentinels',
   'passwords-differ',
+  'no-client-password',
   'certificate',
   'old-backup',
   'open-slot',

@@ -240,6 +240,7 @@ export interface MemberFiles {
   readonly passwordFile: number;
   /** This member has seen the passwords differ for longer than a rotation takes. */
   readonly arePasswordsDisputed: boolean;
+  readonly isOpenToClients?: boolean;
 }
 
 export interface Served {

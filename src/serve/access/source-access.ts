@@ -87,9 +87,11 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
 }
 
 function remarksOnDefault(rules: readonly string[], passwordHashes: readonly string[]): string[] {
-  const hasOtherLogin = rules.includes('nopass')
-    ? passwordHashes.length > 0
-    : rules.some((rule) => rule.startsWith('#') && !passwordHashes.includes(rule.slice(1)));
+  const hasOtherLogin =
+    passwordHashes.length > 0 &&
+    rules.some(
+      (rule) => rule === 'nopass' || (rule.startsWith('#') && !passwordHashes.includes(rule.slice(1))),
+    );
   const isLimited =
     rules.includes('off') ||
     !rules.includes('~*') ||

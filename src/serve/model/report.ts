@@ -135,6 +135,8 @@ export interface AccessReport {
   readonly hasOldPassword: boolean;
   /** The passwords of the members have differed for longer than a rotation takes. */
   readonly arePasswordsDisputed?: boolean;
+  /** The member has `--clients-without-password`. */
+  readonly isOpenToClients?: boolean;
 }
 
 export interface Report {
@@ -242,6 +244,7 @@ const accessShape: Shape<AccessReport> = v.object({
   isChangingSecret: v.boolean(),
   hasOldPassword: v.boolean(),
   arePasswordsDisputed: v.optional(v.boolean()),
+  isOpenToClients: v.optional(v.boolean()),
 });
 
 export const reportShape: Shape<Report> = v.object({

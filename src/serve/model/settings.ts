@@ -33,6 +33,8 @@ export interface MemberSettings extends AccessSettings {
   readonly machineName?: string;
   /** The text of `--shard`; empty without it. */
   readonly shardLabel: string;
+  /** `--clients-without-password` */
+  readonly isOpenToClients?: boolean;
   readonly downAfterMs: number;
   readonly maxMemoryBytes: number;
   /** Absolute paths, for the server. */

@@ -45,6 +45,8 @@ export class Users {
   /** A member needs the same few digests and commands at each look. */
   private readonly digests = new Map<string, string>();
   private readonly commands = new Map<string, { readonly basis: string; readonly commands: string[][] }>();
+  /** The hashes of the present and former passwords of clients. */
+  private readonly knownHashes = new Set<string>();
 
   /** @param keyring gives the present secrets, which change while the parts run */
   constructor(
@@ -57,9 +59,19 @@ export class Users {
     return this.derive('peer');
   }
 
-  /** A further password of the default user. With it the proxy keeps a client logged in whose own password was replaced. */
-  get renewalPassword(): string {
-    return this.derive('renewal');
+  notePasswords(clientHashes: readonly string[]): void {
+    for (const hash of clientHashes) this.knownHashes.add(hash);
+  }
+
+  /**
+   * With a further password of the default user, the proxy keeps a client logged in whose own password was replaced.
+   * A server that is open to clients accepts any word, which must not become a login at other servers.
+   * @param login the arguments of AUTH
+   */
+  renewedLogin(login: readonly string[]): readonly string[] {
+    const [user, password] = login.length === 1 ? ['default', login[0]] : login;
+    const isKnown = user === 'default' && this.knownHashes.has(this.hash.sha256Hex(password));
+    return isKnown ? [user, this.derive('renewal')] : login;
   }
 
   /** The password is the present one at each reading. */

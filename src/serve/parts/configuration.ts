@@ -59,6 +59,7 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     `appendfilename ${word(config.oldLogFile)}`,
     ...(config.path === null ? [] : [`include ${word(config.path)}`]),
     ...listeningLines(settings, role.kind === 'node' ? 'clients' : 'server'),
+    ...(settings.isOpenToClients === true ? ['protected-mode no'] : []),
     `appendonly ${loadsSnapshot ? 'no' : 'yes'}`,
     ...(zone === '' ? [] : [`availability-zone ${word(zone)}`]),
     ...users.lines(role.kind === 'node' ? 'node' : 'server', passwordHashes),

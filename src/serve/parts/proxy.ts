@@ -52,8 +52,9 @@ export function startGroupProxy(
       // A directive of one machine still goes to each node.
       isSpreadByNodes: (args) =>
         shareOfGroup(toLowerAscii(args.slice(0, 2).join('|')), () => args.slice(2)) === 'all',
-      renewLogin: (login) =>
-        login.length === 1 || login[0] === 'default' ? ['default', users.renewalPassword] : login,
+      renewLogin: (login) => users.renewedLogin(login),
+      // A group without a password listens only on loopback, and any other one is open only on request.
+      protectedMode: false,
     },
     machine.logOf('proxy'),
   );

@@ -75,6 +75,7 @@ export class SentinelPort {
     server.info.add(INFO_ORDER.sentinel, infoSectionOf(group));
     server.acl.loadAtStart(users);
     server.administration = {
+      isOpenToClients: context.settings.isOpenToClients === true,
       intercept: (client, command, request) =>
         command.isAdmin && !isOwnPart(client) && (refusalOf(client, command, request) ?? false),
       hides: () => false,

@@ -372,7 +372,7 @@ export class Clients {
   private isProtected(connection: Connection): boolean {
     const { values } = this.server.config;
     if (!values['protected-mode'] || !this.server.acl.defaultUser.isOpen) return false;
-    return !isLocal(connection);
+    return !isLocal(connection) && this.server.administration?.isOpenToClients !== true;
   }
 
   private outputLimitOf({ kind }: Client): OutputBufferLimit {

@@ -40,6 +40,7 @@ export interface ServedOptions {
   readonly self?: string;
   /** Whether `--bind` names the machine's address. Otherwise the member listens on all. */
   readonly bindsOwnAddress?: boolean;
+  readonly isOpenToClients?: boolean;
   readonly zone?: string;
   readonly shardLabel?: string;
   readonly clock?: ClockPlan;
@@ -201,14 +202,14 @@ export class ServedWorld {
   }
 
   /** Gives an operator's order. Returns the refusal, or null. */
-  order(host: string, order: Order, subject?: string): string | null {
+  order(host: string, order: Order, subject?: string, password?: string): string | null {
     const process = this.virtualWorld.createProcess('operator/order', { host: 'operator' });
     const { hash } = process;
     const { options, passwords } = this.machine(host);
     const connection = new ClientConnection(process, {
       address: addressOf(parseMemberName(options.self ?? host), 'peers'),
     });
-    const passwordTokens = [passwordToken(hash, passwordHash(hash, passwords[0]))];
+    const passwordTokens = [passwordToken(hash, passwordHash(hash, password ?? passwords[0]))];
     let outcome: string | null | undefined;
     askMember(
       connection,
@@ -283,6 +284,7 @@ export class ServedWorld {
       self: parseMemberName(options.self ?? host),
       machineAddresses: [process.host.address],
       directory: DIRECTORY,
+      isOpenToClients: options.isOpenToClients,
       zone: options.zone ?? '',
       shardLabel: options.shardLabel ?? '',
       downAfterMs: options.downAfterMs ?? 1000,

@@ -91,7 +91,7 @@ export function accessSettings(
   const outerHost = bindHosts.find((host) => !isLoopbackHost(host));
   if (passwords().length === 0 && outerHost !== undefined)
     refuse(
-      `a member that listens on ${outerHost} needs a password. Set VEDETTE_PASSWORD, or give --password-file.`,
+      `a member that listens on ${outerHost} needs a password. Set VEDETTE_PASSWORD, or give --password-file. With --clients-without-password only members and operators need it.`,
     );
   return {
     list,
@@ -126,6 +126,7 @@ export function memberSettings(
     directory: absolute(flags.dir),
     zone: flags.zone ?? flags.machine ?? '',
     machineName: flags.machine,
+    isOpenToClients: flags.clientsWithoutPassword,
     shardLabel: flags.shard ?? '',
     downAfterMs: flags.downAfter,
     maxMemoryBytes:

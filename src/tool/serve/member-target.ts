@@ -60,6 +60,7 @@ function filesOf(reports: readonly Report[]): MemberFiles[] {
           hasOldPassword: access.hasOldPassword,
           passwordFile: passwords.indexOf(passwords[index]),
           arePasswordsDisputed: access.arePasswordsDisputed === true,
+          isOpenToClients: access.isOpenToClients,
         },
   );
 }

@@ -26,6 +26,7 @@ export interface ServeFlags {
   readonly stopWait?: number;
   readonly password?: string;
   readonly passwordFile?: string;
+  readonly clientsWithoutPassword?: true;
   readonly cert?: string;
   readonly certKey?: string;
   readonly cacert?: string;
@@ -126,6 +127,10 @@ function optionGroups(): Record<string, Option[]> {
     ],
     [ACCESS_GROUP]: [
       new Option('--password-file <file>', 'the password of clients; further lines are further passwords'),
+      new Option(
+        '--clients-without-password',
+        'let clients in without a login; members, orders and the page still need the password',
+      ),
       new Option('--cert <file>', "use TLS for all connections, with this member's certificate"),
       new Option('--cert-key <file>', 'its private key'),
       new Option('--cacert <file>', "the authority of the members' certificates"),

@@ -159,4 +159,10 @@ function announce(log: Logger, access: AccessSettings, self: MemberName, flags: 
   if (access.list.isCluster && flags.proxyOnly !== true) kinds.splice(1, 0, 'proxy');
   const ports = kinds.map((kind) => `${addressOf(self, kind).port} for ${uses[kind]}`);
   log.notice(`Listening on ${bindHostsOf(access).join(' and ')}: ${ports.join(', ')}.`);
+  if (flags.clientsWithoutPassword === true)
+    log.notice(
+      flags.proxyOnly === true
+        ? 'Clients need no password if the members have --clients-without-password.'
+        : 'Clients need no password.',
+    );
 }

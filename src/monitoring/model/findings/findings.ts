@@ -9,6 +9,7 @@ import { FAILOVER_RULES } from './failover-rules.js';
 import { MACHINE_RULES } from './machine-rules.js';
 import { MEMBER_RULES } from './member-rules.js';
 import { withMemberTroubles } from './member-troubles.js';
+import { openClients } from './open-clients.js';
 import type { Observation, Scene } from './rule.js';
 import { SETTING_RULES } from './setting-rules.js';
 import { VOTER_RULES } from './voter-rules.js';
@@ -23,6 +24,7 @@ const RULES = [
   ...CERTIFICATE_RULES,
   ...SETTING_RULES,
   differentFiles,
+  openClients,
   ...BACKUP_RULES,
 ];
 
