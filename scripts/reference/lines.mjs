@@ -67,6 +67,7 @@ export const LINES = {
       'the replicas did not confirm in time, and the connection closes; or the proxy [cannot learn the outcome](clients.md#each-command-once)',
     ],
     OTHERGROUP: ['no', 'between members of `vedette serve`: the sender has the folder of another group'],
+    OLDRELEASE: ['no', 'a member is too old to share the group; the text names the way to upgrade'],
     REFUSED: ['no', 'a member cannot carry out an order of `vedette group`'],
     NOTSAFE: ['no', 'the promotion [could lose a write](durability.md#force-a-promotion)'],
     MASTERDOWN: [
@@ -157,6 +158,7 @@ export const LINES = {
     durable_wait_voters: 'the voters that it waits for, each `silent`, `replaced`, `outdated` or `returning`',
     durable_wait_needs_voters: '1: only `ACCEPT-LOSS` could go on without them',
     durable_refusal: 'why the last promotion was refused',
+    durable_old_releases: 'servers that were refused because they are too old to share the group',
     durable_recorded_acknowledgements:
       'the `min-replicas-to-acknowledge` that the group has recorded; absent if this server has the same',
     durable_disk_slow: '1: each of the last two writes of the group file took over half a second',

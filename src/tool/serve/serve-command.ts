@@ -96,7 +96,7 @@ function optionGroups(): Record<string, Option[]> {
         '--members <names>',
         'all members, as HOST or HOST:PORT with commas (default: one on loopback)',
       ),
-      new Option('--witness <names>', 'members with a sentinel only'),
+      new Option('--witness <names>', 'members that vote, and have no data'),
       new Option('--self <name>', 'this member in the list (default: by host name or address)'),
       new Option('--proxy-only', 'be no member, but a further address for clients of the group'),
       new Option('--down-after <time>', 'the time after which a silent master is replaced')
