@@ -88,7 +88,9 @@ describe('CONFIG GET', () => {
     const names = (pattern: string): string[] => config.get([pattern]).map(([name]) => name);
     expect(names('min-replicas*')).toContain('min-replicas-to-acknowledge');
     expect(names('durable*').sort()).toEqual(
-      ['election-timeout', 'group-file', 'lease', 'peers', 'witness'].map((name) => `durable-${name}`),
+      ['election-timeout', 'group-file', 'lease', 'name', 'peers', 'wish', 'wish-version', 'witness'].map(
+        (name) => `durable-${name}`,
+      ),
     );
     expect(names('*')).toEqual(
       expect.arrayContaining(['session-timeout', 'rdb-dialect', 'shutdown-hand-over']),
