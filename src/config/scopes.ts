@@ -34,7 +34,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'replica-announce-port': '--members',
   'min-replicas-to-acknowledge': '--members',
   'durable-election-timeout': '--down-after',
-  'durable-down-when-refused': '`SENTINEL SET mymaster down-when-refused`',
+  'durable-down-when-refused': 'down-when-refused at port 26379',
   'durable-peers': '--members',
   'durable-name': '--self',
   'durable-wish': '--members',
