@@ -88,9 +88,17 @@ describe('CONFIG GET', () => {
     const names = (pattern: string): string[] => config.get([pattern]).map(([name]) => name);
     expect(names('min-replicas*')).toContain('min-replicas-to-acknowledge');
     expect(names('durable*').sort()).toEqual(
-      ['election-timeout', 'group-file', 'lease', 'name', 'peers', 'wish', 'wish-version', 'witness'].map(
-        (name) => `durable-${name}`,
-      ),
+      [
+        'down-when-refused',
+        'election-timeout',
+        'group-file',
+        'lease',
+        'name',
+        'peers',
+        'wish',
+        'wish-version',
+        'witness',
+      ].map((name) => `durable-${name}`),
     );
     expect(names('*')).toEqual(
       expect.arrayContaining(['session-timeout', 'rdb-dialect', 'shutdown-hand-over']),
