@@ -5,6 +5,7 @@ import type { Randomness } from '../platform/platform.js';
 import type { Bus } from './bus/bus.js';
 import type { BusLink } from './bus/link.js';
 import { NodeFlag, type Extensions, type GossipEntry, type MessageHeader } from './bus/message.js';
+import { senderHost } from './bus/sender-host.js';
 import { describeNode } from './events.js';
 import type { FailureDetector } from './failure-detector.js';
 import type { ForgottenNodes } from './forgotten-nodes.js';
@@ -56,7 +57,10 @@ export class Membership {
 
   /** An unknown node has sent a MEET. This node connects to it and asks for its id. */
   handleMeet(link: BusLink, header: MessageHeader): void {
-    const node = this.addInHandshake(addressOf(link, header));
+    const address = this.addressOf(link, header);
+    // Gossip, or a MEET of this node, brings the address.
+    if (address.host === '') return;
+    const node = this.addInHandshake(address);
     this.parts.bus.connect(node);
     this.parts.context.store.save();
   }
@@ -177,7 +181,7 @@ export class Membership {
   /** Adopts the address from which a node has sent a message on its own link. */
   updateAddress(node: KnownNode, link: BusLink, header: MessageHeader): void {
     if (link === this.parts.bus.linkTo(node)) return;
-    const address = addressOf(link, header);
+    const address = this.addressOf(link, header);
     if (address.host === '' || hasAddress(node, address)) return;
     if (link.direction === 'from' && this.isRefuted(node, address)) return;
     this.setAddress(node, address);
@@ -305,11 +309,12 @@ export class Membership {
     bus.forget(node);
     detector.forget(node);
   }
-}
 
-function addressOf(link: BusLink, header: MessageHeader): NodeAddress {
-  const { port, secondaryPort, busPort } = header;
-  return { host: header.host === '' ? link.remoteAddress : header.host, port, secondaryPort, busPort };
+  private addressOf(link: BusLink, header: MessageHeader): NodeAddress {
+    const { port, secondaryPort, busPort } = header;
+    const host = senderHost(link, header, this.parts.context.view.myself.busPort);
+    return { host, port, secondaryPort, busPort };
+  }
 }
 
 function hasAddress(node: KnownNode, address: NodeAddress): boolean {
