@@ -24,6 +24,9 @@ const HEADERS = {
 /** These paths tell no details, and the probes of load balancers and of Kubernetes have neither a password nor a known host name. */
 const PROBES: ReadonlySet<string> = new Set(['/live', '/ready']);
 
+/** Enough for a change of the password. More would make guessing cheaper. */
+const MOST_PASSWORD_LINES = 3;
+
 export function respond(
   status: number,
   body: HttpResponse['body'],
@@ -75,8 +78,13 @@ function refusalOf(
         .toString('latin1')
         .replace(/^[^:]*:/, '')
     : token;
+  // Prometheus sends a whole password file, which has the new and the old password during a change.
+  const lines = given
+    .split(/\r?\n/)
+    .filter((line) => line.trim() !== '')
+    .slice(0, MOST_PASSWORD_LINES);
   // The time to compare two digests tells nothing about the password.
-  if (accepted.includes(hash.sha256Hex(given))) return null;
+  if ([given, ...lines].some((password) => accepted.includes(hash.sha256Hex(password)))) return null;
   const refusal = respond(401, 'The password is missing or wrong.\n');
   return {
     ...refusal,
