@@ -22,7 +22,7 @@ import { parseCommandLine, type CliOptions } from './options.js';
 import { readPassword } from './password.js';
 import { Preferences } from './preferences.js';
 import type { FormatOptions } from './reply-format.js';
-import type { TlsOptions } from './tls-options.js';
+import { defaultAuthorityFile, type TlsOptions } from './tls-options.js';
 import { USAGE } from './usage.js';
 
 const PASSWORD_WARNING =
@@ -55,8 +55,9 @@ export async function runCli(
 
 /** @throws CliError when a file for TLS cannot be used */
 function platformFor(platform: Platform, { isOn, files }: TlsOptions): Platform {
+  const caFile = defaultAuthorityFile(platform.processes);
   try {
-    return withTlsFiles(platform, isOn ? files : null);
+    return withTlsFiles(platform, isOn || caFile !== undefined ? { caFile, ...files } : null);
   } catch (error) {
     if (error instanceof TlsFileError) throw new CliError(error.message);
     throw error;

@@ -1,7 +1,13 @@
 /** The TLS options of the command line, which are those of redis-cli. */
 import type { TlsFiles } from '../client/tls-files.js';
+import type { Processes } from '../platform/platform.js';
 
 type Writable<Type> = { -readonly [Name in keyof Type]: Type[Name] };
+
+/** The authority of VEDETTE_CLIENT_CACERT, which stands for `--tls --cacert FILE` in all commands that connect. */
+export function defaultAuthorityFile({ environment }: Pick<Processes, 'environment'>): string | undefined {
+  return environment.VEDETTE_CLIENT_CACERT || undefined;
+}
 
 export class TlsOptions {
   /** Without it the other options have no effect, as with redis-cli. */

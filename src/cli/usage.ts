@@ -24,6 +24,7 @@ Connection:
 TLS, with files in PEM form:
   --tls                connect with TLS; the other options change nothing without it
   --cacert <file>      certificates of the authorities to trust (those of the system); --cacertdir <dir>: all files there
+                       VEDETTE_CLIENT_CACERT stands for --tls --cacert <file>
   --cert <file>, --key <file>  certificate and private key of this client
   --sni <name>         name that the server is told
   --insecure           accept every certificate

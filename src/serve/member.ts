@@ -334,6 +334,7 @@ export class Member {
   private look(): void {
     if (this.hasEnded) return;
     this.isSettled = false;
+    this.settings.list = this.settings.presentList?.() ?? this.settings.list;
     this.work();
     this.timer?.cancel();
     if (this.phase === 'stopping') return;

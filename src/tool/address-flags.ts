@@ -6,6 +6,7 @@ import { Option, type Command } from 'commander';
 import { LoginSource, type LoginFlags } from '../cli/logins.js';
 import { parseAddress } from '../client/address.js';
 import type { Platform } from '../platform/platform.js';
+import { readMembersFile } from '../serve/addresses/members-file.js';
 import { addressOf, parseMemberName, type MemberName } from '../serve/model/member-list.js';
 import { changeLog } from './change-log.js';
 import {
@@ -17,6 +18,7 @@ import {
   type GivenAddress,
 } from './given-address.js';
 import { isNo, portNumber, SENTINEL_PORT } from './option-values.js';
+import { useDefaultAuthority } from './tls-flags.js';
 
 interface AddressFlags extends LoginFlags {
   readonly h?: string;
@@ -56,6 +58,7 @@ export function addAddressOptions(
     const hasTarget = TARGET_OPTIONS.some((name) => command.getOptionValue(name) !== undefined);
     const addresses = hasTarget ? given : (useTyped(command, named) ?? useListed(command, platform, named));
     if (addresses.some(({ hasTls }) => hasTls)) command.setOptionValue('tls', true);
+    useDefaultAuthority(command, platform);
     if (command.name() === 'restore' && addresses.some(({ database }) => database))
       command.error('error: a restore changes all databases, so its URL must not name one');
     const login = commonLogin(addresses);
@@ -90,16 +93,24 @@ function useTyped(command: Command, named: 'member' | 'sentinel'): GivenAddress[
 }
 
 /** Reads the variables as `vedette serve` does. */
-function useListed(command: Command, { processes }: Platform, named: 'member' | 'sentinel'): GivenAddress[] {
+function useListed(
+  command: Command,
+  { disk, processes }: Platform,
+  named: 'member' | 'sentinel',
+): GivenAddress[] {
   const {
     VEDETTE_MEMBERS: list = '',
+    VEDETTE_MEMBERS_FILE: file = '',
     VEDETTE_PORT: port,
     VEDETTE_CLUSTER: cluster = '',
   } = processes.environment;
-  const addresses = givenAddresses(list);
-  const names = addresses.map(({ address }) => parseMemberName(address, Number(port) || undefined));
+  const defaultPort = Number(port) || undefined;
+  const addresses = givenAddresses(
+    file === '' ? list : readMembersFile(disk, file, defaultPort).names.join(),
+  );
+  const names = addresses.map(({ address }) => parseMemberName(address, defaultPort));
   if (named === 'member' || names.length === 0) command.args = names;
-  else if (isNo(cluster))
+  else if (file === '' && isNo(cluster))
     command.setOptionValue(
       'sentinel',
       names.map((name) => addressOf(name, 'sentinel')),

@@ -1,5 +1,6 @@
 /** The TLS options of `vedette discover`. They are those of vedette-cli, except that `--key` is a key of the cluster. */
 import type { Command } from 'commander';
+import { defaultAuthorityFile } from '../cli/tls-options.js';
 import { withTlsFiles } from '../client/tls-files.js';
 import type { ChangeLog } from '../client/watched-files.js';
 import type { Platform } from '../platform/platform.js';
@@ -16,13 +17,20 @@ export interface TlsFlags {
 
 export function addTlsOptions(command: Command): Command {
   return command
-    .option('--tls', 'connect with TLS')
+    .option('--tls', 'connect with TLS; VEDETTE_CLIENT_CACERT stands for --tls --cacert')
     .option('--cacert <file>', 'certificates of the authorities to trust')
     .option('--cacertdir <directory>', 'a directory of such files')
     .option('--cert <file>', 'certificate of this client')
     .option('--cert-key <file>', 'its private key')
     .option('--sni <name>', 'name that the servers are told')
     .option('--insecure', 'accept every certificate');
+}
+
+/** Completes the flags of a command that has these options. */
+export function useDefaultAuthority(command: Command, { processes }: Platform): void {
+  const file = defaultAuthorityFile(processes);
+  if (file === undefined) return;
+  command.setOptionValue('tls', true).setOptionValue('cacert', command.opts<TlsFlags>().cacert ?? file);
 }
 
 /** The platform for connections to servers. @throws TlsFileError */

@@ -62,6 +62,11 @@ export function parseMemberName(text: string, defaultPort = CLIENT_PORT): Member
   throw new ServeError('BAD_LIST', `"${text}" is not HOST or HOST:PORT with a port from 1 to ${highest}`);
 }
 
+/** Names with commas, blanks or line ends between them. @throws ServeError */
+export function parseMemberNames(text: string, defaultPort = CLIENT_PORT): MemberName[] {
+  return text.split(/[\s,]+/).flatMap((word) => (word === '' ? [] : [parseMemberName(word, defaultPort)]));
+}
+
 /** @throws ServeError */
 export function checkedList(
   members: readonly MemberName[],

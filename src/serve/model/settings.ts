@@ -23,6 +23,10 @@ export interface AccessSettings {
 }
 
 export interface MemberSettings extends AccessSettings {
+  /** Only the member replaces it, before a look, so that all decisions of that look see one list. */
+  list: MemberList;
+  /** The list of `--members-file` at this moment. It is that of a cluster, and has this member. */
+  readonly presentList?: () => MemberList;
   readonly self: MemberName;
   /** The addresses of the machine. At one that it has lost, the original of a clone may run. */
   readonly machineAddresses?: readonly string[];

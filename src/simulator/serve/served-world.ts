@@ -5,6 +5,7 @@ import type { DataService } from '../../launch/data-server.js';
 import { createLogger, type LogLevel } from '../../log/logger.js';
 import { isError } from '../../platform/is-error.js';
 import type { VirtualProcess, VirtualWorld, WorldOptions } from '../../platform/virtual/index.js';
+import { watchMembersFile } from '../../serve/addresses/members-file.js';
 import { Front } from '../../serve/front.js';
 import { Member } from '../../serve/member.js';
 import { ServeError } from '../../serve/model/errors.js';
@@ -24,6 +25,7 @@ import { SimulatedWorld } from '../world/simulated-world.js';
 
 export const DIRECTORY = '/data';
 export const PASSWORD = 'secret';
+export const MEMBERS_PATH = '/etc/vedette-members';
 const CONFIG_PATH = '/etc/vedette.conf';
 /** The time from the spawn of a part to its first instruction. */
 const PART_START_MS = 120;
@@ -36,6 +38,8 @@ export interface ServedOptions {
   readonly members: readonly string[];
   readonly witnesses?: readonly string[];
   readonly isCluster?: boolean;
+  /** The member follows the file {@link MEMBERS_PATH}, which has `members` at its start. */
+  readonly hasMembersFile?: boolean;
   /** The machine's name in the list, if it is not its host name. */
   readonly self?: string;
   /** Whether `--bind` names the machine's address. Otherwise the member listens on all. */
@@ -281,6 +285,7 @@ export class ServedWorld {
     return {
       ...accessOf(options, () => machine.passwords),
       ...(options.bindsOwnAddress === true ? { bindHost: process.host.address } : {}),
+      presentList: options.hasMembersFile === true ? this.membersFileOf(host, machine) : undefined,
       self: parseMemberName(options.self ?? host),
       machineAddresses: [process.host.address],
       directory: DIRECTORY,
@@ -308,6 +313,12 @@ export class ServedWorld {
       logLevel: this.logLevel,
       logFormat: 'redis',
     };
+  }
+
+  private membersFileOf(host: string, { options, process }: ServedMachine): MemberSettings['presentList'] {
+    process.host.disk.put(MEMBERS_PATH, options.members.join());
+    const log = this.surroundingsOf(host, process).logOf('member');
+    return watchMembersFile(process.disk, log, MEMBERS_PATH, parseMemberName(options.self ?? host));
   }
 
   private surroundingsOf(host: string, process: VirtualProcess): Machine {

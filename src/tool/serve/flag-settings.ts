@@ -16,13 +16,14 @@ import { addressFamily, isLinkLocal, isLoopbackHost, isWildcard } from '../../pl
 import type { Platform } from '../../platform/platform.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import { bindHostsOf } from '../../serve/addresses/listening.js';
+import { readMembersFile, watchMembersFile } from '../../serve/addresses/members-file.js';
 import { ServeError } from '../../serve/model/errors.js';
 import {
   addressOf,
   checkedList,
   CLIENT_PORT,
   dataMembers,
-  parseMemberName,
+  parseMemberNames,
   type MemberList,
   type MemberName,
 } from '../../serve/model/member-list.js';
@@ -51,9 +52,17 @@ function refuse(problem: string): never {
 }
 
 /** @throws ServeError */
-export function listOf(flags: ServeFlags): MemberList {
-  const namesIn = (text = ''): MemberName[] =>
-    text.split(/[\s,]+/).flatMap((word) => (word === '' ? [] : [parseMemberName(word, flags.port)]));
+export function listOf({ disk }: Platform, flags: ServeFlags): MemberList {
+  const namesIn = (text = ''): MemberName[] => parseMemberNames(text, flags.port);
+  if (flags.membersFile !== undefined) {
+    if (flags.cluster !== true)
+      refuse('--members-file needs --cluster. A group gets another list by a restart with --members.');
+    return checkedList(
+      readMembersFile(disk, flags.membersFile, flags.port).names,
+      namesIn(flags.witness),
+      true,
+    );
+  }
   if (flags.proxyOnly === true && flags.members === undefined) refuse('--proxy-only needs --members');
   if (flags.shard !== undefined && flags.cluster !== true) refuse('--shard needs --cluster');
   return checkedList(namesIn(flags.members ?? '127.0.0.1'), namesIn(flags.witness), flags.cluster === true);
@@ -121,6 +130,10 @@ export function memberSettings(
   const shareBytes = (platform.memory.limitBytes() - backupBytes) / Math.max(1, neighbours.length);
   return {
     ...access,
+    presentList:
+      flags.membersFile === undefined
+        ? undefined
+        : watchMembersFile(platform.disk, machine.logOf('member'), flags.membersFile, self, flags.port),
     self,
     machineAddresses: machineAddressesOf(access),
     directory: absolute(flags.dir),

@@ -199,9 +199,12 @@ async function hostsOfFlag(platform: Platform, bind: string, self: MemberName): 
   const isCovered = (host: string): boolean =>
     !isWildcard(host) &&
     hosts.some((other) => isWildcard(other) && addressFamily(other) === addressFamily(host));
+  // A node announces the first address.
   return [...new Set(hosts)]
     .filter((host) => !isCovered(host))
-    .sort((a, b) => addressFamily(a) - addressFamily(b));
+    .sort(
+      (a, b) => Number(isLoopbackHost(a)) - Number(isLoopbackHost(b)) || addressFamily(a) - addressFamily(b),
+    );
 }
 
 /** `::` stands for all addresses. So does `0.0.0.0`, which the image has, if the member's name has only IPv6. */

@@ -10,6 +10,7 @@ import { isNo, millisecondsFrom, parseDuration, portNumber } from '../option-val
 
 export interface ServeFlags {
   readonly members?: string;
+  readonly membersFile?: string;
   readonly witness?: string;
   readonly self?: string;
   readonly dir: string;
@@ -83,6 +84,11 @@ export function addServeCommand(
     // As in all commands, the command line comes before the environment.
     if (flags.password !== undefined && command.getOptionValueSource('passwordFile') === 'env')
       command.setOptionValue('passwordFile', undefined);
+    if (
+      command.getOptionValueSource('members') === 'cli' &&
+      command.getOptionValueSource('membersFile') === 'env'
+    )
+      command.setOptionValue('membersFile', undefined);
     const { serve } = await import('./serve.js');
     onStatus(await serve(platform, withoutUrls(flags)));
   });
@@ -137,6 +143,7 @@ function optionGroups(): Record<string, Option[]> {
     ],
     'Shards and placement:': [
       new Option('--cluster', 'make shards of three, for clients of Redis Cluster'),
+      new Option('--members-file <file>', 'replaces --members in a cluster; a change needs no restart'),
       new Option('--shard <label>', 'make a shard only with members that have the same label'),
       new Option('--zone <name>', "this member's zone; the copies of a shard lie in different ones"),
       new Option(

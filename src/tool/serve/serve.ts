@@ -33,7 +33,7 @@ const LOCK_RETRY_MS = 200;
 /** @throws ServeError, TlsFileError, PasswordFileError */
 export async function serve(platform: Platform, flags: ServeFlags): Promise<number> {
   keepFilesPrivate();
-  const list = listOf(flags);
+  const list = listOf(platform, flags);
   const machine = new LocalMachine(platform, flags);
   const log = machine.logOf('member');
   let stop = (): void => platform.processes.exit(0);
@@ -53,7 +53,7 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   const service =
     settings === null ? new Front(machine, access, self, onEnd) : new Member(machine, settings, onEnd);
   const backup = service instanceof Member ? await backupOf(machine, flags, service) : null;
-  const site = await openMemberSite(machine, access, self, service, flags.cacert);
+  const site = await openMemberSite(machine, settings ?? access, self, service, flags.cacert);
   const unit = UnitState.follow(platform, service, log);
   const stopNow = (): void => (backup === null ? service.stop() : backup.stop(() => service.stop()));
   const askToStop =

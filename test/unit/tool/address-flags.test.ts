@@ -2,6 +2,7 @@
 import { Command } from 'commander';
 import { describe, expect, test } from 'vitest';
 import type { Platform } from '../../../src/platform/platform.js';
+import { VirtualWorld } from '../../../src/platform/virtual/index.js';
 import { addAddressOptions } from '../../../src/tool/address-flags.js';
 import { addServerOptions } from '../../../src/tool/backup/server-flags.js';
 import { runVedette } from '../../../src/tool/program.js';
@@ -56,6 +57,25 @@ test.each<[string, object]>([
   ['--timeout 15', { timeout: 15 }],
 ])('a command for members understands "%s"', (line, expected) => {
   expect(parsed(addServerOptions(new Command(), machineWith(LISTED)), line)).toMatchObject(expected);
+});
+
+test('the file of members comes before their variable', () => {
+  const { disk, host } = new VirtualWorld().createProcess('a');
+  host.disk.put('/members', [...'abcdefghi'].join('\n'));
+  const machine = { ...machineWith({ ...LISTED, VEDETTE_MEMBERS_FILE: '/members' }), disk };
+  expect(parsed(addServerOptions(new Command(), machine), '')).toMatchObject({
+    names: [...'abcdefghi'].map((host) => `${host}:7000`).join(),
+  });
+});
+
+test.each([
+  ['a', 'ca.crt', { tls: true, cacert: 'ca.crt' }],
+  ['a --cacert own.crt', 'ca.crt', { tls: true, cacert: 'own.crt' }],
+  ['a', '', {}],
+])('"%s" with VEDETTE_CLIENT_CACERT=%s', (line, file, expected) => {
+  const command = addServerOptions(new Command(), machineWith({ VEDETTE_CLIENT_CACERT: file }));
+  const { tls, cacert } = parsed(command, line) as Variables;
+  expect({ tls, cacert }).toEqual(expected);
 });
 
 test.each<[string, Variables, object]>([
