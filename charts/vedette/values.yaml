@@ -10,7 +10,7 @@ nameOverride: ''
 members: 3
 # The proxies of a group or of a cluster.
 proxies: 2
-# The shards of a cluster.
+# The shards of a cluster. A change restarts no pod.
 shards: 3
 
 image:
@@ -38,7 +38,7 @@ storage:
   className: ''
 
 password:
-  # A Secret with the password of clients. Empty: the chart generates one, and keeps it.
+  # A Secret with the password of clients. Empty: the chart generates one, and keeps it. Argo CD needs a name here.
   existingSecret: ''
   key: password
 # Lets clients in without a login. Members, orders and the metrics still need the password. See also `networkPolicy`.

@@ -22,6 +22,7 @@ interface Container {
   args?: string[];
   env?: { name: string; value?: string }[];
   securityContext: object;
+  volumeMounts: object[];
 }
 
 interface Pod {
@@ -29,6 +30,7 @@ interface Pod {
   spec: {
     containers: Container[];
     initContainers?: Container[];
+    volumes: object[];
     topologySpreadConstraints?: { labelSelector: { matchLabels: Labels } }[];
   };
 }
@@ -88,6 +90,7 @@ const podsIn = (manifests: Manifest[]): Pod[] =>
   manifests.flatMap((each) => (each.kind === 'Pod' ? [each as unknown as Pod] : (each.spec?.template ?? [])));
 const variablesOf = ({ spec }: Pod) =>
   Object.fromEntries(spec.containers[0].env?.map(({ name, value }) => [name, value]) ?? []);
+const listIn = (manifests: Manifest[]): string => manifests.flatMap(({ data }) => data?.members ?? [])[0];
 const helpOf = (...command: string[]): string =>
   spawnSync(process.execPath, [join(ROOT, 'bin', command[0]), ...command.slice(1), '--help'], {
     encoding: 'utf8',
@@ -268,8 +271,17 @@ describe('the chart', () => {
       );
     });
 
-    test('asks for a Secret with the password', () => {
-      expect(helm({}, 'template', 'shop', CHART, ...ARGO).stderr).toContain('password.existingSecret');
+    test.each([
+      ['its own', ARGO],
+      ['another', ['--api-versions', 'v1,v1/Secret,apps/v1,apps/v1/StatefulSet']],
+    ])('asks for a Secret with the password in %s cluster', (_title, flags) => {
+      expect(helm({}, 'template', 'shop', CHART, ...flags).stderr).toContain('password.existingSecret');
+      expect(ofKind(render({ password: EVERYTHING.password }, 'shop', ...flags), 'Secret')).toEqual([]);
+    });
+
+    test('is not taken for a person who names an API', () => {
+      const flags = ['--api-versions', 'monitoring.coreos.com/v1/ServiceMonitor'];
+      expect(ofKind(render({}, 'shop', ...flags), 'Secret')).toHaveLength(1);
     });
 
     test('empties shards before a sync, with a job that needs nothing of the first sync', () => {
@@ -288,7 +300,7 @@ describe('the chart', () => {
       });
       expect(manifests.find(({ data }) => data?.members !== undefined)).toMatchObject({
         metadata: { name: 'shop-vedette-members' },
-        data: { members: variablesOf(podsIn(ofKind(manifests, 'StatefulSet'))[0]).VEDETTE_MEMBERS },
+        data: { members: variablesOf(podsIn(ofKind(manifests, 'Deployment'))[0]).VEDETTE_MEMBERS },
       });
     });
   });
@@ -317,7 +329,9 @@ describe('the chart', () => {
     expect(
       podsIn(manifests).filter((pod) => JSON.stringify(pod).includes('"secretRef":{"name":"storage"}')),
     ).toEqual(podsIn(ofKind(manifests, 'StatefulSet')));
-    expect(ofKind(manifests, 'Secret')).toEqual([]);
+    expect(ofKind(manifests, 'Secret').map(({ metadata, data }) => [metadata.name, data])).toEqual([
+      ['shop-vedette-metrics', { username: btoa('default') }],
+    ]);
     expect(ofKind(manifests, 'NetworkPolicy')).toHaveLength(1);
     expect(ofKind(manifests, 'ConfigMap').map(({ data }) => data)).toEqual([
       { 'redis.conf': EVERYTHING.config },
@@ -327,7 +341,13 @@ describe('the chart', () => {
       metadata: { labels: { release: 'prometheus' } },
       spec: {
         endpoints: [
-          { scheme: 'https', authorization: { credentials: { name: 'login', key: 'redis-password' } } },
+          {
+            scheme: 'https',
+            basicAuth: {
+              username: { name: 'shop-vedette-metrics', key: 'username' },
+              password: { name: 'login', key: 'redis-password' },
+            },
+          },
         ],
       },
     });
@@ -368,6 +388,34 @@ describe('the chart', () => {
     expect(ofKind(after, 'Deployment')).toEqual(ofKind(before, 'Deployment'));
   });
 
+  test('restarts no pod for another number of shards', () => {
+    const [three, four] = [3, 4].map((shards) => render({ ...EVERYTHING, ...CLUSTER, shards }));
+    expect(ofKind(four, 'StatefulSet').slice(0, 3)).toEqual(ofKind(three, 'StatefulSet'));
+    expect(ofKind(four, 'Deployment')).toEqual(ofKind(three, 'Deployment'));
+    const [member] = podsIn(ofKind(four, 'StatefulSet'));
+    expect(variablesOf(member).VEDETTE_MEMBERS_FILE).toBe('/list/members');
+    // A mount with subPath would never change.
+    expect(member.spec.containers[0].volumeMounts).toContainEqual({
+      name: 'list',
+      mountPath: '/list',
+      readOnly: true,
+    });
+    expect(member.spec.volumes).toContainEqual({ name: 'list', configMap: { name: 'shop-vedette-members' } });
+  });
+
+  test('gives commands in the pods their target, TLS, loopback and a folder for temporary files', () => {
+    const manifests = render({ ...CLUSTER, tls: EVERYTHING.tls });
+    const [member, proxy] = ['StatefulSet', 'Deployment'].map((kind) =>
+      variablesOf(podsIn(ofKind(manifests, kind))[0]),
+    );
+    const common = { VEDETTE_CLUSTER: 'yes', VEDETTE_CLIENT_CACERT: '/secrets/ca.crt' };
+    expect(member).toMatchObject({ ...common, TMPDIR: '/data', VEDETTE_BIND: '$(MEMBER_IP),127.0.0.1' });
+    expect(Object.keys(member).join()).toMatch(/MEMBER_IP.*VEDETTE_BIND/);
+    expect(proxy).toMatchObject({ ...common, TMPDIR: '/dev/shm', VEDETTE_MEMBERS: listIn(manifests) });
+    // `kubectl drain` refuses such pods.
+    expect(JSON.stringify(manifests)).not.toContain('emptyDir');
+  });
+
   test('does not give other directives to the members that still run', () => {
     const names = [{}, { config: 'a mistake' }].map((values) => {
       const manifests = render(values);
@@ -401,13 +449,13 @@ describe('the chart', () => {
     const manifests = render({ ...CLUSTER, shards: 4 }, 'shop', '--is-upgrade');
     const members = podsIn(ofKind(manifests, 'StatefulSet')).map(variablesOf);
     expect(members.map(({ VEDETTE_SHARD }) => VEDETTE_SHARD)).toEqual(['0', '1', '2', '3']);
-    expect(members[0].VEDETTE_MEMBERS!.split(',')).toHaveLength(12);
+    expect(listIn(manifests).split(',')).toHaveLength(12);
     const jobs = ofKind(manifests, 'Job').map(({ metadata, spec }) => [
       metadata.annotations!['helm.sh/hook'],
       spec.template!.spec.containers[0].args,
     ]);
     const argsFor = (moment: string): unknown =>
-      expect.arrayContaining([`--members=${members[0].VEDETTE_MEMBERS}`, `--only=${moment}`]);
+      expect.arrayContaining([`--members=${listIn(manifests)}`, `--only=${moment}`]);
     expect(Object.fromEntries(jobs)).toEqual({
       'pre-upgrade,pre-rollback': argsFor('before'),
       'post-upgrade,post-rollback': argsFor('after'),

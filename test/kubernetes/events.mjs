@@ -1,6 +1,6 @@
 /**
  * The events of `npm run test:kubernetes`, in their order. Each one gets a whole release, leaves it whole, and resolves to the
- * result of its client.
+ * result of its client. `replacesProxies` allows disconnections, in all modes or in the named one.
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -73,11 +73,60 @@ async function expectShards(release, count) {
   );
 }
 
+/** By the name of each pod, a text that changes when it restarts. */
+async function runsOf(release) {
+  const pods = [...(await release.pods('member')), ...(await release.pods('proxy'))];
+  return new Map(
+    pods.map((pod) => [nameOf(pod), `${pod.metadata.uid} ${pod.status.containerStatuses[0].restartCount}`]),
+  );
+}
+
+async function resize(release, copies, { shards, members }) {
+  const isGroup = release.mode === 'group';
+  const before = await runsOf(release);
+  const result = await disturb(release, copies, () =>
+    release.upgrade('--set', isGroup ? `members=${members}` : `shards=${shards}`),
+  );
+  if (isGroup) {
+    assert.equal((await release.pods('member')).length, members);
+    return result;
+  }
+  await expectShards(release, shards);
+  const after = await runsOf(release);
+  const restarted = [...before.keys()].filter(
+    (name) => !name.includes(`-shard${shards}-`) && before.get(name) !== after.get(name),
+  );
+  return restarted.length === 0 ? result : { ...result, fault: `restarted: ${restarted.join(', ')}` };
+}
+
+/** Each must end with 0 as it stands. A status of 1 may come from the test's cluster, such as its full disk. */
+const COMMANDS = [
+  'vedette status | grep -E "HEALTHY|AT RISK"',
+  'vedette group changes',
+  'vedette discover --timeout 5s',
+  'vedette-cli -e -c SET vedette:command 1',
+  'vedette backup --to $TMPDIR/trial && vedette backups $TMPDIR/trial --verify && rm -r $TMPDIR/trial',
+];
+
 export const EVENTS = {
   released: {
     title: 'helm upgrade from the released chart',
     replacesProxies: true,
-    run: (release, copies) => disturb(release, copies, () => release.upgradeToCurrent()),
+    async run(release, copies) {
+      const password = await release.password();
+      const result = await disturb(release, copies, () => release.upgradeToCurrent());
+      assert.equal(await release.password(), password);
+      return result;
+    },
+  },
+  commands: {
+    title: "the manual's commands run in the pods",
+    target: 'no pause',
+    run: (release, copies) =>
+      disturb(release, copies, async () => {
+        for (const pod of [copies.replicas[0], (await release.pods('proxy'))[0]])
+          for (const command of COMMANDS) await release.exec(pod, 'sh', '-c', command);
+      }),
   },
   kill: {
     title: "the master's process is killed",
@@ -228,15 +277,8 @@ export const EVENTS = {
   },
   grow: {
     title: 'helm upgrade adds a shard, or two members',
-    replacesProxies: true,
-    async run(release, copies) {
-      const isCluster = release.mode === 'cluster';
-      const result = await disturb(release, copies, () =>
-        release.upgrade('--set', isCluster ? 'shards=4' : 'members=5'),
-      );
-      if (isCluster) await expectShards(release, 4);
-      return result;
-    },
+    replacesProxies: 'group',
+    run: (release, copies) => resize(release, copies, { shards: 4, members: 5 }),
   },
   refusal: {
     title: 'an upgrade that cannot shrink safely fails',
@@ -263,16 +305,8 @@ export const EVENTS = {
   },
   shrink: {
     title: 'helm upgrade removes a shard, or two members',
-    replacesProxies: true,
-    async run(release, copies) {
-      const isCluster = release.mode === 'cluster';
-      const result = await disturb(release, copies, () =>
-        release.upgrade('--set', isCluster ? 'shards=3' : 'members=3'),
-      );
-      if (isCluster) await expectShards(release, 3);
-      else assert.equal((await release.pods('member')).length, 3);
-      return result;
-    },
+    replacesProxies: 'group',
+    run: (release, copies) => resize(release, copies, { shards: 3, members: 3 }),
   },
   reinstall: {
     title: 'helm uninstall, then helm install',

@@ -48,10 +48,12 @@ function mistakeIn({ context, image, modes, events, cut, mend }) {
   return (cut === '') === (mend === '') ? null : '--cut and --mend need each other.';
 }
 
-function hasFailed(event, { isProxy, lost, twice, errors, disconnections, fault }) {
+function hasFailed(event, mode, { isProxy, lost, twice, errors, disconnections, fault }) {
   if (fault !== undefined) return true;
   if (!isProxy) return lost > 0;
-  return lost + twice + errors.length > 0 || (disconnections > 0 && event.replacesProxies !== true);
+  return (
+    lost + twice + errors.length > 0 || (disconnections > 0 && ![true, mode].includes(event.replacesProxies))
+  );
 }
 
 async function saveLogs(release, label, logs) {
@@ -71,7 +73,7 @@ async function rowOf(release, event) {
   const skipReason = event.skipReason?.(options) ?? null;
   if (skipReason !== null) return { event: event.title, verdict: `skipped: ${skipReason}` };
   const result = await event.run(release, await release.copies(), options);
-  const isFailed = hasFailed(event, result);
+  const isFailed = hasFailed(event, release.mode, result);
   if (isFailed) process.exitCode = 1;
   return {
     event: event.title,

@@ -54,12 +54,17 @@ securityContext:
 - { name: secrets, mountPath: /secrets, readOnly: true }
 {{- end -}}
 
-{{/* The variables of `vedette serve`. Takes the root, and the sources of further variables by their names. */}}
+{{/* The variables of `vedette serve`, and of the commands of `kubectl exec`. Takes the root, and the sources of further variables by their names. */}}
 {{- define "vedette.env" -}}
 {{- $root := first . -}}
-{{- $texts := dict "VEDETTE_MEMBERS" (include "vedette.members" $root) "VEDETTE_PASSWORD_FILE" "/secrets/password" -}}
+{{- $texts := dict "VEDETTE_PASSWORD_FILE" "/secrets/password" -}}
 {{- if $root.Values.tls.existingSecret -}}
-{{- $texts = merge $texts (dict "VEDETTE_CERT" "/secrets/tls.crt" "VEDETTE_CERT_KEY" "/secrets/tls.key" "VEDETTE_CACERT" "/secrets/ca.crt") -}}
+{{- $texts = merge $texts (dict "VEDETTE_CERT" "/secrets/tls.crt" "VEDETTE_CERT_KEY" "/secrets/tls.key" "VEDETTE_CACERT" "/secrets/ca.crt" "VEDETTE_CLIENT_CACERT" "/secrets/ca.crt") -}}
+{{- end -}}
+{{- if eq $root.Values.mode "cluster" -}}
+{{- $_ := set $texts "VEDETTE_CLUSTER" "yes" -}}
+{{- else -}}
+{{- $_ := set $texts "VEDETTE_MEMBERS" (include "vedette.members" $root) -}}
 {{- end -}}
 {{- $sources := last . -}}
 {{- range $name, $value := merge $texts $root.Values.env -}}

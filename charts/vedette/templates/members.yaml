@@ -3,16 +3,24 @@
 {{- $stopWait := include "vedette.stopWaitSeconds" . | int }}
 {{- range $shard, $set := include "vedette.sets" . | splitList "," }}
 {{- $own := "app.kubernetes.io/component: member" }}
+{{- /*
+Loopback is for `kubectl exec` and `port-forward`. The variables are sorted, and one can refer only to those before it.
+An emptyDir for temporary files would make `kubectl drain` refuse the pod.
+*/}}
 {{- $env := dict
+  "MEMBER_IP" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "status.podIP")))
+  "TMPDIR" (dict "value" "/data")
   "VEDETTE_DIR" (dict "value" "/data")
   "VEDETTE_CONFIG" (dict "value" "/config/redis.conf")
-  "VEDETTE_BIND" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "status.podIP")))
+  "VEDETTE_BIND" (dict "value" "$(MEMBER_IP),127.0.0.1")
   "VEDETTE_MACHINE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "spec.nodeName")))
   "VEDETTE_ZONE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['topology.kubernetes.io/zone']"))) }}
 {{- if $isCluster }}
 {{- $own = printf "%s\nvedette/shard: \"%d\"" $own $shard }}
+{{- /* The list is no part of the pod, so a change of `shards` restarts none. Only older images need VEDETTE_MEMBERS. */}}
 {{- $env = merge $env (dict
-  "VEDETTE_CLUSTER" (dict "value" "yes")
+  "VEDETTE_MEMBERS" (dict "valueFrom" (dict "configMapKeyRef" (dict "name" (printf "%s-members" $name) "key" "members")))
+  "VEDETTE_MEMBERS_FILE" (dict "value" "/list/members")
   "VEDETTE_SHARD" (dict "value" (toString $shard))) }}
 {{- end }}
 {{- if $.Values.clientsWithoutPassword }}
@@ -69,9 +77,15 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /config, readOnly: true }
+            {{- if $isCluster }}
+            - { name: list, mountPath: /list, readOnly: true }
+            {{- end }}
             {{- include "vedette.secretsMount" $ | nindent 12 }}
       volumes:
         - { name: config, configMap: { name: {{ include "vedette.configMap" $ }} } }
+        {{- if $isCluster }}
+        - { name: list, configMap: { name: {{ $name }}-members } }
+        {{- end }}
         {{- include "vedette.secretsVolume" $ | nindent 8 }}
   volumeClaimTemplates:
     - apiVersion: v1

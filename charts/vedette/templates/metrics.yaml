@@ -21,8 +21,10 @@ spec:
       app.kubernetes.io/component: {{ $component }}
   endpoints:
     - port: http
-      authorization:
-        credentials: { name: {{ include "vedette.passwordSecret" . | quote }}, key: {{ quote .Values.password.key }} }
+      # During a change the password has two lines, which a bearer token cannot hold.
+      basicAuth:
+        username: { name: {{ $name }}-metrics, key: username }
+        password: { name: {{ include "vedette.passwordSecret" . | quote }}, key: {{ quote .Values.password.key }} }
       {{- with .Values.tls.existingSecret }}
       scheme: https
       tlsConfig:
@@ -41,6 +43,15 @@ spec:
       {{- end }}
 {{- end }}
 {{- end }}
+---
+# The Prometheus Operator takes a user's name only from a Secret.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $name }}-metrics
+  labels: {{- include "vedette.labels" . | nindent 4 }}
+data:
+  username: {{ b64enc "default" }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

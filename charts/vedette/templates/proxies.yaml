@@ -2,7 +2,11 @@
 {{- $name := printf "%s-proxy" (include "vedette.name" .) }}
 {{- $selector := printf "%s\napp.kubernetes.io/component: proxy" (include "vedette.selector" .) }}
 {{- /* Loopback is included, for `kubectl port-forward`. */}}
-{{- $env := dict "VEDETTE_BIND" (dict "value" "0.0.0.0") }}
+{{- $env := dict "VEDETTE_BIND" (dict "value" "0.0.0.0") "TMPDIR" (dict "value" "/dev/shm") }}
+{{- if $isCluster }}
+{{- /* The first three shards always stay, so a change of `shards` restarts no proxy and disconnects no client. */}}
+{{- $env = set $env "VEDETTE_MEMBERS" (dict "value" (slice (include "vedette.members" . | splitList ",") 0 9 | join ",")) }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -33,10 +37,6 @@ spec:
         - name: vedette
           {{- include "vedette.container" . | nindent 10 }}
           command: [vedette, serve, --proxy-only]
-          {{- if $isCluster }}
-          {{- /* The first three shards always stay, so a change of `shards` restarts no proxy and disconnects no client. */}}
-          args: [--cluster, {{ slice (include "vedette.members" . | splitList ",") 0 9 | join "," | printf "--members=%s" | quote }}]
-          {{- end }}
           env: {{- include "vedette.env" (list . $env) | nindent 12 }}
           ports:
             - { name: redis, containerPort: 6379 }
