@@ -6,7 +6,8 @@ import type { Screen } from '../../../src/tool/screen.js';
 import type { MemberAccess } from '../../../src/tool/serve/member-access.js';
 import { acceptLoss } from '../../../src/tool/serve/orders.js';
 
-const WAITING = { master: 'b:6379', isLeading: false, counts: true, term: 9 };
+const FOLLOWING = { master: 'b:6379', isLeading: false, counts: true, term: 9 };
+const WAITING = { ...FOLLOWING, counts: false };
 
 function reportOf(name: string, server: unknown) {
   return { name, server, hasData: true, list: { names: ['a:6379', 'b:6379', 'c:6379'] } };
@@ -27,7 +28,7 @@ it.each([
   ['a:6379', { master: null, isLeading: true, counts: false, term: 10 }],
   ['c:6379', { master: 'c:6379', isLeading: false, counts: true, term: 11 }],
 ])('ends when %s leads in a later term', async (master, last) => {
-  const servers = [WAITING, WAITING, WAITING, last];
+  const servers = [WAITING, WAITING, FOLLOWING, last];
   expect(await run(servers)).toEqual([
     `${master} is the master. Members without data copy it.`,
     expect.stringMatching(/^Warning: b:6379, c:6379 did not answer/),
@@ -37,7 +38,7 @@ it.each([
 
 it('gives no order if another member serves', async () => {
   const servers = [WAITING, WAITING];
-  const master = reportOf('b:6379', { ...WAITING, master: null, isLeading: true });
+  const master = reportOf('b:6379', { ...FOLLOWING, master: null, isLeading: true });
   await expect(run(servers, [master])).rejects.toThrow('the group works, and b:6379 is its master');
   expect(servers).toHaveLength(1);
 });
@@ -46,4 +47,8 @@ it('gives no order if the server of a silent member serves', async () => {
   const servers = [WAITING, WAITING];
   await expect(run(servers, [], 'c:6379')).rejects.toThrow('the server of c:6379 works as master');
   expect(servers).toHaveLength(1);
+});
+
+it('gives no order while the server still follows a master', async () => {
+  await expect(run([FOLLOWING])).rejects.toThrow('a:6379 still reaches the master b:6379');
 });
