@@ -70,12 +70,14 @@ function lossIn(
   outlook: Outlook,
   best: MemberName | null,
 ): Loss | null {
-  const fateOf = ({ name, state }: AwaitedMember): keyof Loss | 'running' => {
+  const fateOf = ({ name, state, isWitness }: AwaitedMember): keyof Loss | 'running' => {
     const report = outlook.reportOf(name);
     const isEmpty = report?.hasData === false && !report.list.witnesses.includes(name);
     if (state === 'returning') return 'running';
     if (state !== 'silent') return isEmpty ? 'empty' : state === 'outdated' ? state : 'newcomers';
     if (report === undefined) return 'silent';
+    // A member with a new disk and a new job never answers at the port of its former vote.
+    if (report.onlyJob === (isWitness === true ? 'copy' : 'witness')) return isEmpty ? 'empty' : 'newcomers';
     // A new member also has no data while its server is slow to answer.
     const isHeldBack = report.typedNotes?.some(({ holdsServerBack }) => holdsServerBack) === true;
     return isEmpty && isHeldBack ? 'empty' : 'running';

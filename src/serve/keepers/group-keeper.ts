@@ -31,6 +31,7 @@ export class GroupKeeper implements Keeper {
   readonly witness: Witness | null;
   /** The server of a witness that was a copy. */
   private readonly formerCopy: ServerProcess | null;
+  private readonly onlyJob: Report['onlyJob'];
   private readonly conditions: ConditionTimer<'silent' | 'busy' | 'astray'>;
   private readonly savedPortLines: readonly (readonly string[])[];
   /** These two begin with the first look, because a new member has the master and the epoch from the others. */
@@ -49,6 +50,8 @@ export class GroupKeeper implements Keeper {
     this.savedPortLines = context.folder.savedConfig('sentinel');
     this.readFolder();
     this.witness = Witness.of(context);
+    const hasFormerVote = isWitness ? context.folder.hasGroupRecord : this.witness !== null;
+    this.onlyJob = hasFormerVote ? undefined : isWitness ? 'witness' : 'copy';
     this.formerCopy = isWitness ? new ServerProcess(context) : null;
     this.proxy = isWitness
       ? null
@@ -60,7 +63,7 @@ export class GroupKeeper implements Keeper {
     return this.server?.view !== null && this.port?.isListening === true;
   }
 
-  describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'> {
+  describe(): Pick<Report, 'hasData' | 'onlyJob' | 'server' | 'sentinel'> {
     const server = this.server?.view?.shared ?? null;
     const sentinel = this.port?.view ?? null;
     this.hasData ||= server !== null && (server.counts || server.term > 0);
@@ -73,6 +76,7 @@ export class GroupKeeper implements Keeper {
       hasData:
         (this.hasData && !isEmptied) ||
         (this.formerCopy?.isRunning === true && this.formerCopy.view === null),
+      onlyJob: this.onlyJob,
       server: server && {
         ...server,
         counts: server.counts && !this.isPlainMasterAbsent,

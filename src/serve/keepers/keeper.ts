@@ -30,7 +30,7 @@ export interface Keeper {
   /** Null for a witness. */
   readonly proxy: Proxy | null;
   readonly witness: Witness | null;
-  describe(): Pick<Report, 'hasData' | 'server' | 'sentinel'>;
+  describe(): Pick<Report, 'hasData' | 'onlyJob' | 'server' | 'sentinel'>;
   /** Whether all processes run and answer. */
   readonly hasAllParts: boolean;
   /** Tells the proxy and Sentinel clients who leads. In a cluster they ask the nodes. */

@@ -40,6 +40,7 @@ export interface Group {
 export interface AwaitedMember {
   readonly name: MemberName;
   readonly state: VoterState;
+  readonly isWitness?: boolean;
 }
 
 export type ServerWait = Wait<AwaitedMember>;
@@ -167,6 +168,8 @@ export interface Report {
   readonly roster: string | null;
   /** Before the formation any data, and afterwards those of the group. */
   readonly hasData: boolean;
+  /** The member can vote in this job alone. Absent if its folder still has a vote from the other one. */
+  readonly onlyJob?: 'copy' | 'witness';
   /** The member has `--replicate-from`, and the move has not ended. */
   readonly hasSource: boolean;
   /** The SHA-256 of each password in this member's own settings. */
@@ -213,7 +216,9 @@ export const groupShape: Shape<Group> = v.object({
 
 const waitShape: Shape<ServerWait> = v.object({
   reason: v.picklist(WAIT_REASONS),
-  voters: v.array(v.object({ name: memberName, state: v.picklist(VOTER_STATES) })),
+  voters: v.array(
+    v.object({ name: memberName, state: v.picklist(VOTER_STATES), isWitness: v.optional(v.boolean()) }),
+  ),
   needsVoters: v.boolean(),
 });
 
@@ -273,6 +278,7 @@ export const reportShape: Shape<Report> = v.object({
   group: v.nullable(groupShape),
   roster: v.nullable(hex),
   hasData: v.boolean(),
+  onlyJob: v.optional(v.picklist(['copy', 'witness'])),
   hasSource: v.boolean(),
   passwordHashes: v.array(hex),
   phase: v.picklist(['running', 'retired', 'stopping']),

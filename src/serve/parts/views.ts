@@ -92,7 +92,7 @@ function waitIn(info: InfoFields, serverPort: PortKind): ServerWait | undefined 
   const wait = readWait(info);
   if (wait === null) return undefined;
   const voters = wait.voters.map(({ address, state, isWitness }) => {
-    return { name: nameAt(address, isWitness ? 'peers' : serverPort), state };
+    return { name: nameAt(address, isWitness ? 'peers' : serverPort), state, isWitness };
   });
   return { ...wait, voters: voters.filter(({ name }) => isMemberName(name)) };
 }

@@ -79,3 +79,20 @@ test.each([THREE, { members: ['a', 'b'] }])(
     }
   },
 );
+
+test.each([
+  ['a copy returns as the witness', THREE, { members: ['a', 'b'], witnesses: ['c'] }],
+  ['the witness returns as a copy', { members: ['a', 'b'], witnesses: ['c'] }, THREE],
+])('it is named and helps if %s on a new disk, and another copy is lost', (_, before, after) => {
+  for (const [lost, left] of ['ab', 'ba']) {
+    const world = formed(before);
+    expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+    world.advance(100);
+    for (const host of [lost!, 'c']) world.loseDisk(host);
+    for (const host of [lost!, 'c']) world.start(host, after);
+    world.advance(5000);
+    expect(world.notesOf(left!).join()).toContain(`accept-loss ${left}`);
+    expect(world.order(left!, 'accept-loss')).toBeNull();
+    expect(call(world, left!, 'INCR', 'n')).toBe(2);
+  }
+});
