@@ -92,7 +92,9 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
   const records = new MoveRecords(server, replication, persistence);
   const confirmation = new GroupConfirmation(context.view, replication);
   const endedImports = new EndedImports(context.view);
-  const openSlots = new OpenSlots({ server, context, records, endedImports, lineage });
+  const { slotIndex } = keyspace;
+  if (slotIndex === null) throw new Error('a node of a cluster keeps its keys by slot');
+  const openSlots = new OpenSlots({ server, context, records, endedImports, lineage, slotIndex });
   const messenger = new Messenger({
     logStall: server.logStall,
     context,
@@ -188,8 +190,6 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     voter,
     candidate,
   });
-  const { slotIndex } = keyspace;
-  if (slotIndex === null) throw new Error('a node of a cluster keeps its keys by slot');
   const slotMigrations: SlotMigrations = new SlotMigrations({
     server,
     slotIndex,

@@ -27,6 +27,10 @@ export class AbandonedLinks {
     this.links = [...this.links, { host, port, killCommand }];
   }
 
+  get all(): readonly AbandonedLink[] {
+    return this.links;
+  }
+
   /** The links that a target may not have closed yet. */
   at(host: string, port: number): readonly AbandonedLink[] {
     return this.links.length === 0

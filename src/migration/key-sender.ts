@@ -76,6 +76,8 @@ export class KeyInTransit {
 export class KeySender {
   /** The dialect in which a value with an extension is sent first. */
   dialect: Dialect = 'redis';
+  /** Taken at the start, because the slot may be closed before the transfer fails. All keys are in one slot. */
+  private readonly targetId: string | null;
   private nextKey = 0;
   /** Keys to send once more: the target may have an older value of them. */
   private repeated: RepeatedKey[] = [];
@@ -99,7 +101,14 @@ export class KeySender {
     private readonly keys: readonly string[],
     private readonly database: Database,
     private readonly onReleased: () => void,
-  ) {}
+  ) {
+    this.targetId = request.removesCopies ? null : (this.targetCopies?.targetIdOf(keys[0]) ?? null);
+  }
+
+  /** The target may have stored this key, which stays here. */
+  noteUnsettled(key: string): void {
+    this.targetCopies?.noteUnsettled(key, this.targetId);
+  }
 
   /** Null outside cluster mode, and for MIGRATE with COPY. */
   get targetCopies(): TargetCopies | null {
@@ -194,7 +203,7 @@ export class KeySender {
     for (let sent = this.unanswered.popFront(); sent !== undefined; sent = this.unanswered.popFront()) {
       if (sent instanceof KeyInTransit) keys.push(sent);
     }
-    for (const { key } of keys) this.targetCopies?.noteUnsettled(key);
+    for (const { key } of keys) this.noteUnsettled(key);
     if (this.large !== null) keys.push(this.large);
     this.large = null;
     return keys;
@@ -214,6 +223,7 @@ export class KeySender {
     const isCounted = repeated !== null || this.nextKey === 0;
     if (repeated === null) this.nextKey++;
     else this.repeated.shift();
+    if (this.request.removesCopies) return this.addRemoval(key, hold);
     if (!(isCounted ? entry : entry.forInspection()).exists) {
       if (this.targetCopies?.isPinned(key) === true) return this.addDeletion(key, hold);
       server.keyHolds.release(hold);
@@ -236,10 +246,19 @@ export class KeySender {
     return sent.sizeBytes;
   }
 
+  /** A key that MIGRATE has moved meanwhile is no copy. */
+  private addRemoval(key: string, hold: KeyHold): number {
+    if (this.database.get(key) !== undefined || this.targetCopies?.isPinned(key) === true)
+      return this.addDeletion(key, hold);
+    this.context.server.keyHolds.release(hold);
+    return 0;
+  }
+
   private addDeletion(key: string, hold: KeyHold): number {
     const command = deletionOf(
       key,
       this.context.dumps.whole(new DetachedValue(TypeCode.String, this.database.keyspace.limits)),
+      this.request.removesCopies === true,
     );
     this.closeAbandonedLinks();
     this.closeBatch();
@@ -253,8 +272,10 @@ export class KeySender {
    * key from one of them later.
    */
   private closeAbandonedLinks(): void {
-    const { host, port } = this.request;
-    for (const abandoned of this.context.links.abandoned.at(host, port)) {
+    const { host, port, removesCopies } = this.request;
+    const links = this.context.links.abandoned;
+    // MIGRATE may have known the target under another address.
+    for (const abandoned of removesCopies ? links.all : links.at(host, port)) {
       if (this.killed.has(abandoned)) continue;
       this.killed.add(abandoned);
       this.closeBatch();

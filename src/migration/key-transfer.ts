@@ -18,6 +18,7 @@ import { cannotHold } from '../persistence/snapshot/version-choice.js';
 import type { Timer } from '../platform/platform.js';
 import type { Client } from '../server/clients/client.js';
 import { DELETED } from '../keyspace/key-events.js';
+import type { AbandonedLink } from './abandoned-links.js';
 import { KeyInTransit, KeySender, type MigrationContext } from './key-sender.js';
 import type { MigrateRequest } from './request.js';
 import type { LinkFailure, LinkUser, TargetLink } from './target-link.js';
@@ -57,7 +58,7 @@ export class KeyTransfer implements LinkUser {
     keys: readonly string[],
     private readonly database: Database,
     private client: Client | null,
-    private readonly onOver: (transfer: KeyTransfer) => void,
+    private readonly onOver: (errorText: string | null, wasReached: boolean) => void,
   ) {
     this.sender = new KeySender(context, request, keys, database, () => this.schedule());
   }
@@ -65,7 +66,10 @@ export class KeyTransfer implements LinkUser {
   begin(): void {
     this.noteProgress();
     this.startTimer(this.request.timeoutMs);
-    this.connectOver(this.context.links.acquire(this.request.host, this.request.port));
+    const { links } = this.context;
+    const { host, port, removesCopies } = this.request;
+    // Over a new connection no key is held before the target has answered.
+    this.connectOver(removesCopies ? links.open(host, port) : links.acquire(host, port));
   }
 
   /** The client has disconnected or was unblocked with another reply. Its keys are moved nevertheless. */
@@ -129,13 +133,13 @@ export class KeyTransfer implements LinkUser {
         break;
       }
       if (!(answered instanceof KeyInTransit)) {
-        this.context.links.abandoned.remove(answered);
+        this.noteKilled(answered, reply);
         continue;
       }
       if (reply instanceof ReplyError) {
         this.noteRefused(answered, reply);
         // A durable target has stored the key, and does not know whether its replicas have it.
-        if (reply.code === 'UNCONFIRMED') this.sender.targetCopies?.noteUnsettled(answered.key);
+        if (reply.code === 'UNCONFIRMED') this.sender.noteUnsettled(answered.key);
         server.keyHolds.release(answered.hold);
       } else {
         accepted.push(answered);
@@ -158,6 +162,14 @@ export class KeyTransfer implements LinkUser {
     this.context.server.beginTurn();
     if (!this.hasRetried && !this.hasAcknowledgement && !this.isStopping) this.retry();
     else this.end(isUnreachable ? CONNECTING_FAILED : this.failureText());
+  }
+
+  private noteKilled(abandoned: AbandonedLink, reply: Reply): void {
+    const { host, port, removesCopies } = this.request;
+    // A connection that stays open could bring a copy after its removal.
+    if (removesCopies && reply instanceof ReplyError) this.refusal ??= reply;
+    else if (abandoned.host === host && abandoned.port === port)
+      this.context.links.abandoned.remove(abandoned);
   }
 
   /** The first refusal is the reply of MIGRATE, unless the key can be sent in another dialect. */
@@ -205,7 +217,7 @@ export class KeyTransfer implements LinkUser {
     const { database } = this;
     const { targetCopies } = this.sender;
     const deleted: string[] = [];
-    for (const { key, entry, hold } of this.request.copies ? [] : keys) {
+    for (const { key, entry, hold } of this.request.copies || this.request.removesCopies ? [] : keys) {
       const found = database.get(key);
       const isSame = found === undefined ? entry === null : entry?.table === database.table;
       if (!isSame || hold.isChanged) {
@@ -313,7 +325,9 @@ export class KeyTransfer implements LinkUser {
       this.schedule();
       return;
     }
-    if (this.link !== null) this.context.links.release(this.link);
+    // A MIGRATE must not inherit the login of this server.
+    if (this.request.removesCopies) this.link?.close();
+    else if (this.link !== null) this.context.links.release(this.link);
     const isIncomplete = this.isStopping && !this.sender.hasNoMoreKeys;
     if (this.refusal !== null) {
       this.end(`ERR Target instance replied with error: ${this.refusal.message}`);
@@ -330,7 +344,7 @@ export class KeyTransfer implements LinkUser {
     this.noteAbandonedLink();
     this.sender.close();
     for (const { key, hold } of this.acknowledged) {
-      this.sender.targetCopies?.noteUnsettled(key);
+      this.sender.noteUnsettled(key);
       keyHolds.release(hold);
     }
     this.endUnit();
@@ -341,6 +355,6 @@ export class KeyTransfer implements LinkUser {
       else client.reply.error(errorText);
       blocking.release(client);
     }
-    this.onOver(this);
+    this.onOver(errorText, this.isReady || this.refusal !== null);
   }
 }

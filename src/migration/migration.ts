@@ -12,7 +12,8 @@ import type { Client } from '../server/clients/client.js';
 import type { Server } from '../server/server.js';
 import { migrateCommand } from './command.js';
 import { LinkCache } from './link-cache.js';
-import { parseRequest, secretPositions } from './request.js';
+import { credentialsOf } from './own-credentials.js';
+import { DEFAULT_TIMEOUT_MS, parseRequest, secretPositions, type MigrateRequest } from './request.js';
 import { RestoreMessages } from './restore-messages.js';
 import type { MigrationContext } from './key-sender.js';
 import { KeyTransfer } from './key-transfer.js';
@@ -26,6 +27,7 @@ export class Migration {
   private readonly transfers = new Set<KeyTransfer>();
   private readonly links: LinkCache;
   private readonly context: MigrationContext;
+  private removal: KeyTransfer | null = null;
 
   constructor(server: Server) {
     const { platform, config } = server;
@@ -50,9 +52,13 @@ export class Migration {
     };
     server.commands.register([migrateCommand((client, request) => this.migrate(client, request.texts()))]);
     server.cachedMigrationLinks = () => this.links.size;
-    server.cronTasks.push(() => this.links.closeIdle());
+    server.cronTasks.push(
+      () => this.links.closeIdle(),
+      () => this.removeCopies(),
+    );
     server.pause.onRelease(() => {
       for (const transfer of this.transfers) transfer.pauseChanged();
+      this.removal?.pauseChanged();
     });
     server.shutdown.addParticipant({
       isReady: () => this.transfers.size === 0,
@@ -74,12 +80,41 @@ export class Migration {
   /** This server became a replica or a master. Running transfers end, because they belong to the former role. */
   roleChanged(): void {
     for (const transfer of this.transfers) transfer.abort(ROLE_CHANGED);
+    this.removal?.abort(ROLE_CHANGED);
   }
 
   /** Ends all transfers and connections. Unacknowledged keys stay here. */
   close(): void {
     for (const transfer of this.transfers) transfer.abort(SHUTTING_DOWN);
+    this.removal?.abort(SHUTTING_DOWN);
     this.links.closeAll();
+  }
+
+  /** Deletes the copies that failed transfers may have left at their targets, one slot at a time. */
+  private removeCopies(): void {
+    const { server } = this.context;
+    const removal = this.removal === null ? (server.targetCopies?.nextRemoval() ?? null) : null;
+    if (removal === null) return;
+    const { host, port, keys } = removal;
+    const request: MigrateRequest = {
+      host,
+      port,
+      keys,
+      databaseIndex: 0,
+      timeoutMs: DEFAULT_TIMEOUT_MS,
+      copies: false,
+      removesCopies: true,
+      replaces: true,
+      credentials: credentialsOf(server),
+      secretPositions: [],
+    };
+    const [database] = server.keyspace.databases;
+    this.removal = new KeyTransfer(this.context, request, keys, database, null, (errorText, wasReached) => {
+      this.removal = null;
+      if (errorText === null) removal.onRemoved();
+      else removal.onFailed(errorText, wasReached);
+    });
+    this.removal.begin();
   }
 
   private migrate(client: Client, args: readonly string[]): void {

@@ -7,7 +7,7 @@ import { parseInteger } from '../commands/arguments.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../commands/error-texts.js';
 import { isWord } from '../resp/ascii.js';
 
-const DEFAULT_TIMEOUT_MS = 1000;
+export const DEFAULT_TIMEOUT_MS = 1000;
 const KEY_POSITION = 3;
 const FIRST_OPTION = 6;
 
@@ -22,6 +22,8 @@ export interface MigrateRequest {
   readonly timeoutMs: number;
   /** COPY: the keys stay here. */
   readonly copies: boolean;
+  /** Not a command: the keys stay here, and their copies at the target are deleted. */
+  readonly removesCopies?: true;
   /** REPLACE: existing keys at the target are replaced. */
   readonly replaces: boolean;
   readonly credentials: Credentials | null;

@@ -6,6 +6,7 @@ import type { DumpEncoder } from '../persistence/rdb/dump-payload.js';
 import { writeLatin1 } from '../resp/byte-ranges.js';
 import { encodeCommand } from '../resp/command-writer.js';
 import { writeHeader } from '../resp/number-bytes.js';
+import { COPY_REMOVAL_TIME } from '../server/keys/target-copies.js';
 
 const BATCH_BYTES = 64 * 1024;
 /** Upper limit for the bytes of a command other than key and payload. */
@@ -95,8 +96,15 @@ export class RestoreMessages {
 }
 
 /** A command that deletes a key at the target: RESTORE of a value that has expired. It needs no other right than the others. */
-export function deletionOf(key: string, anyPayload: Buffer): Buffer {
-  return encodeCommand(['RESTORE-ASKING', key, '1', anyPayload.toString('latin1'), 'REPLACE', 'ABSTTL']);
+export function deletionOf(key: string, anyPayload: Buffer, isOfCopy: boolean): Buffer {
+  return encodeCommand([
+    'RESTORE-ASKING',
+    key,
+    isOfCopy ? COPY_REMOVAL_TIME : '1',
+    anyPayload.toString('latin1'),
+    'REPLACE',
+    'ABSTTL',
+  ]);
 }
 
 /** The end of a RESTORE command, after the payload. */

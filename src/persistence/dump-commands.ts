@@ -67,7 +67,13 @@ export function dumpCommands(persistence: Persistence): CommandSpec[] {
       -4,
       '3.0.0',
       'RESTORE in a slot that is being imported.',
-      (client, request) => client.server.notifications.asMove(() => handler(client, request)),
+      (client, request) => {
+        const { targetCopies, notifications } = client.server;
+        // After this reply the sender deletes its copy.
+        if (targetCopies?.arePossible === true && targetCopies.isReturnedCopy(request.text(1), client.name))
+          client.reply.ok();
+        else notifications.asMove(() => handler(client, request));
+      },
       {
         group: 'server',
         flags: ['write', 'denyoom', 'asking'],

@@ -7,6 +7,7 @@
  */
 import type { Epoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/identity.js';
+import type { SlotIndex } from '../../keyspace/slot-index.js';
 import type { Server } from '../../server/server.js';
 import type { Lineage } from '../lineage.js';
 import type { MoveRecords } from '../move-records.js';
@@ -26,6 +27,7 @@ export interface OpenSlotsParts {
   readonly records: MoveRecords;
   readonly endedImports: EndedImports;
   readonly lineage: Lineage;
+  readonly slotIndex: SlotIndex;
 }
 
 export class OpenSlots {
@@ -37,8 +39,7 @@ export class OpenSlots {
 
   constructor(private readonly parts: OpenSlotsParts) {
     const { server, context, records } = parts;
-    const { view } = context;
-    this.targetCopies = new SlotTargetCopies(view, server.keyspace.databases[0], this.recorded, records);
+    this.targetCopies = new SlotTargetCopies(parts, this.recorded, () => this.record());
     server.targetCopies = this.targetCopies;
     this.reminders = new TargetReminders(server, context);
     records.add(this.recorded);
@@ -84,7 +85,7 @@ export class OpenSlots {
         this.reopen({ ...group, slots }, owner);
     }
     this.adoptRecords();
-    if (this.recorded.groups.length > 0) this.claimRecords();
+    if (!this.recorded.isEmpty) this.claimRecords();
     this.record();
   }
 
@@ -119,10 +120,11 @@ export class OpenSlots {
     const { context, records } = this.parts;
     const { view } = context;
     const { changedMoves } = view;
-    if (changedMoves.size === 0 || records.isStreamFrozen) return;
-    this.targetCopies.settleClosed();
+    if (!view.myself.isMaster) this.targetCopies.forget();
+    if (records.isStreamFrozen || (changedMoves.size === 0 && !this.targetCopies.hasChanges)) return;
     if (view.myself.isMaster) {
       this.claimRecords();
+      this.targetCopies.recordChanges();
       for (const record of this.recordsFor(changedMoves)) this.write(record);
       records.send();
     }
@@ -171,8 +173,8 @@ export class OpenSlots {
 
   /** This master goes on with a dataset that another process has written. Only the differences need records. */
   private adoptRecords(): void {
-    const { migratingTo, changedMoves } = this.parts.context.view;
-    for (const slot of migratingTo.keys()) this.targetCopies.unsettle(slot);
+    const { changedMoves } = this.parts.context.view;
+    this.targetCopies.adopt();
     const [recorded, present] = [this.recorded.groups, this.groupsOf(SlotSet.all())];
     for (const { slots } of [...recorded, ...present]) changedMoves.addAll(slots);
     for (const { kind, peerId, slots } of present) {
@@ -184,7 +186,8 @@ export class OpenSlots {
   /** A snapshot without open slots names no author, so a replica that has loaded one must be told again. */
   private claimRecords(): void {
     const { id } = this.parts.context.view.myself;
-    if (this.recorded.authorId !== id || this.recorded.groups.length === 0) this.write(`author ${id}`);
+    if (this.recorded.authorId === id && !this.recorded.isEmpty) return;
+    for (const record of [`author ${id}`, ...this.recorded.copyRecords]) this.write(record);
   }
 
   /**
@@ -195,7 +198,7 @@ export class OpenSlots {
     const { context, lineage } = this.parts;
     const { master } = context.view.myself;
     const { recorded } = this;
-    if (recorded.groups.length === 0 || master === null || recorded.authorId === master.id) return;
+    if (recorded.isEmpty || master === null || recorded.authorId === master.id) return;
     const hasSpokenAsMaster =
       master.isMaster && master.lastReplicaReport === null && master.replicationOffset > 0;
     if (hasSpokenAsMaster && lineage.isSynchronised && lineage.offset >= master.replicationOffset)

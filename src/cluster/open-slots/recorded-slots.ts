@@ -6,6 +6,7 @@
  * - `imported source ranges`: the master takes the slots, and the source's shard may still claim them.
  * - `closed ranges`: the slots are not open.
  * - `given owner epoch ranges`: the same, and the slots belong to another shard.
+ * - `unsettled slot targets`: these nodes may have copies, also when the slot is closed. Without targets the slot is settled.
  * - `pinned key`, `unpinned key`: see target-copies.ts. The key is in hexadecimal.
  */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
@@ -13,7 +14,7 @@ import { BytesSet } from '../../resp/bytes-map.js';
 import { keySlot } from '../../resp/key-slot.js';
 import type { RecordedState } from '../move-records.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
-import { SlotSet, type Slot } from '../view/slots.js';
+import { isSlot, SlotSet, type Slot } from '../view/slots.js';
 
 /** Slots in the same state with the same peer. */
 export interface OpenSlotGroup {
@@ -25,8 +26,10 @@ export interface OpenSlotGroup {
 export class RecordedSlots implements RecordedState {
   /** No slot is in two groups, and no group is empty. */
   groups: readonly OpenSlotGroup[] = [];
-  /** The pinned keys of migrating slots. */
+  /** The pinned keys of migrating or unsettled slots. */
   readonly pinned = new Map<Slot, BytesSet>();
+  /** The ids of the targets of each unsettled slot. */
+  readonly unsettled = new Map<Slot, readonly string[]>();
   authorId = '';
 
   /** @param onGiven the master of this replica has given slots away */
@@ -38,7 +41,11 @@ export class RecordedSlots implements RecordedState {
     const slotsFrom = (index: number): SlotSet => parseRanges(words.slice(index).join(' ')) ?? new SlotSet();
     switch (kind) {
       case 'author':
+        if (first !== this.authorId) this.forgetUnsettled();
         this.authorId = first;
+        return;
+      case 'unsettled':
+        this.setUnsettled(Number(first), words.slice(1));
         return;
       case 'migrating':
       case 'importing':
@@ -60,18 +67,36 @@ export class RecordedSlots implements RecordedState {
     }
   }
 
+  get isEmpty(): boolean {
+    return this.groups.length === 0 && this.unsettled.size === 0;
+  }
+
   get records(): readonly string[] {
-    if (this.groups.length === 0) return [];
+    return this.isEmpty
+      ? []
+      : [`author ${this.authorId}`, ...this.groups.map(groupRecord), ...this.copyRecords];
+  }
+
+  /** The records of the unsettled slots and the pinned keys. */
+  get copyRecords(): readonly string[] {
     const pins = [...this.pinned.values()].flatMap((keys) =>
       [...keys].map((key) => pinRecord('pinned', key)),
     );
-    return [`author ${this.authorId}`, ...this.groups.map(groupRecord), ...pins];
+    return [...[...this.unsettled].map(([slot, ids]) => unsettledRecord(slot, ids)), ...pins];
   }
 
   clear(): void {
     this.groups = [];
     this.pinned.clear();
+    this.unsettled.clear();
     this.authorId = '';
+  }
+
+  /** A new author repeats these records if it maintains them. An outdated pin would delete a key that has moved. */
+  private forgetUnsettled(): void {
+    for (const slot of this.unsettled.keys())
+      if (!this.groups.some(({ slots }) => slots.has(slot))) this.pinned.delete(slot);
+    this.unsettled.clear();
   }
 
   private open(group: OpenSlotGroup): void {
@@ -86,12 +111,19 @@ export class RecordedSlots implements RecordedState {
 
   private close(slots: SlotSet): void {
     this.remove(slots);
-    for (const slot of this.pinned.keys()) if (slots.has(slot)) this.pinned.delete(slot);
+    for (const slot of this.pinned.keys())
+      if (slots.has(slot) && !this.unsettled.has(slot)) this.pinned.delete(slot);
   }
 
   private remove(slots: SlotSet): void {
     for (const group of this.groups) group.slots.deleteAll(slots);
     this.groups = this.groups.filter((group) => group.slots.size > 0);
+  }
+
+  private setUnsettled(slot: number, targetIds: readonly string[]): void {
+    if (!isSlot(slot)) return;
+    if (targetIds.length > 0) this.unsettled.set(slot, targetIds);
+    else this.unsettled.delete(slot);
   }
 
   private setPinned(key: string, isPinned: boolean): void {
@@ -106,6 +138,10 @@ export class RecordedSlots implements RecordedState {
 
 export function groupRecord({ kind, peerId, slots }: OpenSlotGroup): string {
   return `${kind} ${peerId} ${formatRanges(slots)}`;
+}
+
+export function unsettledRecord(slot: Slot, targetIds: readonly string[]): string {
+  return ['unsettled', slot, ...targetIds].join(' ');
 }
 
 export function pinRecord(kind: 'pinned' | 'unpinned', key: string): string {

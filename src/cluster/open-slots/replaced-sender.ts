@@ -15,8 +15,11 @@ export function senderNameOf({ id }: KnownNode): string {
   return PREFIX + id;
 }
 
+export function senderOf(view: ClusterView, clientName: string): KnownNode | undefined {
+  return clientName.startsWith(PREFIX) ? view.find(toNodeId(clientName.slice(PREFIX.length))) : undefined;
+}
+
 export function isReplacedSender(view: ClusterView, clientName: string): boolean {
-  if (!clientName.startsWith(PREFIX)) return false;
-  const sender = view.find(toNodeId(clientName.slice(PREFIX.length)));
+  const sender = senderOf(view, clientName);
   return sender !== undefined && shardMasterOf(view, sender) !== sender;
 }

@@ -1,32 +1,62 @@
 /**
  * Keys that are on both ends of a move key by key. That happens when the target has stored a key and the source has not deleted
  * it: MIGRATE got no reply, the key has changed on its way, or the source was replaced or restarted in between.
- * The slot is *unsettled* from then on.
+ * The slot is *unsettled* until this node has removed the copies (migration/migration.ts), or has lost the slot.
  *
  * Clients use the source's key, so MIGRATE replaces the copy. If a client deleted the key, ASK would lead to the old copy. So a
  * key that changes in an unsettled slot is *pinned*: it counts as a key of this node, whether or not it exists, until MIGRATE has
- * sent its value or its deletion.
+ * sent its value or its deletion. When an unsettled slot is closed, all its keys are pinned, and no later ones: under those names the
+ * target can only have keys that have really moved.
  */
+import { toNodeId } from '../../failover/identity.js';
 import { keySlot } from '../../resp/key-slot.js';
 import type { Database } from '../../keyspace/database.js';
-import type { TargetCopies } from '../../server/keys/target-copies.js';
+import type { SlotIndex } from '../../keyspace/slot-index.js';
+import type { CopyRemoval, TargetCopies } from '../../server/keys/target-copies.js';
+import type { Server } from '../../server/server.js';
 import type { MoveRecords } from '../move-records.js';
+import type { NodeContext } from '../node-context.js';
+import { shardMasterOf } from '../rules/shard-master.js';
 import type { ClusterView } from '../view/cluster-view.js';
+import type { KnownNode } from '../view/node.js';
 import type { Slot } from '../view/slots.js';
-import { pinRecord, type RecordedSlots } from './recorded-slots.js';
-import { senderNameOf } from './replaced-sender.js';
+import { pinRecord, unsettledRecord, type RecordedSlots } from './recorded-slots.js';
+import { senderNameOf, senderOf } from './replaced-sender.js';
+import { RETRY_MS, SLOW_RETRY_MS } from './target-reminders.js';
+
+interface TargetCopiesParts {
+  readonly server: Server;
+  readonly context: NodeContext;
+  readonly records: MoveRecords;
+  readonly slotIndex: SlotIndex;
+}
+
+/** Each new copy replaces this object, so that a removal which began earlier does not settle the slot. */
+interface UnsettledSlot {
+  targetIds: readonly string[];
+  /** Only the pinned keys can have copies. */
+  areAllPinned: boolean;
+  removalDueMs: number;
+  hasWarned: boolean;
+}
 
 export class SlotTargetCopies implements TargetCopies {
-  private readonly unsettled = new Set<Slot>();
+  /** Empty on a replica and while the log is loaded, where the deletion of a moved key must not pin it. */
+  private readonly unsettled = new Map<Slot, UnsettledSlot>();
+  private readonly view: ClusterView;
+  private readonly database: Database;
   /** The key that MIGRATE is about to delete, which must not pin it. */
   private movedKey: string | null = null;
 
+  /** @param onChange has {@link recordChanges} called as soon as records may be written */
   constructor(
-    private readonly view: ClusterView,
-    private readonly database: Database,
+    private readonly parts: TargetCopiesParts,
     private readonly recorded: RecordedSlots,
-    private readonly records: MoveRecords,
-  ) {}
+    private readonly onChange: () => void,
+  ) {
+    this.view = parts.context.view;
+    this.database = parts.server.keyspace.databases[0];
+  }
 
   get senderName(): string {
     return senderNameOf(this.view.myself);
@@ -37,7 +67,8 @@ export class SlotTargetCopies implements TargetCopies {
   }
 
   mayExist(key: string): boolean {
-    return this.arePossible && this.unsettled.has(keySlot(key) as Slot);
+    const state = this.arePossible ? this.unsettled.get(keySlot(key) as Slot) : undefined;
+    return state !== undefined && (!state.areAllPinned || this.isPinned(key));
   }
 
   isPinned(key: string): boolean {
@@ -45,22 +76,79 @@ export class SlotTargetCopies implements TargetCopies {
     return pinned.size > 0 && pinned.get(keySlot(key) as Slot)?.has(key) === true;
   }
 
-  /** The pinned keys of a slot that do not exist. A cluster manager must pass them to MIGRATE like the others. */
+  /** The pinned keys of a migrating slot that do not exist. A cluster manager must pass them to MIGRATE like the others. */
   deletedKeysIn(slot: Slot): string[] {
-    return [...(this.recorded.pinned.get(slot) ?? [])].filter((key) => this.database.get(key) === undefined);
+    if (!this.view.migratingTo.has(slot)) return [];
+    return this.pinnedIn(slot).filter((key) => this.database.get(key) === undefined);
   }
 
-  noteUnsettled(key: string): void {
-    this.unsettle(keySlot(key) as Slot);
+  targetIdOf(key: string): string | null {
+    return this.view.migratingTo.get(keySlot(key) as Slot)?.id ?? null;
   }
 
-  unsettle(slot: Slot): void {
-    if (this.view.migratingTo.has(slot)) this.unsettled.add(slot);
+  isReturnedCopy(key: string, clientName: string): boolean {
+    if (!this.isPinned(key)) return false;
+    const sender = senderOf(this.view, clientName);
+    return (
+      this.unsettled.get(keySlot(key) as Slot)?.targetIds.some((id) => this.masterOf(id) === sender) === true
+    );
   }
 
-  /** Forgets the slots that are not migrating any more. */
-  settleClosed(): void {
-    for (const slot of this.unsettled) if (!this.view.migratingTo.has(slot)) this.unsettled.delete(slot);
+  noteUnsettled(key: string, targetId: string | null): void {
+    if (targetId !== null && this.view.myself.isMaster)
+      this.unsettle(keySlot(key) as Slot, [targetId], false);
+  }
+
+  /** This master goes on with the dataset of another process, which may have sent any key of a migrating slot. */
+  adopt(): void {
+    const { unsettled, groups } = this.recorded;
+    for (const [slot, ids] of unsettled)
+      this.unsettle(slot, ids, !groups.some(({ slots }) => slots.has(slot)));
+    for (const [slot, { id }] of this.view.migratingTo) this.unsettle(slot, [id], false);
+  }
+
+  /** This node is a replica. */
+  forget(): void {
+    if (this.arePossible) this.unsettled.clear();
+  }
+
+  get hasChanges(): boolean {
+    for (const [slot, state] of this.unsettled)
+      if (this.isOver(slot, state) || this.lacksRecord(slot, state) || this.lacksPins(slot, state))
+        return true;
+    return false;
+  }
+
+  /** Must precede the record that closes a slot, which drops the pins of a settled one. */
+  recordChanges(): void {
+    for (const [slot, state] of this.unsettled) {
+      if (this.isOver(slot, state)) {
+        for (const key of this.pinnedIn(slot)) this.write(pinRecord('unpinned', key));
+        this.write(unsettledRecord(slot, []));
+        this.unsettled.delete(slot);
+        continue;
+      }
+      if (this.lacksRecord(slot, state)) this.write(unsettledRecord(slot, state.targetIds));
+      if (!this.lacksPins(slot, state)) continue;
+      for (const key of this.unpinnedIn(slot)) this.write(pinRecord('pinned', key));
+      state.areAllPinned = true;
+    }
+  }
+
+  nextRemoval(): CopyRemoval | null {
+    if (!this.arePossible) return null;
+    this.onChange();
+    const { view } = this;
+    for (const [slot, state] of this.unsettled) {
+      if (view.ownerOf(slot) !== view.myself || this.parts.server.steadyNowMs < state.removalDueMs) continue;
+      for (const id of state.targetIds) {
+        const target = this.masterOf(id);
+        const isEmpty = this.parts.slotIndex.countIn(slot) === 0 && !this.recorded.pinned.has(slot);
+        if (target === null || target === view.myself || isEmpty) this.dropTarget(state, id);
+        else if (target.isMaster && target.isUsable) return this.removalAt(target, id, slot, state);
+      }
+    }
+    return null;
   }
 
   noteChange(key: string, isHeld: boolean): void {
@@ -68,19 +156,78 @@ export class SlotTargetCopies implements TargetCopies {
       this.movedKey = null;
       return;
     }
-    if (isHeld) this.noteUnsettled(key);
-    if (this.mayExist(key) && !this.isPinned(key)) this.record('pinned', key);
+    if (isHeld) this.noteUnsettled(key, this.targetIdOf(key));
+    if (this.mayExist(key) && !this.isPinned(key)) this.write(pinRecord('pinned', key));
   }
 
   /** The record precedes the DEL. A successor that had only the DEL would delete the key at the target, too. */
   noteMoved(key: string): void {
-    if (this.isPinned(key)) this.record('unpinned', key);
+    if (this.isPinned(key)) this.write(pinRecord('unpinned', key));
     this.movedKey = this.database.get(key) === undefined ? null : key;
   }
 
-  private record(kind: 'pinned' | 'unpinned', key: string): void {
-    const record = pinRecord(kind, key);
+  private removalAt({ host, port }: KnownNode, id: string, slot: Slot, state: UnsettledSlot): CopyRemoval {
+    const { server, context } = this.parts;
+    return {
+      host,
+      port,
+      keys: this.pinnedIn(slot).concat(state.areAllPinned ? [] : this.unpinnedIn(slot)),
+      onRemoved: () => this.dropTarget(state, id),
+      onFailed: (errorText, wasReached) => {
+        // Writers have waited for an attempt that reached the target, so such attempts must be rare.
+        state.removalDueMs = server.steadyNowMs + (wasReached ? SLOW_RETRY_MS : RETRY_MS);
+        // The other slots come first next time.
+        if (this.unsettled.get(slot) === state && this.unsettled.delete(slot))
+          this.unsettled.set(slot, state);
+        if (!wasReached || state.hasWarned) return;
+        state.hasWarned = true;
+        context.log.warning(
+          `Node ${id} may still have copies of keys of slot ${slot}: ${errorText}. Trying again.`,
+        );
+      },
+    };
+  }
+
+  private dropTarget(state: UnsettledSlot, id: string): void {
+    state.targetIds = state.targetIds.filter((other) => other !== id);
+  }
+
+  private unsettle(slot: Slot, ids: readonly string[], areAllPinned: boolean): void {
+    const targetIds = [...new Set([...(this.unsettled.get(slot)?.targetIds ?? []), ...ids])];
+    // The delay lets the target hear of a failover first.
+    const removalDueMs = this.parts.server.steadyNowMs + RETRY_MS;
+    this.unsettled.set(slot, { targetIds, areAllPinned, removalDueMs, hasWarned: false });
+  }
+
+  /** A slot without an owner is not lost: a repair deletes it and adds it again. */
+  private isOver(slot: Slot, { targetIds }: UnsettledSlot): boolean {
+    const owner = this.view.ownerOf(slot);
+    return targetIds.length === 0 || (owner !== null && owner !== this.view.myself);
+  }
+
+  private lacksRecord(slot: Slot, { targetIds }: UnsettledSlot): boolean {
+    return this.recorded.unsettled.get(slot)?.join() !== targetIds.join();
+  }
+
+  private lacksPins(slot: Slot, { areAllPinned }: UnsettledSlot): boolean {
+    return !areAllPinned && !this.view.migratingTo.has(slot);
+  }
+
+  private pinnedIn(slot: Slot): string[] {
+    return [...(this.recorded.pinned.get(slot) ?? [])];
+  }
+
+  private unpinnedIn(slot: Slot): string[] {
+    return this.parts.slotIndex.keysIn(slot).filter((key) => !this.isPinned(key));
+  }
+
+  private masterOf(id: string): KnownNode | null {
+    const node = this.view.find(toNodeId(id));
+    return node === undefined ? null : shardMasterOf(this.view, node);
+  }
+
+  private write(record: string): void {
     this.recorded.apply(record, false);
-    this.records.write(record);
+    this.parts.records.write(record);
   }
 }

@@ -9,10 +9,10 @@ import type { KnownNode } from '../view/node.js';
 import { SlotSet } from '../view/slots.js';
 
 /** A target refuses while it loads, and until it has heard of the source's failover. */
-const RETRY_MS = 200;
+export const RETRY_MS = 200;
 /** A refusal that lasts longer has another cause, such as the rights of `masteruser`. */
 const QUICK_RETRIES = 25;
-const SLOW_RETRY_MS = 5000;
+export const SLOW_RETRY_MS = 5000;
 
 export class TargetReminders {
   /** The slots that their target has not confirmed yet. */

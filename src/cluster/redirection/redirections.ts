@@ -14,6 +14,7 @@ import { GateRank, type Gate } from '../../server/dispatch/gates.js';
 import type { ScriptSlots, SlotRules, SlotState } from '../../server/dispatch/slot-rules.js';
 import type { Server } from '../../server/server.js';
 import { endpointHost, endpointPort } from '../endpoint.js';
+import { RemovalGuard } from '../open-slots/removal-guard.js';
 import { isReplacedSender, REPLACED_SENDER } from '../open-slots/replaced-sender.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
@@ -69,6 +70,7 @@ interface RequestNature {
 export class Redirections implements Gate, SlotRules {
   readonly rank = GateRank.Cluster;
   private readonly inquiry: SlotInquiry;
+  private readonly removals: RemovalGuard;
 
   constructor(
     private readonly server: Server,
@@ -88,6 +90,7 @@ export class Redirections implements Gate, SlotRules {
           server.keyHolds.has(key));
       return mustExpireFirst || server.targetCopies?.isPinned(key) === true;
     };
+    this.removals = new RemovalGuard(view);
     this.inquiry = new SlotInquiry(view, isStored, targetOfMaster);
   }
 
@@ -157,6 +160,9 @@ export class Redirections implements Gate, SlotRules {
       if (isReplacedSender(this.view, client.name)) return REPLACED_SENDER;
       // The MIGRATE of Valkey sends its keys without waiting for the reply to SELECT.
       if (client.isSelectRefused) return OTHER_DATABASE;
+      const slot = slotOfArgument(request, 1);
+      if (this.removals.isRemoval(client, request)) return this.removals.refusal(client, slot);
+      this.removals.noteKey(client, slot);
     }
     if (this.isServedHere(command, request)) return null;
     const verdict = this.judge(client, command, request);

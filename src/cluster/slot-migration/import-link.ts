@@ -1,6 +1,6 @@
 /** A connection to another master, for the commands that move slots to it and for their keys. */
 import { ReplyError, type Reply } from '../../client/reply.js';
-import type { Credentials } from '../../migration/request.js';
+import { credentialsOf } from '../../migration/own-credentials.js';
 import { TargetLink, type LinkUser } from '../../migration/target-link.js';
 import { encodeCommand } from '../../resp/command-writer.js';
 import type { Server } from '../../server/server.js';
@@ -104,11 +104,4 @@ export class ImportLink implements LinkUser {
     work();
     this.server.scheduleTurnEnd();
   }
-}
-
-/** Masters authenticate at each other as replicas do at their master. */
-function credentialsOf({ config }: Server): Credentials | null {
-  const { masteruser, masterauth } = config.values;
-  if (masterauth === '') return null;
-  return masteruser === '' ? [masterauth] : [masteruser, masterauth];
 }

@@ -59,6 +59,11 @@ export class Clients {
     return this.byId.size;
   }
 
+  /** The id of the newest client. */
+  get lastId(): number {
+    return this.nextId - 1;
+  }
+
   /** The connections that count towards `maxclients`: those that INFO shows as clients or as replicas. */
   get shownCount(): number {
     return this.byId.size - this.ownTraffic.count(({ kind }) => kind !== 'replica');

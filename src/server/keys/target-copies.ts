@@ -12,9 +12,28 @@ export interface TargetCopies {
   /** The key has changed here, so MIGRATE must replace or delete the copy even if the key does not exist. */
   isPinned(key: string): boolean;
   /** MIGRATE has sent this key and keeps it, because it does not know whether the target has stored it. */
-  noteUnsettled(key: string): void;
+  noteUnsettled(key: string, targetId: string | null): void;
+  /** The node to which the key's slot is migrating; null: there is none. */
+  targetIdOf(key: string): string | null;
+  /** The client is a former target that sends its copy back, and this node's state of the key counts. */
+  isReturnedCopy(key: string, clientName: string): boolean;
+  /** The copies to remove now; null: there are none, or their targets cannot be asked. */
+  nextRemoval(): CopyRemoval | null;
   /** The key was changed or deleted. @param isHeld MIGRATE is sending it */
   noteChange(key: string, isHeld: boolean): void;
   /** The target has the last state of the key. Called before the key is deleted here. */
   noteMoved(key: string): void;
 }
+
+/** The keys of one slot of which a target may have copies. */
+export interface CopyRemoval {
+  readonly host: string;
+  readonly port: number;
+  readonly keys: readonly string[];
+  onRemoved(): void;
+  /** @param wasReached the target has answered on this connection */
+  onFailed(errorText: string, wasReached: boolean): void;
+}
+
+/** A copy is removed by a RESTORE-ASKING with this absolute expiry time, by which the target tells it from a step of MIGRATE. */
+export const COPY_REMOVAL_TIME = '2';

@@ -1,0 +1,10 @@
+/** The login of a master at another one. */
+import type { Server } from '../server/server.js';
+import type { Credentials } from './request.js';
+
+/** Masters authenticate at each other as replicas do at their master. */
+export function credentialsOf({ config }: Server): Credentials | null {
+  const { masteruser, masterauth } = config.values;
+  if (masterauth === '') return null;
+  return masteruser === '' ? [masterauth] : [masteruser, masterauth];
+}
