@@ -13,6 +13,7 @@ export const LINES = {
       'milliseconds of silence after which the servers [elect a master by themselves](durability.md#elections-without-sentinels); 0: never',
     'durable-down-when-refused':
       "with that timeout they elect at once when the master's port refuses connections",
+    'durable-preferred-zone': 'the [zone](failover.md#a-preferred-zone) for the master that they elect',
     'durable-lease':
       'milliseconds for which a master [answers reads without a round trip](durability.md#what-it-costs)',
     'durable-peers': 'hosts and ports of the other servers of the group',

@@ -35,6 +35,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'min-replicas-to-acknowledge': '--members',
   'durable-election-timeout': '--down-after',
   'durable-down-when-refused': 'down-when-refused at port 26379',
+  'durable-preferred-zone': 'preferred-zone at port 26379',
   'durable-peers': '--members',
   'durable-name': '--self',
   'durable-wish': '--members',

@@ -37,7 +37,7 @@ export class Front {
     this.notes = new Notes(platform.clock, machine.logOf('member'));
     const request = { groupToken: null, wantsSecret: true, sender: null, order: null };
     this.peers = new Peers(
-      { timers: platform.timers, network },
+      { clock: platform.clock, timers: platform.timers, network },
       {
         request: () => ({ ...request, passwordTokens: this.passwords.ownTokens }),
         onChange: () => this.look(),

@@ -117,7 +117,7 @@ export class Member {
     );
     const owner = this.peersOwner();
     this.peers = new Peers(
-      { timers: platform.timers, network },
+      { clock: platform.clock, timers: platform.timers, network },
       {
         ...owner,
         request: (receiver) => this.exchange.request(receiver, true),
@@ -247,8 +247,9 @@ export class Member {
     return this.keeper?.proxy ?? null;
   }
 
-  /** Null while the member takes no part in a group, because it may lack the secret. */
+  /** Null while the member takes no part in a group, because it may lack the secret, and beside members of 0.3.0. */
   get observerLogin(): Credentials | null {
+    if (!this.otherReports.every(({ hasObserverUser }) => hasObserverUser)) return null;
     return this.keeper && this.users.loginOf('observer');
   }
 
@@ -531,6 +532,7 @@ export class Member {
         users,
         passwordHashes: settings.isOpenToClients === true ? [] : passwords.acceptedHashes,
       }),
+      answeredAtMs: (name) => this.peers.answeredAtMs(name),
       mayStart: () => this.keeper === null || this.repair.mayStart(),
       onChange: () => this.lookSoon(),
       onFailure: (error) => this.stop(error),

@@ -176,6 +176,16 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', LIMIT, () => {
       expect(await members.stop(1)).toBe(0);
     });
     expect(await clientAt(members, 3).ping().catch(String)).not.toBe('PONG');
+    const login = { ...tlsOf(renewed.ca), password: 'new' };
+    const bySentinel = {
+      name: 'mymaster',
+      sentinels: [{ host: members.hostOf(3), port: members.port + 20_000 }],
+      sentinelPassword: 'new',
+      sentinelRetryStrategy: () => null,
+      enableTLSForSentinelMode: true,
+    };
+    expect(await ping({ ...login, ...bySentinel, sentinelTLS: login.tls })).toBe('PONG');
+    expect(await ping({ ...login, ...bySentinel })).toContain('All sentinels are unreachable');
   });
 
   test('two members and a witness say what they promise, and outlive the master', async () => {

@@ -30,6 +30,7 @@ export const replicationDirectives = {
   'durable-group-file': text({ default: 'durable-group.json', immutable: true, isLeftOutOfAll: true }),
   'durable-election-timeout': integer({ default: 0, min: 0, max: INT_MAX }),
   'durable-down-when-refused': yesNo(true, { isLeftOutOfAll: true }),
+  'durable-preferred-zone': optionalText({ isLeftOutOfAll: true }),
   'durable-lease': integer({
     default: 50,
     min: 10,

@@ -49,6 +49,8 @@ export interface GroupAnswer {
   readonly leaseMs?: number;
   /** `replica-priority`; 0 if the server must not take over. */
   readonly priority?: number;
+  /** Its `availability-zone` is its `durable-preferred-zone`. */
+  readonly isInPreferredZone?: boolean;
   /** All ids that the server has given up, the latest first. */
   readonly formerIds: readonly MemberId[];
   /** The former ids whose promises the server still knows. None of them has voted in a later term than `promised`. */
@@ -170,6 +172,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     priority: isAmount(priority) ? priority : undefined,
     masterSyncedOffset: isAmount(masterSyncedOffset) ? masterSyncedOffset : undefined,
     slowSaveMs: isAmount(slowSaveMs) ? slowSaveMs : undefined,
+    isInPreferredZone: fields.isInPreferredZone === true || undefined,
     isRestored: fields.isRestored === true,
     isRecovering: fields.isRecovering === true,
     isLoading: fields.isLoading === true,

@@ -123,6 +123,7 @@ export interface ServerFacts {
   readonly isFsyncOverdue: boolean;
   /** As in {@link GroupAnswer}. */
   readonly priority: number;
+  readonly isInPreferredZone?: boolean;
   readonly boundForMs: number;
   readonly hasLostMaster: boolean;
 }

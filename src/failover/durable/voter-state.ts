@@ -143,6 +143,7 @@ export class VoterState {
       boundForMs: facts.boundForMs,
       leaseMs: facts.leaseMs,
       priority: facts.priority,
+      isInPreferredZone: facts.isInPreferredZone || undefined,
       declaration: facts.declaration,
       formerIds,
       inheritedIds: this.#inheritedIds,

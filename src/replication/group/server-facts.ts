@@ -31,6 +31,7 @@ export function readFacts(
   const sessions = sources.sessions();
   const link = sources.link();
   const nowMs = server.steadyClock.nowMs();
+  const zone = values['availability-zone'];
   const localAddress = { host: sessions.at(0)?.connection.localAddress ?? '', port: replicationPort(values) };
   return {
     acknowledgements: values['min-replicas-to-acknowledge'],
@@ -55,6 +56,7 @@ export function readFacts(
     isFsyncOverdue: server.logStall.isOverdue,
     // A server that hands over, or whose log fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
     priority: own.log.isFailing || !sources.mayAppend() ? 0 : priorityOf(sources),
+    isInPreferredZone: zone !== '' && zone === values['durable-preferred-zone'],
     electionTimeoutMs: values['durable-election-timeout'],
     leaseMs: values['durable-lease'],
     peers: values['durable-peers'],

@@ -49,7 +49,7 @@ export class Admitter {
     const { timers, clock } = machine.platform;
     const request: PeersOwner['request'] = (name) => ({ ...owner.request(name), sender: null });
     this.ownPlaces = new Peers(
-      { timers, network: machine.network },
+      { clock: machine.platform.clock, timers, network: machine.network },
       { onChange: () => owner.onChange(), request, ownRunId: owner.ownRunId },
     );
     this.conditions = new ConditionTimer(clock);

@@ -13,10 +13,11 @@ import { savedMaster } from '../folder/saved-configuration.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { addressOf, dataMembers } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
-import type { Report } from '../model/report.js';
+import type { Report, ServerView } from '../model/report.js';
 import { serverLines } from '../parts/configuration.js';
 import { ServerProcess } from '../parts/server-process.js';
 import { startGroupProxy } from '../parts/proxy.js';
+import { outsideReplicasOf } from '../parts/views.js';
 import { Announcer } from '../sentinel-port/announcer.js';
 import { SentinelPort } from '../sentinel-port/sentinel-port.js';
 import { RETRY_MS } from '../times.js';
@@ -40,6 +41,9 @@ export class GroupKeeper implements Keeper {
   private hasData = false;
   /** A master without durable mode sends no heartbeat, so only its member shows that it is there. */
   private isPlainMasterAbsent = false;
+  private outsideReplicas: ServerView['outsideReplicas'];
+  /** The server may have a zone from SENTINEL SET. */
+  private hasToldZone = false;
   private hasStopped = false;
 
   constructor(private readonly context: KeeperContext) {
@@ -80,6 +84,7 @@ export class GroupKeeper implements Keeper {
       server: server && {
         ...server,
         counts: server.counts && !this.isPlainMasterAbsent,
+        outsideReplicas: this.outsideReplicas,
       },
       sentinel,
     };
@@ -94,6 +99,8 @@ export class GroupKeeper implements Keeper {
     if (announcer.current !== former) this.proxy?.tellMaster(addressOf(announcer.current.master, 'server'));
     if (this.port?.isClosed !== false) this.port = new SentinelPort(context, announcer, outlook);
     this.port.show(outlook, Number(this.server?.view?.info.get('durable_term') ?? 0));
+    const view = this.server?.view ?? undefined;
+    this.outsideReplicas = view && outsideReplicasOf(view, [...outlook.contacts.keys()]);
     const { server } = outlook.own;
     this.isPlainMasterAbsent =
       server?.acknowledgements === 0 &&
@@ -224,6 +231,9 @@ export class GroupKeeper implements Keeper {
     server.ensure('timeout', ['CONFIG', 'SET', 'durable-election-timeout', String(timeoutMs)]);
     const whenRefused = this.port?.settings.downWhenRefused === false ? 'no' : 'yes';
     server.ensure('refusal', ['CONFIG', 'SET', 'durable-down-when-refused', whenRefused]);
+    const zone = this.port?.settings.preferredZone ?? '';
+    this.hasToldZone ||= zone !== '';
+    if (this.hasToldZone) server.ensure('zone', ['CONFIG', 'SET', 'durable-preferred-zone', zone]);
     // The server refuses this if the script has written.
     if (
       conditions.hasHeld('silent', server.view === null, settings.downAfterMs) &&

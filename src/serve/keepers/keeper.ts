@@ -2,6 +2,7 @@
 import type { Proxy } from '../../proxy/proxy.js';
 import type { Ledger } from '../access/ledger.js';
 import type { Outlook } from '../decisions/outlook.js';
+import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Report } from '../model/report.js';
 import type { ConfigurationFacts } from '../parts/configuration.js';
@@ -11,6 +12,7 @@ import type { Witness } from './witness.js';
 export interface KeeperContext extends PartContext {
   readonly ledger: Ledger;
   configurationFacts(): ConfigurationFacts;
+  answeredAtMs(name: MemberName): number | null;
 }
 
 /** The result of one look at the group. */

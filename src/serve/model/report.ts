@@ -1,5 +1,6 @@
 /** The description that a member gives of itself to the others. All decisions of a member rest on these reports. */
 import * as v from 'valibot';
+import type { HostAndPort } from '../../client/address.js';
 import { VOTER_STATES, WAIT_REASONS, type VoterState, type Wait } from '../../failover/durable/wait.js';
 import type { BackupReport } from '../../monitoring/model/backup.js';
 import { STALL_OUTCOMES, type StallReport } from '../../monitoring/model/stall.js';
@@ -79,6 +80,7 @@ export interface ServerView {
   readonly isWholeVoter?: boolean;
   readonly answersNeeded?: number;
   readonly refusal?: string;
+  readonly outsideReplicas?: readonly HostAndPort[];
 }
 
 export interface NodeState {
@@ -307,6 +309,9 @@ export const reportShape: Shape<Report> = v.object({
       isWholeVoter: v.optional(v.boolean()),
       answersNeeded: v.optional(count),
       refusal: v.optional(v.string()),
+      outsideReplicas: v.optional(
+        v.array(v.object({ host: v.string(), port: v.pipe(count, v.maxValue(65_535)) })),
+      ),
       node: v.nullable(v.object({ id: hex, slots: count })),
     }),
   ),

@@ -17,10 +17,13 @@ const HELLO = '&__sentinel__:hello';
 /** The page of a member asks what `vedette status` asks. It may queue its trial of a write, and discards it. */
 const OBSERVING =
   '+ping +info +config|get +config|ckfailover +client|setname +client|list +acl|list +acl|dryrun +multi +discard +set ~vedette:trial:*';
+/** The follower of `--backup` has the same login. In a cluster it also reads the keys of moving slots. */
+const FOLLOWING = '+role +psync +replconf';
+const READING_SLOTS = '+exec +select +asking +cluster|getkeysinslot +dump +pexpiretime %R~*';
 
 const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>> = {
   server: {
-    observer: OBSERVING,
+    observer: `${OBSERVING} ${FOLLOWING}`,
     replica: '+ping +psync +replconf +member',
     // For the sentinels that members of 0.3.0 run during an upgrade.
     sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
@@ -28,7 +31,7 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
     member: '+info +config|set +acl|setuser +replicaof +failover +script|kill +member +dbsize +role',
   },
   node: {
-    observer: `${OBSERVING} +cluster|info +cluster|nodes +cluster|history +subscribe &${FAILOVER_CHANNEL}`,
+    observer: `${OBSERVING} ${FOLLOWING} ${READING_SLOTS} +cluster|info +cluster|nodes +cluster|history +subscribe &${FAILOVER_CHANNEL}`,
     replica:
       '+ping +psync +replconf +member +role +cluster +client|info +client|kill +client|setname +@write ~*',
     proxy: '+ping +role +info +script|load +client|unblock +client|list +cluster|nodes',

@@ -1,5 +1,6 @@
 /** The questions that a member asks its own server, and the meaning of the replies. */
 import { MEMBER_COMMAND } from '../../administration/protocol.js';
+import { parseAddress, type HostAndPort } from '../../client/address.js';
 import { parseClusterNodes, rangesOf, type NodeView } from '../../client/cluster-nodes.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
 import type { Reply } from '../../client/reply.js';
@@ -86,6 +87,23 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
     refusal: info.get('durable_refusal') || undefined,
   };
   return { shared, revision: Number(revision), info, record, replicas, nodes };
+}
+
+/** The view of any server, from its reply to INFO. */
+export function readInfo(reply: Reply): ServerView | null {
+  return readServer([[0, reply]])?.shared ?? null;
+}
+
+/** Undefined if all replicas of this server belong to members. */
+export function outsideReplicasOf(
+  { info, shared }: OwnServer,
+  members: readonly MemberName[],
+): HostAndPort[] | undefined {
+  const known = [...members, ...(shared.recorded ?? [])];
+  const outside = [...listedReplicas(info)]
+    .flatMap(([text, fields]) => (fields.get('state') === 'online' ? (parseAddress(text) ?? []) : []))
+    .filter((address) => !known.includes(nameAt(address, 'server')));
+  return outside.length === 0 ? undefined : outside;
 }
 
 function waitIn(info: InfoFields, serverPort: PortKind): ServerWait | undefined {

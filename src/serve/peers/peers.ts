@@ -5,7 +5,7 @@ import { KeptConnection } from '../../client/kept-connection.js';
 import { ReplyError } from '../../client/reply.js';
 import { OLD_RELEASE } from '../../config/version.js';
 import { isError } from '../../platform/is-error.js';
-import type { Timer } from '../../platform/platform.js';
+import type { Platform, Timer } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import type { Contact, Contacts, News } from '../model/contact.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
@@ -23,12 +23,14 @@ export interface PeersOwner {
   onChange(): void;
 }
 
+type PeersPlatform = ClientPlatform & Pick<Platform, 'clock'>;
+
 export class Peers {
   private readonly links = new Map<MemberName, PeerLink>();
   private round = 0;
 
   constructor(
-    private readonly platform: ClientPlatform,
+    private readonly platform: PeersPlatform,
     private readonly owner: PeersOwner,
   ) {}
 
@@ -46,6 +48,12 @@ export class Peers {
   /** The run that answers under this name; empty if none does. */
   runOf(name: MemberName): string {
     return runOf(this.links.get(name)?.contact);
+  }
+
+  /** The monotonic time of the last answer; null unless this member answers. */
+  answeredAtMs(name: MemberName): number | null {
+    const link = this.links.get(name);
+    return link?.contact.kind === 'answered' ? link.answeredAtMs : null;
   }
 
   /** Asks exactly these members from now on. */
@@ -113,13 +121,14 @@ function isSameNews(a: Contact, b: Contact): boolean {
 class PeerLink {
   contact: Contact = { kind: 'untried', round: 0 };
   seenStamp = '';
+  answeredAtMs: number | null = null;
   private answeredStamp = '';
   private readonly connection: KeptConnection;
   private state: 'idle' | 'asking' | 'asking-again' | 'closed' = 'idle';
   private timer: Timer;
 
   constructor(
-    private readonly platform: ClientPlatform,
+    private readonly platform: PeersPlatform,
     private readonly name: MemberName,
     private readonly owner: PeersOwner,
     private readonly round: () => number,
@@ -156,6 +165,7 @@ class PeerLink {
     if (isError(answer) || answer.report.name !== this.name) this.connection.close();
     if (!isError(answer)) this.seenStamp = this.answeredStamp = answer.stamp;
     const contact = (this.contact = { round, ...this.newsIn(answer) });
+    if (contact.kind === 'answered') this.answeredAtMs = this.platform.clock.monotonicMs();
     const isNewRun = contact.kind === 'answered' && runOf(contact) !== runOf(before);
     const heartbeatMs = runOf(contact) === this.owner.ownRunId ? NEWS_MS : HEARTBEAT_MS;
     const delayMs =

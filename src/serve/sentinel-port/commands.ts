@@ -35,7 +35,7 @@ import { fieldsOf, rankingOf, safetyOf } from './descriptions.js';
 import type { OlderSentinels } from './older-sentinels.js';
 import { OWN_SENTINEL, wayForSettings } from './refusals.js';
 import { ServerRequests } from './server-requests.js';
-import type { Instance, ShownGroup } from './shown-group.js';
+import type { ShownGroup, ShownInstance } from './shown-group.js';
 
 interface CommandParts {
   readonly context: PortContext;
@@ -70,14 +70,14 @@ export function portCommands(parts: CommandParts): CommandSpec[] {
 }
 
 function inspections({ group, events, announcer }: CommandParts) {
-  const writeAll = ({ reply }: Client, instances: readonly Instance[]): void => {
+  const writeAll = ({ reply }: Client, instances: readonly ShownInstance[]): void => {
     reply.arrayHeader(instances.length);
     for (const instance of instances) writeFields(reply, fieldsOf(group, instance));
   };
   const replicas = withMaster((client) =>
     writeAll(
       client,
-      group.replicas.filter(({ view }) => view?.isHidden !== true),
+      group.allReplicas.filter(({ view }) => view?.isHidden !== true),
     ),
   );
   return {

@@ -1,6 +1,7 @@
 /** The parts of a member that its port for Sentinel clients uses. */
 import type { HostAndPort } from '../../client/address.js';
 import { ClientConnection } from '../../client/connection.js';
+import type { MemberName } from '../model/member-list.js';
 import type { MemberSettings } from '../model/settings.js';
 import type { User, Users } from '../model/users.js';
 import type { ConfigurationFacts } from '../parts/configuration.js';
@@ -10,6 +11,7 @@ export interface PortContext extends PartContext {
   readonly settings: MemberSettings;
   readonly users: Users;
   configurationFacts(): ConfigurationFacts;
+  answeredAtMs(name: MemberName): number | null;
 }
 
 /** The port keeps no connection, so the caller closes this one after its question. */

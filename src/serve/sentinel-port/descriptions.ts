@@ -12,11 +12,12 @@ import type { DurableOutlook } from '../../sentinel/failover/durable-outlook.js'
 import type { InfoSection } from '../../server/info.js';
 import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
 import type { ServerView } from '../model/report.js';
-import { isLinkUp, type Instance, type ShownGroup } from './shown-group.js';
+import { isLinkUp, type ShownGroup, type ShownInstance } from './shown-group.js';
 
 const DEFAULT_PRIORITY = 100;
 
-export function fieldsOf(group: ShownGroup, instance: Instance): Fields {
+export function fieldsOf(group: ShownGroup, instance: ShownInstance): Fields {
+  group.noteAnswers();
   const { role, name, host, port } = group.referenceOf(instance);
   const { view, silentSinceMs, downSinceMs } = instance;
   const confirmedSinceMs = role === 'master' ? group.confirmedSinceMs : null;
@@ -55,10 +56,10 @@ export function fieldsOf(group: ShownGroup, instance: Instance): Fields {
   ];
 }
 
-function masterFields({ announcement, replicas, sentinels, settings }: ShownGroup): Fields {
+function masterFields({ announcement, allReplicas, sentinels, settings }: ShownGroup): Fields {
   return [
     ['config-epoch', announcement.epoch],
-    ['num-slaves', replicas.length],
+    ['num-slaves', allReplicas.length],
     ['num-other-sentinels', sentinels.size],
     ...MASTER_SETTINGS.flatMap(({ name, shown }): Fields => {
       const value = shown(settings);
@@ -67,7 +68,7 @@ function masterFields({ announcement, replicas, sentinels, settings }: ShownGrou
   ];
 }
 
-function replicaFields(group: ShownGroup, { view, unlinkedSinceMs }: Instance): Fields {
+function replicaFields(group: ShownGroup, { view, unlinkedSinceMs }: ShownInstance): Fields {
   const master = view?.master ?? null;
   const { host, port } = master === null ? { host: '?', port: 0 } : addressOf(master, 'server');
   return [
@@ -154,7 +155,7 @@ export function infoSectionOf(group: ShownGroup): InfoSection {
     isDefault: true,
     inAll: true,
     write: (info) => {
-      const { reference, master, confirmedSinceMs, replicas, sentinels } = group;
+      const { reference, master, confirmedSinceMs, allReplicas, sentinels } = group;
       const status = confirmedSinceMs !== null ? 'odown' : master.downSinceMs !== null ? 'sdown' : 'ok';
       info.field('sentinel_masters', 1);
       info.field('sentinel_tilt', false);
@@ -164,7 +165,7 @@ export function infoSectionOf(group: ShownGroup): InfoSection {
       info.field('sentinel_simulate_failure_flags', 0);
       info.field(
         'master0',
-        `name=${reference.name},status=${status},address=${reference.host}:${reference.port},slaves=${replicas.length},sentinels=${sentinels.size + 1}`,
+        `name=${reference.name},status=${status},address=${reference.host}:${reference.port},slaves=${allReplicas.length},sentinels=${sentinels.size + 1}`,
       );
     },
   };

@@ -1,4 +1,4 @@
-/** A member's port for Sentinel clients. It repeats what the servers have decided, and has no link and no timer of its own. */
+/** A member's port for Sentinel clients. It repeats what the servers have decided, and has no lasting link and no timer of its own. */
 import { isOwnPart, refusalOf } from '../../administration/guards.js';
 import { formatAddress } from '../../client/address.js';
 import { loadConfig } from '../../config/config-file.js';
@@ -28,6 +28,7 @@ import { portCommands } from './commands.js';
 import type { PortContext } from './context.js';
 import { infoSectionOf } from './descriptions.js';
 import { OlderSentinels } from './older-sentinels.js';
+import { OutsideReplicas } from './outside-replicas.js';
 import { ShownGroup, type Instance } from './shown-group.js';
 
 const ID_LENGTH = 40;
@@ -40,6 +41,7 @@ export class SentinelPort {
   private readonly server: Server;
   private readonly group: ShownGroup;
   private readonly olderSentinels: OlderSentinels;
+  private readonly outside: OutsideReplicas;
   private listener: Listener | null = null;
   private appliedPasswords = '';
 
@@ -64,10 +66,13 @@ export class SentinelPort {
     const server = (this.server = createSentinelCore({ platform, config, log: context.log }));
     const events = this.createEvents();
     const olderSentinels = (this.olderSentinels = new OlderSentinels(context, announcer));
+    this.outside = new OutsideReplicas(context.machine);
     const parts = {
       clock: platform.clock,
       settings: this.settings,
       events,
+      outside: this.outside,
+      answeredAtMs: (name: MemberName) => context.answeredAtMs(name),
       idOf: (name: MemberName) => this.idOf(name),
     };
     const group = (this.group = new ShownGroup(parts, outlook, announcer.current));
@@ -105,6 +110,7 @@ export class SentinelPort {
     const { server } = this;
     server.beginTurn();
     this.group.update(outlook, this.announcer.current, promisedTerm);
+    this.outside.follow(this.group.master.view?.outsideReplicas ?? []);
     this.olderSentinels.inform(outlook);
     // A server without keys needs no other periodic work.
     server.statistics.sample(server.nowMs);

@@ -1,5 +1,5 @@
 /** The group in the terms of Sentinel: instances with their flags, and an event for each change. It only shows, and decides nothing. */
-import { formatAddress } from '../../client/address.js';
+import { formatAddress, type HostAndPort } from '../../client/address.js';
 import { toEpoch } from '../../failover/epoch.js';
 import type { PeerReference } from '../../failover/identity.js';
 import type { Clock } from '../../platform/platform.js';
@@ -11,25 +11,31 @@ import type { Announcement, ServerView } from '../model/report.js';
 import type { PartKind } from '../model/settings.js';
 import { MASTER_NAME } from '../parts/configuration.js';
 
-/** The server of a member, or its port for Sentinel clients. */
-export interface Instance {
-  readonly name: MemberName;
+export interface ShownInstance {
+  readonly address: HostAndPort;
   readonly kind: PartKind;
   id: string;
   /** The last view of a server, which stays while it is away. */
   view: ServerView | null;
   roleSinceMs: number;
-  /** Its member has answered at this time or later. */
+  /** The time of the last answer. */
   heardAtMs: number;
   silentSinceMs: number | null;
   downSinceMs: number | null;
   unlinkedSinceMs: number | null;
 }
 
+/** The server of a member, or its port for Sentinel clients. */
+export interface Instance extends ShownInstance {
+  readonly name: MemberName;
+}
+
 interface ShownGroupParts {
   readonly clock: Clock;
   readonly settings: MasterSettings;
   readonly events: SentinelEventPublisher;
+  readonly outside: { readonly shown: readonly ShownInstance[] };
+  readonly answeredAtMs: (name: MemberName) => number | null;
   readonly idOf: (name: MemberName) => string;
 }
 
@@ -39,14 +45,12 @@ export class ShownGroup {
   master: Instance;
   /** Since when most members have lost the master. */
   confirmedSinceMs: number | null = null;
-  private updatedAtMs: number;
 
   constructor(
     private readonly parts: ShownGroupParts,
     public outlook: Outlook,
     public announcement: Announcement,
   ) {
-    this.updatedAtMs = this.nowMs;
     this.master = this.instanceOf(announcement.master, 'server');
   }
 
@@ -58,6 +62,11 @@ export class ShownGroup {
     return [...this.servers.values()].filter((each) => each !== this.master);
   }
 
+  /** These also include the replicas that belong to no member. */
+  get allReplicas(): ShownInstance[] {
+    return [...this.replicas, ...this.parts.outside.shown];
+  }
+
   get reference(): PeerReference {
     return this.referenceOf(this.master);
   }
@@ -66,8 +75,8 @@ export class ShownGroup {
     return sinceMs === null ? 0 : Math.round(this.nowMs - sinceMs);
   }
 
-  referenceOf(instance: Instance): PeerReference {
-    const address = addressOf(instance.name, instance.kind);
+  referenceOf(instance: ShownInstance): PeerReference {
+    const { address } = instance;
     if (instance === this.master) return { role: 'master', name: MASTER_NAME, ...address };
     if (instance.kind === 'sentinel') return { role: 'sentinel', name: instance.id, ...address };
     return { role: 'replica', name: formatAddress(address), ...address };
@@ -75,7 +84,6 @@ export class ShownGroup {
 
   /** @param promisedTerm the latest term for which the member's own server has voted */
   update(outlook: Outlook, announcement: Announcement, promisedTerm: number): void {
-    const { contacts: formerContacts } = this.outlook;
     const { own, list, others } = (this.outlook = outlook);
     const former = this.announcement;
     this.announcement = announcement;
@@ -93,20 +101,18 @@ export class ShownGroup {
       if (view !== null) sentinel.id = this.parts.idOf(sentinel.name);
       this.judge(sentinel, view !== null);
     }
-    for (const instance of [...this.servers.values(), ...this.sentinels.values()]) {
-      // Each answer is a new contact.
-      const contact = outlook.contacts.get(instance.name);
-      if (
-        instance.silentSinceMs === null &&
-        (contact?.kind !== 'answered' || contact !== formerContacts.get(instance.name))
-      )
-        instance.heardAtMs = this.updatedAtMs;
-    }
-    this.updatedAtMs = this.nowMs;
+    this.noteAnswers();
     const agreeing =
       1 + others.filter(({ sentinel }) => sentinel?.servers.includes(announcement.master) === false).length;
     // A candidate asks for promises only when enough voters have lost the master.
     if (agreeing >= this.settings.quorum || promisedTerm > (announcement.term ?? Infinity)) this.confirm();
+  }
+
+  /** An answer without news causes no update, so a description calls this too. */
+  noteAnswers(): void {
+    for (const instance of [...this.servers.values(), ...this.sentinels.values()])
+      if (instance.silentSinceMs === null)
+        instance.heardAtMs = this.parts.answeredAtMs(instance.name) ?? this.nowMs;
   }
 
   private get nowMs(): number {
@@ -118,6 +124,7 @@ export class ShownGroup {
     const instance = instances.get(name) ?? {
       name,
       kind,
+      address: addressOf(name, kind),
       id: kind === 'server' ? '' : this.parts.idOf(name),
       view: null,
       roleSinceMs: this.nowMs,

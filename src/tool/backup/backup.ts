@@ -17,6 +17,7 @@ import type { Screen } from '../screen.js';
 import { onAskedToEnd, statusOfSignal } from '../signals.js';
 import type { BackupFlags } from './backup-command.js';
 import { eventText, isWarning } from './event-text.js';
+import { memberLogin } from './member-login.js';
 import { serversFrom } from './server-flags.js';
 
 const PROGRESS_INTERVAL_MS = 200;
@@ -53,7 +54,10 @@ export async function backup(
   try {
     const place = await openPlace(withStorage(platform), flags.to, ending.signal);
     const timeoutMs = isPatient ? PATIENT_TIMEOUT_MS : servers.timeoutMs;
-    const serverCredentials = namedLogin(servers.serverCredentials, flags.clientName);
+    const serverCredentials = namedLogin(
+      memberLogin(platform) ?? servers.serverCredentials,
+      flags.clientName,
+    );
     masters = await findMasters(machine, { ...servers, serverCredentials, timeoutMs }, machineName());
     const run = { machine, masters, place, screen, flags, signal: ending.signal };
     if (!flags.follow) return await once(run);

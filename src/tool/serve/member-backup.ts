@@ -17,6 +17,7 @@ import { ConditionTimer } from '../../serve/model/condition-timer.js';
 import { ServeError } from '../../serve/model/errors.js';
 import type { RunningProcess } from '../../serve/model/settings.js';
 import { eventText, isWarning } from '../backup/event-text.js';
+import { MEMBER_LOGIN_VARIABLE } from '../backup/member-login.js';
 import type { LocalMachine } from './local-machine.js';
 import type { ServeFlags } from './serve-command.js';
 
@@ -34,6 +35,7 @@ export class MemberBackup {
   private process: RunningProcess | null = null;
   private timer: Timer | null = null;
   private killing: Timer | null = null;
+  private givenPassword = '';
   private restartAtMs = -Infinity;
   private restartDelayMs = FIRST_RESTART_DELAY_MS;
   private onStopped: (() => void) | null = null;
@@ -89,6 +91,10 @@ export class MemberBackup {
 
   private look(): void {
     const { member, conditions } = this;
+    const password = member.observerLogin?.password ?? '';
+    // After a change of the members' secret the follower starts again, with the new login.
+    if (password !== this.givenPassword) this.endProcess();
+    this.givenPassword = password;
     const others = member.otherReports;
     for (const { backup } of others) if (backup?.place === this.report.place) this.hearOf(backup.newestMs);
     const duty = backupDuty(member.report, others);
@@ -132,6 +138,7 @@ export class MemberBackup {
     const environment = {
       REDISCLI_AUTH: '',
       NOTIFY_SOCKET: '',
+      [MEMBER_LOGIN_VARIABLE]: this.givenPassword,
       ...(password === undefined ? {} : { VEDETTE_PASSWORD: password }),
     };
     this.process = machine.startProgram(

@@ -77,8 +77,7 @@ async function watch(
     ...service.otherReports,
   ];
   const options = authorityFile === undefined ? [] : ['--tls', '--cacert', authorityFile];
-  const login = (): Credentials =>
-    (reports().every(({ hasObserverUser }) => hasObserverUser) ? service.observerLogin : null) ?? credentials;
+  const login = (): Credentials => service.observerLogin ?? credentials;
   // Servers hide the questions that come with a member's login.
   const serverCredentials: Credentials = {
     get username() {

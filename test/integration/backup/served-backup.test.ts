@@ -37,7 +37,10 @@ test('one member follows, and another one goes on when it is killed', { timeout:
     const server = ['-h', group.hostOf(number), '-p', String(group.port + 10_000), '-a', 'secret'];
     const { stdout } = await promisify(execFile)(OUR_CLI, [...server, 'INFO', 'clients']);
     expect(stdout, 'only this question is an application').toContain('application_clients:1\r');
+    expect(stdout, 'the follower is hidden').toContain('connected_clients:1\r');
   }
+  expect((await group.run('group', 'rotate-secret', group.nameOf(1))).status).toBe(0);
+  await untilCurrent(3, Date.now() + 1000);
   const victim = ALL.find((number) => group.members.get(number)?.log.includes('is restorable')) ?? 0;
   const survivor = victim === 3 ? 2 : 3;
   await group.stop(victim, 'SIGKILL');

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { fieldsOf, type Reply } from '../../../src/client/reply.js';
 import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
-import { DIRECTORY, PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { DIRECTORY, PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
 function ask(world: ServedWorld, host: string, line: string): Reply {
@@ -46,7 +46,7 @@ test.each([
   ]);
   const [lost, alive] = column(ask(world, other, 'REPLICAS mymaster'), 'last-ok-ping-reply').map(Number);
   expect(lost).toBeGreaterThan(3900);
-  expect(alive).toBeLessThan(2000);
+  expect(alive).toBeLessThan(1100);
   expect(ask(world, other, 'CKQUORUM mymaster')).toBe('NOTSAFE');
 });
 
@@ -76,6 +76,38 @@ test('SENTINEL FAILOVER obeys replica-priority', () => {
   expect(ask(world, 'a', 'FAILOVER mymaster COORDINATED')).toBe('OK');
   untilReplaced(world);
   expect(world.masters).toEqual(['c']);
+});
+
+test.each(['b', 'c'])('the servers elect in the preferred zone %s', (zone) => {
+  const world = new ServedWorld();
+  for (const host of 'abc') world.start(host, { ...THREE, zone: host });
+  untilReady(world, THREE.members);
+  for (const host of 'abc') expect(ask(world, host, `SET mymaster preferred-zone ${zone}`)).toBe('OK');
+  world.advance(100);
+  world.kill('a');
+  untilReplaced(world);
+  expect(world.masters).toEqual([zone]);
+});
+
+test('SENTINEL REPLICAS lists an outside replica that is announced', () => {
+  const world = formed();
+  for (const [host, announced] of Object.entries({ x: 'yes', y: 'no' })) {
+    const lines = [
+      'protected-mode no',
+      'replicaof a 16379',
+      `masterauth ${PASSWORD}`,
+      `replica-announce-ip ${host}`,
+      `replica-announced ${announced}`,
+    ];
+    world.parts.add({ name: host, host, kind: 'server', port: 6379, lines, logLevel: 'nothing' });
+  }
+  const listed = (field: string) => column(ask(world, 'b', 'REPLICAS mymaster'), field);
+  world.advance(12_000);
+  expect(listed('name')).toEqual(['b:16379', 'c:16379', 'x:6379']);
+  expect(listed('flags')).toEqual(['slave', 'slave', 'slave']);
+  world.parts.remove('x');
+  world.advance(2000);
+  expect(listed('ip')).toEqual(['b', 'c']);
 });
 
 test('SENTINEL SET changes when the servers elect', () => {

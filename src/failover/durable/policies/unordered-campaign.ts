@@ -94,6 +94,7 @@ function comparePlaces(a: GroupAnswer, b: GroupAnswer): number {
     compareHistories(a.history, b.history) ||
     Number(a.isIncumbent === true) - Number(b.isIncumbent === true) ||
     (b.priority ?? Number.MAX_SAFE_INTEGER) - (a.priority ?? Number.MAX_SAFE_INTEGER) ||
+    Number(a.isInPreferredZone === true) - Number(b.isInPreferredZone === true) ||
     (a.id < b.id ? 1 : -1)
   );
 }
