@@ -151,3 +151,13 @@ test('a silent name server is named, and no restart is advised', async () => {
   expect(causes).toContain('the name server does not answer this machine');
   expect(causes).not.toContain('Restart');
 });
+
+test('the status names a step when the group waits for a voter that no member lists any more', async () => {
+  const world = formed();
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  world.kill('a');
+  for (const host of 'bc') world.loseDisk(host);
+  for (const host of 'abd') world.start(host, { members: ['a', 'b', 'd'] });
+  world.advance(15_000);
+  expect(JSON.stringify((await statusAt(world, 'a')).causes)).toMatch(/Start c too.*accept-loss a/);
+});

@@ -118,6 +118,9 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
     if (emptied.length > 0) roots.push(withoutData(emptied));
     for (const name of loss.outdated) roots.push(withOldFiles(name));
   }
+  // No member lists the silent voter any more, so no absence carries the step.
+  if (absences.length === 0 && unknown.length > 0)
+    roots.unshift(withoutReplacement(unlistedVoters(unknown), lastResort));
   if (roots.length === 0) return [...causes];
   // The server of an empty member waits for a master, and nothing listens at its port meanwhile.
   const isOfEmptied = (cause: Draft): boolean =>
@@ -158,6 +161,11 @@ function tooFewCopies({ text, command, lacksMasters }: LostCopies): Draft {
     reason: text,
     command,
   });
+}
+
+function unlistedVoters(names: readonly string[]): Draft {
+  const title = `The group waits for ${enumerated(names)}`;
+  return draftOfNote({ title, reason: 'The change of the list was not complete.', command: null });
 }
 
 function withoutData(names: readonly string[]): Draft {
