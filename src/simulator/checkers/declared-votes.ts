@@ -1,6 +1,7 @@
 /**
  * Under `vedette serve` a listed member loses its vote only to another server of its name, or because the operator has taken it off
- * the lists of two members at least. Then all members of the new list have their votes already.
+ * the lists of two members at least. Then all members of the new list have their votes already. A new member whose own list lacks it
+ * may hold its vote meanwhile, but the record must go on listing it, so that it gets the vote back.
  */
 import { hasMember, type GroupRecord } from '../../failover/durable/group-record.js';
 import { parseMemberName } from '../../serve/model/member-list.js';
@@ -25,6 +26,15 @@ function problemOf(world: ServedWorld, record: GroupRecord): string | null {
     const without = [...world.machines.values()].filter(({ options }) =>
       [...options.members, ...(options.witnesses ?? [])].every((host) => parseMemberName(host) !== name),
     );
+    const hasStandIn = without.some(({ member }) => {
+      const { name: own, list: wish } = member?.report ?? {};
+      return (
+        own !== undefined &&
+        !list.names.includes(own) &&
+        wish?.names.every((each) => former.members.some((voter) => voter.name === each))
+      );
+    });
+    if (hasStandIn && list.names.includes(name)) continue;
     if (!isApplicant && without.length < 2) return `${name} loses its vote, although the members list it`;
     const late = list.names.find((listed) => !former.members.some((each) => each.name === listed));
     if (late !== undefined) return `${name} loses its vote before ${late} has one`;

@@ -218,13 +218,19 @@ export class Group {
       .every(({ replicas, needed }) => replicas.filter((place) => running & bit(place)).length >= needed);
   }
 
-  /** A name that most of the first three voters wish for keeps its vote, and a group never has fewer than three. */
+  /** A name that most of the first three voters wish for keeps its vote or has a stand-in, and a group never has fewer than three. */
   private checkVotes(state: Draft<State>, { members, list }: GroupRecord): void {
     if (list === undefined) return;
     const first = this.rules.declarations.slice(0, 3);
     const isWished = (name: string): boolean =>
       first.filter(({ wish }) => wish.names.includes(name)).length > 1;
-    const lost = first.find(({ name }) => isWished(name) && !members.some((voter) => voter.name === name));
+    const votes = (name: string): boolean => members.some((voter) => voter.name === name);
+    const hasStandIn = (name: string): boolean =>
+      list.names.includes(name) &&
+      this.rules.declarations.some(
+        (each) => votes(each.name) && !list.names.includes(each.name) && !each.wish.names.includes(name),
+      );
+    const lost = first.find(({ name }) => isWished(name) && !votes(name) && !hasStandIn(name));
     if (lost !== undefined) state.violation = `${lost.name} loses its vote, although most voters list it`;
     if (members.length < 3) state.violation = 'a member loses its vote before its successor has one';
   }

@@ -6,6 +6,8 @@
  * 3. A member that the list has dropped loses its vote when all listed members have theirs.
  * 4. A new member that the list lacks is an *applicant*. It votes while it runs, because the others must restart to get their new
  *    wish, and may have no majority meanwhile without it.
+ * 5. An applicant takes the vote of a listed member that its wish lacks, for as long as that member is away. So a group survives a
+ *    second failure during a replacement.
  */
 import type { Declaration, NameList } from '../declaration.js';
 import { hasMember, type GroupMember, type GroupRecord, type VoterList } from '../group-record.js';
@@ -63,15 +65,34 @@ export function declaredVoters(
 
   const isAway = ({ id }: GroupMember): boolean => (facts.absentMs.get(id) ?? 0) >= SHORT_ABSENCE_MS;
   const responding = voters.filter(({ id }) => !facts.absentMs.has(id));
+  const applicants = responding.filter((voter) => !isListed(list, voter) && !isDismissed(voter));
+  const coming = declarants.find(
+    ({ id, wish }) =>
+      applicants.some((each) => each.id === id) &&
+      wish.names.length >= list.names.length &&
+      hasAll(wish, voters),
+  )?.wish;
+  const relieved = voters.filter(
+    (voter) => isListed(list, voter) && isAway(voter) && !isListed(coming ?? list, voter),
+  );
   const isSpare = (voter: GroupMember): boolean => {
-    if (isListed(list, voter) || voter.id === self.id) return false;
+    if (isListed(list, voter) || voter.id === self.id) return relieved.includes(voter);
     if (isAway(voter)) return hasAll(list, voters);
     return (voter.name === undefined || isDismissed(voter)) && hasAll(list, responding);
   };
   const members = withoutReplaced(voters, present, list, declarants).filter((voter) => !isSpare(voter));
   // A group that has lost voters, as by ACCEPT-LOSS, still owes each write the copies of its list.
   const owed = Math.min(record.acknowledgements, acknowledgementsOf(list.names.length));
-  return { acknowledgements: Math.max(acknowledgementsOf(members.length), owed), members, list };
+  return {
+    acknowledgements: Math.max(acknowledgementsOf(members.length), owed),
+    members,
+    list: relieved.length === 0 ? list : dismissing(list, relieved),
+  };
+}
+
+function dismissing(list: VoterList, voters: readonly GroupMember[]): VoterList {
+  const ids = new Set([...voters.map(({ id }) => id), ...list.dismissed]);
+  return { ...list, dismissed: [...ids].slice(0, KEPT_DISMISSED_IDS) };
 }
 
 /** The present servers, and the other voters that none of them replaces. */
@@ -99,8 +120,8 @@ function nextList(
   if (wish === undefined || isSameList(wish, list)) return list;
   // A member that has not declared itself may run the release before this rule, and could never get a vote.
   if (list === undefined && !hasAll(wish, declarants)) return undefined;
-  const dropped = listed.filter((voter) => !isListed(wish, voter)).map(({ id }) => id);
-  return { dismissed: [...dropped, ...(list?.dismissed ?? [])].slice(0, KEPT_DISMISSED_IDS), ...wish };
+  const dropped = listed.filter((voter) => !isListed(wish, voter));
+  return dismissing({ dismissed: list?.dismissed ?? [], ...wish }, dropped);
 }
 
 /** A wish is agreed if all its own members have it, or else most listed voters. A layout was agreed before it got its version. */

@@ -65,7 +65,14 @@ test.each([
   ['the wish of the master alone takes no vote', 'abc', 'a:ab b:abc', 'abc'],
   ['a list of one takes no vote', 'abc', 'a:a b:a c:a', 'abc'],
   ['two of five take no vote', 'abcde', 'a:abc b:abc c:abcde', 'abcde'],
-  ['applicants vote, and outvote no listed member', 'abc', 'a:abdef b:abc d:abdef e:abdef f:abdef', 'abcdef'],
+  [
+    'applicants vote, and outvote no listed member',
+    'abc',
+    'a:abdef b:abc c:abc d:abdef e:abdef f:abdef',
+    'abcdef',
+  ],
+  ['an applicant with a shorter wish takes no vote', 'abc', 'a:abc b:abc d:ad', 'abcd'],
+  ['an applicant takes no vote of a member that it lists', 'abc', 'a:abc b:abc d:abcd', 'abcd'],
   ['a member keeps its vote until its successor has one', 'abc', 'a:abd b:abd c:abc', 'abc'],
   ['a dropped member is no applicant', 'abc', 'a:abd b:abd c:abc d:abd', 'abd'],
   ['a dropped member votes while a listed one is absent', 'abcde', 'a:abcd b:abcd c:abcd e:abcde', 'abcde'],
@@ -77,6 +84,13 @@ test.each([
   ['the latest layout is the list of a shard', 'abc', 'a:abc@1 b:abc@1 c:abc@1 d:abd@2', 'abd'],
 ])('%s', (_, before, running, after) => {
   expect(votersOf(settled(groupOf(before), running))).toBe(after);
+});
+
+test('a new member holds the vote of a lost one, which gets it back only while it is listed', () => {
+  const during = settled(groupOf('abc'), 'a:abc b:abc d:abd');
+  expect([votersOf(during), during.list?.names.join('')]).toEqual(['abd', 'abc']);
+  expect(votersOf(settled(during, 'a:abc b:abc c:abc'))).toBe('abc');
+  expect(votersOf(settled(during, 'a:abd b:abd c:abc d:abd'))).toBe('abd');
 });
 
 test('a growth that is given up leaves the group as it was', () => {
