@@ -10,6 +10,11 @@ export type Place = Storage & { readonly hash: Hashing };
 export function openPlace(platform: StoragePlatform, text: string, ending?: AbortSignal): Promise<Place> {
   const open = (): Place => {
     if (text.startsWith('s3://')) return placeIn(platform.storage.bucket(text, ending), platform.hash);
+    if (text === '-')
+      throw new BackupError(
+        'PLACE',
+        'A place is a folder or s3://BUCKET/PREFIX, and no pipe. `vedette-cli --rdb -` writes one snapshot to standard output.',
+      );
     // A tool that joins paths makes `s3:/` of `s3://`.
     if (text === '' || /^(s3:|[a-z][a-z0-9+.-]*:\/\/)/i.test(text))
       throw new BackupError('PLACE', 'A place is a folder or s3://BUCKET/PREFIX.');

@@ -2,7 +2,7 @@
 import { Histories, type Contents } from '../format/histories.js';
 import { idIn } from '../format/names.js';
 import { isMidRestore, snapshotsOf, systemOf } from '../format/snapshots.js';
-import { momentAtOrBefore, restorableSpans, timelineOf } from '../format/timeline.js';
+import { momentAtOrBefore, restorableSpans, timelineOf, type Window } from '../format/timeline.js';
 import type { Manifest, Summary } from '../format/types.js';
 
 /** A restore to a moment just after a snapshot may need the snapshot before. */
@@ -24,7 +24,8 @@ export interface Expired {
 
 /**
  * The newest restorable moment at or before the cutoff stays restorable, and so do all later ones. So the last backup of each
- * system stays, however old it is. A backup of an incomplete restore replaces only others of its kind.
+ * system stays, however old it is. A backup of an incomplete restore replaces only others of its kind, and empty backups do not
+ * replace the last one with keys.
  */
 export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retention): Expired {
   const horizonsMs = new Map<string, { readonly complete: number; readonly any: number }>();
@@ -42,6 +43,16 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
   }
   const isKept = (manifest: Manifest): boolean =>
     manifest.atMs >= (horizonsMs.get(systemOf(manifest))?.[isMidRestore(manifest) ? 'any' : 'complete'] ?? 0);
+  const spared = [...horizonsMs.keys()].flatMap((id) => {
+    const manifests = contents.manifests.filter(
+      (manifest) => systemOf(manifest) === id && !isMidRestore(manifest),
+    );
+    return lastWithKeys(manifests)
+      .filter((manifest) => !isKept(manifest))
+      .map((manifest) => periodOf(manifest, { ...contents, manifests }));
+  });
+  const isSpared = (fromMs: number, toMs = fromMs): boolean =>
+    spared.some((period) => period.fromMs <= toMs && fromMs <= period.toMs);
   const histories = new Histories(contents);
   const summaries = (staying: readonly Manifest[]): Summary[] => {
     const kept = [...contents.manifests.filter(isKept), ...staying];
@@ -56,11 +67,34 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
       );
     const isNeeded = ({ through, ranges, spans }: Summary): boolean =>
       (idIn(through)?.atMs ?? Infinity) >= sinceMs ||
+      isSpared(spans.at(0)?.fromMs ?? idIn(through)?.atMs ?? 0, idIn(through)?.atMs) ||
       ranges.some(({ replid, to }) => continuesKept(replid, to, 0)) ||
       spans.some(({ ends, toMs }) => ends.some(({ replid, offset }) => continuesKept(replid, offset, toMs)));
     return contents.summaries.filter((summary) => !isNeeded(summary));
   };
-  return { manifests: contents.manifests.filter((manifest) => !isKept(manifest)), summaries };
+  return {
+    manifests: contents.manifests.filter((manifest) => !isKept(manifest) && !isSpared(manifest.atMs)),
+    summaries,
+  };
+}
+
+/** The last backup with keys, and the last one with keys in each shard of the newest backup. An unknown number counts as some. */
+function lastWithKeys(manifests: readonly Manifest[]): Manifest[] {
+  const shards = manifests.at(-1)?.files.flatMap(({ slots }) => (slots === null ? [] : String(slots))) ?? [];
+  return [null, ...shards].flatMap(
+    (shard) =>
+      manifests.findLast(({ files }) =>
+        files.some(({ keys, slots }) => keys !== 0 && (shard === null || String(slots) === shard)),
+      ) ?? [],
+  );
+}
+
+/** The time of a snapshot and its stream, until the next snapshot of its shard. One shard also needs the snapshots of the others. */
+function periodOf(manifest: Manifest, contents: Contents): Window {
+  const { isWhole, atMs, origin } = manifest;
+  const shardCount = isWhole ? 1 : (origin?.masters.length ?? 1);
+  const next = contents.manifests.at(contents.manifests.indexOf(manifest) + shardCount);
+  return { fromMs: isWhole ? atMs : horizonOf(contents, atMs), toMs: (next?.atMs ?? Infinity) - 1 };
 }
 
 /** The time of the oldest snapshot that the moments from the cutoff on need. */

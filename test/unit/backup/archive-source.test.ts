@@ -264,3 +264,7 @@ it('a key of a moving slot counts once, from the earlier part, in chunks of any 
     `0 {t}moved=${long}`,
   ]);
 });
+
+it('standard output is no place', async () => {
+  await expect(openPlace(withStorage(platform), '-')).rejects.toThrow('no pipe');
+});

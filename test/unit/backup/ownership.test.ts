@@ -42,14 +42,30 @@ describe('a place', () => {
     expect((await readCatalog(place)).manifests.map(keysOf)).toEqual([1]);
   });
 
-  it('takes a server that has restarted, and tells that it is empty', async () => {
+  it('takes a server that has restarted, tells that it is empty, and keeps its last keys', async () => {
     const source = start('a');
     await backUp(source);
     world.kill('a');
     world.restart('a');
     expect(await backUp(source, null)).toEqual([1, 0]);
     expect(backups.warnings).toEqual([expect.stringContaining('is empty')]);
-    expect(await backUp(source)).toEqual([0]);
+    expect(await backUp(source)).toEqual([1, 0]);
+    world.call('a', 'MSET', 'new', '1', 'data', '2');
+    expect(await backUp(source)).toEqual([2]);
+  });
+
+  it('keeps the last moments with keys, and not the empty time after them', async () => {
+    const follower = backups.follow(start('a'), { keepMs: 8000, snapshotIntervalMs: 4000 });
+    await follower.untilCurrent();
+    world.call('a', 'SET', 'last', 'write');
+    await backups.pass(600);
+    const beforeMs = backups.machine.clock.nowMs();
+    await backups.pass(10);
+    world.call('a', 'FLUSHALL');
+    await backups.pass(60_000);
+    await follower.stop();
+    expect(await backups.stringsAt(beforeMs)).toEqual({ key0: 'a', last: 'write' });
+    await expect(backups.stringsAt(beforeMs + 25_000)).rejects.toThrow('in a gap');
   });
 
   it('takes a server at another address when the first one is gone, and lets the earlier backups expire by their own time', async () => {
