@@ -10,7 +10,7 @@ import type { Platform } from '../platform/platform.js';
 import { BackupError } from './errors.js';
 import { readCatalog, type Catalog } from './format/catalog.js';
 import { Histories } from './format/histories.js';
-import type { Origin } from './format/types.js';
+import type { Origin, SegmentHeader } from './format/types.js';
 import type { Place } from './place.js';
 import { answersOf, type Masters } from './taking/masters.js';
 import { isNode, readServer, type ServerState } from './taking/server-state.js';
@@ -69,10 +69,7 @@ export async function claimPlace(
   const own = originOf(masters, states, '', null);
   const known = originsIn(catalog);
   const refuse = (owner: string): never => {
-    throw new BackupError(
-      'FOREIGN',
-      `${place.description} has the backups of another system: ${owner}. Each system needs its own place.`,
-    );
+    throw foreignPlace(place, owner);
   };
   const newestMs = newestForeignMs(catalog, states);
   if (newestMs !== null && machine.clock.nowMs() - newestMs <= FOLLOWER_PAUSE_MS) {
@@ -109,6 +106,29 @@ export async function claimPlace(
     `The earlier backups in ${place.description} are from ${last.masters.join(', ')}, and nothing shows that this is the same system. ` +
     'The last of them stays, and the others expire by their own --keep';
   return { system: machine.random.hex(16), warning };
+}
+
+export function foreignPlace(place: Place, owner: string): BackupError {
+  return new BackupError(
+    'FOREIGN',
+    `${place.description} has the backups of another system: ${owner}. Each system needs its own place.`,
+  );
+}
+
+/** Whether a segment has a history of these masters. */
+export function isSegmentOf(
+  { pieces, checkpoints, forks }: SegmentHeader,
+  states: readonly ServerState[],
+): boolean {
+  const positions = [...pieces, ...checkpoints.flatMap(({ shards }) => shards)];
+  return overlap(
+    [...positions.map(({ replid }) => replid), ...forks.map(({ parent }) => parent)],
+    historiesOf(states),
+  );
+}
+
+function historiesOf(states: readonly ServerState[]): string[] {
+  return states.flatMap(({ replid, parent }) => [replid, parent?.replid ?? replid]);
 }
 
 /** Oldest first. */
@@ -180,7 +200,7 @@ function hasOutlasted(known: readonly Origin[], system: string, other: string | 
 function newestForeignMs(catalog: Catalog, states: readonly ServerState[]): number | null {
   const span = catalog.summaries.flatMap(({ spans }) => spans).at(-1);
   const histories = new Histories(catalog);
-  const own = states.flatMap(({ replid, parent }) => [replid, parent?.replid ?? replid]);
+  const own = historiesOf(states);
   const isOwn = span?.ends.some(({ replid }) => own.some((id) => histories.sharedUntil(replid, id) >= 0));
   return span === undefined || isOwn ? null : span.toMs;
 }

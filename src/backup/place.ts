@@ -31,6 +31,7 @@ function placeIn(storage: Storage, hash: Hashing): Place {
     create: (name, bytes, isOwnName) => storage.create(name, bytes, isOwnName).catch(explain),
     upload: (name, bytes, expectedBytes) => storage.upload(name, bytes, expectedBytes).catch(explain),
     remove: (name) => storage.remove(name).catch(explain),
+    keepsVersions: () => storage.keepsVersions?.() === true,
     removeAbandoned: (folder, beforeMs) => storage.removeAbandoned(folder, beforeMs).catch(explain),
     async *read(name, range) {
       try {

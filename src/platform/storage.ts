@@ -56,6 +56,8 @@ export interface Storage {
   upload(name: string, bytes: AsyncIterable<Buffer>, expectedBytes?: number): Promise<void>;
   /** Does nothing if the object is absent. */
   remove(name: string): Promise<void>;
+  /** Whether a removal has left the bytes in the storage, as an old version. */
+  keepsVersions?(): boolean;
   /** Frees the space of unfinished uploads into a folder that are older than a time, or whose writer is known to have ended. */
   removeAbandoned(folder: string, beforeMs: number): Promise<void>;
 }

@@ -9,12 +9,13 @@ import { BackupError } from '../errors.js';
 import { archiveClock } from '../format/archive-clock.js';
 import { openArchive, readArchive, readCatalog, type Catalog } from '../format/catalog.js';
 import { ARCHIVE_NAME, idIn, idOf, segmentName, SEGMENTS } from '../format/names.js';
+import { readSegment } from '../format/segments.js';
 import { systemOf } from '../format/snapshots.js';
 import { timelineOf } from '../format/timeline.js';
-import { claimPlace } from '../ownership.js';
+import { claimPlace, foreignPlace, isSegmentOf } from '../ownership.js';
 import type { FollowerContext } from './context.js';
 import { Recorder } from './recorder.js';
-import { deleteExpired, removeUnfinished, writeIndexes } from './upkeep.js';
+import { deleteExpired, removeUnfinished, versionsWarning, withdraw, writeIndexes } from './upkeep.js';
 
 const LOOK_INTERVAL_MS = 2000;
 /** A recorder looks for an older one often at first, and then seldom, because S3 charges for each listing. */
@@ -22,6 +23,8 @@ const FIRST_LOOKS = 10;
 const LATER_LOOK_INTERVAL_MS = 30_000;
 const LOOK_BACK_MS = 120_000;
 const TAKE_OVER_AFTER_MS = 6000;
+/** A follower of the same servers may store a segment of their former history, but not at so many looks. */
+const FOREIGN_LOOKS = 3;
 const UPKEEP_INTERVAL_MS = 10 * 60_000;
 const FIRST_UPKEEP_MS = 30_000;
 
@@ -31,6 +34,8 @@ export class Follower {
   /** The recent segments at the last look; null before the first one. */
   private seen: ReadonlySet<string> | null = null;
   private archive: string;
+  /** That of the last recorder. */
+  private writer = '';
 
   constructor(private readonly context: FollowerContext) {
     this.archive = context.archive;
@@ -41,7 +46,7 @@ export class Follower {
    * @throws BackupError if another system is backed up to the place
    */
   async run(signal: AbortSignal): Promise<boolean> {
-    const { machine, notes } = this.context;
+    const { machine, place, notes } = this.context;
     let isStored = true;
     while (!signal.aborted) {
       const catalog = await this.attempt('catalog', () => this.openCatalog());
@@ -58,7 +63,13 @@ export class Follower {
       let reason: StopReason;
       [isStored, reason] = await this.record(catalog, claim.system, signal);
       if (reason === 'archive-lost') notes.newestMs = null;
-      else await this.standBy(signal);
+      else if ((await this.standBy(signal)) === 'foreign') {
+        if (!catalog.manifests.some((manifest) => systemOf(manifest) === claim.system))
+          await this.attempt('upkeep', async () =>
+            withdraw(place, await readCatalog(place), claim.system, this.writer),
+          );
+        throw foreignPlace(place, 'its follower runs');
+      }
     }
     return isStored;
   }
@@ -80,6 +91,7 @@ export class Follower {
     const { clock, timers, random } = this.context.machine;
     const machine = { clock: archiveClock(clock, catalog), timers, random };
     const recorder = new Recorder({ ...this.context, machine, archive: this.archive }, catalog, system);
+    this.writer = recorder.writer;
     const ending = new AbortController();
     const end = (): void => ending.abort();
     signal.addEventListener('abort', end);
@@ -98,7 +110,7 @@ export class Follower {
     this.seen = null;
     for (let looks = 0; !signal.aborted; looks++) {
       const writers = await this.activeWriters();
-      if (writers?.some((other) => other < writer)) return 'older-writer';
+      if (writers !== null && [...writers.keys()].some((other) => other < writer)) return 'older-writer';
       if (writers !== null && (await this.isArchiveLost())) return 'archive-lost';
       await delay(
         this.context.machine.timers,
@@ -124,9 +136,12 @@ export class Follower {
     return true;
   }
 
-  private async standBy(signal: AbortSignal): Promise<void> {
-    const { machine, notes } = this.context;
-    if (signal.aborted) return;
+  /** Followers that start together find the place empty. So only the segments of the other one show whose servers it follows. */
+  private async standBy(signal: AbortSignal): Promise<'ended' | 'foreign'> {
+    const { machine, masters, place, notes } = this.context;
+    if (signal.aborted) return 'ended';
+    const related = new Set([this.writer]);
+    const foreignLooks = new Map<string, number>();
     notes.clearAll();
     notes.newestMs = null;
     notes.isStandby = true;
@@ -134,22 +149,39 @@ export class Follower {
     for (let heardAtMs = machine.clock.monotonicMs(); !signal.aborted;) {
       const writers = await this.activeWriters();
       // An outage of the storage says nothing about the other follower.
-      if (writers === null || writers.length > 0) heardAtMs = machine.clock.monotonicMs();
+      if (writers === null || writers.size > 0) heardAtMs = machine.clock.monotonicMs();
       else if (machine.clock.monotonicMs() - heardAtMs >= TAKE_OVER_AFTER_MS) break;
+      for (const [writer, name] of writers ?? []) {
+        if (related.has(writer)) continue;
+        const isRelated = await this.attempt('claim', async () =>
+          isSegmentOf(await readSegment(place, null, name), await masters.read()),
+        );
+        if (isRelated === true) related.add(writer);
+        // Of two writers the younger one yields.
+        if (isRelated !== false || [...(writers?.keys() ?? [])].some((other) => other < writer)) continue;
+        foreignLooks.set(writer, (foreignLooks.get(writer) ?? 0) + 1);
+        if (foreignLooks.get(writer) === FOREIGN_LOOKS) return 'foreign';
+      }
       await delay(machine.timers, LOOK_INTERVAL_MS, signal);
     }
     notes.isStandby = false;
+    return 'ended';
   }
 
-  /** The writers of the segments that have appeared since the last look; null if the storage fails. */
-  private async activeWriters(): Promise<string[] | null> {
+  /** The writers of the segments that have appeared since the last look, each with its last one; null if the storage fails. */
+  private async activeWriters(): Promise<Map<string, string> | null> {
     const { machine, place } = this.context;
     const after = segmentName(idOf(machine.clock.nowMs() - LOOK_BACK_MS, '0'));
     const names = await this.attempt('listing', () => place.list(SEGMENTS, after));
     if (names === null) return null;
     const { seen } = this;
     this.seen = new Set(names);
-    return names.flatMap((name) => (seen === null || seen.has(name) ? [] : (idIn(name)?.writer ?? [])));
+    const writers = new Map<string, string>();
+    for (const name of names) {
+      const writer = idIn(name)?.writer;
+      if (writer !== undefined && seen?.has(name) === false) writers.set(writer, name);
+    }
+    return writers;
   }
 
   /** Another system may have come at the same time, when neither could see the other. So the claim is checked again. */
@@ -157,6 +189,7 @@ export class Follower {
     const { machine, place, keepMs, notes } = this.context;
     const intervalMs = Math.min(UPKEEP_INTERVAL_MS, keepMs / 2);
     let hasToldRefusal = false;
+    let hasToldVersions = false;
     const tidy = async (): Promise<Catalog> => {
       const nowMs = machine.clock.nowMs();
       const found = await readCatalog(place);
@@ -171,6 +204,9 @@ export class Follower {
       // The archive is current all the same, so this is no lasting problem.
       if (refusal !== null && !hasToldRefusal) notes.warn(refusal);
       hasToldRefusal = refusal !== null;
+      const versions = versionsWarning(place);
+      if (versions !== null && !hasToldVersions) notes.warn(versions);
+      hasToldVersions = versions !== null;
       notes.clear('claim');
       await writeIndexes(place, catalog, nowMs);
       return catalog;

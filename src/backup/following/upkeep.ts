@@ -12,6 +12,7 @@ import {
   snapshotName,
   SNAPSHOTS,
 } from '../format/names.js';
+import { systemOf } from '../format/snapshots.js';
 import { joinSummaries } from '../format/summaries.js';
 import type { Manifest, Summary } from '../format/types.js';
 import { inParallel } from '../../platform/in-parallel.js';
@@ -35,6 +36,29 @@ export interface Deletions {
   readonly catalog: Catalog;
   /** Tells of deletions that have failed. They do not stop the others. */
   readonly refusal: string | null;
+}
+
+/** Null unless a deletion has shown that the bucket keeps versions. */
+export function versionsWarning(place: Place): string | null {
+  if (place.keepsVersions?.() !== true) return null;
+  return (
+    `${place.description} keeps old versions, so --keep frees no space by itself. ` +
+    'The bucket needs a lifecycle rule with NoncurrentVersionExpiration and ExpiredObjectDeleteMarker; at B2, "Keep only the last version"'
+  );
+}
+
+/** Deletes the objects of a system that has come to the place of another one, so that no restore takes them. @throws BackupError */
+export async function withdraw(
+  place: Place,
+  { manifests }: Catalog,
+  system: string,
+  writer: string,
+): Promise<void> {
+  for (const { id, files } of manifests.filter((manifest) => systemOf(manifest) === system)) {
+    await place.remove(manifestName(id));
+    for (const { name } of files) await place.remove(snapshotName(id, name));
+  }
+  for (const name of await place.list(SEGMENTS)) if (idIn(name)?.writer === writer) await place.remove(name);
 }
 
 /** @throws BackupError */

@@ -29,7 +29,7 @@ export function encodeSegment(
 }
 
 /** Reads the header, and checks that the last byte is there. @throws BackupError */
-export async function readSegment(place: Place, archive: string, name: string): Promise<Segment> {
+export async function readSegment(place: Place, archive: string | null, name: string): Promise<Segment> {
   for (let length = FIRST_READ_BYTES; length <= MOST_HEADER_BYTES; length *= 8) {
     const bytes = await readWhole(place, name, { start: 0, length });
     let end = bytes.indexOf(LF) + 1;

@@ -3,7 +3,7 @@ import { delay } from '../../platform/delay.js';
 import { keySlot, SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
 import { RdbError } from '../../rdb/errors.js';
 import { hasCode, PlaceFull } from '../errors.js';
-import { deleteExpired, removeUnfinished } from '../following/upkeep.js';
+import { deleteExpired, removeUnfinished, versionsWarning } from '../following/upkeep.js';
 import { archiveClock } from '../format/archive-clock.js';
 import { openArchive, readCatalog, type Catalog } from '../format/catalog.js';
 import { Histories } from '../format/histories.js';
@@ -74,7 +74,7 @@ export async function takeBackup(
       nowMs: machine.clock.nowMs(),
       abandonedMs,
     });
-    if (refusal !== null) listener.onWarning(refusal);
+    for (const text of [refusal, versionsWarning(place)]) if (text !== null) listener.onWarning(text);
     return snapshots;
   };
   await removeUnfinished(place, machine.clock.nowMs()).catch(warn);

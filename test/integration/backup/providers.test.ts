@@ -11,6 +11,7 @@ import {
 import { createServer as createTlsServer } from 'node:https';
 import { connect, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openPlace, readWhole, type Place } from '../../../src/backup/place.js';
@@ -31,7 +32,7 @@ type Verdict =
   | 'lose reply'
   | 'cut reply'
   | 'hang'
-  | { page: string }
+  | { page: string; headers?: Record<string, string> }
   | undefined;
 
 async function listening(server: Server): Promise<number> {
@@ -66,7 +67,7 @@ describe('S3', () => {
     if (verdict === 'lose request') return void response.destroy();
     if (Array.isArray(verdict))
       return void response.writeHead(verdict[0]).end(`<Error><Code>${verdict[1]}</Code></Error>`);
-    if (typeof verdict === 'object') return void response.end(verdict.page);
+    if (typeof verdict === 'object') return void response.writeHead(200, verdict.headers).end(verdict.page);
     const { method, url: path, headers } = request;
     const [answer] = (await once(
       forward({ host: '127.0.0.1', port: minio.port, method, path, headers }).end(body),
@@ -130,6 +131,36 @@ describe('S3', () => {
     };
     await expectEverything(await placeBehindFront());
     expect(parts).toEqual([8 * MB, 8 * MB, MB]);
+  });
+
+  it('finds an upload whole whose completion is never answered, behind a gateway without lengths', async () => {
+    rule = ({ method, url }) => {
+      if (method === 'HEAD') return { page: '' };
+      return method === 'POST' && url!.includes('uploadId') ? 'lose reply' : undefined;
+    };
+    await expectEverything(await placeBehindFront(5));
+  }, 60_000);
+
+  it.each(['AES256', 'aws:kms'])('learns once that the policy demands encryption with %s', async (kind) => {
+    // MinIO has no such encryption without a key server, so the front answers.
+    const page = '<Result><UploadId>1</UploadId><ETag>1</ETag></Result>';
+    rule = ({ url, headers }) =>
+      url!.includes('uploadId') || headers['x-amz-server-side-encryption'] === kind
+        ? { page, headers: { etag: '1' } }
+        : [403, 'AccessDenied'];
+    const place = await placeBehindFront();
+    await place.upload('large', Readable.from([LARGE]));
+    requests = [];
+    expect([await place.create('small', Buffer.from('bytes')), requests.length]).toEqual([true, 1]);
+  });
+
+  it('learns from a deletion that the bucket keeps versions', async () => {
+    const place = await placeBehindFront();
+    await place.remove('any');
+    expect(place.keepsVersions?.()).toBe(false);
+    rule = () => ({ page: '', headers: { 'x-amz-delete-marker': 'true' } });
+    await place.remove('any');
+    expect(place.keepsVersions?.()).toBe(true);
   });
 
   it.each<[number, string]>([

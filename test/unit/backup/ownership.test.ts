@@ -42,6 +42,28 @@ describe('a place', () => {
     expect((await readCatalog(place)).manifests.map(keysOf)).toEqual([1]);
   });
 
+  it('refuses one of two systems whose followers start together, and keeps only the backups of the other', async () => {
+    const followers = [start('a'), start('bb')].map((source) => backups.follow(source));
+    const refusals = followers.map(({ running }, at) =>
+      running.then(
+        () => -1,
+        () => at,
+      ),
+    );
+    const loser = await backups.finish(Promise.race(refusals));
+    await expect(followers[loser].running).rejects.toMatchObject({ code: 'FOREIGN' });
+    await backups.pass(40_000);
+    await followers[1 - loser].untilCurrent();
+    expect(await followers[1 - loser].stop()).toBe(true);
+    expect((await readCatalog(place)).manifests.map(keysOf)).toEqual([2 - loser]);
+  });
+
+  it('with old versions gets a warning that names the rule', async () => {
+    Object.assign(place, { keepsVersions: () => true });
+    await backUp(start('a'));
+    expect(backups.warnings).toEqual([expect.stringContaining('NoncurrentVersionExpiration')]);
+  });
+
   it('takes a server that has restarted, tells that it is empty, and keeps its last keys', async () => {
     const source = start('a');
     await backUp(source);

@@ -11,6 +11,12 @@ const PARTS_AT_ONCE = 3;
 const QUICK_PART_MS = 4000;
 const EQUAL_PARTS = 9000;
 
+/** The headers for server-side encryption. */
+interface Encryption {
+  readonly ServerSideEncryption?: 'AES256' | 'aws:kms';
+  readonly SSEKMSKeyId?: string;
+}
+
 /**
  * R2 wants all parts but the last of one size, and an upload has at most 10 000 parts. Equal parts hold four times the expected
  * size. Only beyond that do they grow.
@@ -29,6 +35,9 @@ export class S3Storage implements Storage {
   private readonly prefix: string;
   /** B2 and older servers have no conditional writes. */
   private hasConditions = true;
+  private hasVersions = false;
+  /** The headers that the bucket's policy may demand. The last accepted ones come first. */
+  private encryptions: readonly Encryption[];
 
   /** @throws StorageError */
   constructor(
@@ -43,6 +52,10 @@ export class S3Storage implements Storage {
     this.prefix = folders.map((folder) => (folder === '' ? '' : `${folder}/`)).join('');
     this.description = `s3://${bucket}/${this.prefix}`.slice(0, -1);
     this.requests = new S3Requests(platform, bucket, this.prefix, ending);
+    const key = platform.processes.environment.VEDETTE_S3_KMS_KEY?.trim();
+    this.encryptions = key
+      ? [{ ServerSideEncryption: 'aws:kms', SSEKMSKeyId: key }]
+      : [{}, { ServerSideEncryption: 'AES256' }, { ServerSideEncryption: 'aws:kms' }];
   }
 
   async list(folder: string, after = '', through?: string): Promise<string[]> {
@@ -133,9 +146,14 @@ export class S3Storage implements Storage {
 
   async remove(name: string): Promise<void> {
     const input = this.objectOf(name);
-    await this.requests
+    const answer = await this.requests
       .send(input.Key, ({ sdk, client, options }) => client.send(new sdk.DeleteObjectCommand(input), options))
       .catch(unlessAnswer('NoSuchKey'));
+    this.hasVersions ||= answer?.DeleteMarker === true;
+  }
+
+  keepsVersions(): boolean {
+    return this.hasVersions;
   }
 
   async removeAbandoned(folder: string, beforeMs: number): Promise<void> {
@@ -176,25 +194,59 @@ export class S3Storage implements Storage {
     return answer === null ? null : (answer.ContentLength ?? 0);
   }
 
+  /** Reads the last byte, because a gateway may change the length in the answer to HEAD. False if the storage does not tell. */
+  private async isStored(name: string, sizeBytes: number): Promise<boolean> {
+    try {
+      const { bytes, isWhole } = await this.readBlock(name, sizeBytes - 1, 2);
+      return bytes.length === (isWhole ? sizeBytes : 1);
+    } catch (error) {
+      if (error instanceof S3Failure) return false;
+      throw error;
+    }
+  }
+
+  /** A policy that demands a header answers like any other denial, so only an attempt with the header shows the reason. */
+  private async withEncryption<Result>(write: (headers: Encryption) => Promise<Result>): Promise<Result> {
+    let denial: S3Failure | undefined;
+    for (const headers of this.encryptions) {
+      try {
+        const result = await write(headers);
+        this.encryptions = [headers, ...this.encryptions.filter((other) => other !== headers)];
+        return result;
+      } catch (error) {
+        if (error instanceof S3Failure && error.code === 'AccessDenied') denial ??= error;
+        else if (denial === undefined) throw error;
+        // The provider does not know the header.
+        else unlessAnswer(400, 501)(error);
+      }
+    }
+    throw denial;
+  }
+
   private async put(name: string, body: Buffer, condition?: '*'): Promise<void> {
     const input = { ...this.objectOf(name), ...checked(body), IfNoneMatch: condition };
-    await this.requests.send(
-      input.Key,
-      async ({ sdk, client, options }) => {
-        const { ETag } = await client.send(new sdk.PutObjectCommand(input), options);
-        // Without a tag, only the object itself shows that it is stored.
-        if (ETag === undefined && (await this.sizeOf(name)) !== body.length) notFromS3();
-      },
-      body.length,
+    await this.withEncryption((headers) =>
+      this.requests.send(
+        input.Key,
+        async ({ sdk, client, options }) => {
+          const { ETag } = await client.send(new sdk.PutObjectCommand({ ...input, ...headers }), options);
+          // Without a tag, only the object itself shows that it is stored.
+          if (ETag === undefined && (await this.sizeOf(name)) !== body.length) notFromS3();
+        },
+        body.length,
+      ),
     );
   }
 
   private beginUpload(name: string): Promise<string> {
     const input = this.objectOf(name);
-    return this.requests.send(
-      input.Key,
-      async ({ sdk, client, options }) =>
-        (await client.send(new sdk.CreateMultipartUploadCommand(input), options)).UploadId ?? notFromS3(),
+    return this.withEncryption((headers) =>
+      this.requests.send(
+        input.Key,
+        async ({ sdk, client, options }) =>
+          (await client.send(new sdk.CreateMultipartUploadCommand({ ...input, ...headers }), options))
+            .UploadId ?? notFromS3(),
+      ),
     );
   }
 
@@ -222,14 +274,13 @@ export class S3Storage implements Storage {
         input.Key,
         async ({ sdk, client, options }) => {
           const { ETag } = await client.send(new sdk.CompleteMultipartUploadCommand(input), options);
-          if (ETag === undefined && (await this.sizeOf(name)) !== sizeBytes) notFromS3();
+          if (ETag === undefined && !(await this.isStored(name, sizeBytes))) notFromS3();
         },
         workBytes,
       );
     } catch (error) {
       // After an attempt whose reply was lost, the upload is gone and the object is there.
-      if (!(error instanceof S3Failure) || error.status === 0 || (await this.sizeOf(name)) !== sizeBytes)
-        throw error;
+      if (!(error instanceof S3Failure) || !(await this.isStored(name, sizeBytes))) throw error;
     }
   }
 
