@@ -98,7 +98,15 @@ export async function deleteExpired(
   const gone = new Set<Manifest | Summary>();
   const holds = holdsIn(names, retention.nowMs);
   await removeAll(holds.expired);
-  for (const manifest of expired.manifests) {
+  // The remains of such a snapshot go when they have expired, and a later backup with keys is whole.
+  const remains = found.manifests.filter(
+    (manifest) =>
+      !whole.includes(manifest) &&
+      systemOf(manifest) === retention.system &&
+      manifest.atMs < retention.nowMs - (retention.keepMs ?? Infinity) &&
+      whole.some(({ atMs, files }) => atMs > manifest.atMs && files.some(({ keys }) => keys !== 0)),
+  );
+  for (const manifest of [...expired.manifests, ...remains]) {
     if (holds.held.has(manifest.id) || !(await remove(manifestName(manifest.id)))) continue;
     gone.add(manifest);
     // A restore may have begun since the listing. Its files go later, as abandoned ones.

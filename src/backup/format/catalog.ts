@@ -36,6 +36,17 @@ export interface Problem {
   readonly error: BackupError;
 }
 
+/** A bucket's rule deletes archive.json first, because it is the oldest object. The backups do not need it. @throws BackupError */
+async function findArchive(place: Place, problems: Problem[]): Promise<Archive> {
+  try {
+    return await readArchive(place, problems);
+  } catch (error) {
+    const standIn = hasCode(error, 'MISSING') ? await archiveInManifests(place) : null;
+    if (standIn === null) throw error;
+    return standIn;
+  }
+}
+
 /** The manifests stand in for an archive.json that is damaged or unreadable. @throws BackupError */
 export async function readArchive(place: Place, problems: Problem[] = []): Promise<Archive> {
   const read = async (name: string): Promise<Archive> => {
@@ -66,8 +77,9 @@ export async function openArchive(
 ): Promise<Archive> {
   const found = await readArchive(place).catch(async (error: unknown) => {
     if (!hasCode(error, 'MISSING')) throw error;
-    const content = { createdAtMs: clock.nowMs(), source };
-    const id = (await archiveInManifests(place))?.archive ?? formerId ?? random.hex(32);
+    const former = await archiveInManifests(place);
+    const content = { createdAtMs: clock.nowMs(), source: former?.source ?? source };
+    const id = former?.archive ?? formerId ?? random.hex(32);
     await place.create(ARCHIVE_NAME, encodeDocument(place.hash, 'archive', id, content));
     return await readArchive(place);
   });
@@ -104,7 +116,7 @@ async function archiveInManifests(place: Place): Promise<Archive | null> {
 /** @throws BackupError */
 export async function readCatalog(place: Place): Promise<Catalog> {
   const problems: Problem[] = [];
-  const identity = await readArchive(place, problems);
+  const identity = await findArchive(place, problems);
   const { archive } = identity;
   const readAll = async <Item>(names: string[], read: (name: string) => Promise<Item>): Promise<Item[]> => {
     const items = await inParallel(names, READS_AT_ONCE, (name) => readListed(place, name, read, problems));

@@ -55,7 +55,7 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
   }
 
   const histories = new Histories(catalog);
-  const segments = new SegmentReader(place, catalog);
+  const segments = new SegmentReader(place, catalog, atMs);
   const span = restorableSpans(catalog, histories).find(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
   const near = await segments.of(({ spans }) =>
     spans.some(({ period, fromMs, toMs }) => period === span?.period && fromMs <= atMs && atMs <= toMs),
@@ -134,6 +134,7 @@ class SegmentReader {
   constructor(
     private readonly place: Place,
     private readonly catalog: Catalog,
+    private readonly wantedMs: number,
   ) {}
 
   async of(isWanted: (summary: Summary) => boolean): Promise<Segment[]> {
@@ -154,9 +155,12 @@ class SegmentReader {
 
   /** The error for something that the catalog has promised. */
   lack(thing: string): BackupError {
-    return (
-      this.problems.at(0)?.error ?? new BackupError('MISSING', `${this.place.description} lacks ${thing}.`)
-    );
+    const { code, message } =
+      this.problems.at(0)?.error ?? new BackupError('MISSING', `${this.place.description} lacks ${thing}.`);
+    const whole = this.catalog.manifests.findLast(({ isWhole, atMs }) => isWhole && atMs <= this.wantedMs);
+    const way =
+      whole === undefined ? '' : ` With --until you can choose ${new Date(whole.atMs).toISOString()}.`;
+    return new BackupError(code, message + way);
   }
 
   private async namesIn(index: Summary): Promise<string[]> {

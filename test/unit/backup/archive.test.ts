@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { BackupError } from '../../../src/backup/errors.js';
 import { deleteExpired, writeIndexes } from '../../../src/backup/following/upkeep.js';
 import { archiveClock } from '../../../src/backup/format/archive-clock.js';
-import { openArchive, readCatalog } from '../../../src/backup/format/catalog.js';
+import { openArchive, readCatalog, readRestorable } from '../../../src/backup/format/catalog.js';
 import { encodeDocument, sha256Of } from '../../../src/backup/format/documents.js';
 import {
   idOf,
@@ -321,5 +321,55 @@ describe('retention', () => {
         snapshotName(running, 'dump.rdb'),
       ],
     ]);
+  });
+});
+
+describe('after the loss of objects', () => {
+  let ids: string[];
+  beforeEach(async () => {
+    ids = [await snapshot(0, 'a', 0), await snapshot(60, 'a', 600), await snapshot(130, 'a', 1300)];
+    stream('a', 0, 120);
+    await writeIndexes(place, await readCatalog(place), 1000 * SECOND);
+    stream('a', 120, 140);
+  });
+
+  async function lose(pattern: RegExp, most = Infinity): Promise<void> {
+    const names = (await place.list('')).filter((name) => pattern.test(name));
+    expect(names).not.toEqual([]);
+    for (const name of names.slice(0, most)) await place.remove(name);
+  }
+
+  it.each<[string, RegExp, number, number[]]>([
+    ['archive.json', /^archive/, 1, [0, 1, 2]],
+    ['an index', /^index/, 1, [0, 1, 2]],
+    ['a segment of an index', /^stream/, 1, [0, 1, 2]],
+    ['a later segment', /000215.*segment/, 1, [0, 1, 2]],
+    ['all but the snapshots', /^(?!snapshots)/, Infinity, [0, 1, 2]],
+    ['a manifest', /manifest/, 1, [1, 2]],
+    ['a file', /000210.*rdb/, 1, [0, 1]],
+    ['all older objects', /^archive|T0000\d\d/, Infinity, [1, 2]],
+  ])('each whole backup is found without %s', async (_title, pattern, most, left) => {
+    await lose(pattern, most);
+    const catalog = await readRestorable(place);
+    const plans = await Promise.all(catalog.manifests.map(({ atMs }) => planRestore(place, catalog, atMs)));
+    expect(plans.map(({ parts }) => ids.indexOf(parts[0].snapshot.id))).toEqual(left);
+  });
+
+  it('a moment that is lost names the whole backup before it', async () => {
+    await lose(/000110.*segment/);
+    await expect(restored(80)).rejects.toThrow('you can choose 1970-01-01T00:01:00.000Z');
+  });
+
+  it('another kind of system does not get the place', async () => {
+    await lose(/^archive/);
+    await expect(openArchive(machine, place, { kind: 'cluster', name: null })).rejects.toThrow(
+      'its own place',
+    );
+  });
+
+  it('a manifest without its file expires', async () => {
+    await lose(/rdb/, 1);
+    await deleteExpired(place, await readCatalog(place), { system: '', keepMs: SECOND, nowMs: 140 * SECOND });
+    expect((await readRestorable(place)).problems).toEqual([]);
   });
 });
