@@ -51,6 +51,8 @@ tls:
 backup:
   # s3://BUCKET/PREFIX, in which the members archive every write. Empty: no backups.
   place: ''
+  # Public keys of age (age1...), for which the backups are encrypted. Keep the private keys outside of the cluster.
+  encryptTo: []
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and with AWS_REGION or AWS_ENDPOINT_URL if the storage needs them.
   # Members read it at their start. Empty: they use the role of their service account, or of their node.
   existingSecret: ''

@@ -15,7 +15,9 @@ const EXECUTABLES = {
 const OWN_COMMANDS = { entry: 'cli/help/own-commands.js', path: 'bundles/own-commands.cjs' };
 /** AWS's SDK is large, and only requests to S3 need it. */
 const AWS_SDK = { entry: 'platform/node/storage/aws-sdk.js', path: 'bundles/aws-sdk.cjs' };
-const ASIDE = [OWN_COMMANDS, AWS_SDK];
+/** Only encrypted backups need the library of age. */
+const AGE = { entry: 'platform/node/storage/age-library.js', path: 'bundles/age-library.cjs' };
+const ASIDE = [OWN_COMMANDS, AWS_SDK, AGE];
 
 export async function bundleExecutables() {
   for (const [path, entry] of Object.entries(EXECUTABLES)) await writeBundle(entry, path);

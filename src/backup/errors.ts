@@ -6,10 +6,11 @@
  * - `FOREIGN`: an object or a place belongs to another archive or system.
  * - `VERSION`: a later release has written the object.
  * - `NO_MOMENT`: the archive has no restorable moment at or before the time.
+ * - `KEY`: a key for the encryption is invalid or missing.
  * - `SOURCE`: the servers cannot be read.
  */
 export type BackupErrorCode =
-  'PLACE' | 'MISSING' | 'DAMAGED' | 'FOREIGN' | 'VERSION' | 'NO_MOMENT' | 'SOURCE';
+  'PLACE' | 'MISSING' | 'DAMAGED' | 'FOREIGN' | 'VERSION' | 'NO_MOMENT' | 'KEY' | 'SOURCE';
 
 export class BackupError extends Error {
   override readonly name = 'BackupError';

@@ -10,6 +10,7 @@ import type { Platform } from '../platform/platform.js';
 import { BackupError } from './errors.js';
 import { readCatalog, type Catalog } from './format/catalog.js';
 import { Histories } from './format/histories.js';
+import { recipientsOf } from './format/snapshots.js';
 import type { Origin, SegmentHeader } from './format/types.js';
 import type { Place } from './place.js';
 import { answersOf, type Masters } from './taking/masters.js';
@@ -56,7 +57,7 @@ export function originOf(
 
 /**
  * @param follows the source is followed. Only then may it be a replica that was promoted while its master runs on.
- * @throws BackupError `FOREIGN` if another system has the place
+ * @throws BackupError `FOREIGN` if another system has the place, `KEY` if plain data would come into an encrypted place
  */
 export async function claimPlace(
   claimant: Claimant,
@@ -65,6 +66,13 @@ export async function claimPlace(
   signal: AbortSignal,
 ): Promise<Claim> {
   const { machine, masters, place } = claimant;
+  const recipients = catalog.manifests.map(recipientsOf).findLast(({ length }) => length > 0);
+  if (recipients !== undefined && place.encryptor === undefined)
+    throw new BackupError(
+      'KEY',
+      `${place.description} is encrypted for ${recipients.join(', ')}. ` +
+        'Name public keys with --encrypt-to, at members with --backup-encrypt-to, or take a new place for plain backups.',
+    );
   const states = await masters.read();
   const own = originOf(masters, states, '', null);
   const known = originsIn(catalog);

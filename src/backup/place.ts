@@ -1,10 +1,21 @@
 /** A place is a storage whose methods reject with a BackupError: `MISSING` for an object that is absent, otherwise `PLACE`. */
 import type { Hashing } from '../platform/platform.js';
-import { StorageError, type ByteRange, type Storage, type StoragePlatform } from '../platform/storage.js';
+import {
+  StorageError,
+  type ByteRange,
+  type Cipher,
+  type Storage,
+  type StoragePlatform,
+} from '../platform/storage.js';
 import { BackupError, PlaceFull } from './errors.js';
 
-/** `hash` makes the checksums of its objects. */
-export type Place = Storage & { readonly hash: Hashing };
+export interface Place extends Storage {
+  /** Makes the checksums of its objects. */
+  readonly hash: Hashing;
+  /** Encrypts the data that this process stores. */
+  readonly encryptor?: Cipher;
+  readonly decryptor?: Cipher;
+}
 
 /** Does not touch the storage. @throws BackupError */
 export function openPlace(platform: StoragePlatform, text: string, ending?: AbortSignal): Promise<Place> {
@@ -49,8 +60,12 @@ function explain(error: unknown): never {
   throw new BackupError(error.kind === 'missing' ? 'MISSING' : 'PLACE', error.message);
 }
 
-export async function readWhole(place: Place, name: string, range?: ByteRange): Promise<Buffer> {
+export function readWhole(place: Place, name: string, range?: ByteRange): Promise<Buffer> {
+  return joined(place.read(name, range));
+}
+
+export async function joined(bytes: AsyncIterable<Buffer>): Promise<Buffer> {
   const chunks: Buffer[] = [];
-  for await (const chunk of place.read(name, range)) chunks.push(chunk);
+  for await (const chunk of bytes) chunks.push(chunk);
   return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks);
 }

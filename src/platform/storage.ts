@@ -14,6 +14,10 @@ export interface StorageAccess {
   folder(path: string): Storage;
   /** Does not load AWS's SDK yet. @param ending after it a bucket that fails gets only a few more seconds @throws StorageError */
   bucket(url: string, ending?: AbortSignal): Storage;
+  /** Loads the library of age. @throws CipherError if a key is invalid */
+  encryptor(publicKeys: readonly string[]): Promise<Cipher>;
+  /** Loads the library of age. @throws CipherError if a key is invalid */
+  decryptor(privateKeys: readonly string[]): Promise<Cipher>;
   /** Copies a pipe into a temporary file. @param path `-` for standard input @throws the system's error */
   spool(path: string): Promise<Spool>;
   /** Expands gzip, and passes other bytes on. The code of an error of the compression begins with `Z_`. */
@@ -22,6 +26,18 @@ export interface StorageAccess {
   realPath(path: string): Promise<string>;
   /** Gives a file that root has written to the owner of a folder. */
   giveToOwnerOf(folder: string, path: string): Promise<void>;
+}
+
+/** Encrypts or decrypts files in the format of age, with bounded memory. */
+export interface Cipher {
+  readonly publicKeys: readonly string[];
+  /** The iteration throws a {@link CipherError} before it would yield a byte that is not authentic. */
+  apply(file: Iterable<Buffer> | AsyncIterable<Buffer>): AsyncIterable<Buffer>;
+}
+
+/** Its message never has a private key. */
+export class CipherError extends Error {
+  override readonly name = 'CipherError';
 }
 
 export interface Spool {

@@ -325,6 +325,13 @@ describe('the chart', () => {
     });
   });
 
+  test('gives the members the public keys of their backups', () => {
+    const encryptTo = ['q', 'p'].map((letter) => `age1${letter.repeat(58)}`);
+    expect(JSON.stringify(render({ backup: { place: 's3://bucket/shop', encryptTo } }))).toContain(
+      JSON.stringify({ name: 'VEDETTE_BACKUP_ENCRYPT_TO', value: encryptTo.join() }),
+    );
+  });
+
   test('gives the members a service account for the role of their backups', () => {
     const annotations = { 'eks.amazonaws.com/role-arn': 'role' };
     const backup = { place: 's3://bucket/shop' };

@@ -62,7 +62,7 @@ test('an installation is small, and has the licences of the bundled libraries', 
   expect(packed.length).toBeLessThan(2400);
   const sizes = packed.map((name) => statSync(join(installed.directory, name)).size);
   expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(29_000_000);
-  for (const name of ['@aws-sdk/client-s3', 'chart.js', 'commander', 'pino', 'preact'])
+  for (const name of ['@aws-sdk/client-s3', 'age-encryption', 'chart.js', 'commander', 'pino', 'preact'])
     expect(packedText('dist/THIRD-PARTY-LICENSES.txt')).toContain(`\n${name} `);
 });
 

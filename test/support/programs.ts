@@ -72,6 +72,7 @@ const PROGRAMS = {
     howToGet: 'apt-get install coreutils sed',
     isInstalled: () => ['dirname', 'sed', 'uname'].every(isOnPath),
   },
+  age: { name: 'age', howToGet: 'apt-get install age', isInstalled: () => isOnPath('age') },
   curl: { name: 'curl', howToGet: 'apt-get install curl', isInstalled: () => isOnPath('curl') },
   openssl: { name: 'openssl', howToGet: 'apt-get install openssl', isInstalled: () => isOnPath('openssl') },
   script: {

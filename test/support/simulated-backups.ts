@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { Follower, followerSettings, Notes } from '../../src/backup/following/index.js';
 import type { FollowerSettings } from '../../src/backup/following/context.js';
 import { openArchive } from '../../src/backup/format/catalog.js';
-import type { Place } from '../../src/backup/place.js';
+import { joined, type Place } from '../../src/backup/place.js';
 import { archiveSource } from '../../src/backup/restoring/archive-source.js';
 import { walk } from '../../src/backup/restoring/dataset.js';
 import type { RestoreRequest } from '../../src/backup/restoring/request.js';
@@ -11,6 +11,7 @@ import { ServerRestore } from '../../src/backup/restoring/server-restore.js';
 import { findMasters, type Masters, type Source } from '../../src/backup/taking/masters.js';
 import { takeBackup } from '../../src/backup/taking/take-backup.js';
 import type { RawEntry } from '../../src/persistence/rdb/entry-scanner.js';
+import type { Cipher } from '../../src/platform/storage.js';
 import type { VirtualProcess, VirtualWorld } from '../../src/platform/virtual/index.js';
 import { ValueTypeCode } from '../../src/rdb/format.js';
 import { RdbInput } from '../../src/rdb/input.js';
@@ -23,6 +24,7 @@ export type Named = Pick<Source, 'mode' | 'seeds'>;
 export class SimulatedBackups {
   readonly machine: VirtualProcess;
   readonly warnings: string[] = [];
+  private runningCiphers = 0;
 
   constructor(
     private readonly world: VirtualWorld,
@@ -38,8 +40,24 @@ export class SimulatedBackups {
     for (const endMs = this.world.nowMs + LIMIT_MS; !condition(); await setImmediate()) {
       if (this.world.nowMs > endMs)
         throw new Error(`not in time: ${String(condition)}\n${this.warnings.join('\n')}`);
-      this.world.advance(STEP_MS);
+      if (this.runningCiphers === 0) this.world.advance(STEP_MS);
     }
+  }
+
+  /** A cipher works in other threads, so virtual time stands still meanwhile. */
+  timeless(cipher: Cipher): Cipher {
+    const run = (chunks: Buffer[]): Promise<Buffer> => {
+      this.runningCiphers++;
+      return joined(cipher.apply(chunks)).finally(() => this.runningCiphers--);
+    };
+    return {
+      publicKeys: cipher.publicKeys,
+      async *apply(file) {
+        const chunks: Buffer[] = [];
+        for await (const chunk of file) chunks.push(chunk);
+        yield await run(chunks);
+      },
+    };
   }
 
   pass(ms: number): Promise<void> {

@@ -18,6 +18,9 @@
 {{- with $stopWait }}
 {{- $env = set $env "VEDETTE_STOP_WAIT" (dict "value" (printf "%ds" .)) }}
 {{- end }}
+{{- with $.Values.backup.encryptTo }}
+{{- $env = set $env "VEDETTE_BACKUP_ENCRYPT_TO" (dict "value" (join "," .)) }}
+{{- end }}
 {{- with $.Values.backup.place }}
 {{- $env = set $env "VEDETTE_BACKUP" (dict "value" .) }}
 {{- end }}

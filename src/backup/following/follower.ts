@@ -228,7 +228,8 @@ export class Follower {
       notes.clear(subject);
       return result;
     } catch (error) {
-      if (!(error instanceof BackupError) || (subject === 'claim' && error.code === 'FOREIGN')) throw error;
+      if (!(error instanceof BackupError) || (subject === 'claim' && ['FOREIGN', 'KEY'].includes(error.code)))
+        throw error;
       notes.problem(subject, error.message);
       return null;
     }

@@ -4,7 +4,7 @@ import { delay } from '../../platform/delay.js';
 import { BackupError } from '../errors.js';
 import { Histories, type Contents } from '../format/histories.js';
 import { idOf, segmentName } from '../format/names.js';
-import { encodeSegment } from '../format/segments.js';
+import { encodePiece, encodeSegment } from '../format/segments.js';
 import { isMidRestore } from '../format/snapshots.js';
 import { summaryOf } from '../format/summaries.js';
 import { restorableSpans } from '../format/timeline.js';
@@ -211,6 +211,9 @@ export class Recorder {
     // Early releases archived commands that cannot be replayed, so the new moments must not depend on their stream.
     if (this.manifests.some(({ id, origin }) => id === base.id && origin === undefined))
       return this.snapshots.isIdle;
+    // After a change of the keys, the new moments must not need the former ones.
+    if (String(base.recipients) !== String(this.context.place.encryptor?.publicKeys))
+      return this.snapshots.isIdle;
     const ageMs = this.context.machine.clock.nowMs() - base.atMs;
     const isLong =
       master.offset - base.position.offset >
@@ -268,8 +271,17 @@ export class Recorder {
     const name = segmentName(idOf(this.nameMs, this.writer));
     const summary = summaryOf(name, name, header);
     this.summaries.push(summary);
-    const bytes = collected.map((some) => some.bytes);
-    this.queue.add(summary, encodeSegment(place.hash, archive, header, bytes));
+    const sizeBytes = collected.reduce((sum, { bytes }) => sum + bytes.length, JSON.stringify(header).length);
+    const encode = async (): Promise<Buffer> => {
+      const stored = await Promise.all(collected.map(({ piece, bytes }) => encodePiece(place, piece, bytes)));
+      return encodeSegment(
+        place.hash,
+        archive,
+        { ...header, pieces: stored.map(({ piece }) => piece) },
+        stored.map(({ bytes }) => bytes),
+      );
+    };
+    this.queue.add({ summary, sizeBytes, encode });
   }
 
   private onStored(summary: Summary): void {

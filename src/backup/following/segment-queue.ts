@@ -6,9 +6,15 @@ import type { FollowerContext } from './context.js';
 
 const RETRY_DELAY_MS = 1000;
 
+interface Waiting {
+  readonly summary: Summary;
+  readonly sizeBytes: number;
+  readonly encode: () => Promise<Buffer>;
+}
+
 export class SegmentQueue {
   waitingBytes = 0;
-  private readonly waiting: { readonly summary: Summary; readonly bytes: Buffer }[] = [];
+  private readonly waiting: Waiting[] = [];
   private storing: Promise<void> = Promise.resolve();
   private readonly ending = new AbortController();
 
@@ -21,9 +27,9 @@ export class SegmentQueue {
     return this.waiting.map(({ summary }) => summary);
   }
 
-  add(summary: Summary, bytes: Buffer): void {
-    this.waitingBytes += bytes.length;
-    if (this.waiting.push({ summary, bytes }) === 1) this.storing = this.storeAll();
+  add(object: Waiting): void {
+    this.waitingBytes += object.sizeBytes;
+    if (this.waiting.push(object) === 1) this.storing = this.storeAll();
   }
 
   /** Stores the rest, but gives up at the next failure. Resolves to whether everything is stored. */
@@ -34,8 +40,10 @@ export class SegmentQueue {
   }
 
   private async storeAll(): Promise<void> {
+    let bytes: Buffer | null = null;
     while (this.waiting.length > 0) {
-      const [{ summary, bytes }] = this.waiting;
+      const [{ summary, sizeBytes, encode }] = this.waiting;
+      bytes ??= await encode();
       const isLastAttempt = this.ending.signal.aborted;
       try {
         // The name is this process's own, so an existing object is from an attempt whose reply was lost.
@@ -48,7 +56,8 @@ export class SegmentQueue {
         continue;
       }
       this.waiting.shift();
-      this.waitingBytes -= bytes.length;
+      this.waitingBytes -= sizeBytes;
+      bytes = null;
       this.context.notes.clear('storage');
       this.onStored(summary);
     }

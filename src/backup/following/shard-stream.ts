@@ -59,8 +59,7 @@ export class ShardStream {
     readonly replid: string,
     public firstOffset: number | null,
   ) {
-    this.scanner =
-      firstOffset === null ? null : new StreamScanner(context.place.hash, replid, firstOffset, isReplayable);
+    this.scanner = firstOffset === null ? null : new StreamScanner(replid, firstOffset, isReplayable);
   }
 
   get hasBase(): boolean {
@@ -161,12 +160,7 @@ export class ShardStream {
       );
     }
     this.firstOffset ??= source.offset;
-    this.scanner ??= new StreamScanner(
-      this.context.place.hash,
-      this.replid,
-      source.offset,
-      this.isReplayable,
-    );
+    this.scanner ??= new StreamScanner(this.replid, source.offset, this.isReplayable);
     this.returnAtMs = clock.monotonicMs() + RETURN_DELAY_MS;
     this.link = { connection, source, isHidden, acks: null, heardAtMs: clock.monotonicMs(), awaited: null };
     this.listen(this.link, this.scanner);

@@ -1,10 +1,8 @@
 /** Collects the stream of one history in whole transactions, and notes their times, flushes and restores. Pure. */
-import type { Hashing } from '../../platform/platform.js';
 import { CommandScanner } from '../../proxy/framing/command-scanner.js';
 import { INCOMPLETE, INVALID } from '../../proxy/framing/scanner.js';
 import { MESSAGE_RECORD_PREFIX, SESSION_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
 import { Request } from '../../resp/request.js';
-import { sha256Of } from '../format/documents.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import type { Mark, Piece, RestoreMark } from '../format/types.js';
 
@@ -17,7 +15,7 @@ export class InvalidStream extends Error {
 }
 
 export interface Collected {
-  readonly piece: Piece;
+  readonly piece: Omit<Piece, 'sha256'>;
   readonly bytes: Buffer;
   readonly marks: readonly Mark[];
   readonly restores: readonly RestoreMark[];
@@ -47,7 +45,6 @@ export class StreamScanner {
 
   /** @param from the offset before the first byte */
   constructor(
-    private readonly hash: Hashing,
     private readonly replid: string,
     private from: number,
     private readonly isReplayable: (request: Request) => boolean = () => true,
@@ -96,7 +93,7 @@ export class StreamScanner {
     this.moveTo(whole, Math.max(FIRST_BYTES, this.length));
     this.from += whole;
     [this.marks, this.restores, this.arrivals] = [[], [], []];
-    const piece = { replid, from, to: this.from, sha256: sha256Of(this.hash, bytes), arrivals };
+    const piece = { replid, from, to: this.from, arrivals };
     return { piece, bytes, marks, restores };
   }
 

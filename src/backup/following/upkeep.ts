@@ -138,7 +138,7 @@ export async function deleteExpired(
       !holds.held.has(id)
     );
   };
-  await removeAll(names.filter((name) => name.endsWith('.rdb') && isAbandoned(name)));
+  await removeAll(names.filter((name) => /\.rdb(\.age)?$/.test(name) && isAbandoned(name)));
   await place.removeAbandoned(SNAPSHOTS, abandonedMs).catch(refuse);
 
   const catalog = {

@@ -7,7 +7,7 @@ import { count, type Shaped } from '../../platform/json-shapes.js';
 import type { Hashing } from '../../platform/platform.js';
 import { BackupError } from '../errors.js';
 import { readWhole, type Place } from '../place.js';
-import { DOCUMENTS, FORMAT_VERSION } from './types.js';
+import { DOCUMENTS, ENCRYPTED_VERSION, PLAIN_VERSION } from './types.js';
 
 type DocumentKind = keyof typeof DOCUMENTS;
 type Document<Kind extends DocumentKind> = Shaped<(typeof DOCUMENTS)[Kind]> & { readonly archive: string };
@@ -20,8 +20,15 @@ export function sha256Of(hash: Hashing, bytes: Buffer): string {
 }
 
 /** The documents that people read are indented. The others are one line. */
-export function encodeDocument(hash: Hashing, kind: DocumentKind, archive: string, content: object): Buffer {
-  const fields = { format: `vedette-backup-${kind}`, version: FORMAT_VERSION, archive, ...content };
+export function encodeDocument(
+  hash: Hashing,
+  kind: DocumentKind,
+  archive: string,
+  content: object,
+  isEncrypted = false,
+): Buffer {
+  const version = isEncrypted ? ENCRYPTED_VERSION : PLAIN_VERSION;
+  const fields = { format: `vedette-backup-${kind}`, version, archive, ...content };
   const indent = kind === 'archive' || kind === 'manifest' ? 2 : 0;
   return Buffer.from(`${JSON.stringify({ ...fields, checksum: checksumOf(hash, fields) }, null, indent)}\n`);
 }
@@ -47,7 +54,7 @@ export async function readDocument<Kind extends DocumentKind>(
   }
   if (!v.is(versioned, parsed) || parsed.format !== `vedette-backup-${kind}`)
     throw new BackupError('FOREIGN', `${name} is no ${kind} of a backup of Vedette.`);
-  if (parsed.version > FORMAT_VERSION)
+  if (parsed.version > ENCRYPTED_VERSION)
     throw new BackupError(
       'VERSION',
       `${name} has version ${parsed.version} of the format, and needs a later release.`,

@@ -1,7 +1,8 @@
-/** A segment is one line of JSON, and then the bytes of its pieces as the servers sent them. */
+/** A segment is one line of JSON, and then the bytes of its pieces as the servers sent them, or each as a file of age. */
 import type { Hashing } from '../../platform/platform.js';
-import { readWhole, type Place } from '../place.js';
+import { joined, readWhole, type Place } from '../place.js';
 import { damaged, encodeDocument, readDocument, sha256Of } from './documents.js';
+import { decrypted } from './encryption.js';
 import type { Piece, SegmentHeader } from './types.js';
 
 const LF = 10;
@@ -25,7 +26,23 @@ export function encodeSegment(
   header: SegmentHeader,
   bytes: Buffer[],
 ): Buffer {
-  return Buffer.concat([encodeDocument(hash, 'segment', archive, header), ...bytes]);
+  const isEncrypted = header.pieces.some(({ recipients }) => recipients !== undefined);
+  return Buffer.concat([encodeDocument(hash, 'segment', archive, header, isEncrypted), ...bytes]);
+}
+
+/** A piece and its bytes as the place stores them. */
+export async function encodePiece(
+  { hash, encryptor }: Place,
+  piece: Omit<Piece, 'sha256'>,
+  plain: Buffer,
+): Promise<{ piece: Piece; bytes: Buffer }> {
+  const bytes = encryptor === undefined ? plain : await joined(encryptor.apply([plain]));
+  const encryption = encryptor && { recipients: encryptor.publicKeys, sizeBytes: bytes.length };
+  return { piece: { ...piece, sha256: sha256Of(hash, bytes), ...encryption }, bytes };
+}
+
+function storedBytes({ sizeBytes, from, to }: Piece): number {
+  return sizeBytes ?? to - from;
 }
 
 /** Reads the header, and checks that the last byte is there. @throws BackupError */
@@ -38,7 +55,7 @@ export async function readSegment(place: Place, archive: string | null, name: st
     const header = await readDocument(place, 'segment', archive, name, bytes.subarray(0, end));
     const pieces = header.pieces.map((piece) => {
       const start = end;
-      end += piece.to - piece.from;
+      end += storedBytes(piece);
       return { ...piece, segment: name, start };
     });
     if (end > bytes.length && (await readWhole(place, name, { start: end - 1, length: 1 })).length === 0)
@@ -50,7 +67,12 @@ export async function readSegment(place: Place, archive: string | null, name: st
 
 /** Reads and checks the bytes of a piece. @throws BackupError */
 export async function readPiece(place: Place, piece: StoredPiece): Promise<Buffer> {
-  const length = piece.to - piece.from;
+  return await joined(decrypted(place, piece.segment, piece, [await readStoredPiece(place, piece)]));
+}
+
+/** Needs no key. @throws BackupError */
+export async function readStoredPiece(place: Place, piece: StoredPiece): Promise<Buffer> {
+  const length = storedBytes(piece);
   const bytes = await readWhole(place, piece.segment, { start: piece.start, length });
   if (bytes.length < length) throw damaged(piece.segment, 'it is cut off');
   if (sha256Of(place.hash, bytes) !== piece.sha256) throw damaged(piece.segment, 'its checksum is wrong');

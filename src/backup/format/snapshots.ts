@@ -4,6 +4,7 @@ import { readWhole, type Place } from '../place.js';
 import { walkPart } from '../restoring/dataset.js';
 import { RestoreError } from '../restoring/errors.js';
 import { damaged, encodeDocument, readDocument } from './documents.js';
+import { decrypted } from './encryption.js';
 import { manifestName, snapshotName } from './names.js';
 import { MarkerSearch } from './restore-marker.js';
 import type { Manifest, SnapshotFile } from './types.js';
@@ -23,6 +24,11 @@ export function systemOf({ origin }: Manifest): string {
   return origin?.system ?? '';
 }
 
+/** The public keys of a backup; none if it is not encrypted. */
+export function recipientsOf({ files }: Manifest): readonly string[] {
+  return files.at(0)?.recipients ?? [];
+}
+
 /** Whether the backup was taken during an incomplete restore into its servers. */
 export function isMidRestore({ files }: Manifest): boolean {
   return files.some((file) => file.isMidRestore === true);
@@ -31,24 +37,40 @@ export function isMidRestore({ files }: Manifest): boolean {
 export async function writeSnapshot(
   place: Place,
   id: string,
-  name: string,
+  plainName: string,
   bytes: Iterable<Buffer> | AsyncIterable<Buffer>,
   expectedBytes?: number,
-): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256' | 'isMidRestore'>> {
+): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256' | 'recipients' | 'isMidRestore'>> {
+  const { encryptor } = place;
+  const name = encryptor === undefined ? plainName : `${plainName}.age`;
   const search = new MarkerSearch();
   const digest = place.hash.sha256();
   let sizeBytes = 0;
-  async function* counted(): AsyncIterable<Buffer> {
+  async function* searched(): AsyncIterable<Buffer> {
     for await (const chunk of bytes) {
-      digest.add(chunk);
       search.add(chunk);
+      yield chunk;
+    }
+  }
+  async function* counted(): AsyncIterable<Buffer> {
+    for await (const chunk of encryptor?.apply(searched()) ?? searched()) {
+      digest.add(chunk);
       sizeBytes += chunk.length;
       yield chunk;
     }
   }
   await place.upload(snapshotName(id, name), counted(), expectedBytes);
-  const file = { name, sizeBytes, sha256: digest.hex() };
-  const hasMarker = search.mayHaveMarker && (await isMarkerAKey(place, snapshotName(id, name)));
+  const file = {
+    name,
+    sizeBytes,
+    sha256: digest.hex(),
+    ...(encryptor && { recipients: encryptor.publicKeys }),
+  };
+  // The writer cannot read an encrypted file again.
+  const hasMarker =
+    encryptor !== undefined
+      ? search.hasEntryBytes
+      : search.mayHaveMarker && (await isMarkerAKey(place, snapshotName(id, name)));
   return hasMarker ? { ...file, isMidRestore: true } : file;
 }
 
@@ -61,7 +83,12 @@ function isMarkerAKey(place: Place, name: string): Promise<boolean> {
 }
 
 /** The bytes of a file. Damage is only known at the end: the iteration throws a BackupError after the last bytes. */
-export async function* readSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<Buffer> {
+export function readSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<Buffer> {
+  return decrypted(place, snapshotName(file.id, file.name), file, readStoredSnapshot(place, file));
+}
+
+/** As {@link readSnapshot}, but needs no key. */
+export async function* readStoredSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<Buffer> {
   const name = snapshotName(file.id, file.name);
   const digest = place.hash.sha256();
   let sizeBytes = 0;
@@ -85,7 +112,7 @@ export async function checkSize(place: Place, { id, name, sizeBytes }: StoredSna
 }
 
 export async function writeManifest(place: Place, archive: string, manifest: Manifest): Promise<void> {
-  const bytes = encodeDocument(place.hash, 'manifest', archive, manifest);
+  const bytes = encodeDocument(place.hash, 'manifest', archive, manifest, recipientsOf(manifest).length > 0);
   // The id is this process's own, so an existing object is from an attempt whose reply was lost.
   await place.create(manifestName(manifest.id), bytes, true);
 }

@@ -2,7 +2,11 @@
 import type { Checkpoint, Fork, SegmentHeader, Span, StreamRange, Summary } from './types.js';
 
 /** @param after the name of the segment before, or any name between the two */
-export function summaryOf(name: string, after: string, header: SegmentHeader): Summary {
+export function summaryOf(
+  name: string,
+  after: string,
+  header: Omit<SegmentHeader, 'pieces'> & { readonly pieces: readonly StreamRange[] },
+): Summary {
   const { pieces, checkpoints, forks, marks, restores } = header;
   const spans = joinSpans(checkpoints.map(spanOf), true);
   return { after, through: name, ranges: joinRanges(pieces), spans, forks, marks, restores };

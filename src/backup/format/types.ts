@@ -1,5 +1,5 @@
 /**
- * The documents of an archive, in version 1. Later releases must read them, so a field never changes its meaning.
+ * The documents of an archive. Later releases must read them, so a field never changes its meaning.
  *
  * Times are Unix milliseconds on the clock of the process that took the backup. Offsets are those of replication: a dataset
  * at offset N has the bytes 1 to N of its history. A shard has no name of its own; its history identifies it.
@@ -7,12 +7,16 @@
 import * as v from 'valibot';
 import { count, type Shaped } from '../../platform/json-shapes.js';
 
-export const FORMAT_VERSION = 1;
+export const PLAIN_VERSION = 1;
+/** Only the documents of encrypted data have it, so a release without encryption can read all others. */
+export const ENCRYPTED_VERSION = 2;
 
 const text = v.string();
 const texts = v.array(text);
 const sha256 = v.pipe(text, v.regex(/^[0-9a-f]{64}$/));
 const pairs = v.array(v.strictTuple([count, count]));
+/** The public keys for which the stored bytes are encrypted. */
+const recipients = v.optional(texts);
 
 /** The first and the last slot of each range. */
 export type SlotRanges = Shaped<typeof pairs>;
@@ -28,13 +32,14 @@ const source = v.object({ kind: v.picklist(['server', 'sentinel', 'cluster']), n
 export type Archive = Shaped<typeof archive>;
 const archive = v.object({ archive: text, createdAtMs: count, source });
 
-/** A plain RDB file. */
+/** An RDB file. The size and the checksum are those of the stored bytes. */
 export type SnapshotFile = Shaped<typeof snapshotFile>;
 const snapshotFile = v.object({
   /** The name in the folder of the manifest. */
   name: v.pipe(text, v.regex(/^\w[\w.-]*$/)),
   sizeBytes: count,
   sha256,
+  recipients,
   /** The stream continues the file from here; null if no stream can. */
   position: v.nullable(position),
   /** The file has keys of these slots only; null if the file is as its server sent it. */
@@ -87,7 +92,14 @@ const range = v.object({ replid: text, from: count, to: count });
 
 /** Whole transactions of the stream in a segment. `arrivals` has ascending times, each with the offset that had arrived. */
 export type Piece = Shaped<typeof piece>;
-const piece = v.object({ ...range.entries, sha256, arrivals: pairs });
+const piece = v.object({
+  ...range.entries,
+  sha256,
+  arrivals: pairs,
+  recipients,
+  /** The stored size of an encrypted piece. */
+  sizeBytes: v.optional(count),
+});
 
 export type ShardState = Shaped<typeof shardState>;
 const shardState = v.object({

@@ -2,10 +2,11 @@
 import type { Platform } from '../../platform/platform.js';
 import { BackupError } from '../errors.js';
 import { expectAnswer, READS_AT_ONCE, type Catalog } from '../format/catalog.js';
+import { canRead } from '../format/encryption.js';
 import { manifestName, SEGMENT_NAME, SEGMENTS, snapshotName, SNAPSHOTS } from '../format/names.js';
 import { planRestore, type PlanPart } from '../format/restore-plan.js';
-import { readPiece, readSegment } from '../format/segments.js';
-import { readSnapshot, type StoredSnapshot } from '../format/snapshots.js';
+import { readSegment, readStoredPiece } from '../format/segments.js';
+import { readSnapshot, readStoredSnapshot, type StoredSnapshot } from '../format/snapshots.js';
 import { inParallel } from '../../platform/in-parallel.js';
 import type { Place } from '../place.js';
 import { replay } from '../restoring/archive-source.js';
@@ -19,6 +20,8 @@ export class Verification {
   snapshotCount = 0;
   segmentCount = 0;
   replayCount = 0;
+  /** No private key was given, so only the checksums of the encrypted data were compared. */
+  lacksKeys = false;
 
   constructor(
     private readonly platform: Platform,
@@ -43,13 +46,14 @@ export class Verification {
         async () => {
           this.onProgress(`segment ${++this.segmentCount} of ${names.length}`);
           for (const piece of (await readSegment(place, catalog.archive, name)).pieces)
-            await readPiece(place, piece);
+            await readStoredPiece(place, piece);
         },
         () => Promise.resolve(true),
       ),
     );
     const parts = await this.longestParts(overview);
     for (const { part, atMs } of parts) {
+      if ([part.snapshot, ...part.steps.map(({ range }) => range)].some((data) => this.skips(data))) continue;
       this.onProgress(`replay ${++this.replayCount} of ${parts.length}`);
       await this.attempt(
         async () =>
@@ -59,7 +63,18 @@ export class Verification {
     }
   }
 
+  /** With private keys, data that need another key are a problem. */
+  private skips(data: Pick<StoredSnapshot, 'recipients'>): boolean {
+    const isSkipped = this.place.decryptor === undefined && !canRead(this.place, data);
+    this.lacksKeys ||= isSkipped;
+    return isSkipped;
+  }
+
   private async decodeSnapshot(snapshot: StoredSnapshot): Promise<void> {
+    if (this.skips(snapshot)) {
+      for await (const _chunk of readStoredSnapshot(this.place, snapshot));
+      return;
+    }
     const name = snapshotName(snapshot.id, snapshot.name);
     const part = { name, isChecked: false, read: () => readSnapshot(this.place, snapshot) };
     const { hasMarker } = await walkPart(part, decode);

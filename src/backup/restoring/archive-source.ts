@@ -3,6 +3,7 @@ import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { counted } from '../../monitoring/format.js';
 import { readRestorable, type Catalog } from '../format/catalog.js';
+import { expectKey } from '../format/encryption.js';
 import { Holds } from '../format/holds.js';
 import { ARCHIVE_NAME, idIn, snapshotName } from '../format/names.js';
 import { planRestore, readSteps, type PlanPart, type RestorePlan } from '../format/restore-plan.js';
@@ -43,6 +44,10 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
       const catalog = await catalogUntil(platform, place, untilMs);
       const plan = await planRestore(place, catalog, untilMs ?? Infinity);
       checkMoment(catalog, plan, untilMs, warn);
+      for (const { snapshot, steps } of plan.parts) {
+        expectKey(place, snapshotName(snapshot.id, snapshot.name), snapshot);
+        for (const { range } of steps) expectKey(place, range.segment, range);
+      }
       // The last backup never expires.
       mayExpire = catalog.manifests.some(({ atMs }) => atMs > plan.atMs);
       if (isHolding) await holds.take(plan.parts.map(({ snapshot }) => snapshot.id));

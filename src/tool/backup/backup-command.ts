@@ -4,10 +4,12 @@ import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
 import { countFrom, parseDuration } from '../option-values.js';
 import { Screen } from '../screen.js';
+import { publicKeysOption } from './key-flags.js';
 import { addServerOptions, type ServerFlags } from './server-flags.js';
 
 export interface BackupFlags extends ServerFlags {
   readonly to: string;
+  readonly encryptTo?: string;
   readonly follow?: true;
   readonly keep?: number;
   readonly snapshotEvery?: number;
@@ -27,6 +29,7 @@ export function addBackupCommand(
     .command('backup')
     .description('back up a server, a group or a cluster, once or continuously')
     .requiredOption('--to <place>', 'a folder or s3://bucket/prefix')
+    .addOption(publicKeysOption('--encrypt-to'))
     .option('--follow', 'go on, and archive every write')
     .option('--keep <duration>', 'delete what older moments need; 7d with --follow', parseDuration)
     .option('--snapshot-every <duration>', 'the time between snapshots of --follow; 6h', parseDuration)

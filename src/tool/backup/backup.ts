@@ -4,6 +4,7 @@ import { BackupError } from '../../backup/errors.js';
 import { openArchive } from '../../backup/format/catalog.js';
 import { snapshotName } from '../../backup/format/names.js';
 import { isMidRestore } from '../../backup/format/snapshots.js';
+import { withPublicKeys } from '../../backup/keys.js';
 import { formatMoment, keysOf, MID_RESTORE_TEXT } from '../../backup/listing/overview.js';
 import { openPlace, type Place } from '../../backup/place.js';
 import { findMasters, type Masters } from '../../backup/taking/masters.js';
@@ -51,7 +52,12 @@ export async function backup(
   });
   let masters: Masters | null = null;
   try {
-    const place = await openPlace(withStorage(platform), flags.to, ending.signal);
+    const storing = withStorage(platform);
+    const place = await withPublicKeys(
+      storing,
+      await openPlace(storing, flags.to, ending.signal),
+      flags.encryptTo,
+    );
     const timeoutMs = isPatient ? PATIENT_TIMEOUT_MS : servers.timeoutMs;
     const serverCredentials = namedLogin(servers.serverCredentials, flags.clientName);
     masters = await findMasters(machine, { ...servers, serverCredentials, timeoutMs }, machineName());

@@ -1,6 +1,6 @@
 /** `vedette backups`: prints the moments that a place can restore, its gaps and its flushes. */
 import { readRestorable, type Catalog } from '../../backup/format/catalog.js';
-import { isMidRestore } from '../../backup/format/snapshots.js';
+import { isMidRestore, recipientsOf } from '../../backup/format/snapshots.js';
 import type { Gap, Window } from '../../backup/format/timeline.js';
 import type { Manifest } from '../../backup/format/types.js';
 import {
@@ -16,11 +16,13 @@ import {
   type Restore,
 } from '../../backup/listing/overview.js';
 import { Verification } from '../../backup/listing/verification.js';
+import { withPrivateKeys } from '../../backup/keys.js';
 import { openPlace } from '../../backup/place.js';
 import { counted, formatBytes, formatDuration } from '../../monitoring/format.js';
 import { withStorage } from '../../platform/node/storage/index.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Screen } from '../screen.js';
+import type { ListingFlags } from './restore-commands.js';
 
 const GAP_REASONS: Readonly<Record<Gap['kind'], string>> = {
   untimed: 'the times of its writes are not known',
@@ -32,9 +34,11 @@ export async function backups(
   platform: Platform,
   screen: Screen,
   placeText: string,
-  verifies: boolean,
+  flags: ListingFlags,
 ): Promise<number> {
-  const place = await openPlace(withStorage(platform), placeText);
+  const verifies = flags.verify ?? false;
+  const storing = withStorage(platform);
+  const place = await withPrivateKeys(storing, await openPlace(storing, placeText), flags.identity);
   const catalog = await readRestorable(place);
   const overview = await overviewOf(place, catalog);
   if (!screen.isJson) print(screen, place.description, catalog, overview, platform.clock.nowMs());
@@ -56,6 +60,7 @@ export async function backups(
       source: catalog.source,
       ...jsonOf(overview),
       verified: verifies && ok,
+      checksumsOnly: verification.lacksKeys,
       problems,
     });
   else if (verifies && ok) {
@@ -63,6 +68,8 @@ export async function backups(
     screen.line(
       `Verified ${counted(snapshotCount, 'snapshot')} and ${counted(segmentCount, 'segment')} of the stream.`,
     );
+    if (verification.lacksKeys)
+      screen.line('Of the encrypted data only the checksums were compared. --identity loads them too.');
   }
   for (const problem of problems) screen.error(`vedette: ${problem}`);
   return ok ? 0 : 1;
@@ -95,6 +102,14 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
       atMs,
       text: colors.red(`another source from here on: ${master}`),
     })),
+    ...manifests.flatMap((manifest, at) => {
+      const keys = recipientsOf(manifest).join(', ');
+      if (keys === (at === 0 ? '' : recipientsOf(manifests[at - 1]).join(', '))) return [];
+      return {
+        atMs: manifest.atMs,
+        text: keys === '' ? 'not encrypted from here on' : `encrypted from here on for ${keys}`,
+      };
+    }),
     ...manifests.map((manifest) => ({ atMs: manifest.atMs, text: backupText(manifest) })),
     ...windows
       .filter(({ fromMs, toMs }) => fromMs < toMs)
@@ -149,13 +164,14 @@ function jsonOf({ windows, gaps, marks, restores, snapshots, manifests, streamBy
       before: beforeMs === null ? null : formatMoment(beforeMs),
     })),
     restores: restores.map(({ atMs, isEnd }) => ({ at: formatMoment(atMs), atMs, isEnd })),
-    snapshots: snapshots.map(({ id, name, atMs, sizeBytes, keys }) => ({
+    snapshots: snapshots.map(({ id, name, atMs, sizeBytes, keys, recipients }) => ({
       id,
       name,
       at: formatMoment(atMs),
       atMs,
       sizeBytes,
       keys: keys ?? null,
+      recipients: recipients ?? [],
       suddenlyEmpty: emptyIds.includes(id),
       incomplete: incompleteIds.includes(id),
     })),

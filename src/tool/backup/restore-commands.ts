@@ -3,11 +3,19 @@ import { Option, type Command } from 'commander';
 import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
 import { Screen } from '../screen.js';
+import { identityOption } from './key-flags.js';
 import { parseMoment } from './moments.js';
 import { addServerOptions, type ServerFlags } from './server-flags.js';
 
+export interface ListingFlags {
+  readonly verify?: true;
+  readonly identity?: readonly string[];
+  readonly json?: true;
+}
+
 export interface RestoreFlags extends ServerFlags {
   readonly from: readonly string[];
+  readonly identity?: readonly string[];
   readonly until?: number;
   readonly toFile?: string;
   readonly match?: string;
@@ -29,11 +37,12 @@ export function addRestoreCommands(
     .description('list the moments that a place can restore')
     .argument('<place>', 'a folder or s3://bucket/prefix')
     .option('--verify', 'read and load everything')
+    .addOption(identityOption())
     .option('--json', 'print one JSON object')
-    .action(async (place: string, flags: { readonly verify?: true; readonly json?: true }) => {
+    .action(async (place: string, flags: ListingFlags) => {
       const { backups } = await import('./backups.js');
       const screen = new Screen(terminal, platform, flags.json ?? false);
-      onStatus(await backups(platform, screen, place, flags.verify ?? false));
+      onStatus(await backups(platform, screen, place, flags));
     });
 
   const restoreCommand = program
@@ -47,6 +56,7 @@ export function addRestoreCommands(
     .option('--until <time>', 'the moment to go back to; else the newest one', (text) =>
       parseMoment(text, platform.clock),
     )
+    .addOption(identityOption())
     .option('--match <pattern>', 'only the keys of this pattern')
     .option('--replace', "delete the target's data first")
     .option('--allow-incomplete', 'take data that were backed up during an incomplete restore')

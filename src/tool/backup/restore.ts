@@ -4,6 +4,7 @@ import { BackupError } from '../../backup/errors.js';
 import { ARCHIVE_NAME } from '../../backup/format/names.js';
 import { MARKER_KEY } from '../../backup/format/restore-marker.js';
 import { formatMoment } from '../../backup/listing/overview.js';
+import { withPrivateKeys } from '../../backup/keys.js';
 import { openPlace } from '../../backup/place.js';
 import { archiveSource } from '../../backup/restoring/archive-source.js';
 import type { Contents, Source } from '../../backup/restoring/dataset.js';
@@ -85,7 +86,7 @@ export async function restore(
 
 async function sourceAt(
   platform: Platform,
-  { from, dryRun }: RestoreFlags,
+  { from, dryRun, identity }: RestoreFlags,
   pattern: string | null,
   observer: RestoreObserver,
 ): Promise<Source> {
@@ -93,6 +94,12 @@ async function sourceAt(
   const place = from.find(
     (text) => text !== '-' && (text.includes('://') || disk.statusSync(text)?.isDirectory === true),
   );
+  const encrypted = from.find((text) => text !== place && text.endsWith('.rdb.age'));
+  if (encrypted !== undefined)
+    throw new RestoreError(
+      'SOURCE',
+      `${encrypted} is encrypted. Give --from its place, or send the output of \`age -d -i KEYS\` to --from -.`,
+    );
   if (place === undefined) return plainFiles(withStorage(platform), from, pattern);
   if (from.length > 1)
     throw new RestoreError(
@@ -105,9 +112,10 @@ async function sourceAt(
       'SOURCE',
       `${place} is one backup of a place. Give --from the folder that has ${ARCHIVE_NAME}, and --until the ID of the backup.`,
     );
+  const storing = withStorage(platform);
   return archiveSource(
     platform,
-    await openPlace(withStorage(platform), place),
+    await withPrivateKeys(storing, await openPlace(storing, place), identity),
     (text) => observer.onWarning(text),
     dryRun !== true,
   );

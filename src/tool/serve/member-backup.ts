@@ -4,6 +4,7 @@
  */
 import { BackupError } from '../../backup/errors.js';
 import type { FollowerEvent, FollowerProgress } from '../../backup/following/notes.js';
+import { publicKeysIn } from '../../backup/keys.js';
 import { openPlace } from '../../backup/place.js';
 import type { Logger } from '../../log/logger.js';
 import type { BackupReport } from '../../monitoring/model/backup.js';
@@ -55,7 +56,7 @@ export class MemberBackup {
     };
   }
 
-  /** Checks the text of the place, but not the storage: a member must start while that fails. @throws ServeError */
+  /** Checks the text of the place and the keys, but not the storage: a member must start while that fails. @throws ServeError */
   static async open(
     machine: LocalMachine,
     flags: ServeFlags,
@@ -63,6 +64,7 @@ export class MemberBackup {
     member: Member,
   ): Promise<MemberBackup> {
     try {
+      if (flags.backupEncryptTo !== undefined) publicKeysIn(machine.platform, flags.backupEncryptTo);
       return new MemberBackup(
         machine,
         flags,
@@ -71,7 +73,10 @@ export class MemberBackup {
       );
     } catch (error) {
       throw error instanceof BackupError
-        ? new ServeError('BAD_SETTING', `--backup: ${error.message}`)
+        ? new ServeError(
+            'BAD_SETTING',
+            `${error.code === 'KEY' ? '--backup-encrypt-to' : '--backup'}: ${error.message}`,
+          )
         : error;
     }
   }
@@ -114,6 +119,7 @@ export class MemberBackup {
     const options = Object.entries({
       to: report.place,
       keep: backupKeep === undefined ? undefined : `${backupKeep / 1000}s`,
+      'encrypt-to': flags.backupEncryptTo,
       'buffer-mb': String(BUFFER_MB),
       'client-name': OBSERVER_NAME,
       'password-file': passwordFile,

@@ -7,6 +7,7 @@ import { CLIENT_PORT } from '../../serve/model/member-list.js';
 import { DEFAULT_DOWN_AFTER_MS } from '../../serve/times.js';
 import { commonLogin, givenAddress, givenAddresses } from '../given-address.js';
 import { isNo, millisecondsFrom, parseDuration, portNumber } from '../option-values.js';
+import { publicKeysOption } from '../backup/key-flags.js';
 
 export interface ServeFlags {
   readonly members?: string;
@@ -30,6 +31,7 @@ export interface ServeFlags {
   readonly certKey?: string;
   readonly cacert?: string;
   readonly backup?: string;
+  readonly backupEncryptTo?: string;
   readonly backupKeep?: number;
   readonly replicateFrom?: string;
   readonly sourceUser?: string;
@@ -120,6 +122,7 @@ function optionGroups(): Record<string, Option[]> {
       ).argParser(memoryLimit),
       new Option('--config <file>', 'further directives of redis.conf'),
       new Option('--backup <place>', 'archive every write in a shared folder or in s3://bucket/prefix'),
+      publicKeysOption('--backup-encrypt-to'),
       new Option('--backup-keep <duration>', 'how long moments stay restorable (default: 7d)').argParser(
         parseDuration,
       ),

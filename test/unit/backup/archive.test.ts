@@ -183,7 +183,7 @@ describe('a catalog', () => {
     };
     rewrite(changed, (text) => text.replace('"atMs": 1000', '"atMs": 1001'));
     rewrite(foreign, () => encodeDocument(place.hash, 'manifest', 'other', { id: foreign }));
-    rewrite(later, (text) => text.replace('"version": 1', '"version": 2'));
+    rewrite(later, (text) => text.replace('"version": 1', '"version": 3'));
     const { manifests, problems } = await readCatalog(place);
     expect(manifests.map(({ id }) => id)).toEqual([good]);
     expect(problems.map(({ error }) => error.code).sort()).toEqual(['DAMAGED', 'FOREIGN', 'VERSION']);

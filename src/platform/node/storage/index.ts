@@ -5,6 +5,7 @@ import type { StorageAccess, StoragePlatform } from '../../storage.js';
 import { unless } from '../../system-errors.js';
 import { spool, uncompressed } from '../input-streams.js';
 import { giveToOwnerOf } from '../owners.js';
+import { decryptor, encryptor } from './age.js';
 import { FolderStorage } from './folder.js';
 import { S3Storage } from './s3.js';
 
@@ -12,6 +13,8 @@ export function withStorage(platform: Platform): StoragePlatform {
   const storage: StorageAccess = {
     folder: (path) => new FolderStorage(platform.disk.absolutePath(path), platform),
     bucket: (url, ending) => new S3Storage(platform, url, ending),
+    encryptor,
+    decryptor,
     spool,
     uncompressed,
     realPath: async (path) => (await realpath(path).catch(unless('ENOENT'))) ?? path,
