@@ -29,8 +29,10 @@ export class GroupValues {
   readonly files: readonly Assignment[];
   /** Those of its directives whose values CONFIG SET would refuse. */
   readonly harmful: readonly Subject[];
-  private readonly atStart: ReadonlyMap<Subject, Words>;
+  readonly atStart: ReadonlyMap<Subject, Words>;
   readonly changes = new ChangeLog(NO_CHANGES);
+  /** Grows with each new change. */
+  revision = 0;
 
   constructor(
     private readonly server: Server,
@@ -75,6 +77,7 @@ export class GroupValues {
     const inOrder = this.changes
       .merge(changes, 0)
       .sort((a, b) => (a.after?.version ?? 0) - (b.after?.version ?? 0) || (a.subject < b.subject ? -1 : 1));
+    this.revision += inOrder.length;
     for (const { subject, before, after } of inOrder)
       if (after !== undefined || before?.words !== null) this.apply(subject, after?.words ?? null);
   }

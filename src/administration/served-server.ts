@@ -1,6 +1,6 @@
 /**
  * The data server of a member of `vedette serve`. Its users and settings are those of the group, which its member brings (protocol.ts).
- * They never enter the replication stream, the AOF or a snapshot, so no backup and no other replica has them.
+ * They never enter the replication stream, the AOF or a snapshot, so no other replica has them.
  */
 import { dirname, join } from 'node:path';
 import * as v from 'valibot';
@@ -18,6 +18,7 @@ import type { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
 import type { Server } from '../server/server.js';
 import { AccessGate } from './access-gate.js';
+import { addAccessSections } from './access-sections.js';
 import { Batches } from './batches.js';
 import { CHANGES_FILE, changesLineFields, parseChangesFile } from './changes-file.js';
 import { subjectOf, type Assignment, type Position } from './changes.js';
@@ -93,6 +94,7 @@ export class ServedServer implements Administration {
   start(lines: OtherLines): void {
     this.values = new GroupValues(this.server, lines);
     this.readFile(this.values);
+    addAccessSections(this.server, this.values);
     this.server.cronTasks.push(() => this.tick());
   }
 

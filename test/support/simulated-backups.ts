@@ -115,12 +115,17 @@ export class SimulatedBackups {
   }
 
   /** Replaces the data of a target. @param onSent is called while the keys are sent */
-  restore(target: Named, request: Partial<RestoreRequest> = {}, onSent = (): void => undefined) {
+  restore(
+    target: Named & { readonly login?: Source['serverCredentials'] },
+    request: Partial<RestoreRequest> = {},
+    onSent = (): void => undefined,
+  ) {
     const onWarning = (text: string) => void this.warnings.push(text);
     const source = archiveSource(this.machine, this.place, onWarning, true);
+    const logins = target.login && { serverCredentials: target.login, sentinelCredentials: target.login };
     const restore = new ServerRestore(
       this.machine,
-      { ...target, serverCredentials: {}, sentinelCredentials: {}, name: null, timeoutMs: 1000 },
+      { ...target, serverCredentials: {}, sentinelCredentials: {}, ...logins, name: null, timeoutMs: 1000 },
       { source, untilMs: null, pattern: null, replaces: true, isDryRun: false, ...request },
       { onProgress: (_done, total) => total !== null && onSent(), onWarning },
     );

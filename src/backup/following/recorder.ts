@@ -12,6 +12,7 @@ import type { Fork, Manifest, ShardState, Summary } from '../format/types.js';
 import { MID_RESTORE_TEXT, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
 import { replayTest } from '../restoring/stream-commands.js';
 import type { ServerState } from '../taking/server-state.js';
+import { AccessLog } from './access-log.js';
 import { CheckpointLog } from './checkpoint-log.js';
 import type { FollowerContext } from './context.js';
 import { SegmentQueue } from './segment-queue.js';
@@ -47,6 +48,7 @@ export class Recorder {
   private forks: readonly Fork[] = [];
   private readonly checkpoints: CheckpointLog;
   private readonly queue: SegmentQueue;
+  private readonly access: AccessLog;
   private readonly snapshots: ShardSnapshots;
   /** By history. */
   private readonly pauses = new Map<string, { readonly untilMs: number; readonly lengthMs: number }>();
@@ -67,7 +69,8 @@ export class Recorder {
     this.summaries = [...contents.summaries];
     this.checkpoints = new CheckpointLog(this.writer);
     this.queue = new SegmentQueue(context, (summary) => this.onStored(summary));
-    this.snapshots = new ShardSnapshots(context, system, (manifest) => {
+    this.access = new AccessLog(context, this.writer, this.queue);
+    this.snapshots = new ShardSnapshots(context, system, this.access, (manifest) => {
       if (suddenlyEmpty([...this.manifests, manifest]).includes(manifest))
         notes.warn(`The snapshot ${manifest.id} is empty, and the one before it is not`);
       if (isMidRestore(manifest)) notes.warn(`The snapshot ${manifest.id} ${MID_RESTORE_TEXT}`);
@@ -122,6 +125,7 @@ export class Recorder {
       const states = await masters.read();
       const shards = shardStates(states, null) ?? shardStates(states, await masters.read());
       if (shards !== null) this.noteSlots(shards);
+      await this.access.look(states);
       this.follow(states);
       this.settle();
       // The time is taken last, so a checkpoint has no write of a later time.
@@ -244,7 +248,7 @@ export class Recorder {
     this.settle();
     const bytes = [...streams.values()].reduce((sum, { scanner }) => sum + (scanner?.collectedBytes ?? 0), 0);
     const isDue =
-      queue.waitingBytes === 0 &&
+      queue.summaries.length === 0 &&
       this.context.machine.clock.monotonicMs() - this.sealedAtMs >= SEGMENT_INTERVAL_MS;
     if (isDue || bytes >= SEGMENT_BYTES || checkpoints.count >= SEGMENT_CHECKPOINTS) this.seal();
     // A paused link would make the server buffer the stream. Its backlog may still have the bytes later.
@@ -255,7 +259,7 @@ export class Recorder {
     const { machine, place, archive } = this.context;
     this.settle();
     const collected = [...this.streams.values()].flatMap(({ scanner }) => scanner?.take() ?? []);
-    const checkpoints = this.checkpoints.take();
+    const checkpoints = this.access.named(this.checkpoints.take());
     if (collected.length === 0 && checkpoints.length === 0) return;
     const pieces = collected.map(({ piece }) => piece);
     const restores = collected.flatMap((some) => some.restores);
@@ -281,7 +285,7 @@ export class Recorder {
         stored.map(({ bytes }) => bytes),
       );
     };
-    this.queue.add({ summary, sizeBytes, encode });
+    this.queue.add({ name, summary, sizeBytes, encode });
   }
 
   private onStored(summary: Summary): void {

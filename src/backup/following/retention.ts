@@ -2,6 +2,7 @@
 import { Histories, type Contents } from '../format/histories.js';
 import { idIn } from '../format/names.js';
 import { isMidRestore, snapshotsOf, systemOf } from '../format/snapshots.js';
+import { joinSummaries } from '../format/summaries.js';
 import { momentAtOrBefore, restorableSpans, timelineOf, type Window } from '../format/timeline.js';
 import type { Manifest, Summary } from '../format/types.js';
 
@@ -76,6 +77,28 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
     manifests: contents.manifests.filter((manifest) => !isKept(manifest) && !isSpared(manifest.atMs)),
     summaries,
   };
+}
+
+/**
+ * The objects with users and settings that no remaining checkpoint names. One counts until the next one of its writer. Those since
+ * the system's last snapshot stay, because their segments may be still to come.
+ */
+export function expiredAccess(
+  names: readonly string[],
+  { manifests, summaries }: Contents,
+  system: string,
+): string[] {
+  const recentMs = manifests.findLast((manifest) => systemOf(manifest) === system)?.atMs ?? 0;
+  const { spans } = summaries.length === 0 ? { spans: [] } : joinSummaries(summaries);
+  const nextMs = new Map<string, number>();
+  return names.toReversed().filter((name) => {
+    const { atMs, writer } = idIn(name) ?? { atMs: Infinity, writer: '' };
+    const untilMs = (nextMs.get(writer) ?? Infinity) + OVERLAP_MS;
+    nextMs.set(writer, atMs);
+    return (
+      atMs < recentMs && !spans.some(({ period, fromMs }) => period.startsWith(writer) && fromMs <= untilMs)
+    );
+  });
 }
 
 /** The last backup with keys, and the last one with keys in each shard of the newest backup. An unknown number counts as some. */

@@ -1,4 +1,4 @@
-/** Stores segments in their order, and keeps them while the storage fails. */
+/** Stores segments and the objects that they name in their order, and keeps them while the storage fails. */
 import { delay } from '../../platform/delay.js';
 import { BackupError } from '../errors.js';
 import type { Summary } from '../format/types.js';
@@ -7,7 +7,9 @@ import type { FollowerContext } from './context.js';
 const RETRY_DELAY_MS = 1000;
 
 interface Waiting {
-  readonly summary: Summary;
+  readonly name: string;
+  /** Null unless it is a segment. */
+  readonly summary: Summary | null;
   readonly sizeBytes: number;
   readonly encode: () => Promise<Buffer>;
 }
@@ -24,7 +26,7 @@ export class SegmentQueue {
   ) {}
 
   get summaries(): Summary[] {
-    return this.waiting.map(({ summary }) => summary);
+    return this.waiting.flatMap(({ summary }) => summary ?? []);
   }
 
   add(object: Waiting): void {
@@ -42,12 +44,12 @@ export class SegmentQueue {
   private async storeAll(): Promise<void> {
     let bytes: Buffer | null = null;
     while (this.waiting.length > 0) {
-      const [{ summary, sizeBytes, encode }] = this.waiting;
+      const [{ name, summary, sizeBytes, encode }] = this.waiting;
       bytes ??= await encode();
       const isLastAttempt = this.ending.signal.aborted;
       try {
         // The name is this process's own, so an existing object is from an attempt whose reply was lost.
-        await this.context.place.create(summary.through, bytes, true);
+        await this.context.place.create(name, bytes, true);
       } catch (error) {
         if (!(error instanceof BackupError)) throw error;
         this.context.notes.problem('storage', error.message);
@@ -59,7 +61,7 @@ export class SegmentQueue {
       this.waitingBytes -= sizeBytes;
       bytes = null;
       this.context.notes.clear('storage');
-      this.onStored(summary);
+      if (summary !== null) this.onStored(summary);
     }
   }
 }

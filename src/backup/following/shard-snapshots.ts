@@ -8,6 +8,7 @@ import type { Manifest, Origin, Position } from '../format/types.js';
 import { originOf } from '../ownership.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
 import { beginShardSnapshot, storeWhole } from '../taking/snapshot-source.js';
+import type { AccessLog } from './access-log.js';
 import type { FollowerContext } from './context.js';
 
 /** A snapshot costs a stock server a fork, so attempts become rare while they fail. */
@@ -30,6 +31,7 @@ export class ShardSnapshots {
   constructor(
     private readonly context: FollowerContext,
     private readonly system: string,
+    private readonly access: AccessLog,
     private readonly onStored: (manifest: Manifest) => void,
   ) {}
 
@@ -83,9 +85,10 @@ export class ShardSnapshots {
     const snapshot = await beginShardSnapshot(masters.servers, master, this.tried, this.ending.signal);
     job.position = snapshot.position;
     const atMs = machine.clock.nowMs();
+    const access = this.access.current;
     const id = idOf(atMs, machine.random.hex(8));
     const file = await storeWhole(place, id, snapshot);
-    const manifest = { id, atMs, isWhole: !isNode(master), files: [file], origin: job.origin };
+    const manifest = { id, atMs, isWhole: !isNode(master), files: [file], origin: job.origin, access };
     await writeManifest(place, archive, manifest);
     this.tried.clear();
     notes.tell({ event: 'snapshot', server: snapshot.server, id, sizeBytes: file.sizeBytes });

@@ -4,6 +4,7 @@ import type { Catalog } from '../format/catalog.js';
 import { encodeDocument } from '../format/documents.js';
 import { holdsIn } from '../format/holds.js';
 import {
+  ACCESS,
   idIn,
   indexName,
   manifestName,
@@ -17,7 +18,7 @@ import { joinSummaries } from '../format/summaries.js';
 import type { Manifest, Summary } from '../format/types.js';
 import { inParallel } from '../../platform/in-parallel.js';
 import type { Place } from '../place.js';
-import { expiredOf, type Retention } from './retention.js';
+import { expiredAccess, expiredOf, type Retention } from './retention.js';
 
 const REMOVALS_AT_ONCE = 8;
 /** Files without a manifest belong to a backup that is under way, or that was cut off. */
@@ -58,7 +59,8 @@ export async function withdraw(
     await place.remove(manifestName(id));
     for (const { name } of files) await place.remove(snapshotName(id, name));
   }
-  for (const name of await place.list(SEGMENTS)) if (idIn(name)?.writer === writer) await place.remove(name);
+  for (const name of [...(await place.list(SEGMENTS)), ...(await place.list(ACCESS))])
+    if (idIn(name)?.writer === writer) await place.remove(name);
 }
 
 /** @throws BackupError */
@@ -147,6 +149,8 @@ export async function deleteExpired(
     summaries: found.summaries.filter((summary) => !gone.has(summary)),
     indexCount: indexes.size,
   };
+  if (retention.keepMs !== null)
+    await removeAll(expiredAccess(await place.list(ACCESS), catalog, retention.system));
   return { snapshots, segments, catalog, refusal };
 }
 

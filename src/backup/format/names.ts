@@ -4,6 +4,7 @@ export const ARCHIVE_NAME = 'archive.json';
 export const SNAPSHOTS = 'snapshots/';
 export const SEGMENTS = 'stream/';
 export const INDEXES = 'index/';
+export const ACCESS = 'access/';
 
 const ID = /(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-([0-9a-f]+)/;
 const named = (before: string, after: string): RegExp => new RegExp(`^${before}${ID.source}${after}$`);
@@ -31,6 +32,10 @@ export function snapshotName(id: string, fileName: string): string {
 
 export function manifestName(id: string): string {
   return snapshotName(id, 'manifest.json');
+}
+
+export function accessName(id: string): string {
+  return `${ACCESS}${id}.json`;
 }
 
 /** Each hour has a folder, so that no folder grows large. */

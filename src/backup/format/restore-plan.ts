@@ -29,6 +29,8 @@ export interface RestorePlan {
   readonly gap: Gap | null;
   /** Two parts share a slot only while it moves. If both have a key, that of the earlier part counts. */
   readonly parts: readonly PlanPart[];
+  /** The id of the users and settings of the moment, if the source was a group. */
+  readonly access?: string;
 }
 
 /**
@@ -51,7 +53,7 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
   const backup = catalog.manifests.find((manifest) => manifest.isWhole && manifest.atMs === atMs);
   if (backup !== undefined) {
     const parts = snapshotsOf(backup).map((snapshot) => ({ snapshot, steps: [], slots: null, lostBytes: 0 }));
-    return { atMs, gap, parts };
+    return { atMs, gap, parts, access: backup.access?.id };
   }
 
   const histories = new Histories(catalog);
@@ -105,7 +107,7 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
       throw segments.lack(`the stream of history ${position.replid} after offset ${reached}`);
     parts.push({ snapshot, steps, slots, lostBytes });
   }
-  return { atMs, gap, parts };
+  return { atMs, gap, parts, access: before.access };
 }
 
 /** The checked bytes of the stream after a part's snapshot. @throws BackupError */

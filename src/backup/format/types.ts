@@ -65,6 +65,22 @@ const origin = v.object({
   ids: texts,
 });
 
+/** The users and settings of a group of `vedette serve`. Texts are bytes. `isFromFile`: no command has changed it. */
+export type Access = Shaped<typeof accessShape>;
+export const accessShape = v.object({
+  /** `rules` are the words of ACL LIST. `lacksPasswords`: its hashes are left out, because the place is not encrypted. */
+  users: v.array(
+    v.object({ name: text, rules: texts, isFromFile: v.boolean(), lacksPasswords: v.boolean() }),
+  ),
+  settings: v.array(v.object({ name: text, value: text, isFromFile: v.boolean() })),
+  /** The fingerprints of the users of `--config` that a command has changed or deleted. */
+  overriddenUsers: texts,
+});
+
+/** `content` is {@link Access} as JSON; with `recipients` as a file of age in base64. */
+export type AccessRecord = Shaped<typeof access>;
+const access = v.object({ id: text, recipients, content: text });
+
 /** Written after its files, so files without a manifest are no backup. */
 export type Manifest = Shaped<typeof manifest>;
 const manifest = v.object({
@@ -76,6 +92,7 @@ const manifest = v.object({
   files: v.array(snapshotFile),
   /** Early releases wrote none. */
   origin: v.optional(origin),
+  access: v.optional(access),
 });
 
 /** `master` is the address of the history's master. */
@@ -118,7 +135,13 @@ const shardState = v.object({
  * histories, and no byte is missing between them.
  */
 export type Checkpoint = Shaped<typeof checkpoint>;
-const checkpoint = v.object({ atMs: count, period: text, shards: v.array(shardState) });
+const checkpoint = v.object({
+  atMs: count,
+  period: text,
+  shards: v.array(shardState),
+  /** The id of the {@link AccessRecord} of this time. */
+  access: v.optional(v.pipe(text, v.regex(/^\w[\w.-]*$/))),
+});
 
 /** A command that emptied databases. Its offset is the one before its transaction. */
 export type Mark = Shaped<typeof mark>;
@@ -158,4 +181,4 @@ const index = v.object({
   ...events,
 });
 
-export const DOCUMENTS = { archive, manifest, segment, index };
+export const DOCUMENTS = { archive, manifest, segment, index, access };

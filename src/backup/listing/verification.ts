@@ -1,6 +1,7 @@
 /** Reads every object of a place, decodes every snapshot, and replays the stream after each of them. */
 import type { Platform } from '../../platform/platform.js';
 import { BackupError } from '../errors.js';
+import { decodeAccess, findAccess } from '../format/access.js';
 import { expectAnswer, READS_AT_ONCE, type Catalog } from '../format/catalog.js';
 import { canRead } from '../format/encryption.js';
 import { manifestName, SEGMENT_NAME, SEGMENTS, snapshotName, SNAPSHOTS } from '../format/names.js';
@@ -40,15 +41,31 @@ export class Verification {
         () => this.isDeleted(snapshot),
       );
     }
+    const accessIds = new Set(catalog.manifests.flatMap(({ access }) => access?.id ?? []));
     const names = (await place.list(SEGMENTS)).filter((name) => SEGMENT_NAME.test(name));
     await inParallel(names, READS_AT_ONCE, (name) =>
       this.attempt(
         async () => {
           this.onProgress(`segment ${++this.segmentCount} of ${names.length}`);
-          for (const piece of (await readSegment(place, catalog.archive, name)).pieces)
-            await readStoredPiece(place, piece);
+          const { pieces, checkpoints } = await readSegment(place, catalog.archive, name);
+          for (const { atMs, access } of checkpoints)
+            if (
+              access !== undefined &&
+              overview.windows.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs)
+            )
+              accessIds.add(access);
+          for (const piece of pieces) await readStoredPiece(place, piece);
         },
         () => Promise.resolve(true),
+      ),
+    );
+    await inParallel([...accessIds], READS_AT_ONCE, (id) =>
+      this.attempt(
+        async () => {
+          const record = await findAccess(place, catalog, id);
+          if (!this.skips(record)) await decodeAccess(place, record);
+        },
+        () => this.isDeleted(overview.snapshots[0]),
       ),
     );
     const parts = await this.longestParts(overview);

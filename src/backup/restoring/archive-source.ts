@@ -2,6 +2,7 @@
 import { delay } from '../../platform/delay.js';
 import type { Platform } from '../../platform/platform.js';
 import { counted } from '../../monitoring/format.js';
+import { decodeAccess, findAccess } from '../format/access.js';
 import { readRestorable, type Catalog } from '../format/catalog.js';
 import { expectKey } from '../format/encryption.js';
 import { Holds } from '../format/holds.js';
@@ -73,7 +74,12 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
       const isMidRestore = plan.parts.some(
         ({ snapshot }) => snapshot.slots !== null && snapshot.isMidRestore,
       );
-      return { identity: catalog.archive, timeMs: plan.atMs, parts, isMidRestore };
+      const { access } = plan;
+      const readAccess =
+        access === undefined
+          ? undefined
+          : async () => decodeAccess(place, await findAccess(place, catalog, access));
+      return { identity: catalog.archive, timeMs: plan.atMs, parts, isMidRestore, readAccess };
     },
   };
 }

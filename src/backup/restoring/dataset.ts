@@ -5,6 +5,7 @@ import { rangeMatchesGlob } from '../../resp/glob.js';
 import { SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
 import { EntryScanner, type EntrySink, type RawEntry } from '../../persistence/rdb/entry-scanner.js';
 import { isMarker } from '../format/restore-marker.js';
+import type { Access } from '../format/types.js';
 import { RestoreError } from './errors.js';
 
 /** One snapshot. */
@@ -28,6 +29,8 @@ export interface Dataset {
   readonly parts: readonly Part[];
   /** True if it is known before a walk that the data were backed up during an incomplete restore. */
   readonly isMidRestore?: boolean;
+  /** Reads the users and settings of a group. @throws BackupError */
+  readonly readAccess?: () => Promise<Access>;
 }
 
 /** A file or a place of backups. */

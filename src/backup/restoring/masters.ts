@@ -89,7 +89,7 @@ export class Masters {
   }
 }
 
-function unavailable(error: unknown): never {
+export function unavailable(error: unknown): never {
   throw hasCode(error, 'SOURCE') ? new RestoreError('UNAVAILABLE', error.message) : error;
 }
 

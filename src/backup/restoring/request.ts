@@ -1,4 +1,5 @@
 /** The input and the result of a restore, whatever its target. */
+import type { AccessReport } from './access-plan.js';
 import type { Contents, Source } from './dataset.js';
 
 export interface RestoreRequest {
@@ -11,6 +12,8 @@ export interface RestoreRequest {
   readonly isDryRun: boolean;
   /** Data that were backed up during an incomplete restore are taken as they are. */
   readonly allowsIncomplete?: boolean;
+  /** For users and settings. Without it, only a group without changes of its own gets them. */
+  readonly access?: 'replace' | 'skip';
 }
 
 export interface RestoreObserver {
@@ -28,4 +31,5 @@ export interface RestoreResult {
   readonly replacedKeys: number;
   /** The target had a part of the same restore. */
   readonly isRepeated: boolean;
+  readonly access?: AccessReport;
 }

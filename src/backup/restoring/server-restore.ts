@@ -15,6 +15,7 @@ import type { Platform } from '../../platform/platform.js';
 import { BackupError, hasCode } from '../errors.js';
 import { findMasters } from '../taking/masters.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
+import { AccessRestore, wantedAccess } from './access-restore.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
 import { RestoreError, unfit } from './errors.js';
 import { KeySender } from './key-sender.js';
@@ -58,6 +59,7 @@ export class ServerRestore {
   /** Whether the target is known to have the marker after a failure. */
   isMarked = false;
   private readonly selection: Selection;
+  private access: AccessRestore | null = null;
 
   constructor(
     private readonly platform: Platform,
@@ -87,6 +89,8 @@ export class ServerRestore {
         ] as const,
     );
     const dataset = await this.openDataset(marker);
+    const access = await wantedAccess(dataset, request, observer);
+    this.access = access && new AccessRestore(finder.servers, this.platform.hash, access, request);
     const ownText = this.markerOf(dataset) + this.patternSuffix;
     // Earlier releases wrote no suffix.
     const isRepeated = marker === ownText || marker === this.markerOf(dataset);
@@ -105,6 +109,7 @@ export class ServerRestore {
       await checkMemory(masters, checked, request.pattern);
       const present = await this.presentData(masters);
       if (needsEmptyTarget) refuseData(present, request.pattern);
+      await this.access?.check(masters.all[0]);
       if (!request.isDryRun)
         await this.writeWithRetries(finder, masters, dataset, checked, {
           text: stays ? marker : ownText,
@@ -120,6 +125,7 @@ export class ServerRestore {
         targets: masters.all.map(({ link }) => link.name),
         replacedKeys: request.replaces ? present.keys : 0,
         isRepeated,
+        access: this.access?.report,
       };
     });
   }
@@ -255,6 +261,8 @@ export class ServerRestore {
     await masters.each((master) => waitForReplicas(this.platform, master));
     await masters.expectNoFailover();
     if (stays) return;
+    // Users come after the data, so an application that can log in finds all keys.
+    await this.access?.write(masters.all[0]);
     await markerLink.call('DEL', MARKER_KEY);
     // A replica that is promoted now should not have the marker.
     const replicas = listedReplicas(
@@ -262,6 +270,7 @@ export class ServerRestore {
     ).size;
     if (replicas > 0) await markerLink.ask(['WAIT', String(replicas), String(MARKER_WAIT_MS)]);
     await masters.expectNoFailover();
+    await this.access?.writeOwnLogin(masters.all[0]);
   }
 
   /** Sets the marker and the functions, and deletes the keys that are replaced. */

@@ -1,4 +1,5 @@
 /** The facts about a server that a backup needs, from INFO and CLUSTER NODES. */
+import { REVISION_SECTION } from '../../administration/access-origins.js';
 import type { HostAndPort } from '../../client/address.js';
 import { parseClusterNodes, type NodeView } from '../../client/cluster-nodes.js';
 import { fieldsOfValue, infoFields, type InfoFields } from '../../client/info.js';
@@ -23,7 +24,7 @@ export interface NodeState extends ServerState {
   readonly nodes: readonly NodeView[];
 }
 
-const INFO = ['INFO', 'server', 'replication'];
+const INFO = ['INFO', 'server', 'replication', REVISION_SECTION];
 
 /** @throws BackupError */
 export async function readServer(servers: Servers, address: HostAndPort): Promise<ServerState> {

@@ -20,6 +20,8 @@ export interface RestoreFlags extends ServerFlags {
   readonly toFile?: string;
   readonly match?: string;
   readonly replace?: true;
+  readonly replaceUsers?: true;
+  readonly dataOnly?: true;
   readonly dryRun?: true;
   readonly allowIncomplete?: true;
   readonly json?: true;
@@ -59,6 +61,14 @@ export function addRestoreCommands(
     .addOption(identityOption())
     .option('--match <pattern>', 'only the keys of this pattern')
     .option('--replace', "delete the target's data first")
+    .addOption(
+      new Option('--replace-users', "replace a group's own users and settings").conflicts([
+        'match',
+        'toFile',
+        'dataOnly',
+      ]),
+    )
+    .option('--data-only', 'restore no users and settings')
     .option('--allow-incomplete', 'take data that were backed up during an incomplete restore')
     .option('--dry-run', 'check everything and change nothing')
     .option('--json', 'print one JSON object')

@@ -19,6 +19,7 @@ import { withStorage } from '../../platform/node/storage/index.js';
 import type { Platform } from '../../platform/platform.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import type { Screen } from '../screen.js';
+import { accessFields, printAccess } from './access-text.js';
 import type { RestoreFlags } from './restore-commands.js';
 import { serversFrom } from './server-flags.js';
 
@@ -50,6 +51,7 @@ export async function restore(
       replaces: flags.replace ?? false,
       isDryRun: flags.dryRun ?? false,
       allowsIncomplete: flags.allowIncomplete ?? false,
+      access: flags.replaceUsers ? 'replace' : flags.dataOnly && 'skip',
     };
     if (!screen.isJson) screen.footer('reading the backup');
     let result: RestoreResult;
@@ -64,6 +66,7 @@ export async function restore(
     if (result.contents.hasMarker)
       observer.onWarning('These data were backed up during an incomplete restore, so keys may be missing.');
     print(screen, result, request.isDryRun, platform.clock.monotonicMs() - startMs);
+    printAccess(screen, result.access);
     return 0;
   } catch (error) {
     screen.footer('');
@@ -152,6 +155,7 @@ function print(screen: Screen, result: RestoreResult, isDryRun: boolean, duratio
       timeMs,
       targets,
       ...amounts,
+      ...accessFields(result.access),
       durationMs: Math.round(durationMs),
     });
   }
