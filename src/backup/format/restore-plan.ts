@@ -91,7 +91,9 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
 
   const parts: PlanPart[] = [];
   for (const { position, slots, lostBytes } of cut) {
-    const snapshot = histories.basesOf(position).at(-1);
+    const bases = histories.basesOf(position);
+    // A later snapshot of an idle server has the same data, but may need another key.
+    const snapshot = bases.findLast((base) => base.atMs <= atMs) ?? bases.at(-1);
     if (snapshot === undefined) throw segments.lack(`a snapshot of history ${position.replid}`);
     const from = snapshot.position.offset;
     const onWay = await segments.of(({ ranges }) =>
