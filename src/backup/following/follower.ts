@@ -60,11 +60,14 @@ export class Follower {
       if (catalog.problems.length > 0) notes.warn(`${catalog.problems[0].error.message} (left out)`);
       notes.newestMs = timelineOf(catalog).windows.at(-1)?.toMs ?? null;
       if (signal.aborted) break;
+      const startedAtMs = machine.clock.monotonicMs();
       let reason: StopReason;
       [isStored, reason] = await this.record(catalog, claim.system, signal);
       if (reason === 'archive-lost') notes.newestMs = null;
       else if ((await this.standBy(signal)) === 'foreign') {
-        if (!catalog.manifests.some((manifest) => systemOf(manifest) === claim.system))
+        // Only the objects of a false start go. Backups of a longer time may be the only ones of their system.
+        const isNew = machine.clock.monotonicMs() - startedAtMs < LOOK_BACK_MS;
+        if (isNew && !catalog.manifests.some((manifest) => systemOf(manifest) === claim.system))
           await this.attempt('upkeep', async () =>
             withdraw(place, await readCatalog(place), claim.system, this.writer),
           );

@@ -48,7 +48,7 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
     const manifests = contents.manifests.filter(
       (manifest) => systemOf(manifest) === id && !isMidRestore(manifest),
     );
-    return lastWithKeys(manifests)
+    return [...lastWithKeys(manifests), ...beforeLastFlush({ ...contents, manifests })]
       .filter((manifest) => !isKept(manifest))
       .map((manifest) => periodOf(manifest, { ...contents, manifests }));
   });
@@ -110,6 +110,13 @@ function lastWithKeys(manifests: readonly Manifest[]): Manifest[] {
         files.some(({ keys, slots }) => keys !== 0 && (shard === null || String(slots) === shard)),
       ) ?? [],
   );
+}
+
+/** Keys that came and were flushed between two empty snapshots are only in the stream. */
+function beforeLastFlush({ manifests, summaries }: Contents): Manifest[] {
+  const flushMs = summaries.flatMap(({ marks }) => marks).at(-1)?.atMs ?? -Infinity;
+  const at = manifests.findLastIndex(({ atMs }) => atMs <= flushMs);
+  return at !== -1 && lastWithKeys(manifests.slice(at)).length === 0 ? [manifests[at]] : [];
 }
 
 /** The time of a snapshot and its stream, until the next snapshot of its shard. One shard also needs the snapshots of the others. */

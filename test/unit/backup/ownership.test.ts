@@ -76,19 +76,24 @@ describe('a place', () => {
     expect(await backUp(source)).toEqual([2]);
   });
 
-  it('keeps the last moments with keys, and not the empty time after them', async () => {
-    const follower = backups.follow(start('a'), { keepMs: 8000, snapshotIntervalMs: 4000 });
-    await follower.untilCurrent();
-    world.call('a', 'SET', 'last', 'write');
-    await backups.pass(600);
-    const beforeMs = backups.machine.clock.nowMs();
-    await backups.pass(10);
-    world.call('a', 'FLUSHALL');
-    await backups.pass(60_000);
-    await follower.stop();
-    expect(await backups.stringsAt(beforeMs)).toEqual({ key0: 'a', last: 'write' });
-    await expect(backups.stringsAt(beforeMs + 25_000)).rejects.toThrow('in a gap');
-  });
+  it.each(['GET', 'DEL'])(
+    'keeps the last moments with keys, and not the empty time after them (%s before the snapshot)',
+    async (command) => {
+      const source = start('a');
+      world.call('a', command, 'key0');
+      const follower = backups.follow(source, { keepMs: 8000, snapshotIntervalMs: 4000 });
+      await follower.untilCurrent();
+      world.call('a', 'MSET', 'key0', 'a', 'last', 'write');
+      await backups.pass(600);
+      const beforeMs = backups.machine.clock.nowMs();
+      await backups.pass(10);
+      world.call('a', 'FLUSHALL');
+      await backups.pass(60_000);
+      await follower.stop();
+      expect(await backups.stringsAt(beforeMs)).toEqual({ key0: 'a', last: 'write' });
+      await expect(backups.stringsAt(beforeMs + 25_000)).rejects.toThrow('in a gap');
+    },
+  );
 
   it('takes a server at another address when the first one is gone, and lets the earlier backups expire by their own time', async () => {
     const [first, second] = [start('a'), start('bb')];
