@@ -1,4 +1,5 @@
 /** Writes and reads the RDB files of an archive and their manifests. */
+import { Crc64 } from '../../rdb/crc64.js';
 import { BackupError } from '../errors.js';
 import { readWhole, type Place } from '../place.js';
 import { walkPart } from '../restoring/dataset.js';
@@ -40,11 +41,11 @@ export async function writeSnapshot(
   plainName: string,
   bytes: Iterable<Buffer> | AsyncIterable<Buffer>,
   expectedBytes?: number,
-): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256' | 'recipients' | 'isMidRestore'>> {
+): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256' | 'crc64' | 'recipients' | 'isMidRestore'>> {
   const { encryptor } = place;
   const name = encryptor === undefined ? plainName : `${plainName}.age`;
   const search = new MarkerSearch();
-  const digest = place.hash.sha256();
+  const digest = checksum(place, encryptor !== undefined);
   let sizeBytes = 0;
   async function* searched(): AsyncIterable<Buffer> {
     for await (const chunk of bytes) {
@@ -63,8 +64,10 @@ export async function writeSnapshot(
   const file = {
     name,
     sizeBytes,
-    sha256: digest.hex(),
-    ...(encryptor && { recipients: encryptor.publicKeys }),
+
+    ...(encryptor === undefined
+      ? { sha256: digest.hex() }
+      : { crc64: digest.hex(), recipients: encryptor.publicKeys }),
   };
   // The writer cannot read an encrypted file again.
   const hasMarker =
@@ -72,6 +75,20 @@ export async function writeSnapshot(
       ? search.hasEntryBytes
       : search.mayHaveMarker && (await isMarkerAKey(place, snapshotName(id, name)));
   return hasMarker ? { ...file, isMidRestore: true } : file;
+}
+
+/** The cipher authenticates an encrypted file. A CRC finds damage without the key, and saves the CPU time that the cipher takes. */
+function checksum({ hash }: Place, isEncrypted: boolean): { add(bytes: Buffer): void; hex(): string } {
+  if (!isEncrypted) return hash.sha256();
+  const crc = new Crc64();
+  return {
+    add: (bytes) => crc.update(bytes),
+    hex() {
+      const sum = Buffer.alloc(8);
+      crc.writeTo(sum, 0);
+      return sum.toString('hex');
+    },
+  };
 }
 
 /** Tells a key from the same bytes in a value. In a snapshot whose entries cannot be read, the bytes count as the key. */
@@ -90,7 +107,7 @@ export function readSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<
 /** As {@link readSnapshot}, but needs no key. */
 export async function* readStoredSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<Buffer> {
   const name = snapshotName(file.id, file.name);
-  const digest = place.hash.sha256();
+  const digest = checksum(place, file.crc64 !== undefined);
   let sizeBytes = 0;
   for await (const chunk of place.read(name)) {
     digest.add(chunk);
@@ -99,7 +116,7 @@ export async function* readStoredSnapshot(place: Place, file: StoredSnapshot): A
   }
   if (sizeBytes !== file.sizeBytes)
     throw damaged(name, `it has ${sizeBytes} bytes instead of ${file.sizeBytes}`);
-  if (digest.hex() !== file.sha256) throw damaged(name, 'its checksum is wrong');
+  if (digest.hex() !== (file.crc64 ?? file.sha256)) throw damaged(name, 'its checksum is wrong');
 }
 
 /** Reads only the end of a file. @throws BackupError */

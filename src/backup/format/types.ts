@@ -38,7 +38,9 @@ const snapshotFile = v.object({
   /** The name in the folder of the manifest. */
   name: v.pipe(text, v.regex(/^\w[\w.-]*$/)),
   sizeBytes: count,
-  sha256,
+  /** A plain file has `sha256`, and an encrypted one `crc64`: that of RDB files, in their order of bytes. */
+  sha256: v.optional(sha256),
+  crc64: v.optional(text),
   recipients,
   /** The stream continues the file from here; null if no stream can. */
   position: v.nullable(position),

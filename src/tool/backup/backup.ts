@@ -105,10 +105,11 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
   const durationMs = Math.round(clock.monotonicMs() - startedAtMs);
   const sizeBytes = manifest.files.reduce((sum, file) => sum + file.sizeBytes, 0);
   if (screen.isJson) {
-    const files = manifest.files.map(({ name, sizeBytes, sha256 }) => ({
+    const files = manifest.files.map(({ name, sizeBytes, sha256, crc64 }) => ({
       name: snapshotName(id, name),
       sizeBytes,
       sha256,
+      crc64,
     }));
     screen.json({
       place: place.description,

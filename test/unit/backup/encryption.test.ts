@@ -147,6 +147,15 @@ describe('an encrypted place', () => {
     expect(world.call('a', 'GET', 'private-name')).toBe('v2');
   });
 
+  it('shows a damaged snapshot without its key', async () => {
+    await backups.backUp(source);
+    place.objects.get((await place.list('snapshots/'))[0])![250] ^= 1;
+    const catalog = await readCatalog(place);
+    const verification = new Verification(platform, place, catalog, () => undefined);
+    await verification.run(await overviewOf(place, catalog));
+    expect([...verification.problems]).toEqual([expect.stringContaining('its checksum is wrong')]);
+  });
+
   it('is pruned without a private key, and refuses plain backups', async () => {
     await backups.backUp(source);
     await backups.pass(2000);

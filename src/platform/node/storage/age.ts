@@ -100,7 +100,6 @@ class Payload {
     this.waiting = Buffer.allocUnsafe(direction === 'encrypt' ? CHUNK_BYTES : CHUNK_BYTES + TAG_BYTES);
   }
 
-  /** Returns one buffer at most, because each one costs a write. */
   add(bytes: Buffer): Buffer[] {
     const { waiting } = this;
     const output: Buffer[] = [];
@@ -111,7 +110,7 @@ class Payload {
     for (; bytes.length - at > waiting.length; at += waiting.length)
       this.convert(bytes.subarray(at, at + waiting.length), false, output);
     this.waitingBytes = bytes.copy(waiting, 0, at);
-    return [Buffer.concat(output)];
+    return output.filter(({ length }) => length > 0);
   }
 
   end(): Buffer {

@@ -17,6 +17,7 @@ import { giveToOwnerOf } from '../owners.js';
 const UNFINISHED = 'unfinished';
 const LAST_NAME = '\uffff';
 const READ_BYTES = 1024 * 1024;
+const WRITE_BYTES = 512 * 1024;
 /** A writer gives up when its source has been silent for a minute. */
 const LONGEST_PAUSE_MS = 10 * 60_000;
 
@@ -61,7 +62,8 @@ export class FolderStorage implements Storage {
   }
 
   async upload(name: string, bytes: AsyncIterable<Buffer>): Promise<void> {
-    if (!(await this.store(name, bytes))) throw new StorageError('failed', `${this.pathOf(name)} exists.`);
+    if (!(await this.store(name, inBlocks(bytes))))
+      throw new StorageError('failed', `${this.pathOf(name)} exists.`);
   }
 
   async remove(name: string): Promise<void> {
@@ -150,6 +152,21 @@ export class FolderStorage implements Storage {
       `${this.pathOf(name)}: ${systemErrorText(error)}`,
     );
   }
+}
+
+/** A copy costs less than a write for each small chunk. All blocks share one buffer. */
+async function* inBlocks(bytes: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+  const block = Buffer.allocUnsafe(WRITE_BYTES);
+  let filled = 0;
+  for await (const chunk of bytes) {
+    for (let at = 0; at < chunk.length;) {
+      const copied = chunk.copy(block, filled, at);
+      at += copied;
+      filled = (filled + copied) % WRITE_BYTES;
+      if (filled === 0) yield block;
+    }
+  }
+  yield block.subarray(0, filled);
 }
 
 async function writeDurably(path: string, bytes: Iterable<Buffer> | AsyncIterable<Buffer>): Promise<void> {
