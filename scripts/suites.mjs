@@ -64,7 +64,7 @@ export const PARTS = {
     guards: ['test/simulation/verdict/', ...within('src/monitoring', 'model/ reading/')],
   },
   backups: {
-    tests: within('integration/backup', 'places providers restore whole'),
+    tests: within('integration/backup', 'drill places providers restore whole'),
     guards: ['src/backup/', 'src/tool/backup/', 'src/platform/node/storage/'],
   },
   tools: {
