@@ -10,7 +10,8 @@ import type { Platform } from '../platform/platform.js';
 import { BackupError } from './errors.js';
 import { readCatalog, type Catalog } from './format/catalog.js';
 import { Histories } from './format/histories.js';
-import type { Origin } from './format/types.js';
+import { recipientsOf } from './format/snapshots.js';
+import type { Origin, SegmentHeader } from './format/types.js';
 import type { Place } from './place.js';
 import { answersOf, type Masters } from './taking/masters.js';
 import { isNode, readServer, type ServerState } from './taking/server-state.js';
@@ -56,7 +57,7 @@ export function originOf(
 
 /**
  * @param follows the source is followed. Only then may it be a replica that was promoted while its master runs on.
- * @throws BackupError `FOREIGN` if another system has the place
+ * @throws BackupError `FOREIGN` if another system has the place, `KEY` if plain data would come into an encrypted place
  */
 export async function claimPlace(
   claimant: Claimant,
@@ -65,14 +66,18 @@ export async function claimPlace(
   signal: AbortSignal,
 ): Promise<Claim> {
   const { machine, masters, place } = claimant;
+  const recipients = catalog.manifests.map(recipientsOf).findLast(({ length }) => length > 0);
+  if (recipients !== undefined && place.encryptor === undefined)
+    throw new BackupError(
+      'KEY',
+      `${place.description} is encrypted for ${recipients.join(', ')}. ` +
+        'Name public keys with --encrypt-to, at members with --backup-encrypt-to, or take a new place for plain backups.',
+    );
   const states = await masters.read();
   const own = originOf(masters, states, '', null);
   const known = originsIn(catalog);
   const refuse = (owner: string): never => {
-    throw new BackupError(
-      'FOREIGN',
-      `${place.description} has the backups of another system: ${owner}. Each system needs its own place.`,
-    );
+    throw foreignPlace(place, owner);
   };
   const newestMs = newestForeignMs(catalog, states);
   if (newestMs !== null && machine.clock.nowMs() - newestMs <= FOLLOWER_PAUSE_MS) {
@@ -109,6 +114,29 @@ export async function claimPlace(
     `The earlier backups in ${place.description} are from ${last.masters.join(', ')}, and nothing shows that this is the same system. ` +
     'The last of them stays, and the others expire by their own --keep';
   return { system: machine.random.hex(16), warning };
+}
+
+export function foreignPlace(place: Place, owner: string): BackupError {
+  return new BackupError(
+    'FOREIGN',
+    `${place.description} has the backups of another system: ${owner}. Each system needs its own place.`,
+  );
+}
+
+/** Whether a segment has a history of these masters. */
+export function isSegmentOf(
+  { pieces, checkpoints, forks }: SegmentHeader,
+  states: readonly ServerState[],
+): boolean {
+  const positions = [...pieces, ...checkpoints.flatMap(({ shards }) => shards)];
+  return overlap(
+    [...positions.map(({ replid }) => replid), ...forks.map(({ parent }) => parent)],
+    historiesOf(states),
+  );
+}
+
+function historiesOf(states: readonly ServerState[]): string[] {
+  return states.flatMap(({ replid, parent }) => [replid, parent?.replid ?? replid]);
 }
 
 /** Oldest first. */
@@ -180,7 +208,7 @@ function hasOutlasted(known: readonly Origin[], system: string, other: string | 
 function newestForeignMs(catalog: Catalog, states: readonly ServerState[]): number | null {
   const span = catalog.summaries.flatMap(({ spans }) => spans).at(-1);
   const histories = new Histories(catalog);
-  const own = states.flatMap(({ replid, parent }) => [replid, parent?.replid ?? replid]);
+  const own = historiesOf(states);
   const isOwn = span?.ends.some(({ replid }) => own.some((id) => histories.sharedUntil(replid, id) >= 0));
   return span === undefined || isOwn ? null : span.toMs;
 }

@@ -4,7 +4,7 @@ import { delay } from '../../platform/delay.js';
 import { BackupError } from '../errors.js';
 import { Histories, type Contents } from '../format/histories.js';
 import { idOf, segmentName } from '../format/names.js';
-import { encodeSegment } from '../format/segments.js';
+import { encodePiece, encodeSegment } from '../format/segments.js';
 import { isMidRestore } from '../format/snapshots.js';
 import { summaryOf } from '../format/summaries.js';
 import { restorableSpans } from '../format/timeline.js';
@@ -12,6 +12,7 @@ import type { Fork, Manifest, ShardState, Summary } from '../format/types.js';
 import { MID_RESTORE_TEXT, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
 import { replayTest } from '../restoring/stream-commands.js';
 import type { ServerState } from '../taking/server-state.js';
+import { AccessLog } from './access-log.js';
 import { CheckpointLog } from './checkpoint-log.js';
 import type { FollowerContext } from './context.js';
 import { SegmentQueue } from './segment-queue.js';
@@ -47,6 +48,7 @@ export class Recorder {
   private forks: readonly Fork[] = [];
   private readonly checkpoints: CheckpointLog;
   private readonly queue: SegmentQueue;
+  private readonly access: AccessLog;
   private readonly snapshots: ShardSnapshots;
   /** By history. */
   private readonly pauses = new Map<string, { readonly untilMs: number; readonly lengthMs: number }>();
@@ -67,7 +69,8 @@ export class Recorder {
     this.summaries = [...contents.summaries];
     this.checkpoints = new CheckpointLog(this.writer);
     this.queue = new SegmentQueue(context, (summary) => this.onStored(summary));
-    this.snapshots = new ShardSnapshots(context, system, (manifest) => {
+    this.access = new AccessLog(context, this.writer, this.queue);
+    this.snapshots = new ShardSnapshots(context, system, this.access, (manifest) => {
       if (suddenlyEmpty([...this.manifests, manifest]).includes(manifest))
         notes.warn(`The snapshot ${manifest.id} is empty, and the one before it is not`);
       if (isMidRestore(manifest)) notes.warn(`The snapshot ${manifest.id} ${MID_RESTORE_TEXT}`);
@@ -122,6 +125,7 @@ export class Recorder {
       const states = await masters.read();
       const shards = shardStates(states, null) ?? shardStates(states, await masters.read());
       if (shards !== null) this.noteSlots(shards);
+      await this.access.look(states);
       this.follow(states);
       this.settle();
       // The time is taken last, so a checkpoint has no write of a later time.
@@ -211,6 +215,9 @@ export class Recorder {
     // Early releases archived commands that cannot be replayed, so the new moments must not depend on their stream.
     if (this.manifests.some(({ id, origin }) => id === base.id && origin === undefined))
       return this.snapshots.isIdle;
+    // After a change of the keys, the new moments must not need the former ones.
+    if (String(base.recipients) !== String(this.context.place.encryptor?.publicKeys))
+      return this.snapshots.isIdle;
     const ageMs = this.context.machine.clock.nowMs() - base.atMs;
     const isLong =
       master.offset - base.position.offset >
@@ -241,7 +248,7 @@ export class Recorder {
     this.settle();
     const bytes = [...streams.values()].reduce((sum, { scanner }) => sum + (scanner?.collectedBytes ?? 0), 0);
     const isDue =
-      queue.waitingBytes === 0 &&
+      queue.summaries.length === 0 &&
       this.context.machine.clock.monotonicMs() - this.sealedAtMs >= SEGMENT_INTERVAL_MS;
     if (isDue || bytes >= SEGMENT_BYTES || checkpoints.count >= SEGMENT_CHECKPOINTS) this.seal();
     // A paused link would make the server buffer the stream. Its backlog may still have the bytes later.
@@ -252,7 +259,7 @@ export class Recorder {
     const { machine, place, archive } = this.context;
     this.settle();
     const collected = [...this.streams.values()].flatMap(({ scanner }) => scanner?.take() ?? []);
-    const checkpoints = this.checkpoints.take();
+    const checkpoints = this.access.named(this.checkpoints.take());
     if (collected.length === 0 && checkpoints.length === 0) return;
     const pieces = collected.map(({ piece }) => piece);
     const restores = collected.flatMap((some) => some.restores);
@@ -268,8 +275,17 @@ export class Recorder {
     const name = segmentName(idOf(this.nameMs, this.writer));
     const summary = summaryOf(name, name, header);
     this.summaries.push(summary);
-    const bytes = collected.map((some) => some.bytes);
-    this.queue.add(summary, encodeSegment(place.hash, archive, header, bytes));
+    const sizeBytes = collected.reduce((sum, { bytes }) => sum + bytes.length, JSON.stringify(header).length);
+    const encode = async (): Promise<Buffer> => {
+      const stored = await Promise.all(collected.map(({ piece, bytes }) => encodePiece(place, piece, bytes)));
+      return encodeSegment(
+        place.hash,
+        archive,
+        { ...header, pieces: stored.map(({ piece }) => piece) },
+        stored.map(({ bytes }) => bytes),
+      );
+    };
+    this.queue.add({ name, summary, sizeBytes, encode });
   }
 
   private onStored(summary: Summary): void {

@@ -1,4 +1,4 @@
-/** Stores segments in their order, and keeps them while the storage fails. */
+/** Stores segments and the objects that they name in their order, and keeps them while the storage fails. */
 import { delay } from '../../platform/delay.js';
 import { BackupError } from '../errors.js';
 import type { Summary } from '../format/types.js';
@@ -6,9 +6,17 @@ import type { FollowerContext } from './context.js';
 
 const RETRY_DELAY_MS = 1000;
 
+interface Waiting {
+  readonly name: string;
+  /** Null unless it is a segment. */
+  readonly summary: Summary | null;
+  readonly sizeBytes: number;
+  readonly encode: () => Promise<Buffer>;
+}
+
 export class SegmentQueue {
   waitingBytes = 0;
-  private readonly waiting: { readonly summary: Summary; readonly bytes: Buffer }[] = [];
+  private readonly waiting: Waiting[] = [];
   private storing: Promise<void> = Promise.resolve();
   private readonly ending = new AbortController();
 
@@ -18,12 +26,12 @@ export class SegmentQueue {
   ) {}
 
   get summaries(): Summary[] {
-    return this.waiting.map(({ summary }) => summary);
+    return this.waiting.flatMap(({ summary }) => summary ?? []);
   }
 
-  add(summary: Summary, bytes: Buffer): void {
-    this.waitingBytes += bytes.length;
-    if (this.waiting.push({ summary, bytes }) === 1) this.storing = this.storeAll();
+  add(object: Waiting): void {
+    this.waitingBytes += object.sizeBytes;
+    if (this.waiting.push(object) === 1) this.storing = this.storeAll();
   }
 
   /** Stores the rest, but gives up at the next failure. Resolves to whether everything is stored. */
@@ -34,12 +42,14 @@ export class SegmentQueue {
   }
 
   private async storeAll(): Promise<void> {
+    let bytes: Buffer | null = null;
     while (this.waiting.length > 0) {
-      const [{ summary, bytes }] = this.waiting;
+      const [{ name, summary, sizeBytes, encode }] = this.waiting;
+      bytes ??= await encode();
       const isLastAttempt = this.ending.signal.aborted;
       try {
         // The name is this process's own, so an existing object is from an attempt whose reply was lost.
-        await this.context.place.create(summary.through, bytes, true);
+        await this.context.place.create(name, bytes, true);
       } catch (error) {
         if (!(error instanceof BackupError)) throw error;
         this.context.notes.problem('storage', error.message);
@@ -48,9 +58,10 @@ export class SegmentQueue {
         continue;
       }
       this.waiting.shift();
-      this.waitingBytes -= bytes.length;
+      this.waitingBytes -= sizeBytes;
+      bytes = null;
       this.context.notes.clear('storage');
-      this.onStored(summary);
+      if (summary !== null) this.onStored(summary);
     }
   }
 }

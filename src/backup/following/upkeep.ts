@@ -4,6 +4,7 @@ import type { Catalog } from '../format/catalog.js';
 import { encodeDocument } from '../format/documents.js';
 import { holdsIn } from '../format/holds.js';
 import {
+  ACCESS,
   idIn,
   indexName,
   manifestName,
@@ -12,11 +13,12 @@ import {
   snapshotName,
   SNAPSHOTS,
 } from '../format/names.js';
+import { systemOf } from '../format/snapshots.js';
 import { joinSummaries } from '../format/summaries.js';
 import type { Manifest, Summary } from '../format/types.js';
 import { inParallel } from '../../platform/in-parallel.js';
 import type { Place } from '../place.js';
-import { expiredOf, type Retention } from './retention.js';
+import { expiredAccess, expiredOf, type Retention } from './retention.js';
 
 const REMOVALS_AT_ONCE = 8;
 /** Files without a manifest belong to a backup that is under way, or that was cut off. */
@@ -35,6 +37,30 @@ export interface Deletions {
   readonly catalog: Catalog;
   /** Tells of deletions that have failed. They do not stop the others. */
   readonly refusal: string | null;
+}
+
+/** Null unless a deletion has shown that the bucket keeps versions. */
+export function versionsWarning(place: Place): string | null {
+  if (place.keepsVersions?.() !== true) return null;
+  return (
+    `${place.description} keeps old versions, so --keep frees no space by itself. ` +
+    'The bucket needs a lifecycle rule with NoncurrentVersionExpiration and ExpiredObjectDeleteMarker; at B2, "Keep only the last version"'
+  );
+}
+
+/** Deletes the objects of a system that has come to the place of another one, so that no restore takes them. @throws BackupError */
+export async function withdraw(
+  place: Place,
+  { manifests }: Catalog,
+  system: string,
+  writer: string,
+): Promise<void> {
+  for (const { id, files } of manifests.filter((manifest) => systemOf(manifest) === system)) {
+    await place.remove(manifestName(id));
+    for (const { name } of files) await place.remove(snapshotName(id, name));
+  }
+  for (const name of [...(await place.list(SEGMENTS)), ...(await place.list(ACCESS))])
+    if (idIn(name)?.writer === writer) await place.remove(name);
 }
 
 /** @throws BackupError */
@@ -74,7 +100,15 @@ export async function deleteExpired(
   const gone = new Set<Manifest | Summary>();
   const holds = holdsIn(names, retention.nowMs);
   await removeAll(holds.expired);
-  for (const manifest of expired.manifests) {
+  // The remains of such a snapshot go when they have expired, and a later backup with keys is whole.
+  const remains = found.manifests.filter(
+    (manifest) =>
+      !whole.includes(manifest) &&
+      systemOf(manifest) === retention.system &&
+      manifest.atMs < retention.nowMs - (retention.keepMs ?? Infinity) &&
+      whole.some(({ atMs, files }) => atMs > manifest.atMs && files.some(({ keys }) => keys !== 0)),
+  );
+  for (const manifest of [...expired.manifests, ...remains]) {
     if (holds.held.has(manifest.id) || !(await remove(manifestName(manifest.id)))) continue;
     gone.add(manifest);
     // A restore may have begun since the listing. Its files go later, as abandoned ones.
@@ -106,7 +140,7 @@ export async function deleteExpired(
       !holds.held.has(id)
     );
   };
-  await removeAll(names.filter((name) => name.endsWith('.rdb') && isAbandoned(name)));
+  await removeAll(names.filter((name) => /\.rdb(\.age)?$/.test(name) && isAbandoned(name)));
   await place.removeAbandoned(SNAPSHOTS, abandonedMs).catch(refuse);
 
   const catalog = {
@@ -115,6 +149,8 @@ export async function deleteExpired(
     summaries: found.summaries.filter((summary) => !gone.has(summary)),
     indexCount: indexes.size,
   };
+  if (retention.keepMs !== null)
+    await removeAll(expiredAccess(await place.list(ACCESS), catalog, retention.system));
   return { snapshots, segments, catalog, refusal };
 }
 

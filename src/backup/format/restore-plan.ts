@@ -29,6 +29,8 @@ export interface RestorePlan {
   readonly gap: Gap | null;
   /** Two parts share a slot only while it moves. If both have a key, that of the earlier part counts. */
   readonly parts: readonly PlanPart[];
+  /** The id of the users and settings of the moment, if the source was a group. */
+  readonly access?: string;
 }
 
 /**
@@ -51,11 +53,11 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
   const backup = catalog.manifests.find((manifest) => manifest.isWhole && manifest.atMs === atMs);
   if (backup !== undefined) {
     const parts = snapshotsOf(backup).map((snapshot) => ({ snapshot, steps: [], slots: null, lostBytes: 0 }));
-    return { atMs, gap, parts };
+    return { atMs, gap, parts, access: backup.access?.id };
   }
 
   const histories = new Histories(catalog);
-  const segments = new SegmentReader(place, catalog);
+  const segments = new SegmentReader(place, catalog, atMs);
   const span = restorableSpans(catalog, histories).find(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
   const near = await segments.of(({ spans }) =>
     spans.some(({ period, fromMs, toMs }) => period === span?.period && fromMs <= atMs && atMs <= toMs),
@@ -89,7 +91,9 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
 
   const parts: PlanPart[] = [];
   for (const { position, slots, lostBytes } of cut) {
-    const snapshot = histories.basesOf(position).at(-1);
+    const bases = histories.basesOf(position);
+    // A later snapshot of an idle server has the same data, but may need another key.
+    const snapshot = bases.findLast((base) => base.atMs <= atMs) ?? bases.at(-1);
     if (snapshot === undefined) throw segments.lack(`a snapshot of history ${position.replid}`);
     const from = snapshot.position.offset;
     const onWay = await segments.of(({ ranges }) =>
@@ -105,7 +109,7 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
       throw segments.lack(`the stream of history ${position.replid} after offset ${reached}`);
     parts.push({ snapshot, steps, slots, lostBytes });
   }
-  return { atMs, gap, parts };
+  return { atMs, gap, parts, access: before.access };
 }
 
 /** The checked bytes of the stream after a part's snapshot. @throws BackupError */
@@ -134,6 +138,7 @@ class SegmentReader {
   constructor(
     private readonly place: Place,
     private readonly catalog: Catalog,
+    private readonly wantedMs: number,
   ) {}
 
   async of(isWanted: (summary: Summary) => boolean): Promise<Segment[]> {
@@ -154,9 +159,12 @@ class SegmentReader {
 
   /** The error for something that the catalog has promised. */
   lack(thing: string): BackupError {
-    return (
-      this.problems.at(0)?.error ?? new BackupError('MISSING', `${this.place.description} lacks ${thing}.`)
-    );
+    const { code, message } =
+      this.problems.at(0)?.error ?? new BackupError('MISSING', `${this.place.description} lacks ${thing}.`);
+    const whole = this.catalog.manifests.findLast(({ isWhole, atMs }) => isWhole && atMs <= this.wantedMs);
+    const way =
+      whole === undefined ? '' : ` With --until you can choose ${new Date(whole.atMs).toISOString()}.`;
+    return new BackupError(code, message + way);
   }
 
   private async namesIn(index: Summary): Promise<string[]> {

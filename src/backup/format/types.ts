@@ -1,5 +1,5 @@
 /**
- * The documents of an archive, in version 1. Later releases must read them, so a field never changes its meaning.
+ * The documents of an archive. Later releases must read them, so a field never changes its meaning.
  *
  * Times are Unix milliseconds on the clock of the process that took the backup. Offsets are those of replication: a dataset
  * at offset N has the bytes 1 to N of its history. A shard has no name of its own; its history identifies it.
@@ -7,12 +7,16 @@
 import * as v from 'valibot';
 import { count, type Shaped } from '../../platform/json-shapes.js';
 
-export const FORMAT_VERSION = 1;
+export const PLAIN_VERSION = 1;
+/** Only the documents of encrypted data have it, so a release without encryption can read all others. */
+export const ENCRYPTED_VERSION = 2;
 
 const text = v.string();
 const texts = v.array(text);
 const sha256 = v.pipe(text, v.regex(/^[0-9a-f]{64}$/));
 const pairs = v.array(v.strictTuple([count, count]));
+/** The public keys for which the stored bytes are encrypted. */
+const recipients = v.optional(texts);
 
 /** The first and the last slot of each range. */
 export type SlotRanges = Shaped<typeof pairs>;
@@ -28,13 +32,16 @@ const source = v.object({ kind: v.picklist(['server', 'sentinel', 'cluster']), n
 export type Archive = Shaped<typeof archive>;
 const archive = v.object({ archive: text, createdAtMs: count, source });
 
-/** A plain RDB file. */
+/** An RDB file. The size and the checksum are those of the stored bytes. */
 export type SnapshotFile = Shaped<typeof snapshotFile>;
 const snapshotFile = v.object({
   /** The name in the folder of the manifest. */
   name: v.pipe(text, v.regex(/^\w[\w.-]*$/)),
   sizeBytes: count,
-  sha256,
+  /** A plain file has `sha256`, and an encrypted one `crc64`: that of RDB files, in their order of bytes. */
+  sha256: v.optional(sha256),
+  crc64: v.optional(text),
+  recipients,
   /** The stream continues the file from here; null if no stream can. */
   position: v.nullable(position),
   /** The file has keys of these slots only; null if the file is as its server sent it. */
@@ -60,6 +67,22 @@ const origin = v.object({
   ids: texts,
 });
 
+/** The users and settings of a group of `vedette serve`. Texts are bytes. `isFromFile`: no command has changed it. */
+export type Access = Shaped<typeof accessShape>;
+export const accessShape = v.object({
+  /** `rules` are the words of ACL LIST. `lacksPasswords`: its hashes are left out, because the place is not encrypted. */
+  users: v.array(
+    v.object({ name: text, rules: texts, isFromFile: v.boolean(), lacksPasswords: v.boolean() }),
+  ),
+  settings: v.array(v.object({ name: text, value: text, isFromFile: v.boolean() })),
+  /** The fingerprints of the users of `--config` that a command has changed or deleted. */
+  overriddenUsers: texts,
+});
+
+/** `content` is {@link Access} as JSON; with `recipients` as a file of age in base64. */
+export type AccessRecord = Shaped<typeof access>;
+const access = v.object({ id: text, recipients, content: text });
+
 /** Written after its files, so files without a manifest are no backup. */
 export type Manifest = Shaped<typeof manifest>;
 const manifest = v.object({
@@ -71,6 +94,7 @@ const manifest = v.object({
   files: v.array(snapshotFile),
   /** Early releases wrote none. */
   origin: v.optional(origin),
+  access: v.optional(access),
 });
 
 /** `master` is the address of the history's master. */
@@ -87,7 +111,14 @@ const range = v.object({ replid: text, from: count, to: count });
 
 /** Whole transactions of the stream in a segment. `arrivals` has ascending times, each with the offset that had arrived. */
 export type Piece = Shaped<typeof piece>;
-const piece = v.object({ ...range.entries, sha256, arrivals: pairs });
+const piece = v.object({
+  ...range.entries,
+  sha256,
+  arrivals: pairs,
+  recipients,
+  /** The stored size of an encrypted piece. */
+  sizeBytes: v.optional(count),
+});
 
 export type ShardState = Shaped<typeof shardState>;
 const shardState = v.object({
@@ -106,7 +137,13 @@ const shardState = v.object({
  * histories, and no byte is missing between them.
  */
 export type Checkpoint = Shaped<typeof checkpoint>;
-const checkpoint = v.object({ atMs: count, period: text, shards: v.array(shardState) });
+const checkpoint = v.object({
+  atMs: count,
+  period: text,
+  shards: v.array(shardState),
+  /** The id of the {@link AccessRecord} of this time. */
+  access: v.optional(v.pipe(text, v.regex(/^\w[\w.-]*$/))),
+});
 
 /** A command that emptied databases. Its offset is the one before its transaction. */
 export type Mark = Shaped<typeof mark>;
@@ -146,4 +183,4 @@ const index = v.object({
   ...events,
 });
 
-export const DOCUMENTS = { archive, manifest, segment, index };
+export const DOCUMENTS = { archive, manifest, segment, index, access };

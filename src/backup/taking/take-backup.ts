@@ -3,7 +3,8 @@ import { delay } from '../../platform/delay.js';
 import { keySlot, SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
 import { RdbError } from '../../rdb/errors.js';
 import { hasCode, PlaceFull } from '../errors.js';
-import { deleteExpired, removeUnfinished } from '../following/upkeep.js';
+import { deleteExpired, removeUnfinished, versionsWarning } from '../following/upkeep.js';
+import { encodeAccess } from '../format/access.js';
 import { archiveClock } from '../format/archive-clock.js';
 import { openArchive, readCatalog, type Catalog } from '../format/catalog.js';
 import { Histories } from '../format/histories.js';
@@ -14,6 +15,7 @@ import type { Manifest, SnapshotFile } from '../format/types.js';
 import { emptyText, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
 import { claimPlace, originOf, type Claimant } from '../ownership.js';
 import { readWhole, type Place } from '../place.js';
+import { accessRevisionOf, NOT_BACKED_UP, readGroupAccess } from './group-access.js';
 import { answersOf, type Masters } from './masters.js';
 import { isNode, readNode, type NodeState, type ServerState } from './server-state.js';
 import { sourceError } from './servers.js';
@@ -74,7 +76,7 @@ export async function takeBackup(
       nowMs: machine.clock.nowMs(),
       abandonedMs,
     });
-    if (refusal !== null) listener.onWarning(refusal);
+    for (const text of [refusal, versionsWarning(place)]) if (text !== null) listener.onWarning(text);
     return snapshots;
   };
   await removeUnfinished(place, machine.clock.nowMs()).catch(warn);
@@ -85,8 +87,12 @@ export async function takeBackup(
     try {
       const states = await masters.read();
       refuseOlderData(catalog, states);
+      const member = states.find(accessRevisionOf);
+      const found = member && (await readGroupAccess(masters.servers, place.hash, member.address));
+      if (typeof found === 'string') listener.onWarning(`${NOT_BACKED_UP}: ${found}`);
       const { manifest: taken, servers } = await attempt.run(states, signal);
-      const manifest = { ...taken, origin: originOf(masters, states, system, keepMs) };
+      const access = typeof found === 'object' ? await encodeAccess(place, taken.id, found) : undefined;
+      const manifest = { ...taken, access, origin: originOf(masters, states, system, keepMs) };
       await writeManifest(place, identity.archive, manifest);
       await expectFiles(place, manifest);
       const manifests = [...catalog.manifests, manifest];

@@ -4,6 +4,7 @@ import { BackupError } from '../../backup/errors.js';
 import { openArchive } from '../../backup/format/catalog.js';
 import { snapshotName } from '../../backup/format/names.js';
 import { isMidRestore } from '../../backup/format/snapshots.js';
+import { withPublicKeys } from '../../backup/keys.js';
 import { formatMoment, keysOf, MID_RESTORE_TEXT } from '../../backup/listing/overview.js';
 import { openPlace, type Place } from '../../backup/place.js';
 import { findMasters, type Masters } from '../../backup/taking/masters.js';
@@ -52,7 +53,12 @@ export async function backup(
   });
   let masters: Masters | null = null;
   try {
-    const place = await openPlace(withStorage(platform), flags.to, ending.signal);
+    const storing = withStorage(platform);
+    const place = await withPublicKeys(
+      storing,
+      await openPlace(storing, flags.to, ending.signal),
+      flags.encryptTo,
+    );
     const timeoutMs = isPatient ? PATIENT_TIMEOUT_MS : servers.timeoutMs;
     const serverCredentials = namedLogin(
       memberLogin(platform) ?? servers.serverCredentials,
@@ -103,10 +109,11 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
   const durationMs = Math.round(clock.monotonicMs() - startedAtMs);
   const sizeBytes = manifest.files.reduce((sum, file) => sum + file.sizeBytes, 0);
   if (screen.isJson) {
-    const files = manifest.files.map(({ name, sizeBytes, sha256 }) => ({
+    const files = manifest.files.map(({ name, sizeBytes, sha256, crc64 }) => ({
       name: snapshotName(id, name),
       sizeBytes,
       sha256,
+      crc64,
     }));
     screen.json({
       place: place.description,

@@ -4,6 +4,7 @@ import { BackupError } from '../../backup/errors.js';
 import { ARCHIVE_NAME } from '../../backup/format/names.js';
 import { MARKER_KEY } from '../../backup/format/restore-marker.js';
 import { formatMoment } from '../../backup/listing/overview.js';
+import { withPrivateKeys } from '../../backup/keys.js';
 import { openPlace } from '../../backup/place.js';
 import { archiveSource } from '../../backup/restoring/archive-source.js';
 import type { Contents, Source } from '../../backup/restoring/dataset.js';
@@ -18,6 +19,7 @@ import { withStorage } from '../../platform/node/storage/index.js';
 import type { Platform } from '../../platform/platform.js';
 import { bytesFromText } from '../../resp/ascii.js';
 import type { Screen } from '../screen.js';
+import { accessFields, printAccess } from './access-text.js';
 import type { RestoreFlags } from './restore-commands.js';
 import { serversFrom } from './server-flags.js';
 
@@ -49,6 +51,7 @@ export async function restore(
       replaces: flags.replace ?? false,
       isDryRun: flags.dryRun ?? false,
       allowsIncomplete: flags.allowIncomplete ?? false,
+      access: flags.replaceUsers ? 'replace' : flags.dataOnly && 'skip',
     };
     if (!screen.isJson) screen.footer('reading the backup');
     let result: RestoreResult;
@@ -63,6 +66,7 @@ export async function restore(
     if (result.contents.hasMarker)
       observer.onWarning('These data were backed up during an incomplete restore, so keys may be missing.');
     print(screen, result, request.isDryRun, platform.clock.monotonicMs() - startMs);
+    printAccess(screen, result.access);
     return 0;
   } catch (error) {
     screen.footer('');
@@ -85,7 +89,7 @@ export async function restore(
 
 async function sourceAt(
   platform: Platform,
-  { from, dryRun }: RestoreFlags,
+  { from, dryRun, identity }: RestoreFlags,
   pattern: string | null,
   observer: RestoreObserver,
 ): Promise<Source> {
@@ -93,6 +97,12 @@ async function sourceAt(
   const place = from.find(
     (text) => text !== '-' && (text.includes('://') || disk.statusSync(text)?.isDirectory === true),
   );
+  const encrypted = from.find((text) => text !== place && text.endsWith('.rdb.age'));
+  if (encrypted !== undefined)
+    throw new RestoreError(
+      'SOURCE',
+      `${encrypted} is encrypted. Give --from its place, or send the output of \`age -d -i KEYS\` to --from -.`,
+    );
   if (place === undefined) return plainFiles(withStorage(platform), from, pattern);
   if (from.length > 1)
     throw new RestoreError(
@@ -105,9 +115,10 @@ async function sourceAt(
       'SOURCE',
       `${place} is one backup of a place. Give --from the folder that has ${ARCHIVE_NAME}, and --until the ID of the backup.`,
     );
+  const storing = withStorage(platform);
   return archiveSource(
     platform,
-    await openPlace(withStorage(platform), place),
+    await withPrivateKeys(storing, await openPlace(storing, place), identity),
     (text) => observer.onWarning(text),
     dryRun !== true,
   );
@@ -144,6 +155,7 @@ function print(screen: Screen, result: RestoreResult, isDryRun: boolean, duratio
       timeMs,
       targets,
       ...amounts,
+      ...accessFields(result.access),
       durationMs: Math.round(durationMs),
     });
   }

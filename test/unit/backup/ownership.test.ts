@@ -42,15 +42,58 @@ describe('a place', () => {
     expect((await readCatalog(place)).manifests.map(keysOf)).toEqual([1]);
   });
 
-  it('takes a server that has restarted, and tells that it is empty', async () => {
+  it('refuses one of two systems whose followers start together, and keeps only the backups of the other', async () => {
+    const followers = [start('a'), start('bb')].map((source) => backups.follow(source));
+    const refusals = followers.map(({ running }, at) =>
+      running.then(
+        () => -1,
+        () => at,
+      ),
+    );
+    const loser = await backups.finish(Promise.race(refusals));
+    await expect(followers[loser].running).rejects.toMatchObject({ code: 'FOREIGN' });
+    await backups.pass(40_000);
+    await followers[1 - loser].untilCurrent();
+    expect(await followers[1 - loser].stop()).toBe(true);
+    expect((await readCatalog(place)).manifests.map(keysOf)).toEqual([2 - loser]);
+  });
+
+  it('with old versions gets a warning that names the rule', async () => {
+    Object.assign(place, { keepsVersions: () => true });
+    await backUp(start('a'));
+    expect(backups.warnings).toEqual([expect.stringContaining('NoncurrentVersionExpiration')]);
+  });
+
+  it('takes a server that has restarted, tells that it is empty, and keeps its last keys', async () => {
     const source = start('a');
     await backUp(source);
     world.kill('a');
     world.restart('a');
     expect(await backUp(source, null)).toEqual([1, 0]);
     expect(backups.warnings).toEqual([expect.stringContaining('is empty')]);
-    expect(await backUp(source)).toEqual([0]);
+    expect(await backUp(source)).toEqual([1, 0]);
+    world.call('a', 'MSET', 'new', '1', 'data', '2');
+    expect(await backUp(source)).toEqual([2]);
   });
+
+  it.each(['GET', 'DEL'])(
+    'keeps the last moments with keys, and not the empty time after them (%s before the snapshot)',
+    async (command) => {
+      const source = start('a');
+      world.call('a', command, 'key0');
+      const follower = backups.follow(source, { keepMs: 8000, snapshotIntervalMs: 4000 });
+      await follower.untilCurrent();
+      world.call('a', 'MSET', 'key0', 'a', 'last', 'write');
+      await backups.pass(600);
+      const beforeMs = backups.machine.clock.nowMs();
+      await backups.pass(10);
+      world.call('a', 'FLUSHALL');
+      await backups.pass(60_000);
+      await follower.stop();
+      expect(await backups.stringsAt(beforeMs)).toEqual({ key0: 'a', last: 'write' });
+      await expect(backups.stringsAt(beforeMs + 25_000)).rejects.toThrow('in a gap');
+    },
+  );
 
   it('takes a server at another address when the first one is gone, and lets the earlier backups expire by their own time', async () => {
     const [first, second] = [start('a'), start('bb')];
