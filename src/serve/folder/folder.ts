@@ -77,6 +77,8 @@ export class Folder {
   stateProblem: string | null = null;
   readonly statePath: string;
   private readonly disk: Disk;
+  /** The first write of each file is under way. Parts that start again may find one of their predecessors there. */
+  private readonly configWrites: Record<PartKind, (() => void)[]> = { server: [], sentinel: [] };
 
   /** Reads the state, or makes a new one. @throws ServeError */
   constructor(
@@ -150,7 +152,14 @@ export class Folder {
       ...lines,
       '',
     ].join('\n');
-    this.disk.replaceFile(this.configPath(kind), Buffer.from(text, 'latin1'), PRIVATE, callback);
+    const writes = this.configWrites[kind];
+    const write = (): void =>
+      this.disk.replaceFile(this.configPath(kind), Buffer.from(text, 'latin1'), PRIVATE, (error) => {
+        writes.shift();
+        writes.at(0)?.();
+        callback(error);
+      });
+    if (writes.push(write) === 1) write();
   }
 
   /** The words of each line that a part has left in its file; empty without a file. Damaged lines are left out. */
