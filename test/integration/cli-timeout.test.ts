@@ -94,7 +94,7 @@ test.each([
   expect(said).toMatch(/late\nError: Server closed the connection\n$/);
 });
 
-test.each(['-1', 'soon', '1s'])('-t %s is refused', async (value) => {
+test.each(['-1', 'soon', '1x'])('-t %s is refused', async (value) => {
   expect(await run(`-t ${value} PING`)).toMatchObject({
     status: 1,
     said: 'Invalid connection timeout for -t.\n',

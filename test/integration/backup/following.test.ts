@@ -232,7 +232,8 @@ describe('a follower', { timeout: 180_000 }, () => {
     await write(master, 'first');
     const firstMs = await follower.untilCurrent();
     rmSync(join(place.description, 'archive.json'));
-    await eventually(async () => expect(await writesAt(firstMs)).toEqual(['first']));
+    expect(await writesAt(firstMs)).toEqual(['first']);
+    await eventually(() => readArchive(place));
     expect(follower.events).toContainEqual({
       event: 'problem',
       text: expect.stringContaining('was deleted'),
