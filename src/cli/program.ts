@@ -1,6 +1,7 @@
 /** Runs vedette-cli from its command line to its exit status. */
 import { credentialsFromText } from '../client/credentials.js';
 import { TlsFileError, withTlsFiles } from '../client/tls-files.js';
+import { withoutPasswords } from '../config/hidden-passwords.js';
 import { VEDETTE_VERSION } from '../config/version.js';
 import { decodeEscaping } from '../platform/escaped-bytes.js';
 import type { Platform } from '../platform/platform.js';
@@ -9,16 +10,15 @@ import { bytesFromText, isWord, splitWords } from '../resp/ascii.js';
 import { runClusterManager } from './cluster/program.js';
 import { CommandRunner, type RunOutcome } from './command-runner.js';
 import { CliError } from './errors.js';
-import { withoutPasswords } from './hidden-passwords.js';
 import { HelpLoader } from './help/help-loader.js';
 import { History } from './history.js';
 import { helpText, InteractiveSession } from './interactive.js';
 import { LoginSource } from './logins.js';
-import { PasswordFileError } from './password-file.js';
 import { evalCommand } from './modes/eval.js';
 import { chosenMode } from './modes/index.js';
-import { writeOwnText } from './own-text.js';
 import { parseCommandLine, type CliOptions } from './options.js';
+import { writeOwnText } from './own-text.js';
+import { PasswordFileError } from './password-file.js';
 import { readPassword } from './password.js';
 import { Preferences } from './preferences.js';
 import type { FormatOptions } from './reply-format.js';

@@ -15,14 +15,17 @@ export function isRedisUri(text: string): boolean {
   return /^rediss?:\/\//i.test(text);
 }
 
-/** A query is ignored, because it has the options of a client library. @throws CliError when the text is not such a URI */
+/** A query may name the login and the database. Its other options are those of a client library. @throws CliError when the text is not such a URI */
 export function parseRedisUri(uri: string): UriParts {
   const match =
-    /^redis(s?):\/\/(?:(?:([^:@/]*):)?(.*)@)?(?:\[([^\]]*)\]|([^:/?]*))(?::([0-9]+))?(?:\/([0-9]*))?(?:\?.*)?$/i.exec(
+    /^redis(s?):\/\/(?:(?:([^:@/]*):)?(.*)@)?(?:\[([^\]]*)\]|([^:/?]*))(?::([0-9]+))?(?:\/([0-9]*))?(?:\?(.*))?$/i.exec(
       uri,
     );
   if (match === null) throw new CliError('Invalid URI scheme');
-  const [, secure, username, password, ipv6, host, port, database] = match;
+  const option = (name: string, value = '[^&]*'): string | undefined =>
+    new RegExp(`(?:^|&)${name}=(${value})`).exec(match[8] ?? '')?.[1];
+  const [, secure, username = option('username'), password = option('password'), ipv6, host, port] = match;
+  const database = match[7] || option('(?:db|database)', '[0-9]+');
   return {
     ...(secure === '' ? {} : { hasTls: true }),
     ...(username ? { username: decode(username) } : {}),

@@ -2,6 +2,7 @@
 
 import { textFromBytes } from '../resp/ascii.js';
 import { isUtf8 } from './file-text.js';
+import { withoutPasswords } from './hidden-passwords.js';
 import { REDIS_VERSION } from './version.js';
 
 /** A line of the configuration and its place. */
@@ -35,7 +36,7 @@ export class ConfigFileError extends Error {
       const { includedFrom, lineNumber, text } = this.line;
       const place = includedFrom === null ? '' : ` of '${includedFrom}'`;
       report += `Reading the configuration file, at line ${lineNumber}${place}\n`;
-      report += `>>> '${asTyped(text)}'\n`;
+      report += `>>> '${withoutPasswords(asTyped(text))}'\n`;
     }
     return `${report}${asTyped(this.reason)}\n`;
   }
@@ -54,6 +55,6 @@ export class ConfigFileUnreadable extends Error {
   override readonly name = 'ConfigFileUnreadable';
 
   constructor(path: string, reason: string) {
-    super(`Fatal error, can't open config file '${path}': ${reason}`);
+    super(`Fatal error, can't open config file '${withoutPasswords(path)}': ${reason}`);
   }
 }

@@ -1,11 +1,11 @@
 /** The command line of `vedette`. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { BackupError } from '../backup/errors.js';
-import { withoutPasswords } from '../cli/hidden-passwords.js';
 import { loginOptions, LoginSource, type LoginFlags } from '../cli/logins.js';
 import { PasswordFileError } from '../cli/password-file.js';
 import type { HostAndPort } from '../client/address.js';
 import { TlsFileError } from '../client/tls-files.js';
+import { withoutPasswords } from '../config/hidden-passwords.js';
 import { VEDETTE_VERSION } from '../config/version.js';
 import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
@@ -13,9 +13,9 @@ import { bytesFromText } from '../resp/ascii.js';
 import { SLOT_COUNT } from '../resp/key-slot.js';
 import { ServeError } from '../serve/model/errors.js';
 import { LabError } from '../topologies/errors.js';
+import { addAddressOptions } from './address-flags.js';
 import { addBackupCommand } from './backup/backup-command.js';
 import { addRestoreCommands } from './backup/restore-commands.js';
-import { addAddressOptions } from './address-flags.js';
 import { changeLog } from './change-log.js';
 import { compareOptions, settingsOf, type CompareFlags } from './compare/command.js';
 import { findEngines } from './compare/engines.js';

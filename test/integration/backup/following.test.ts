@@ -7,7 +7,7 @@ import { BackupError } from '../../../src/backup/errors.js';
 import { Follower, followerSettings, Notes } from '../../../src/backup/following/index.js';
 import type { FollowerSettings } from '../../../src/backup/following/context.js';
 import type { FollowerEvent } from '../../../src/backup/following/notes.js';
-import { openArchive, readCatalog } from '../../../src/backup/format/catalog.js';
+import { openArchive, readArchive, readCatalog } from '../../../src/backup/format/catalog.js';
 import { planRestore, readSteps } from '../../../src/backup/format/restore-plan.js';
 import { readSnapshot } from '../../../src/backup/format/snapshots.js';
 import { timelineOf } from '../../../src/backup/format/timeline.js';

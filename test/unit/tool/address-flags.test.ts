@@ -103,6 +103,8 @@ test.each([
   ['backups place -ahidden', 'unknown option'],
   ['backup --to x --server redis://:hidden@a --server redis://:hidden@b', 'takes one value'],
   ['restore --from x redis://:hidden@a/2', 'all databases'],
+  ['restore --from x redis://a?password=hidden&db=2', 'all databases'],
+  ['status a,password=hidden', 'password=***'],
   ['group accept-loss', 'name the one member'],
   ['serve --members rediss://:hidden@a', 'needs --cert'],
   ['serve --maxmemory 512', 'such as 512mb'],
