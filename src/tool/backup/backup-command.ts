@@ -40,8 +40,18 @@ export function addBackupCommand(
     async (_member: unknown, flags: BackupFlags, command: Command) => {
       if (flags.snapshotEvery !== undefined && flags.follow === undefined)
         command.error('error: --snapshot-every needs --follow');
+      // A backup by hand beside a member that encrypts must not be plain.
+      const encryptTo =
+        flags.encryptTo ?? (platform.processes.environment.VEDETTE_BACKUP_ENCRYPT_TO || undefined);
       const { backup } = await import('./backup.js');
-      onStatus(await backup(platform, new Screen(terminal, platform, flags.json ?? false), flags, command));
+      onStatus(
+        await backup(
+          platform,
+          new Screen(terminal, platform, flags.json ?? false),
+          { ...flags, encryptTo },
+          command,
+        ),
+      );
     },
   );
 }
