@@ -1,6 +1,7 @@
 /** The copy with which a group or a shard can go on after `accept-loss`, and the reasons against that order. Pure. */
 import type { Report } from '../model/report.js';
 import { shardOf } from './layout.js';
+import { masterReachedBy } from './outlook.js';
 import { longestHistory } from './server-start.js';
 
 /** The copy to go on with. A replica can seem to be ahead of its master, because their reports are from different moments. */
@@ -23,9 +24,10 @@ export function objectionToLoss(own: Report, others: readonly Report[]): string 
   const master = copies.find(({ server }) => server?.isLeading === true && server.counts);
   if (master !== undefined)
     return `the ${own.list.isCluster ? 'shard' : 'group'} works, and ${master.name} is its master`;
-  for (const { name, server } of copies) {
-    const isUnheard = !copies.some((each) => each.name === server?.master);
-    if (isUnheard && server?.counts === true) return `${name} still reaches the master ${server.master}`;
+  for (const report of copies) {
+    const reached = masterReachedBy(report);
+    if (reached !== undefined && !copies.some(({ name }) => name === reached))
+      return `${report.name} still reaches the master ${reached}`;
   }
   const holders = copies.filter(({ hasData }) => hasData);
   const starting = holders.find((each) => each !== own && each.server === null && each.trouble === undefined);

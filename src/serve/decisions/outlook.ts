@@ -3,6 +3,12 @@ import type { Contacts } from '../model/contact.js';
 import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
 import type { Group, Report } from '../model/report.js';
 
+/** The master that a replica follows, or that a witness hears; undefined if there is none. */
+export function masterReachedBy({ name, list, server, sentinel }: Report): MemberName | undefined {
+  if (list.witnesses.includes(name)) return sentinel?.servers.find((each) => each === sentinel.master);
+  return server?.counts === true ? (server.master ?? undefined) : undefined;
+}
+
 export class Outlook {
   /** The members of this group that answer and take part, without this one. They may be missing in this member's list. */
   readonly others: readonly Report[];
@@ -67,8 +73,7 @@ export class Outlook {
   get isApartFromMaster(): boolean {
     const { server: own } = this.own;
     return (
-      own?.lostMaster !== undefined &&
-      this.others.some(({ server }) => server?.master === own.master && server.counts)
+      own?.lostMaster !== undefined && this.others.some((other) => masterReachedBy(other) === own.master)
     );
   }
 

@@ -209,14 +209,14 @@ test('a replaced member that cannot resolve a name takes part in a failover with
   expect([call(world, 'c', 'INCR', 'n'), call(world, 'b', 'INCR', 'n')]).toEqual([1, 2]);
 });
 
-test('accept-loss is refused if a member of 0.2.0 has more of the data', () => {
+test('accept-loss is refused if another member has more of the data', () => {
   const world = formed();
   const stranded = (host: string, view: object) => {
     const { report } = world.machine(host).member!;
     return { ...report, sentinel: null, server: { ...report.server!, counts: false, ...view } };
   };
-  const older = stranded('c', { offset: 200, termOwner: undefined });
-  expect([100, 300].map((offset) => objectionToLoss(stranded('b', { offset }), [older]))).toEqual([
+  const other = stranded('c', { offset: 200 });
+  expect([100, 300].map((offset) => objectionToLoss(stranded('b', { offset }), [other]))).toEqual([
     'c:6379 has more of the data; name that member',
     null,
   ]);

@@ -10,7 +10,7 @@ const FOLLOWING = { master: 'b:6379', isLeading: false, counts: true, term: 9 };
 const WAITING = { ...FOLLOWING, counts: false };
 
 function reportOf(name: string, server: unknown) {
-  return { name, server, hasData: true, list: { names: ['a:6379', 'b:6379', 'c:6379'] } };
+  return { name, server, hasData: true, list: { names: ['a:6379', 'b:6379', 'c:6379'], witnesses: [] } };
 }
 
 /** Resolves to the printed lines. Each question and each order takes one of `servers`. */
