@@ -25,6 +25,15 @@ function twoLostDisks(seed: string): ServedPlan {
   );
 }
 
+/** The last copy lets the first empty member join, and goes before its server could stop an empty master. */
+function twoLostDisksAndAbsentCopy(seed: string): ServedPlan {
+  return servedScenario(seed, [
+    at(1000, 100, { kind: 'replacement', target: 'node-1' }),
+    at(1000, 400, { kind: 'replacement', target: 'node-2' }),
+    at(1200, 5000, { kind: 'kill', target: 'node-3' }),
+  ]);
+}
+
 /** An empty member takes the members that have a group for ones that agree to a new group. */
 function withFalseAgreement(): Patch[] {
   return wrapGetter(Peers, 'contacts', (original, peers) => {
@@ -195,7 +204,7 @@ testMutations([
             return original.call(this, outlook);
           },
       ),
-    plan: twoLostDisks,
+    plan: twoLostDisksAndAbsentCopy,
     timings: 3,
     rules: ['durable-writes', 'accept-loss', 'liveness'],
   },
