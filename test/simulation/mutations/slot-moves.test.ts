@@ -110,7 +110,7 @@ testMutations([
   },
   {
     name: 'the keys of an abandoned MIGRATE may still arrive',
-    apply: () => patch(AbandonedLinks, 'at', () => () => []),
+    apply: () => patch(AbandonedLinks, 'add', () => () => undefined),
     plan: (seed) => clusterScenario(seed, LATE_MOVE),
     timings: 2,
     rules: ['migrated-keys'],
