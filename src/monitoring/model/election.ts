@@ -138,7 +138,10 @@ export function missingConsent(
 
 function isRecoveringVoter({ info, address }: Candidate, candidate: Candidate): boolean {
   const voters = candidate.info.get('durable_replicas')?.split(',') ?? [];
-  return info.get('durable_recovering') === '1' && voters.includes(address);
+  // A server on a new disk has the address of a voter, but no record and no vote.
+  return (
+    info.get('durable_recovering') === '1' && info.get('durable_group') !== '' && voters.includes(address)
+  );
 }
 
 /** Null if the member would answer the candidate's question. */
