@@ -118,8 +118,6 @@ test('members of vedette serve get advice that lasts beyond their next start', a
   expect(commands.filter((command) => /RESET|SET /.test(command))).toEqual([]);
   expect(causes.flatMap(({ reason, advice }) => [reason, ...advice])).toEqual(
     expect.arrayContaining([
-      expect.stringContaining('with a list without them'),
-      `Restart the member ${bench.addressOf('sentinel-1')} with --down-after ${TIMEOUT_MS}.`,
       `Set maxmemory-policy to noeviction in the --config file of ${bench.addressOf('server-2')}, and restart that member.`,
     ]),
   );

@@ -178,3 +178,11 @@ test('the servers keep their password if all of them refuse this program', async
   expect(text).toContain('Give the password with --password.');
   expect(text).not.toContain('requirepass');
 });
+
+test('a member with another timeout is told its flag', async () => {
+  const world = formed();
+  world.kill('c');
+  world.start('c', { ...THREE, downAfterMs: 2000 });
+  world.until(() => world.isReady('c'), 30_000);
+  expect(flat(await statusAt(world, 'a'))).toContain('Check --down-after of c');
+});
