@@ -43,6 +43,7 @@ const VALUES: Readonly<Record<string, string>> = {
   'cluster-announce-ip': '10.0.0.99',
   maxclients: '50',
   'rdb-back-lengths': 'short',
+  'reported-redis-version': '8.0.0',
 };
 
 const ELSEWHERE: Readonly<Record<string, string>> = {

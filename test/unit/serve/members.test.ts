@@ -60,7 +60,10 @@ describe('a formation', () => {
     const options = { ...THREE, directives: ['repl-diskless-sync-delay 6'] };
     for (const host of THREE.members) world.start(host, options);
     world.advance(5000);
-    expect([world.isReady('a'), world.notesOf('a')]).toEqual([false, []]);
+    expect([world.isReady('a'), world.notesOf('a')]).toEqual([
+      false,
+      ['The group waits, because too few replicas have all data of a:6379.'],
+    ]);
     untilReady(world, THREE.members);
   });
 
