@@ -41,7 +41,7 @@ export class ScriptCache {
   private evictableBytes = 0;
   private readonly recentBySha = new RecentScripts<CachedScript>();
   private readonly recentBySource = new RecentScripts<CachedScript>();
-  private createdEngine: ScriptEngine | null = null;
+  createdEngine: ScriptEngine | null = null;
   /** The estimated memory of the sources and of the compiled code. */
   bytes = 0;
 

@@ -85,8 +85,8 @@ export class Scripting implements ScriptHost {
     const version = this.server.config.values['reported-redis-version'];
     if (version === this.redisVersion) return;
     this.redisVersion = version;
-    for (const { engine } of [this.cache, this.functions])
-      setRedisVersion(engine.machine.globals.getString('redis') as LuaTable, version);
+    for (const { createdEngine: engine } of [this.cache, this.functions])
+      if (engine !== null) setRedisVersion(engine.machine.globals.getString('redis') as LuaTable, version);
   }
 
   /** Creates an engine with the table `redis`. The caller adds its own globals and then makes them read-only. */

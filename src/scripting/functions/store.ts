@@ -18,7 +18,7 @@ export class FunctionStore implements FunctionLibraries {
   /** The keys are in lower case, because the names of functions are case-insensitive. */
   private byName = new BytesMap<LibraryFunction>();
   private libraryBytes = 0;
-  private createdEngine: ScriptEngine | null = null;
+  createdEngine: ScriptEngine | null = null;
 
   constructor(private readonly scripting: Scripting) {}
 
