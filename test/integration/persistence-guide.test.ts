@@ -197,8 +197,11 @@ test('a replica that has stopped at a command goes on in both ways', async () =>
   }
 });
 
-test('the page has no procedure that is not run above', () => {
+test('the page has no procedure that is not run above or in backup/drill.test.ts', () => {
   expect(BLOCKS.map(({ name }) => name).sort()).toEqual([
+    'drill before',
+    'drill key',
+    'drill restore',
     'dry run',
     'follow',
     'go back',
