@@ -167,11 +167,11 @@ test('a single member keeps its data over Ctrl-C, which leaves no process, and t
   await run(`vedette backup --server 127.0.0.1:${port + 10_000} --to place`);
   await run('vedette backups place --verify');
   await cli('SET greeting late');
-  await interrupt(first, 3);
+  await interrupt(first, 2);
 
   const second = await serve();
   expect(await cli('GET greeting')).toContain('late');
   await run(`vedette restore --from place --server 127.0.0.1:${port} --replace`);
   expect(await cli('GET greeting')).toContain('early');
-  await interrupt(second, 3);
+  await interrupt(second, 2);
 });
