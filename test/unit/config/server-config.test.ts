@@ -95,6 +95,7 @@ describe('CONFIG GET', () => {
         'lease',
         'name',
         'peers',
+        'preferred-zone',
         'wish',
         'wish-version',
         'witness',

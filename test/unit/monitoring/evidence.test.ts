@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { ReplyError } from '../../../src/client/reply.js';
 import { Shell } from '../../../src/monitoring/model/findings/shell.js';
 import { RESERVED_DIRECTIVES } from '../../../src/config/scopes.js';
-import { Bench, NAME, TIMEOUT_MS, type Layout } from '../../simulation/verdict/bench.js';
+import { Bench, NAME, type Layout } from '../../simulation/verdict/bench.js';
 
 const SERVED = { reservedDirectives: RESERVED_DIRECTIVES };
 
