@@ -10,6 +10,12 @@ nameOverride: ''
 members: 3
 # The proxies of a group or of a cluster.
 proxies: 2
+# A further proxy on each node, behind the Service NAME-local. A pod reaches the one of its own node, so the failure of another
+# node ends none of its connections. With TLS the certificate needs that name too.
+nodeProxies:
+  enabled: false
+  # The nodes of your applications. Empty: all nodes, also tainted ones.
+  nodeSelector: {}
 # The shards of a cluster. A change restarts no pod.
 shards: 3
 
@@ -93,7 +99,7 @@ sharedNodes: auto
 # How long a member goes on after its pod is deleted, while its group cannot spare it. 0: only for a member that is starting, and 25 at most.
 stopWaitSeconds: 86400
 
-# Placement of all pods. Members and proxies are spread over nodes and zones in any case.
+# Placement of all pods but `nodeProxies`. Members and proxies are spread over nodes and zones in any case.
 nodeSelector: {}
 tolerations: []
 affinity: {}

@@ -145,6 +145,23 @@ describe.each(FORMS)('the chart of %s', (_title, values) => {
 });
 
 describe('the chart', () => {
+  test.each(FORMS)('of %s gives each node a proxy on request, wherever the members are', (_title, values) => {
+    expect(ofKind(render(values), 'DaemonSet')).toEqual([]);
+    const manifests = render({ ...values, nodeProxies: { enabled: true, nodeSelector: { use: 'shop' } } });
+    const [{ metadata, spec }] = ofKind(manifests, 'DaemonSet');
+    expect(spec.template!.spec).toEqual({
+      ...ofKind(manifests, 'Deployment')[0].spec.template!.spec,
+      topologySpreadConstraints: undefined,
+      nodeSelector: { 'kubernetes.io/os': 'linux', use: 'shop' },
+      tolerations: [{ operator: 'Exists' }],
+    });
+    const service = ofKind(manifests, 'Service').find((each) => each.metadata.name === metadata.name);
+    expect(service?.spec).toMatchObject({
+      internalTrafficPolicy: 'Local',
+      selector: spec.selector!.matchLabels,
+    });
+  });
+
   test('gives three members, two proxies behind the Service and a password without values', () => {
     const manifests = render({});
     const [members] = ofKind(manifests, 'StatefulSet');

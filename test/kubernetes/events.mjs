@@ -17,12 +17,16 @@ const nameOf = (pod) => pod.metadata.name;
 const nodeOf = (pod) => pod.spec.nodeName;
 
 /** Runs `action` under writes, until the release is whole again. The action may fill in a `remark` or a `fault`. */
-async function disturb(release, copies, action) {
+async function disturb(release, copies, action, proxyHost) {
   const notes = {};
-  const result = await release.whileWriting(nodeOf(copies.master), async () => {
-    await action(notes);
-    await release.untilWhole();
-  });
+  const result = await release.whileWriting(
+    nodeOf(copies.master),
+    async () => {
+      await action(notes);
+      await release.untilWhole();
+    },
+    proxyHost,
+  );
   return { ...result, ...notes };
 }
 
@@ -62,6 +66,17 @@ async function whileCordoned({ namespace }, node, action) {
   } finally {
     await namespace.kubectl('uncordon', node);
   }
+}
+
+async function cutOff(node, { cut, mend }) {
+  const shell = (command) => run('sh', ['-c', command], '', { NODE: node });
+  try {
+    await shell(cut);
+    await sleep(CUT_MS);
+  } finally {
+    await shell(mend);
+  }
+  await sleep(PROBE_MS);
 }
 
 async function expectShards(release, count) {
@@ -218,24 +233,38 @@ export const EVENTS = {
     title: 'its node is cut off',
     target: '3.7 s',
     skipReason: ({ cut }) => (cut === '' ? 'needs --cut and --mend' : null),
-    async run(release, copies, { cut, mend }) {
+    async run(release, copies, options) {
       const node = nodeOf(copies.master);
-      const shell = (command) => run('sh', ['-c', command], '', { NODE: node });
       // A client whose proxy is cut off waits for its own timeout, whatever the group does.
       const proxies = (await release.pods('proxy')).filter((pod) => nodeOf(pod) === node);
       if (proxies.length > 0)
         await whileCordoned(release, node, () =>
           deletePods(release, proxies).then(() => release.untilWhole()),
         );
-      return disturb(release, copies, async () => {
-        try {
-          await shell(cut);
-          await sleep(CUT_MS);
-        } finally {
-          await shell(mend);
-        }
-        await sleep(PROBE_MS);
-      });
+      return disturb(release, copies, () => cutOff(node, options));
+    },
+  },
+  local: {
+    title: "its node is cut off, and the client uses its own node's proxy",
+    target: '0.7 s',
+    async run(release, copies, options) {
+      await release.upgrade('--set', 'nodeProxies.enabled=true');
+      await release.namespace.kubectl(
+        'rollout',
+        'status',
+        `daemonset/${release.name}-local`,
+        `--timeout=${LIMIT_SECONDS}s`,
+      );
+      // The nodes learn of the Service's new endpoints a moment later, and the client would count its first attempts as errors.
+      await sleep(PROBE_MS);
+      const fail = (notes) => {
+        if (options.cut !== '') return cutOff(nodeOf(copies.master), options);
+        notes.remark = 'the pod was deleted instead, for lack of --cut and --mend';
+        return deletePods(release, [copies.master]);
+      };
+      const result = await disturb(release, copies, fail, release.localHost);
+      await release.upgrade('--set', 'nodeProxies.enabled=false');
+      return result;
     },
   },
   all: {

@@ -26,6 +26,7 @@ export class Release {
     Object.assign(this, { namespace, form, mode, image, name: `vedette-${form}`, hasTls: tls !== undefined });
     this.host = `${this.name}.${namespace.name}.${DOMAIN}`;
     this.proxyHost = mode === 'group' ? this.host : `${this.name}-proxy.${namespace.name}.${DOMAIN}`;
+    this.localHost = `${this.name}-local.${namespace.name}.${DOMAIN}`;
     this.membersDomain = `${this.name}-members.${namespace.name}.${DOMAIN}`;
     this.tlsFlags = this.hasTls ? ['--tls', '--cacert', '/secrets/ca.crt'] : [];
     this.values = [
@@ -38,7 +39,7 @@ export class Release {
   }
 
   async createCertificate(folder) {
-    const hosts = new Set([this.host, this.proxyHost, `*.${this.membersDomain}`]);
+    const hosts = new Set([this.host, this.proxyHost, this.localHost, `*.${this.membersDomain}`]);
     const stringData = await certificateFor([...hosts], folder);
     const metadata = { name: `${this.name}-tls` };
     await this.namespace.create({ apiVersion: 'v1', kind: 'Secret', metadata, stringData });
@@ -228,7 +229,7 @@ export class Release {
   }
 
   /** Runs `action` under the writes of a client on another node than this one. Resolves to the client's result. */
-  async whileWriting(avoidedNode, action) {
+  async whileWriting(avoidedNode, action, proxyHost = this.proxyHost) {
     const pod = await until('a client', async () =>
       (await this.namespace.list('pods', `client=${this.name}`)).find(
         (each) => isReady(each) && each.spec.nodeName !== avoidedNode,
@@ -237,7 +238,7 @@ export class Release {
     // The first chart has no proxies for a cluster.
     const isProxy = (await this.pods('proxy')).length > 0;
     const task = JSON.stringify({
-      host: isProxy ? this.proxyHost : this.host,
+      host: isProxy ? proxyHost : this.host,
       isProxy,
       counters: this.counters,
     });

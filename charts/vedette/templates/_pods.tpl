@@ -117,3 +117,28 @@ spec:
   selector:
     matchLabels: {{- last . | nindent 6 }}
 {{- end -}}
+
+{{/* The container and the volumes of a pod with a proxy. */}}
+{{- define "vedette.proxy" -}}
+{{- /* Loopback is included, for `kubectl port-forward`. */}}
+{{- $env := dict "VEDETTE_BIND" (dict "value" "0.0.0.0") "TMPDIR" (dict "value" "/dev/shm") }}
+{{- if eq .Values.mode "cluster" }}
+{{- /* The first three shards always stay, so a change of `shards` restarts no proxy and disconnects no client. */}}
+{{- $env = set $env "VEDETTE_MEMBERS" (dict "value" (slice (include "vedette.members" . | splitList ",") 0 9 | join ",")) }}
+{{- end -}}
+containers:
+  - name: vedette
+    {{- include "vedette.container" . | nindent 4 }}
+    command: [vedette, serve, --proxy-only]
+    env: {{- include "vedette.env" (list . $env) | nindent 6 }}
+    ports:
+      - { name: redis, containerPort: 6379 }
+      - { name: http, containerPort: 8379 }
+    {{- include "vedette.probes" . | nindent 4 }}
+    lifecycle:
+      # New connections arrive until all nodes have taken this pod out of the Service.
+      preStop: { sleep: { seconds: 5 } }
+    resources: {{- toYaml .Values.proxyResources | nindent 6 }}
+    volumeMounts: {{- include "vedette.secretsMount" . | nindent 6 }}
+volumes: {{- include "vedette.secretsVolume" . | nindent 2 }}
+{{- end -}}

@@ -1,12 +1,6 @@
 {{- $isCluster := eq .Values.mode "cluster" }}
 {{- $name := printf "%s-proxy" (include "vedette.name" .) }}
 {{- $selector := printf "%s\napp.kubernetes.io/component: proxy" (include "vedette.selector" .) }}
-{{- /* Loopback is included, for `kubectl port-forward`. */}}
-{{- $env := dict "VEDETTE_BIND" (dict "value" "0.0.0.0") "TMPDIR" (dict "value" "/dev/shm") }}
-{{- if $isCluster }}
-{{- /* The first three shards always stay, so a change of `shards` restarts no proxy and disconnects no client. */}}
-{{- $env = set $env "VEDETTE_MEMBERS" (dict "value" (slice (include "vedette.members" . | splitList ",") 0 9 | join ",")) }}
-{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -33,21 +27,7 @@ spec:
         {{- range include "vedette.evenSpread" $selector | fromYamlArray }}
         - {{ set . "matchLabelKeys" (list "pod-template-hash") | toYaml | indent 10 | trim }}
         {{- end }}
-      containers:
-        - name: vedette
-          {{- include "vedette.container" . | nindent 10 }}
-          command: [vedette, serve, --proxy-only]
-          env: {{- include "vedette.env" (list . $env) | nindent 12 }}
-          ports:
-            - { name: redis, containerPort: 6379 }
-            - { name: http, containerPort: 8379 }
-          {{- include "vedette.probes" . | nindent 10 }}
-          lifecycle:
-            # New connections arrive until all nodes have taken this pod out of the Service.
-            preStop: { sleep: { seconds: 5 } }
-          resources: {{- toYaml .Values.proxyResources | nindent 12 }}
-          volumeMounts: {{- include "vedette.secretsMount" . | nindent 12 }}
-      volumes: {{- include "vedette.secretsVolume" . | nindent 8 }}
+      {{- include "vedette.proxy" . | nindent 6 }}
 ---
 {{ include "vedette.budget" (list . $name $selector) }}
 {{- if $isCluster }}
