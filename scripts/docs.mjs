@@ -4,7 +4,7 @@ import { writeCommandTable } from './reference/command-table.mjs';
 import { namesInCode } from './reference/names.mjs';
 import { mismatchesOf, settingsPage } from './reference/settings-page.mjs';
 
-writeFileSync(new URL('../docs/settings.md', import.meta.url), settingsPage());
+writeFileSync(new URL('../docs/reference/settings.md', import.meta.url), settingsPage());
 await writeCommandTable();
 for (const mismatch of mismatchesOf(namesInCode())) {
   console.error(mismatch);

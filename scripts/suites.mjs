@@ -90,7 +90,7 @@ export const PARTS = {
     tests: within(
       'integration',
       'cli-guide cluster-guide discovery-guide durability-guide moving-guide operating-guide persistence-guide',
-      'production-guide sentinel-guide service-guide tls-guide upgrade-guide',
+      'production-guide sentinel-guide serve-guides service-guide tls-guide upgrade-guide',
       'guides guards cluster-procedures durability-procedures',
     ),
     guards: ['conf/'],

@@ -1,5 +1,5 @@
 /**
- * Writes the table of commands in docs/compatibility.md from the COMMAND DOCS of a server.
+ * Writes the table of commands in docs/reference/compatibility.md from the COMMAND DOCS of a server.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const PAGE = fileURLToPath(new URL('../../docs/compatibility.md', import.meta.url));
+const PAGE = fileURLToPath(new URL('../../docs/reference/compatibility.md', import.meta.url));
 const SERVER = fileURLToPath(new URL('../../bin/vedette-server', import.meta.url));
 const TABLE = /<!-- commands -->[^]*<!-- \/commands -->/;
 

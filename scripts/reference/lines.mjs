@@ -1,19 +1,19 @@
 /**
- * The lines of docs/settings.md: one for each directive, error code, event and INFO field that Redis and Valkey lack. After a
+ * The lines of docs/reference/settings.md: one for each directive, error code, event and INFO field that Redis and Valkey lack. After a
  * change run `npm run docs`. A name that they have too belongs in stock-names.txt. A key may list several names.
  */
 
 export const LINES = {
   directives: {
     'min-replicas-to-acknowledge':
-      'replicas that must have a write before its reply; above 0 is [durable mode](durability.md)',
+      'replicas that must have a write before its reply; above 0 is [durable mode](../durability.md)',
     'min-replicas-acknowledge-timeout': 'milliseconds that a reply may wait for them',
     'durable-group-file': 'the [state of a counted server](durability.md#the-group-file), in `dir`',
     'durable-election-timeout':
       'milliseconds of silence after which the servers [elect a master by themselves](durability.md#elections-without-sentinels); 0: never',
     'durable-down-when-refused':
       "with that timeout they elect at once when the master's port refuses connections",
-    'durable-preferred-zone': 'the [zone](failover.md#a-preferred-zone) for the master that they elect',
+    'durable-preferred-zone': 'the [zone](../guards.md#a-preferred-zone) for the master that they elect',
     'durable-lease':
       'milliseconds for which a master [answers reads without a round trip](durability.md#what-it-costs)',
     'durable-peers': 'hosts and ports of the other servers of the group',
@@ -21,30 +21,30 @@ export const LINES = {
     'durable-wish': 'the names of the members that are to vote, with commas; `vedette serve` sets it',
     'durable-wish-version': 'the version of the layout with these names; `vedette serve --cluster` sets it',
     'durable-witness':
-      'host and port of the [witness](production.md#two-machines-and-a-witness); `vedette serve` sets it',
+      'host and port of the [witness](../production.md#two-machines-and-a-witness); `vedette serve` sets it',
     'shutdown-hand-over': 'a durable master hands over before it shuts down',
     'replica-refuse-empty-master':
-      'keep the data when [the master returns empty](failover.md#a-master-that-comes-back-empty)',
+      'keep the data when [the master returns empty](../guards.md#a-master-that-comes-back-empty)',
     'repl-backlog-follows-maxmemory':
       '`repl-backlog-size` is a sixteenth of `maxmemory`, up to 64 MB; `CONFIG SET` of that size switches this off',
     'maxclients-exempt-users':
-      'users that can [log in beyond `maxclients`](production.md#too-many-clients), in one argument with blanks between them',
+      'users that can [log in beyond `maxclients`](member.md#too-many-clients), in one argument with blanks between them',
     'aof-resume-replication':
       '[resynchronise partially](persistence.md#after-a-restart) after loading the AOF',
-    'cluster-down-when-refused': '[replace a dead master at once](failover.md#replace-a-dead-master-at-once)',
-    'cluster-election-delay': '`fast`: [elect without a delay](cluster.md#elect-without-a-delay)',
+    'cluster-down-when-refused': '[replace a dead master at once](../fast-failover.md)',
+    'cluster-election-delay': '`fast`: [elect without a delay](failover.md#elect-without-a-delay)',
     'cluster-forget-timeout':
-      'milliseconds until [a failed node is forgotten](failover.md#addresses-that-are-gone); 0 is never',
-    'cluster-preferred-zone': 'the [zone](failover.md#a-preferred-zone) for the next master',
+      'milliseconds until [a failed node is forgotten](../guards.md#addresses-that-are-gone); 0 is never',
+    'cluster-preferred-zone': 'the [zone](../guards.md#a-preferred-zone) for the next master',
     'cluster-replace-unwritable-master':
-      'replace [a master that cannot write](failover.md#a-master-that-cannot-write)',
-    'session-max-reply-bytes': 'unconfirmed replies that one [session](clients.md#each-command-once) keeps',
+      'replace [a master that cannot write](../guards.md#a-master-that-cannot-write)',
+    'session-max-reply-bytes': 'unconfirmed replies that one [session](proxy.md#each-command-once) keeps',
     'session-max-memory':
       'bytes for all sessions; those without a connection go first; 0 switches sessions off',
     'session-timeout':
       "seconds that a session outlives its connection; choose more than the proxy's `--max-wait`",
     'message-backlog-size':
-      'bytes of recent [messages](clients.md#each-message-once) that a durable server keeps while a proxy has subscribers; from 16384 to 256 MB',
+      'bytes of recent [messages](proxy.md#each-message-once) that a durable server keeps while a proxy has subscribers; from 16384 to 256 MB',
     'reported-redis-version':
       'the [version](compatibility.md#the-reported-version) that clients and scripts see',
     'rdb-version':
@@ -54,10 +54,10 @@ export const LINES = {
     'rdb-dialect': '`redis` or `valkey`: the format for data that need a later version',
   },
   sentinelSettings: {
-    'down-when-refused': '`yes`: [replace a dead master at once](failover.md#replace-a-dead-master-at-once)',
+    'down-when-refused': '`yes`: [replace a dead master at once](../fast-failover.md)',
     'forget-after-milliseconds':
-      'when [lost replicas and sentinels are forgotten](failover.md#addresses-that-are-gone)',
-    'preferred-zone': 'the [zone](failover.md#a-preferred-zone) for the next master',
+      'when [lost replicas and sentinels are forgotten](../guards.md#addresses-that-are-gone)',
+    'preferred-zone': 'the [zone](../guards.md#a-preferred-zone) for the next master',
   },
   /** Whether the command was executed, and the cause. Codes of Redis are here if Vedette has a further cause for them. */
   errors: {
@@ -65,12 +65,12 @@ export const LINES = {
     NOTLEADING: ['no', 'the server is not the master of its durable group; ask for the master again'],
     UNCONFIRMED: [
       'unknown',
-      'the replicas did not confirm in time, and the connection closes; or the proxy [cannot learn the outcome](clients.md#each-command-once)',
+      'the replicas did not confirm in time, and the connection closes; or the proxy [cannot learn the outcome](proxy.md#each-command-once)',
     ],
     OTHERGROUP: ['no', 'between members of `vedette serve`: the sender has the folder of another group'],
     OLDRELEASE: ['no', 'a member is too old to share the group; the text names the way to upgrade'],
     REFUSED: ['no', 'a member cannot carry out an order of `vedette group`'],
-    NOTSAFE: ['no', 'the promotion [could lose a write](durability.md#force-a-promotion)'],
+    NOTSAFE: ['no', 'the promotion [could lose a write](../durability.md#force-a-promotion)'],
     MASTERDOWN: [
       'no',
       'proxy: no master took the command within `--max-wait`, or the waiting commands exceed a limit of bytes',
@@ -81,7 +81,7 @@ export const LINES = {
     ],
     STALLED: [
       'no effect',
-      'proxy: the server was lost [while it ran the command](clients.md#a-command-that-stalls-the-master); a transaction gets `EXECABORT`',
+      'proxy: the server was lost [while it ran the command](proxy.md#a-command-that-stalls-the-master); a transaction gets `EXECABORT`',
     ],
     INCOMPLETE: [
       'unknown',
@@ -90,15 +90,15 @@ export const LINES = {
     REMOVED: ['no', "the members' secret has changed without this member; only a member gets this"],
     PARTIAL: [
       'in part',
-      'proxy of a cluster: a command for [several slots or nodes](proxy.md#what-is-not-atomic) has failed at some',
+      'proxy of a cluster: a command for [several slots or nodes](cluster-proxy.md#what-is-not-atomic) has failed at some',
     ],
     CROSSSLOT: [
       'no, unless it says so',
-      'proxy of a cluster: the command, or a call of its [script](proxy.md#scripts), needs several slots or shards',
+      'proxy of a cluster: the command, or a call of its [script](cluster-proxy.md#scripts), needs several slots or shards',
     ],
     UNBLOCKED: [
       'no',
-      'proxy: a blocked `XREAD` [could miss entries](clients.md#the-state-of-a-connection) at the next server',
+      'proxy: a blocked `XREAD` [could miss entries](proxy.md#the-state-of-a-connection) at the next server',
     ],
     READONLY: ['no', 'proxy: a write at the replica port'],
     DENIED: ['no', 'proxy: [protected mode](proxy.md#security)'],
@@ -108,8 +108,7 @@ export const LINES = {
   },
   events: {
     '+down-when-refused': 'the master is dead, and is suspected before its timeout',
-    '-down-when-refused':
-      'the timeout applies, to stop a [chain of failovers](failover.md#replace-a-dead-master-at-once)',
+    '-down-when-refused': 'the timeout applies, to stop a [chain of failovers](../fast-failover.md)',
     '+empty-master': 'a replica refuses a master that has returned empty',
     '-failover-refused': 'no failover begins; the reason follows `#`',
     '-slave -sentinel -master': 'a lost instance was forgotten',
@@ -171,7 +170,7 @@ export const LINES = {
     'master_link_problem master_link_problem_reason':
       '`snapshot-refused` or `command-failed`, and the place and error',
     replica_dataset:
-      '`lost`, `missing`, `partial` or `unsynchronised`: the replica has [no whole dataset](troubleshooting.md#a-replica-cannot-follow-its-master)',
+      '`lost`, `missing`, `partial` or `unsynchronised`: the replica has [no whole dataset](persistence.md#a-replica-cannot-follow-its-master)',
     cluster_not_failing_over_reason: '`CLUSTER INFO`: why this replica does not take over',
     'sessions sessions_connected sessions_memory':
       '`INFO sessions`: all sessions, those with a connection, and their bytes',

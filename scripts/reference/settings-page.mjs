@@ -1,4 +1,4 @@
-/** Makes docs/settings.md from the names in the code and their lines. */
+/** Makes docs/reference/settings.md from the names in the code and their lines. */
 import { readFileSync } from 'node:fs';
 import { LINES } from './lines.mjs';
 import { defaultOf, directivesOf, documentedCodes } from './names.mjs';
@@ -60,7 +60,7 @@ export function settingsPage() {
 
 # Settings, errors, events and INFO fields
 
-This page lists Vedette's additions to Redis and Valkey. The samples in [conf/](../conf/) also describe the common directives.
+This page lists Vedette's additions to Redis and Valkey. The samples in [conf/](../../conf) also describe the common directives.
 
 ## Directives
 
@@ -76,7 +76,7 @@ Under \`vedette serve\` each directive, also one of Redis, has one of three owne
 
 | owner | \`CONFIG SET\` | directives |
 |---|---|---|
-| the group | [changes it at all members](production.md#users-and-settings), for good, unless the value is [harmful](production.md#harmful-values) | all that this section does not name |
+| the group | [changes it at all members](member.md#users-and-settings), for good, unless the value is [harmful](member.md#harmful-values) | all that this section does not name |
 | one machine | changes it at one server, until that server restarts | ${ofMachine.join(', ')} |
 | the members | refuses another value | those of the next table |
 
@@ -92,7 +92,7 @@ ${errorTables.join('\n\n')}
 
 ## Events
 
-Sentinels publish each event on the channel of its name. Cluster nodes publish [Sentinel's events](cluster.md#follow-failovers) too,
+Sentinels publish each event on the channel of its name. Cluster nodes publish [Sentinel's events](../cluster.md#follow-failovers) too,
 and all steps on the channel \`__vedette__:failover\`, which alone has those marked "cluster".
 
 ${table(['event', 'meaning'], Object.entries(LINES.events))}

@@ -38,7 +38,7 @@ export interface ServerOptions extends CommonOptions {
 
 interface FailoverOptions {
   /**
-   * A killed master is replaced at once instead of after the timeout, and a cluster has fast elections (docs/failover.md).
+   * A killed master is replaced at once instead of after the timeout, and a cluster has fast elections (docs/fast-failover.md).
    * Default: false, as in Redis.
    */
   readonly fast?: boolean;

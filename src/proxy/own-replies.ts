@@ -1,4 +1,4 @@
-/** The replies that the proxy makes itself. docs/clients.md lists the errors. */
+/** The replies that the proxy makes itself. docs/reference/settings.md lists the errors. */
 
 export function encodeReply(text: string): Buffer {
   return Buffer.from(`${text}\r\n`, 'latin1');

@@ -1,10 +1,10 @@
 /**
- * Measures the table of the README: the same client and the same fault for Redis, Valkey and Vedette. Each trial starts new
+ * Measures failovers beside Redis and Valkey: the same client and the same fault for Redis, Valkey and Vedette. Each trial starts new
  * processes, lets ioredis push numbers to lists at full speed, kills the master, and reads the lists from its successor.
  *
  *   npm run bench:headline -- [--kills 20] [--rows serve,sentinel,cluster] [--port 12500] [--write]
  *
- * `--write` puts the table into README.md and docs/performance.md, with the measured rows alone, and needs 20 kills.
+ * `--write` puts the table into docs/performance.md, with the measured rows alone, and needs 20 kills.
  * The stock programs are those of `npm run fetch-oracles`.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -27,7 +27,7 @@ const RETRY_MS = 10;
 const LOAD_MS = { least: 500, most: 1500 };
 /** A hash tag in the slots of the first master. */
 const TAG = '{b}';
-const PAGES = ['README.md', 'docs/performance.md'];
+const PAGE = 'docs/performance.md';
 
 const LEAST_KILLS = 20;
 const THREE = [1, 2, 3];
@@ -228,8 +228,8 @@ for (let kill = 0; kill < options.kills; kill++) {
 }
 const table = tableOf(rows, load);
 console.log(table);
-for (const page of options.write ? PAGES : []) {
-  const file = new URL(`../../${page}`, import.meta.url);
+if (options.write) {
+  const file = new URL(`../../${PAGE}`, import.meta.url);
   const place = /(?<=<!-- figures -->\n\n)[^]*(?=\n\n<!-- \/figures -->)/;
   writeFileSync(file, readFileSync(file, 'utf8').replace(place, table));
 }

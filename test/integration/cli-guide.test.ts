@@ -1,4 +1,4 @@
-/** Runs every command of docs/programs.md as written, except for the port and the directory, while another client writes. */
+/** Runs every command of docs/reference/programs.md as written, except for the port and the directory, while another client writes. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
-const PAGE = 'docs/programs.md#vedette-cli';
+const PAGE = 'docs/reference/programs.md#vedette-cli';
 const [START, ...BLOCKS] = shellBlocks(PAGE) as [string, ...string[]];
 const directory = mkdtempSync(join(tmpdir(), 'vedette-cli-guide-'));
 let server: RunningServer;

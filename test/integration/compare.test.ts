@@ -30,7 +30,7 @@ beforeAll(() => {
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 /** The commands of the page, without the name of the program. */
-const SHOWN = shellBlocks('docs/programs.md#vedette-compare')
+const SHOWN = shellBlocks('docs/failover.md#compare-them-on-your-machine')
   .flatMap((block) => block.trim().split('\n'))
   .map((line) => line.replace(/^vedette compare /, '').split(' '));
 

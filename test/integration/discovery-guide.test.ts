@@ -1,10 +1,10 @@
-/** Runs the commands and programs of docs/clients.md, with ioredis and node-redis, while a master hangs. */
+/** Runs the commands and programs of docs/discovery.md, with ioredis and node-redis, while a master hangs. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { afterAll, describe, expect, test } from 'vitest';
 import { startCluster, startSentinelTopology } from '../../src/index.js';
 import { exampleOf, GuideProject, shellBlocks } from '../support/documentation.js';
 
-const PAGE = 'docs/clients.md#discovery';
+const PAGE = 'docs/discovery.md#discovery';
 const LIMIT_MS = 60_000;
 const TEST_LIMIT_MS = 240_000;
 const project = new GuideProject();

@@ -47,7 +47,7 @@ describe('docs/durability.md', { timeout: LIMIT_MS }, () => {
   test('the program gets its replies, and a repeated deposit counts once', async () => {
     const topology = await startSentinelTopology({ durable: true });
     try {
-      const program = exampleOf('docs/clients.md', 'retry').replace(
+      const program = exampleOf('docs/discovery.md', 'retry').replace(
         '26379',
         String(topology.sentinels[0]!.port),
       );

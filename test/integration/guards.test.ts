@@ -1,4 +1,4 @@
-/** The procedures of docs/failover.md with real processes, while a client writes. */
+/** The procedures of docs/guards.md with real processes, while a client writes. */
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ import {
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const platform = createNodePlatform();
-const quote = quotesOf('docs/failover.md#guards');
+const quote = quotesOf('docs/guards.md');
 /** Longer than a test, so that a failover does not come from silence. */
 const LONG_MS = 300_000;
 const TEST = { timeout: 2 * LIMIT_MS };
@@ -148,7 +148,7 @@ test(
 
     for (const [line, fullSyncs] of [
       ['', '0'],
-      [quotesOf('docs/persistence.md')('aof-resume-replication no'), '1'],
+      [quotesOf('docs/reference/persistence.md')('aof-resume-replication no'), '1'],
     ]) {
       await writer.progress();
       await waitFor(async () => {

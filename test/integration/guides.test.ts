@@ -1,6 +1,6 @@
 /**
  * Commands of the guides without a test file of their own (docs/sentinel.md), and the client
- * options in docs/testing.md.
+ * options in docs/reference/library.md.
  */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -58,10 +58,12 @@ test('docs/sentinel.md: a sentinel starts from the sample configuration and repl
   }
 });
 
-describe('docs/testing.md: the options of every client', () => {
+describe('docs/reference/library.md: the options of every client', () => {
   /** The rows of the table: a client, and its options for a topology, a cluster and a server. */
   const rows = [
-    ...textOf('docs/testing.md#connecting').matchAll(/^\| (\S.*) \| `new (.*)|^\| (node-redis) \|.*/gm),
+    ...textOf('docs/reference/library.md#connecting').matchAll(
+      /^\| (\S.*) \| `new (.*)|^\| (node-redis) \|.*/gm,
+    ),
   ]
     .map(([row]) => row.split('|').map((cell) => cell.trim().replaceAll('`', '')))
     .map(([, name, ...cells]) => ({ name: name!, expressions: cells.slice(0, 3) }));

@@ -1,4 +1,4 @@
-/** Runs all blocks of docs/operating.md in one shell, as written except for the ports, and compares the output that it shows. */
+/** Runs all blocks of docs/start.md and docs/operating.md in one shell, as written except for the ports, and compares the output that they show. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -37,7 +37,7 @@ test('a group on one machine goes through each procedure', { timeout: 1_500_000 
     return output.slice(0, -END.length - 1);
   };
 
-  for (const { commands, output: shown } of shownCommands('docs/operating.md')) {
+  for (const { commands, output: shown } of ['docs/start.md', 'docs/operating.md'].flatMap(shownCommands)) {
     const compare = async () => {
       const real = await run(commands);
       const missing = missingLines(shown, real);

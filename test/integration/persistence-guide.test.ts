@@ -1,4 +1,4 @@
-/** Runs the procedures of docs/persistence.md and docs/backups.md as they are written, while a client writes. */
+/** Runs the procedures of the pages on persistence and backups with a single server, while a client writes. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,12 @@ import { freePort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 import { missingLines, outputOf } from '../support/shown-output.js';
 
-const BLOCKS = ['docs/backups.md', 'docs/persistence.md', 'docs/troubleshooting.md']
+const BLOCKS = [
+  'docs/backups.md#go-back-to-a-time',
+  'docs/reference/backups.md',
+  'docs/persistence.md',
+  'docs/reference/persistence.md',
+]
   .flatMap(codeBlocks)
   .filter(({ language }) => language === 'sh');
 const blockOf = (name: string): string => BLOCKS.find((block) => block.name === name)!.text;
@@ -74,6 +79,7 @@ class Site {
       '/var/lib/vedette': data,
       '/etc/vedette': root,
       '/backup': `${root}/backup`,
+      'a.example': `--server 127.0.0.1:${port}`,
       '6379': String(port),
       ...further,
     };
@@ -135,7 +141,7 @@ test('a server is backed up once and restored, and a follower leads back to the 
   await site.write();
   await site.stopWriting();
   const listing = async (): Promise<Listing> =>
-    JSON.parse(await site.shell('vedette backups /backup --json')) as Listing;
+    JSON.parse(await site.shell(`${blockOf('list').trim()} --json`)) as Listing;
   const untilArchived = (timeMs: number) =>
     vi.waitUntil(async () => (await listing()).windows.at(-1)!.toMs > timeMs, {
       ...PATIENCE,
@@ -197,14 +203,12 @@ test('a replica that has stopped at a command goes on in both ways', async () =>
   }
 });
 
-test('the page has no procedure that is not run above or in backup/drill.test.ts', () => {
+test('the pages have no procedure that is not run above', () => {
   expect(BLOCKS.map(({ name }) => name).sort()).toEqual([
-    'drill before',
-    'drill key',
-    'drill restore',
     'dry run',
     'follow',
     'go back',
+    'list',
     'once',
     'repair',
     'skip',

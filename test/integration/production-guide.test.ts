@@ -1,4 +1,4 @@
-/** The single programs of docs/production.md with conf/recommended/, as written except for addresses and directories. */
+/** The single programs of docs/service.md with conf/recommended/, as written except for addresses and directories. */
 import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
@@ -43,7 +43,7 @@ test('a client of the proxy counts on over the death of the master', LIMIT, asyn
     });
   }
   const [proxyPort, pagePort] = [await pool.freePort(), await pool.freePort()];
-  const [proxy, watch] = shellBlocks('docs/production.md#with-single-programs')[0]
+  const [proxy, watch] = shellBlocks('docs/service.md#recommended-settings')[0]
     .trim()
     .split('\n')
     .map((line) =>

@@ -83,6 +83,6 @@ test('the table of commands agrees with COMMAND DOCS (`npm run docs` writes it)'
   await server.stop();
   const commands = groupsOf(reply.latin1Slice());
   expect(commands.get('zadd')).toBe('sorted-set');
-  const page = textOf('docs/compatibility.md');
+  const page = textOf('docs/reference/compatibility.md');
   expect(withCommandTable(page, commands)).toBe(page);
 });

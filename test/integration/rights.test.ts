@@ -1,4 +1,4 @@
-/** Each program does its work as a user with exactly the rules of docs/security.md, and no member denies it anything. */
+/** Each program does its work as a user with exactly the rules of docs/reference/security.md, and no member denies it anything. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -33,7 +33,9 @@ const NAMES: Readonly<Record<string, string>> = {
   '`MIGRATE`': 'migrate',
 };
 const ROWS = [
-  ...textOf('docs/security.md#users-and-their-rights').matchAll(/^\| (.+?) \| (\w+) \| `(.*)` \|$/gm),
+  ...textOf('docs/reference/security.md#users-and-their-rights').matchAll(
+    /^\| (.+?) \| (\w+) \| `(.*)` \|$/gm,
+  ),
 ].map(([, title, place, rules]) => ({ name: NAMES[title], place, rules: rules.replaceAll('\\|', '|') }));
 const project = new GuideProject();
 
@@ -75,7 +77,9 @@ async function backUp(option: string, { port }: TopologyMember): Promise<void> {
 }
 
 test('the table has no user that these tests lack', () => {
-  expect(ROWS).toHaveLength(textOf('docs/security.md#users-and-their-rights').match(/^\| /gm)!.length - 1);
+  expect(ROWS).toHaveLength(
+    textOf('docs/reference/security.md#users-and-their-rights').match(/^\| /gm)!.length - 1,
+  );
   expect(new Set(ROWS.map(({ name }) => name))).toEqual(new Set(Object.values(NAMES)));
   expect(new Set(ROWS.map(({ place }) => place))).toEqual(new Set(['servers', 'sentinels', 'nodes']));
 });

@@ -1,4 +1,4 @@
-/** `vedette serve` with real processes: each procedure of docs/production.md, under the writes of a client without retries. */
+/** `vedette serve` with real processes: the procedures of the guides, under the writes of a client without retries. */
 // Runs alone, because the processes of its cluster would starve the sentinels of other files.
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,14 +22,14 @@ import type { ServedMembers } from '../support/served-members.mjs';
 import { missingLines, outputOf } from '../support/shown-output.js';
 import { pauseWriter, SteadyWriter } from '../support/steady-writer.js';
 
-const PAGE = 'docs/production.md';
+const PAGES = ['docs/troubleshooting.md', 'docs/moving.md', 'docs/sharding.md'];
 const PATIENTLY = { timeout: 90_000, interval: 100 };
 const LIMIT = { timeout: 600_000 };
 const DAY_MS = 86_400_000;
 
 /** The words of the page's command, for this member. */
 function commandOf(example: string, members: ServedMembers, number: number): string[] {
-  return codeBlocks(PAGE)
+  return PAGES.flatMap(codeBlocks)
     .find(({ name }) => name === example)!
     .text.trim()
     .replace(/\w\.example/, members.nameOf(number))
@@ -41,7 +41,8 @@ type Run = Awaited<ReturnType<ServedMembers['run']>>;
 
 /** Whether a real output has the lines that the page shows for an example. */
 function shows(example: string, output: string): boolean {
-  return missingLines(outputOf(PAGE, example), output).length === 0;
+  const page = PAGES.find((each) => codeBlocks(each).some(({ name }) => name === example))!;
+  return missingLines(outputOf(page, example), output).length === 0;
 }
 
 function succeedsAs(example: string): (run: Run) => boolean {

@@ -1,4 +1,4 @@
-/** Servers under a supervisor: what systemd is told, and the commands of docs/production.md. */
+/** Servers under a supervisor: what systemd is told, and the commands of docs/service.md. */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -118,8 +118,8 @@ test('a member notifies systemd when it is ready, and asks for the time of --sto
   expect([child.exitCode, messages().at(-1)]).toEqual([0, 'EXTEND_TIMEOUT_USEC=3660000000']);
 });
 
-test('docs/production.md: the health check fails unless the server answers', async () => {
-  const [check] = shellBlocks('docs/production.md#health-checks') as [string];
+test('docs/service.md: the health check fails unless the server answers', async () => {
+  const [check] = shellBlocks('docs/service.md#health-checks') as [string];
   const run = promisify(execFile);
   const options = { cwd: project.directory, env: project.environment({ REDISCLI_AUTH: 'secret' }) };
   const server = await RunningServer.start(OUR_SERVER, '--requirepass', 'secret');
@@ -141,8 +141,8 @@ test('docs/production.md: the health check fails unless the server answers', asy
   await expect(run('sh', ['-c', command], options)).rejects.toMatchObject({ code: 1 });
 });
 
-describe('docs/production.md: no acknowledged write is lost', () => {
-  const [unit, override, image] = codeBlocks('docs/production.md')
+describe('docs/service.md: no acknowledged write is lost', () => {
+  const [unit, override, image] = codeBlocks('docs/service.md')
     .filter(({ language, text }) => language === 'text' && /^(ExecStart=|CMD )/m.test(text))
     .map(({ text }) => text) as [string, string, string];
   let port: number;

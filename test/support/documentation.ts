@@ -42,7 +42,7 @@ export function headingsIn(text: string): Heading[] {
   });
 }
 
-/** The text of a page, or of one section with its subsections: `docs/programs.md#vedette-cli`. All functions here take both. */
+/** The text of a page, or of one section with its subsections: `docs/reference/programs.md#vedette-cli`. All functions here take both. */
 export function textOf(page: string): string {
   const [file, wanted] = page.split('#') as [string, string?];
   const text = readFileSync(resolve(ROOT, file), 'utf8');

@@ -29,6 +29,7 @@ declare module 'vitest' {
   }
 }
 
+export const DEBIAN_GO_PATH = '/usr/share/gocode';
 const REDIS_PROGRAMS = ['redis-server', 'redis-sentinel', 'redis-cli', 'redis-check-aof', 'redis-benchmark'];
 
 const PROGRAMS = {
@@ -49,6 +50,16 @@ const PROGRAMS = {
     name: 'redis-py',
     howToGet: 'apt-get install python3-redis',
     isInstalled: () => spawnSync('/usr/bin/python3', ['-c', 'import redis']).status === 0,
+  },
+  'redis-rb': {
+    name: 'redis-rb',
+    howToGet: 'apt-get install ruby-redis',
+    isInstalled: () => spawnSync('ruby', ['-e', 'require "redis"']).status === 0,
+  },
+  redigo: {
+    name: 'Go and Redigo',
+    howToGet: 'apt-get install golang-go golang-github-gomodule-redigo-dev',
+    isInstalled: () => isOnPath('go') && existsSync(join(DEBIAN_GO_PATH, 'src/github.com/gomodule/redigo')),
   },
   chromium: {
     name: 'Chromium',

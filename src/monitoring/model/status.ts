@@ -1,6 +1,6 @@
 /**
  * The model of a topology. `vedette status`, the page, the metrics, the health checks and the table of `vedette up` all
- * show it. It is plain data without passwords, and it is the JSON that docs/monitoring.md describes.
+ * show it. It is plain data without passwords, and it is the JSON that docs/reference/monitoring.md describes.
  */
 import type { VoterState, Wait } from '../../failover/durable/wait.js';
 

@@ -28,7 +28,7 @@ const CHECKS_PER_SECOND = 10;
 /** The most and the least that a script may hold, as shares of the limit. */
 const MOST_SCRIPT_SHARE = 1 / 4;
 const LEAST_SCRIPT_SHARE = 1 / 32;
-/** The rule for sizing in docs/production.md: the idle process, and the factor for `maxmemory`. */
+/** The rule for sizing in docs/reference/member.md: the idle process, and the factor for `maxmemory`. */
 const IDLE_BYTES = 80 * MEGABYTE;
 const PEAK_FACTOR = 1.3;
 

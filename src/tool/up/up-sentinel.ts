@@ -89,7 +89,7 @@ class SentinelDemonstration implements Demonstration {
     screen.indented(
       `${typed('vedette')} discover --sentinel ${host}:${port} --name ${masterName} --watch${flags}`,
     );
-    // docs/testing.md shows the options of clients for TLS.
+    // docs/reference/library.md shows the options of clients for TLS.
     if (flags !== '') return;
     screen.line(`  new Redis({ sentinels: [{ host: '${host}', port: ${port} }],`);
     screen.line(`              name: '${masterName}' })`);

@@ -1,4 +1,4 @@
-/** Sends a command with each client library, for the settings of fake timers that docs/testing.md names. */
+/** Sends a command with each client library, for the settings of fake timers that docs/reference/library.md names. */
 const assert = require('node:assert');
 const { Redis } = require('ioredis');
 const { createClient } = require('redis');

@@ -15,13 +15,13 @@ import { freeFirstPort, freePort } from '../../support/ports.js';
 import { needs } from '../../support/programs.js';
 import { RawClient } from '../../support/raw-client.js';
 
-const PAGE = 'docs/proxy.md';
+const PAGES = ['docs/proxy.md', 'docs/sharding.md'];
 const PATIENTLY = { timeout: 120_000, interval: 200 };
 const project = new GuideProject();
 afterAll(() => project.remove());
 
 function linesOf(example: string): string[] {
-  const { text } = codeBlocks(PAGE).find(({ name }) => name === example)!;
+  const { text } = PAGES.flatMap(codeBlocks).find(({ name }) => name === example)!;
   return text.trim().split(/\n\s*/);
 }
 

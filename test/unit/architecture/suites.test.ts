@@ -39,7 +39,7 @@ describe('after all parts have passed', () => {
     };
     execFileSync('git', ['init', '--quiet'], { cwd: root });
     write('.gitignore', '*.log\n');
-    write('test/integration/operating-guide.test.ts', "const PAGE = 'docs/operating.md#steps';");
+    write('test/integration/operating-guide.test.ts', "const PAGE = 'docs/operating.md#replace-a-disk';");
     write('docs/operating.md', 'first');
     write('test/integration/windows.test.ts', "export * from '../support/own.js';");
     write('test/support/own.ts', "export * from './inner.js'; export * from './common.js';");

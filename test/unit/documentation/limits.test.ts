@@ -1,4 +1,4 @@
-/** Tries the limits of docs/limits.md that need little memory: the last accepted size works, and the next one gets the stated error. */
+/** Tries the limits of docs/reference/limits.md that need little memory: the last accepted size works, and the next one gets the stated error. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -6,7 +6,7 @@ import { Scripting } from '../../../src/scripting/scripting.js';
 import { encodeRequest } from '../../support/resp.js';
 import { TestServer } from '../../support/test-server.js';
 
-const PAGE = readFileSync(join(import.meta.dirname, '../../../docs/limits.md'), 'utf8');
+const PAGE = readFileSync(join(import.meta.dirname, '../../../docs/reference/limits.md'), 'utf8');
 const MIB = 1024 * 1024;
 
 type Case = [error: string, limit: number, bytesOf: (size: number) => string];

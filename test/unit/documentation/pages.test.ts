@@ -9,9 +9,12 @@ const pagesIn = (folder: string): string[] =>
   readdirSync(join(ROOT, folder))
     .filter((name) => name.endsWith('.md'))
     .map((name) => join(folder, name));
-const USER_PAGES = pagesIn('docs');
+const GUIDES = pagesIn('docs');
+const REFERENCE = pagesIn('docs/reference');
 const INTERNALS = pagesIn('docs/internals');
-const ALL_PAGES = [...pagesIn(''), ...USER_PAGES, ...INTERNALS];
+const ALL_PAGES = [...pagesIn(''), ...GUIDES, ...REFERENCE, ...INTERNALS];
+/** Debian has no client for Java, so no test runs that example. Its page says so. */
+const TESTED_LANGUAGES = ['js', 'python', 'go', 'ruby', 'yaml'];
 const TESTS = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.test.ts') && !name.startsWith('unit'))
   .map((name) => readFileSync(join(ROOT, 'test', name), 'utf8'));
@@ -26,9 +29,7 @@ const SOURCES = ['src', 'test']
 const SERVE_VARIABLES = [...textOf('src/tool/serve/serve-command.ts').matchAll(/'--([a-z-]+)/g)].map(
   ([, flag]) => `VEDETTE_${flag!.toUpperCase().replaceAll('-', '_')}`,
 );
-const scripts = Object.keys(
-  (JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { scripts: object }).scripts,
-);
+const { version, scripts } = JSON.parse(textOf('package.json')) as { version: string; scripts: object };
 
 const withoutCodeBlocks = (text: string): string => text.replaceAll(/^ *```.*?^ *```$/gms, '');
 
@@ -53,12 +54,19 @@ function brokenLinks(page: string, text: string): string[] {
   });
 }
 
-describe.each(['README.md', ...USER_PAGES, ...INTERNALS])('%s', (page) => {
+describe.each(['README.md', ...GUIDES, ...REFERENCE, ...INTERNALS])('%s', (page) => {
   const blocks = codeBlocks(page);
   const itsTests = TESTS.filter((text) => text.includes(`'${page}'`) || text.includes(`'${page}#`));
 
   test('marks the language of every code block', () => {
-    const languages = ['sh', 'js', 'conf', 'text', ...(INTERNALS.includes(page) ? ['ts'] : [])];
+    const languages = [
+      ...TESTED_LANGUAGES,
+      'java',
+      'sh',
+      'conf',
+      'text',
+      ...(INTERNALS.includes(page) ? ['ts'] : []),
+    ];
     for (const { language } of blocks) expect(languages).toContain(language);
     expect(textOf(page).replace(/^ *```.*?^ *```$/gms, '')).not.toMatch(/\n\n {4}\S/);
   });
@@ -71,7 +79,7 @@ describe.each(['README.md', ...USER_PAGES, ...INTERNALS])('%s', (page) => {
   });
 
   test('shows only programs that a test runs', () => {
-    const programs = blocks.filter(({ language }) => language === 'js');
+    const programs = blocks.filter(({ language }) => TESTED_LANGUAGES.includes(language));
     const unrun = programs.filter(
       ({ name }) => name === null || !itsTests.some((text) => text.includes(`'${name}'`)),
     );
@@ -95,7 +103,8 @@ describe.each(['README.md', ...USER_PAGES, ...INTERNALS])('%s', (page) => {
   });
 
   test('names only npm scripts and files that exist', () => {
-    for (const [, name] of textOf(page).matchAll(/npm run ([a-z:-]+)/g)) expect(scripts).toContain(name);
+    for (const [, name] of textOf(page).matchAll(/npm run ([a-z:-]+)/g))
+      expect(Object.keys(scripts)).toContain(name);
     for (const [, path] of textOf(page).matchAll(/node ((?:test|scripts)\/\S+\.mjs)/g))
       expect(existsSync(join(ROOT, path)), path).toBe(true);
   });
@@ -108,33 +117,45 @@ describe('links', () => {
 
   test('that lead nowhere are found', () => {
     const text =
-      '# A `b`, c\n# A `b`, c\n[1](#a-b-c-1) [2](#a-b-c-2) [`3`](security.md#tls) [4](security.md#none) [![5](none.png)](limits.md)';
+      '# A `b`, c\n# A `b`, c\n[1](#a-b-c-1) [2](#a-b-c-2) [`3`](security.md#switch-tls-on) [4](security.md#none) [![5](none.png)](limits.md)';
     expect(brokenLinks('docs/limits.md', text)).toEqual(['#a-b-c-2', 'security.md#none', 'none.png']);
   });
 
   test.each([
-    ['README.md', [...USER_PAGES, 'ARCHITECTURE.md', 'CONTRIBUTING.md']],
+    ['README.md', [...GUIDES, 'docs/reference/README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md']],
+    ['docs/reference/README.md', REFERENCE],
     ['ARCHITECTURE.md', INTERNALS],
   ])('of %s lead to each of its pages', (door, pages) => {
-    const linked = linksIn(textOf(door)).map((link) => link.split('#')[0]);
-    expect(pages.filter((page) => !linked.includes(page))).toEqual([]);
+    const linked = linksIn(textOf(door)).map((link) => join(dirname(door), link.split('#')[0]));
+    expect(pages.filter((page) => page !== door && !linked.includes(page))).toEqual([]);
   });
 });
 
-test('comments and messages name only pages that exist', () => {
-  const samples = ['conf/redis.conf', 'conf/sentinel.conf', 'conf/alerts.yml'].map(textOf);
-  const named = new Set([SOURCES, ...samples].join('\n').match(/\bdocs\/[a-z/-]+\.md/g));
-  expect([...named].filter((page) => !ALL_PAGES.includes(page))).toEqual([]);
+test('comments, messages, samples and the chart name only pages and headings that exist', () => {
+  const samples = ['conf', 'charts']
+    .flatMap((folder) =>
+      readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((name) =>
+        join(folder, name),
+      ),
+    )
+    .filter((name) => /\.\w+$/.test(name));
+  const text = [SOURCES, ...[...samples, 'compose.yaml'].map(textOf)].join('\n');
+  const links = [...new Set(text.match(/\bdocs\/[a-z/-]+\.md(#[\w-]+)?/g))].map((link) => `[page](${link})`);
+  expect(brokenLinks('README.md', links.join('\n'))).toEqual([]);
+});
+
+test('only the steps of an upgrade name earlier releases', () => {
+  const namesEarlier = (page: string): boolean =>
+    (textOf(page).match(/(?<![\d.])0\.\d+\.\d+(?!\.?\d)/g) ?? []).some((named) => named !== version);
+  expect(['README.md', ...GUIDES, ...REFERENCE].filter(namesEarlier)).toEqual(['docs/upgrade.md']);
 });
 
 test('only the README explains when `npx` comes before a command', () => {
   expect(ALL_PAGES.filter((page) => textOf(page).includes('`npx`'))).toEqual(['README.md']);
 });
 
-test('the README repeats the figures of docs/performance.md (`npm run bench:headline -- --write` writes both)', () => {
-  const [repeated, measured] = ['README.md', 'docs/performance.md'].map(
-    (page) => textOf(page).split(/<!-- \/?figures -->/)[1],
-  );
-  expect(measured).toContain(' ms |');
-  expect(repeated).toBe(measured);
+test('each pause that the README quotes is in a table of docs/performance.md', () => {
+  const quoted = textOf('README.md').match(/\b\d[\d.]* m?s\b/g) ?? [];
+  expect(quoted).not.toEqual([]);
+  expect(quoted.filter((time) => !textOf('docs/performance.md').includes(`| ${time} |`))).toEqual([]);
 });

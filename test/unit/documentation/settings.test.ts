@@ -1,4 +1,4 @@
-/** docs/settings.md is current, and has each name that Vedette adds to those of Redis and Valkey. */
+/** docs/reference/settings.md is current, and has each name that Vedette adds to those of Redis and Valkey. */
 import { expect, test } from 'vitest';
 import { namesInCode } from '../../../scripts/reference/names.mjs';
 import { mismatchesOf, settingsPage } from '../../../scripts/reference/settings-page.mjs';
@@ -7,7 +7,7 @@ import { textOf } from '../../support/documentation.js';
 const names = namesInCode();
 
 test('the page is the one that `npm run docs` writes', () => {
-  expect(textOf('docs/settings.md')).toBe(settingsPage());
+  expect(textOf('docs/reference/settings.md')).toBe(settingsPage());
 });
 
 test('each own directive, error code, event and INFO field has a line, and each line is about one', () => {

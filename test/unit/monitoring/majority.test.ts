@@ -1,4 +1,4 @@
-/** What `vedette status` prints in each state of the table of failures (docs/durability.md). */
+/** What `vedette status` prints in each state of the table of failures (docs/reference/durability.md). */
 import { expect, test } from 'vitest';
 import { joinedSentences } from '../../../src/monitoring/format.js';
 import { parseMemberName } from '../../../src/serve/model/member-list.js';

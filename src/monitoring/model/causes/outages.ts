@@ -151,7 +151,7 @@ function lastResortOf(loss: ShardLoss, served: ServedMembers, unknown: readonly 
   const lacksMajority = !loss.lacksMasters && 2 * absent.length >= new Set(loss.mates).size;
   const first = lacksMajority ? ` start ${fresh}, and` : '';
   return isRash || loss.command === null || loss.best === null
-    ? [advice(`${start} start ${fresh}, and ask again (docs/production.md has the steps).${price}`)]
+    ? [advice(`${start} start ${fresh}, and ask again (docs/troubleshooting.md has the steps).${price}`)]
     : [advice(`${start}${first} go on with the data of ${loss.best}:`), ...stepsOf(loss)];
 }
 

@@ -105,7 +105,7 @@ const twoLostDisks: Family<ServedPlan> = {
   },
 };
 
-/** A log that ends earlier can look whole, so it is not cut (docs/durability.md). */
+/** A log that ends earlier can look whole, so it is not cut (docs/reference/durability.md). */
 const damagedFiles: Family<ServedPlan> = {
   name: 'damaged-files',
   share: 0.1,
