@@ -169,6 +169,10 @@ export const LINES = {
     empty_master: '`refused` while this replica keeps its data from an empty master, otherwise `none`',
     'master_link_problem master_link_problem_reason':
       '`snapshot-refused` or `command-failed`, and the place and error',
+    'master_sync_keys_perc master_sync_eta_seconds':
+      'during a full synchronisation: the share of the keys that has arrived, and an estimate of the time that is left, or -1',
+    'aof_next_rewrite_size aof_disk_free_bytes':
+      'the size at which the AOF is rewritten at the latest, or 0; the room on its disk',
     replica_dataset:
       '`lost`, `missing`, `partial` or `unsynchronised`: the replica has [no whole dataset](persistence.md#a-replica-cannot-follow-its-master)',
     cluster_not_failing_over_reason: '`CLUSTER INFO`: why this replica does not take over',

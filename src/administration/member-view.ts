@@ -79,6 +79,11 @@ export class MemberView {
     const info = new InfoWriter();
     info.field('run_id', this.server.runId);
     info.field('loading', status.loading?.isAsync === false);
+    if (status.loading !== null) {
+      info.field('loading_total_bytes', status.loading.totalBytes);
+      info.field('loading_loaded_bytes', status.loading.loadedBytes);
+      info.field('loading_eta_seconds', status.loading.pace.secondsLeft);
+    }
     info.field('aof_rewrite_in_progress', status.aofRewriteInProgress);
     info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');

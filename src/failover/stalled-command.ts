@@ -1,6 +1,8 @@
 /** The file in which a server with `watchdog-period` names the command that it is stuck in, or has crashed in. Pure. */
 
 export const STALL_FILE = 'stalled-command';
+/** This file keeps changing while the server replays writes of its log or its master without a break. */
+export const PULSE_FILE = 'replay-pulse';
 
 export interface StalledCommand {
   /** In lower case, as `name` or `name|subcommand`. */

@@ -52,6 +52,7 @@ function cardOf(member: ServedMemberStatus) {
         {figuresOf(member)}
         <div>{version}</div>
       </div>
+      {member.progress !== null && <div class="tone">{member.progress}</div>}
       {parts.length > 0 && <div class="tone">server {parts[0].state}</div>}
     </article>
   );

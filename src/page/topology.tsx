@@ -39,6 +39,7 @@ export function Topology({ status, lab, act }: { status: Status; lab: LabState |
           {member.problem ?? figuresOf(member)}
           {!isLarge && <div>{member.version}</div>}
         </div>
+        {member.progress !== null && <div class="tone">{member.progress}</div>}
         {member.disagreement !== null && <div class="at-risk tone">{member.disagreement}</div>}
         {lab?.faults[member.address]?.map((fault) => (
           <button onClick={() => act(fault, member.address)}>{BUTTONS[fault]}</button>

@@ -10,6 +10,7 @@ import type { Gate } from '../server/dispatch/gates.js';
 import { GateRank } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
 import type { LoadingProgress } from '../server/persistence-status.js';
+import { Progress } from '../server/progress.js';
 import { LARGEST_BLOCK_BYTES } from './loading/file-blocks.js';
 import { FileLoad, loadFileSync } from './loading/file-load.js';
 import { KeyspaceLoader, type LoadOptions, type SnapshotFacts } from './loading/keyspace-loader.js';
@@ -23,7 +24,7 @@ export const LOADING = 'LOADING Redis is loading the dataset in memory';
 const USUAL_EXPANSION = 1.5;
 
 export class Loading {
-  private progress: LoadingProgress | null = null;
+  private progress: (LoadingProgress & { readonly pace: Progress }) | null = null;
   private readonly gate: Gate = {
     rank: GateRank.Loading,
     refusal: (client, command) => {
@@ -41,14 +42,19 @@ export class Loading {
   /** Begins the loading state. With `isAsync` the dataset is loaded beside the old one, which clients still see. */
   begin(totalBytes: number, isAsync: boolean): void {
     const { server } = this;
-    this.progress = { startedAtMs: server.platform.clock.nowMs(), totalBytes, loadedBytes: 0, isAsync };
+    const { clock } = server.platform;
+    const pace = new Progress(clock, server.log, 'Loading the dataset');
+    this.progress = { startedAtMs: clock.nowMs(), totalBytes, loadedBytes: 0, pace, isAsync };
     server.persistenceStatus.loading = this.progress;
     server.gates.add(this.gate);
     if (totalBytes > 0) expectGrowth(USUAL_EXPANSION * totalBytes);
   }
 
   setLoadedBytes(bytes: number): void {
-    if (this.progress !== null) this.progress.loadedBytes = bytes;
+    const { progress } = this;
+    if (progress === null) return;
+    progress.loadedBytes = bytes;
+    progress.pace.note(bytes, progress.totalBytes);
   }
 
   /** Ends the loading state. */

@@ -9,6 +9,7 @@ import { Aof } from './aof/aof.js';
 import { aofCommands, aofDebugSubcommands } from './aof/commands.js';
 import { persistenceCommands, persistenceDebugSubcommands } from './commands.js';
 import { DatasetLoss } from './dataset-loss.js';
+import { followFreeSpace } from './free-space.js';
 import { Loading } from './loading.js';
 import type { SnapshotFacts } from './loading/keyspace-loader.js';
 import { decodeFunctionsPayload, DumpEncoder, encodeFunctionsPayload } from './rdb/dump-payload.js';
@@ -39,6 +40,7 @@ export class Persistence {
     this.saving = new Saving(server, this.snapshots, this.temporaries);
     this.datasetLoss = new DatasetLoss(server, () => this.saving.path);
     this.replicaSnapshots = new ReplicaSnapshots(server, this.snapshots, this.saving);
+    followFreeSpace(server, () => this.aof.path);
     server.payloadOf = (value) =>
       new DumpEncoder({ compression: false }).whole(value, server.config.values['rdb-dialect']);
     server.functionPayloads = {

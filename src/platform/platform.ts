@@ -288,6 +288,8 @@ export interface Disk {
   readFile(path: string, callback: (error: NodeJS.ErrnoException | null, bytes: Buffer) => void): void;
   rename(from: string, to: string, callback: (error: NodeJS.ErrnoException | null) => void): void;
   unlink(path: string, callback: (error: NodeJS.ErrnoException | null) => void): void;
+  /** The room that is left on the disk of a folder; null if the system does not tell. It may call back at once. */
+  freeBytes?(path: string, callback: (bytes: number | null) => void): void;
   /** Makes renames and unlinks in a directory durable. */
   syncDirectory(path: string, callback: (error: NodeJS.ErrnoException | null) => void): void;
   /**
@@ -387,6 +389,8 @@ export interface Watchdog {
   /** Work begins. The two byte strings describe it. */
   enter(what: string, forWhom: string): void;
   leave(): void;
+  /** Work begins or ends that may take any time. */
+  setPulsing(isPulsing: boolean): void;
   close(): void;
 }
 
@@ -396,6 +400,8 @@ export interface WatchdogOptions {
    * process ends during the work.
    */
   readonly path: string;
+  /** An absolute path. The file is written after each period that was full of such work, and removed afterwards. */
+  readonly pulsePath: string;
   readonly periodMs: number;
   readonly onError: (error: Error) => void;
 }

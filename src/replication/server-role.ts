@@ -329,7 +329,7 @@ export class ServerRole {
         },
         isHandingOver: () => failover().isHandingOver,
         onAnswered: (accepted) => failover().onAnswered(accepted),
-        resumeLog: () => persistence.aof.resume(),
+        resumeLog: (received) => persistence.aof.resume(received),
         onSynchronised: () => {
           this.acceptDataset();
           onDatasetEvent('synchronised');

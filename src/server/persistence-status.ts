@@ -2,12 +2,14 @@
  * The state of saving and loading, for INFO. Persistence updates it. Without persistence it keeps its initial
  * values.
  */
+import type { Progress } from './progress.js';
 
 /** Progress of loading the dataset. */
 export interface LoadingProgress {
   readonly startedAtMs: number;
   readonly totalBytes: number;
   loadedBytes: number;
+  readonly pace: Pick<Progress, 'secondsLeft'>;
   /** True if clients read the old dataset until the end (diskless loading into a second dataset). */
   readonly isAsync: boolean;
 }
@@ -45,6 +47,9 @@ export class PersistenceStatus {
   aofLastWriteOk = true;
   aofCurrentSizeBytes = 0;
   aofBaseSizeBytes = 0;
+  aofNextRewriteBytes = 0;
+  /** Null if the system does not tell. */
+  aofDiskFreeBytes: number | null = null;
   aofBufferedBytes = 0;
   aofPendingSyncs = 0;
   aofDelayedSyncs = 0;

@@ -147,20 +147,17 @@ function writePersistence(server: Server, info: InfoWriter): void {
     info.field('aof_buffer_length', status.aofBufferedBytes);
     info.field('aof_pending_bio_fsync', status.aofPendingSyncs);
     info.field('aof_delayed_fsync', status.aofDelayedSyncs);
+    info.field('aof_next_rewrite_size', status.aofNextRewriteBytes);
+    if (status.aofDiskFreeBytes !== null) info.field('aof_disk_free_bytes', status.aofDiskFreeBytes);
   }
   if (loading === null) return;
   const { startedAtMs, totalBytes, loadedBytes } = loading;
-  const elapsedSeconds = secondsSince(startedAtMs);
-  const etaSeconds =
-    loadedBytes === 0
-      ? -1
-      : Math.floor((elapsedSeconds * Math.max(0, totalBytes - loadedBytes)) / loadedBytes);
   info.field('loading_start_time', Math.floor(startedAtMs / 1000));
   info.field('loading_total_bytes', totalBytes);
   info.field('loading_rdb_used_mem', 0);
   info.field('loading_loaded_bytes', loadedBytes);
   info.field('loading_loaded_perc', ((loadedBytes / Math.max(1, totalBytes)) * 100).toFixed(2));
-  info.field('loading_eta_seconds', etaSeconds);
+  info.field('loading_eta_seconds', loading.pace.secondsLeft);
 }
 
 export function keyspaceSection(server: Server): InfoSection {

@@ -1,5 +1,6 @@
 /** The rows of the members. Pure. */
 import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
+import { progressIn } from './progress.js';
 import { lagOf } from './replica-facts.js';
 import type { MemberState, MemberStatus } from './status.js';
 import type { Peer, Server, Topology } from './topology.js';
@@ -40,6 +41,7 @@ function row(peer: Peer, role: MemberStatus['role'], group: string | null): Memb
     role,
     group,
     state: stateOf(peer),
+    progress: progressIn(answer?.info),
     problem: peer.problem?.text ?? null,
     version: lastAnswer === null ? null : versionOf(lastAnswer.info),
     follows: null,

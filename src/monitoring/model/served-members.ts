@@ -104,6 +104,7 @@ export class ServedMembers {
           : [],
         addresses: own.map(({ address }) => address),
         version: server?.version ?? sentinel?.version ?? null,
+        progress: server?.progress ?? null,
         lagBytes: server?.lagBytes ?? null,
         memoryBytes: server?.memoryBytes ?? null,
         clients: numberIn(answer?.info, 'application_clients'),

@@ -50,6 +50,8 @@ export interface MemberStatus {
   /** The name of its group; null for a sentinel, and for a node outside of all shards with slots. */
   readonly group: string | null;
   readonly state: MemberState;
+  /** How far its load or copy has come, in words. */
+  readonly progress: string | null;
   /** Why it does not answer. */
   readonly problem: string | null;
   /** `vedette 0.1.0`, `redis 7.0.15`, `valkey 9.1.0` */
@@ -80,6 +82,7 @@ export interface ServedMemberStatus {
   readonly group: string | null;
   /** `hanging`: its parts answer, and its own process does not. `idle`: it runs no parts. */
   readonly state: MemberState | 'hanging' | 'stopping' | 'idle' | 'not ready' | 'disk fails' | 'load fails';
+  readonly progress: string | null;
   readonly wait: WaitStatus | null;
   /** Empty unless the member answers and its server does not. `sentinel` is its port for Sentinel clients. */
   readonly parts: readonly { readonly part: 'server' | 'sentinel'; readonly state: MemberState }[];
@@ -161,6 +164,7 @@ export const FINDING_CODES = [
   'old-backup',
   'open-slot',
   'no-persistence',
+  'small-disk',
   'small-backlog',
   'settings-differ',
   'even-voters',

@@ -20,6 +20,7 @@ import { LogDirectory } from './log-directory.js';
 import { LogLoad, type LogEnding, type LogLoadResult } from './log-load.js';
 import { openLogAtStart, readLogAtStart } from './log-opening.js';
 import { isEmptyManifest, ManifestError } from './manifest.js';
+import { namesPosition, needsConversion, type ReceivedSnapshot } from './received-base.js';
 import type { RewriteMode } from './rewrite.js';
 import { Rewrites, type RewrittenLog } from './rewrites.js';
 import { EMPTY_LOG, type LogEnd } from './position-marks.js';
@@ -263,8 +264,16 @@ export class Aof implements RewrittenLog {
   }
 
   /** Switches the log on again after the dataset was replaced. The log begins with the new dataset. */
-  resume(): void {
-    if (this.server.config.values.appendonly && this.state === 'off') this.turnOn();
+  resume(received?: ReceivedSnapshot): void {
+    const { server, snapshots, rewrites } = this;
+    if (!server.config.values.appendonly || this.state !== 'off') return;
+    // A rewrite that was too late to abort is about to name the next base.
+    if (received === undefined || rewrites.isRunning || !namesPosition(received, snapshots.filePosition()))
+      return void this.turnOn();
+    this.state = 'starting';
+    rewrites.beginWith(received.file);
+    if (needsConversion(received, server, snapshots)) rewrites.schedule();
+    this.report();
   }
 
   // The following members are for {@link Rewrites}.
@@ -457,6 +466,7 @@ export class Aof implements RewrittenLog {
     status.aofEnabled = this.state !== 'off';
     status.aofCurrentSizeBytes = this.sizeBytes;
     status.aofBaseSizeBytes = this.baseBytes;
+    status.aofNextRewriteBytes = this.rewrites.dueAtBytes;
   }
 
   /** Makes the log durable when the server shuts down. */

@@ -106,8 +106,9 @@ export class LogFileLoad {
     const { snapshot, commands, blocks } = this;
     const { replay } = this.parts;
     if (replay.isSuspended) return replay.afterwards(() => this.advance(() => this.takeCommands()));
-    this.parts.onProgress(commands?.wholeBytes ?? snapshot?.reader.offset ?? 0);
-    const isPaused = this.delay.isDue || snapshot?.reader.paused === true;
+    const readBytes = commands?.wholeBytes ?? snapshot?.reader.offset ?? 0;
+    this.parts.onProgress(this.unmarked.nextStart ?? readBytes);
+    const isPaused = this.delay.isDue || replay.isSliceOver || snapshot?.reader.paused === true;
     if (!isPaused && blocks !== null) return this.readBlock(blocks);
     const delayMs = this.delay.take() + (snapshot?.takeDelayMs() ?? 0);
     this.timer = this.parts.server.platform.timers.after(delayMs, () => {
@@ -177,7 +178,7 @@ export class LogFileLoad {
     const { commands, delay, unmarked } = this;
     const { replay, position } = this.parts;
     if (commands === null) return null;
-    while (!delay.isDue && !replay.isSuspended && replay.failure === null) {
+    while (!delay.isDue && !replay.isSliceOver && !replay.isSuspended && replay.failure === null) {
       const waiting = unmarked.next();
       if (waiting !== null) {
         this.execute(waiting);

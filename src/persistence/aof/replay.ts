@@ -7,9 +7,13 @@ import type { Client } from '../../server/clients/client.js';
 import { ReplayWatch, type ReplayError } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';
 
+/** The server answers its clients after commands of this duration, however few bytes they have. */
+const SLICE_MS = 25;
+
 export class Replay {
   private readonly client: Client;
   private readonly watch: ReplayWatch;
+  private sliceEndMs = Infinity;
 
   constructor(private readonly server: Server) {
     this.client = server.clients.createInternal('normal');
@@ -52,13 +56,21 @@ export class Replay {
     this.server.suspension.afterwards(callback);
   }
 
+  /** The commands of this call of {@link within} have had their time. The statistics tell that without another look at the clock. */
+  get isSliceOver(): boolean {
+    return this.server.statistics.commandMilliseconds >= this.sliceEndMs;
+  }
+
   /** Runs several commands. The keyspace's time does not advance meanwhile. */
   within(run: () => void): void {
-    const { keyspace } = this.server;
+    const { keyspace, statistics, stalls } = this.server;
     const modeForClients = keyspace.expiryMode;
     this.server.beginTurn();
     keyspace.expiryMode = 'see';
+    this.sliceEndMs = statistics.commandMilliseconds + SLICE_MS;
+    stalls.setReplaying(true);
     run();
+    stalls.setReplaying(false);
     const restore = (): void => {
       keyspace.expiryMode = modeForClients;
     };

@@ -9,6 +9,8 @@
  * 3. The snapshot becomes the new base and is made durable. Then the manifest names it. Then the replaced files are
  *    deleted.
  *
+ * After a full synchronisation the received snapshot takes the place of an own one (received-base.ts).
+ *
  * At every moment the manifest on disk names files that hold the whole dataset. The rewrite can be aborted until its
  * base is in place.
  */
@@ -65,6 +67,8 @@ export class Rewrite {
     private readonly directory: LogDirectory,
     private readonly mode: RewriteMode,
     private readonly owner: RewriteOwner,
+    /** Only in the mode `begin`. It is used before {@link begin} returns. */
+    private readonly received: TemporaryFile | null,
   ) {}
 
   /** Begins. The caller makes sure that no other rewrite is running. */
@@ -110,7 +114,26 @@ export class Rewrite {
     }
     this.handle = this.firstIncrement.handle;
     server.log.notice(`Creating AOF incr file ${name} on background rewrite`);
-    this.beginWhenIdle();
+    if (this.received === null) this.beginWhenIdle();
+    else this.adopt(this.received, this.handle);
+  }
+
+  /** The manifest on disk has no file of the new name, so the old log stays valid until the commit. */
+  private adopt(received: TemporaryFile, increment: FileHandle): void {
+    const { server, directory } = this;
+    const base = nextBase(directory.manifest, directory.baseName, 'rdb');
+    const problem = "Can't make the snapshot of the master the AOF base file";
+    if (!this.switchLogTo(increment)) return;
+    try {
+      received.replace(directory.pathOf(base.name));
+    } catch (error) {
+      return this.fail(error, problem);
+    }
+    server.log.notice(`The snapshot of the master becomes the AOF base file ${textFromBytes(base.name)}`);
+    server.platform.disk.syncDirectory(directory.path, (error) => {
+      if (error !== null) this.fail(error, problem);
+      else if (this.state !== 'over') this.commit(base);
+    });
   }
 
   private openIncrement(): void {
@@ -135,21 +158,28 @@ export class Rewrite {
   }
 
   private beginWhenIdle(): void {
-    const { snapshots, server, owner, handle } = this;
+    const { snapshots, handle } = this;
     if (this.state === 'over') return;
     this.state = 'waiting';
     if (snapshots.isRunning) return;
     const version = snapshots.fileVersion;
     if (version instanceof UnwritableData) return this.fail(version, "Can't rewrite the append-only log");
+    if (this.switchLogTo(handle)) this.write(version);
+  }
+
+  /** Returns false if the rewrite has failed. */
+  private switchLogTo(handle: FileHandle | null): boolean {
+    const { server, owner } = this;
     // Changes made outside of commands (expired keys) are propagated before the snapshot begins.
     server.propagation.endUnit(true);
     this.handle = null;
     if (handle !== null && !owner.switchLogTo(handle)) {
       handle.close(() => undefined);
-      return this.fail(new Error('the log could not be written'), "Can't continue the log in another file");
+      this.fail(new Error('the log could not be written'), "Can't continue the log in another file");
+      return false;
     }
     this.state = 'writing';
-    this.write(version);
+    return true;
   }
 
   private write(version: WritableRdbVersion): void {

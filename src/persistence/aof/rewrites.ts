@@ -5,9 +5,16 @@
 import type { FileHandle } from '../../platform/platform.js';
 import type { Server } from '../../server/server.js';
 import type { Snapshots } from '../snapshots.js';
+import type { TemporaryFile } from '../temporary-files.js';
 import type { LogDirectory } from './log-directory.js';
 import { Rewrite, type RewriteMode, type RewriteOwner } from './rewrite.js';
 import { RewriteLimit } from './rewrite-limit.js';
+
+/**
+ * A short command can take long, and takes as long again at each start. So its time counts as growth of the log: with the default
+ * settings 8 s bring a rewrite. A rewrite is several times faster than this rate, so it adds little to those commands.
+ */
+const BYTES_PER_DEAR_MS = 8 * 1024;
 
 /** The log that is rewritten. */
 export interface RewrittenLog {
@@ -25,6 +32,9 @@ export interface RewrittenLog {
 export class Rewrites {
   private current: Rewrite | null = null;
   private isScheduled = false;
+  /** The time of the dear writes that the base contains, and that the base of the running rewrite will. */
+  private dearMsInBase = 0;
+  private dearMsInRewrite = 0;
   private readonly limit: RewriteLimit;
 
   constructor(
@@ -52,19 +62,34 @@ export class Rewrites {
     return this.isBusyElsewhere || this.server.dispatcher.deniesBlocking;
   }
 
+  /** The size of the log at which a rewrite begins; 0 if none begins by itself. */
+  get dueAtBytes(): number {
+    const { values } = this.server.config;
+    const percentage = values['auto-aof-rewrite-percentage'];
+    if (percentage === 0) return 0;
+    const grownBytes = Math.ceil((Math.max(1, this.log.baseBytes) * (100 + percentage)) / 100);
+    return Math.max(values['auto-aof-rewrite-min-size'] + 1, grownBytes);
+  }
+
   /** Begins a rewrite. The caller makes sure that no other rewrite is running. */
   begin(): void {
-    const { server, log } = this;
-    const { persistenceStatus: status } = server;
-    const mode = log.rewriteMode;
-    this.isScheduled = false;
-    status.aofRewrites++;
-    status.aofRewriteStartedAtMs = server.nowMs;
+    const { server } = this;
+    server.persistenceStatus.aofRewrites++;
     server.statistics.totalForks++;
     server.log.notice(
       `Background append only file rewriting started by pid ${server.platform.processes.pid}`,
     );
-    const rewrite = new Rewrite(server, this.snapshots, this.directory, mode, this.ownerOf(mode));
+    this.beginWith(null);
+  }
+
+  /** As {@link begin}. @param received the first base of a log, if that need not be written */
+  beginWith(received: TemporaryFile | null): void {
+    const { server } = this;
+    const mode = this.log.rewriteMode;
+    this.isScheduled = false;
+    this.dearMsInRewrite = server.dispatcher.timing.dearWriteMs;
+    server.persistenceStatus.aofRewriteStartedAtMs = server.nowMs;
+    const rewrite = new Rewrite(server, this.snapshots, this.directory, mode, this.ownerOf(mode), received);
     this.current = rewrite;
     this.report();
     rewrite.begin();
@@ -106,12 +131,13 @@ export class Rewrites {
       return;
     }
     const { rewriteMode, sizeBytes, baseBytes } = this.log;
-    const percentage = config.values['auto-aof-rewrite-percentage'];
-    if (rewriteMode !== 'continue' || percentage === 0) return;
-    if (sizeBytes <= config.values['auto-aof-rewrite-min-size']) return;
+    const { dueAtBytes } = this;
+    if (rewriteMode !== 'continue' || dueAtBytes === 0) return;
+    const dearMs = this.server.dispatcher.timing.dearWriteMs - this.dearMsInBase;
+    if (sizeBytes + dearMs * BYTES_PER_DEAR_MS < dueAtBytes || this.limit.holds(failures, nowMs)) return;
     const growth = Math.floor((sizeBytes * 100) / Math.max(1, baseBytes)) - 100;
-    if (growth < percentage || this.limit.holds(failures, nowMs)) return;
-    log.notice(`Starting automatic rewriting of AOF on ${growth}% growth`);
+    const dear = sizeBytes < dueAtBytes ? ` and ${Math.ceil(dearMs)} ms of slow writes` : '';
+    log.notice(`Starting automatic rewriting of AOF on ${growth}% growth${dear}`);
     this.begin();
   }
 
@@ -128,6 +154,7 @@ export class Rewrites {
     this.ended();
     status.aofLastRewriteOk = succeeded;
     if (succeeded) {
+      this.dearMsInBase = this.dearMsInRewrite;
       status.aofRewriteFailuresInARow = 0;
       log.notice('Background AOF rewrite finished successfully');
     } else {

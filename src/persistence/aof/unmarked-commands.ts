@@ -37,6 +37,11 @@ export class UnmarkedCommands {
     return this.commands[0].start;
   }
 
+  /** The same for the first one that has not been executed; undefined without one. */
+  get nextStart(): number | undefined {
+    return this.commands.at(this.executed)?.start;
+  }
+
   /** The checksum of the file before the first of these commands. */
   get checksum(): number {
     return this.commands[0].checksum;

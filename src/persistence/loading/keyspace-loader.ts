@@ -58,6 +58,8 @@ export interface ExpiredKey {
 export class KeyspaceLoader implements RdbSink {
   readonly reader: RdbReader;
   keysLoaded = 0;
+  /** The keys of the databases that have begun. */
+  keysAnnounced = 0;
   keysExpired = 0;
   emptyKeysSkipped = 0;
 
@@ -130,6 +132,7 @@ export class KeyspaceLoader implements RdbSink {
   }
 
   onSizeHint(keys: number): void {
+    this.keysAnnounced += keys;
     this.database.table.index.expect(keys);
   }
 

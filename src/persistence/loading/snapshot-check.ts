@@ -8,7 +8,10 @@ import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
 import { databaseOf } from './keyspace-loader.js';
 
 export class SnapshotCheck implements RdbSink {
-  private readonly reader: RdbReader;
+  readonly reader: RdbReader;
+  /** As in a load. */
+  keysLoaded = 0;
+  keysAnnounced = 0;
   private readonly functions: string[] = [];
 
   constructor(private readonly server: Server) {
@@ -41,8 +44,11 @@ export class SnapshotCheck implements RdbSink {
   // A load refuses nothing of the following once the reader has accepted it.
 
   onAux(): void {}
-  onSizeHint(): void {}
+  onSizeHint(keys: number): void {
+    this.keysAnnounced += keys;
+  }
   onEntry({ value }: RdbEntry): void {
+    this.keysLoaded++;
     value.free();
   }
   onEmptyKey(): void {}

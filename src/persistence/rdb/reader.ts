@@ -128,6 +128,11 @@ export class RdbReader {
     this.input.lendsBytes = options.lendsEntries === true;
   }
 
+  /** Valid after the first bytes. */
+  get version(): number {
+    return this.input.version;
+  }
+
   get isComplete(): boolean {
     return this.state === 'complete';
   }

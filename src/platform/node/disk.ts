@@ -14,6 +14,7 @@ import {
   rename,
   renameSync,
   rmSync,
+  statfs,
   statSync,
   unlink,
   unlinkSync,
@@ -76,6 +77,13 @@ export class NodeDisk implements Disk {
 
   unlink(path: string, callback: Done): void {
     unlink(path, callback);
+  }
+
+  freeBytes(path: string, callback: (bytes: number | null) => void): void {
+    // Some file systems report no size at all.
+    statfs(path, (error, stats) =>
+      callback(error === null && stats.blocks > 0 ? stats.bavail * stats.bsize : null),
+    );
   }
 
   syncDirectory(path: string, callback: Done): void {

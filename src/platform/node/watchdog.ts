@@ -12,19 +12,24 @@ const MOST_NUMBERS = 2 ** 30 - 1;
 /** It counts its own looks instead of time, because a process that was frozen has not been working. */
 const THREAD = `
 Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { parentPort, workerData }]) => {
-  const { path, lookMs, state } = workerData;
+  const { path, pulsePath, lookMs, state } = workerData;
   const texts = Buffer.from(workerData.texts.buffer);
   const text = (index) => texts.latin1Slice(index * ${TEXT_BYTES}, index * ${TEXT_BYTES} + state[index + 1]);
   let seen = ${IDLE};
   let looks = 0;
+  let pulses = 0;
   setInterval(() => {
     const work = Atomics.load(state, 0);
     const wasWritten = looks >= ${LOOKS_PER_PERIOD};
     looks = work === seen && work !== ${IDLE} ? looks + 1 : 0;
     seen = work;
+    const hasPulsed = pulses >= ${LOOKS_PER_PERIOD};
+    pulses = Atomics.load(state, 3) === 1 ? pulses + 1 : 0;
     try {
       if (looks === ${LOOKS_PER_PERIOD}) fs.writeFileSync(path, text(0) + ' ' + text(1) + '\\n', 'latin1');
       else if (wasWritten && looks === 0) fs.rmSync(path, { force: true });
+      if (pulses > 0 && pulses % ${LOOKS_PER_PERIOD} === 0) fs.writeFileSync(pulsePath, pulses + '\\n');
+      else if (hasPulsed && pulses === 0) fs.rmSync(pulsePath, { force: true });
     } catch (error) {
       parentPort.postMessage(error);
     }
@@ -33,8 +38,8 @@ Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { par
 `;
 
 export class ThreadWatchdog implements Watchdog {
-  /** The number of the present work, and the lengths of its two texts. */
-  private readonly state = new Int32Array(new SharedArrayBuffer(3 * Int32Array.BYTES_PER_ELEMENT));
+  /** The number of the present work, the lengths of its two texts, and 1 while it pulses. */
+  private readonly state = new Int32Array(new SharedArrayBuffer(4 * Int32Array.BYTES_PER_ELEMENT));
   private readonly texts = Buffer.from(new SharedArrayBuffer(2 * TEXT_BYTES));
   private readonly thread: Worker;
   private what = '';
@@ -42,12 +47,18 @@ export class ThreadWatchdog implements Watchdog {
   private count = 0;
 
   constructor(private readonly options: WatchdogOptions) {
-    const { path, periodMs, onError } = options;
+    const { path, pulsePath, periodMs, onError } = options;
     this.thread = new Worker(THREAD, {
       eval: true,
       env: {},
       execArgv: [],
-      workerData: { path, lookMs: periodMs / LOOKS_PER_PERIOD, state: this.state, texts: this.texts },
+      workerData: {
+        path,
+        pulsePath,
+        lookMs: periodMs / LOOKS_PER_PERIOD,
+        state: this.state,
+        texts: this.texts,
+      },
       resourceLimits: { codeRangeSizeMb: 16, maxYoungGenerationSizeMb: 1 },
     });
     this.thread.on('error', onError).on('message', onError).unref();
@@ -66,11 +77,16 @@ export class ThreadWatchdog implements Watchdog {
     this.state[0] = IDLE;
   }
 
+  setPulsing(isPulsing: boolean): void {
+    this.state[3] = isPulsing ? 1 : 0;
+  }
+
   close(): void {
     process.off('exit', this.onExit);
     this.leave();
     void this.thread.terminate();
     this.useFile((path) => rmSync(path, { force: true }));
+    this.useFile(() => rmSync(this.options.pulsePath, { force: true }));
   }
 
   private readonly onExit = (code: number): void => {

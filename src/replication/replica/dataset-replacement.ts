@@ -3,6 +3,7 @@ import type { Keyspace } from '../../keyspace/keyspace.js';
 import { expectGrowth } from '../../keyspace/store/blocks.js';
 import type { KeyspaceLoader } from '../../persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../../persistence/persistence.js';
+import { Progress } from '../../server/progress.js';
 import type { Server } from '../../server/server.js';
 
 /** The parts of the server that a load uses. */
@@ -16,6 +17,10 @@ export interface SnapshotLoadContext {
 /** Why no snapshot is loaded once the final work of a shutdown has begun: the files would not be those of the dataset. */
 export const SHUTTING_DOWN =
   'MASTER <-> REPLICA sync: The snapshot is not loaded, because this server shuts down';
+
+export function newTransferPace({ platform, log }: Server): Progress {
+  return new Progress(platform.clock, log, 'MASTER <-> REPLICA sync: Receiving the keys');
+}
 
 /** A second dataset, into which a snapshot is loaded while it arrives. */
 export class DatasetAside {

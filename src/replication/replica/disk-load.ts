@@ -3,7 +3,7 @@
  *
  * The old dataset is kept until the whole snapshot has passed the check and is durable. The old files are kept until it is
  * loaded, so a replica whose load fails can still start from them. An empty replica has the memory to keep the values that it
- * checks, so it does not read the file.
+ * checks, so it does not read the file. The file then becomes the base of the append-only log, or without a log the snapshot file.
  */
 import { dirname } from 'node:path';
 import type { DatasetProblem } from '../../persistence/errors.js';
@@ -15,10 +15,12 @@ import { RdbError } from '../../rdb/errors.js';
 import type { TemporaryFile } from '../../persistence/temporary-files.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import type { SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';
+import type { Progress } from '../../server/progress.js';
 import {
   discardDataset,
   announceDataset,
   DatasetAside,
+  newTransferPace,
   SHUTTING_DOWN,
   type SnapshotLoadContext,
 } from './dataset-replacement.js';
@@ -29,15 +31,18 @@ const RESUME_BELOW_BYTES = 4 * 1024 * 1024;
 const BLOCK_BYTES = 256 * 1024;
 
 export class DiskLoad implements SnapshotLoad {
+  readonly pace: Progress;
   /** Null if it could not be created. */
   private readonly file: TemporaryFile | null = null;
   private readonly check: Pick<SnapshotCheck, 'push' | 'end'>;
+  private readonly reading: Pick<SnapshotCheck, 'reader' | 'keysLoaded' | 'keysAnnounced'>;
   private readonly aside: DatasetAside | null;
   private state: 'receiving' | 'loading' | 'over' = 'receiving';
   /** The bytes for the next write, and the blocks of finished ones. */
   private block: Buffer = Buffer.allocUnsafeSlow(BLOCK_BYTES);
   private filledBytes = 0;
   private readonly spareBlocks: Buffer[] = [];
+  private receivedBytes = 0;
   private unwrittenBytes = 0;
   private unsyncedBytes = 0;
   private isPaused = false;
@@ -48,10 +53,15 @@ export class DiskLoad implements SnapshotLoad {
     private readonly listener: SnapshotLoadListener,
   ) {
     const { server, persistence } = context;
+    this.pace = newTransferPace(server);
     // `key-load-delay` lengthens the time in which the server replies -LOADING, which only the load of the file has.
     const loadsAside = server.keyspace.size === 0 && server.config.values['key-load-delay'] === 0;
     this.aside = loadsAside ? new DatasetAside(context) : null;
-    this.check = this.aside === null ? new SnapshotCheck(server) : checkByLoading(this.aside, context);
+    if (this.aside === null) this.check = this.reading = new SnapshotCheck(server);
+    else {
+      this.check = checkByLoading(this.aside, context);
+      this.reading = this.aside.loader;
+    }
     try {
       this.file = persistence.temporaries.create('snapshot');
     } catch (error) {
@@ -65,6 +75,8 @@ export class DiskLoad implements SnapshotLoad {
     if (this.state !== 'receiving' || this.file === null) return;
     const refusal = this.check.push(bytes);
     if (refusal !== null) return this.refuse(refusal);
+    this.receivedBytes += bytes.length;
+    this.pace.note(this.reading.keysLoaded, this.reading.keysAnnounced);
     for (let at = 0; at < bytes.length;) {
       const copied = bytes.copy(this.block, this.filledBytes, at);
       at += copied;
@@ -160,9 +172,27 @@ export class DiskLoad implements SnapshotLoad {
     if (refusal !== null) return this.refuse(refusal);
     this.state = 'over';
     this.aside?.install();
-    this.keep(file);
+    const { appendonly } = this.context.server.config.values;
+    if (appendonly) this.removeOutdatedSnapshot();
+    else this.keep(file);
     announceDataset(this.context);
-    this.listener.onLoaded({ streamDatabase: facts.streamDatabase, term: facts.replication?.term });
+    const { version, offset } = this.reading.reader;
+    // In a log any bytes after the end of the snapshot would be read as commands.
+    const received = appendonly && offset === this.receivedBytes ? { file, facts, version } : undefined;
+    this.listener.onLoaded({ streamDatabase: facts.streamDatabase, term: facts.replication?.term, received });
+    file.discard();
+  }
+
+  /** Without save points nothing would ever replace the snapshot of the former dataset. */
+  private removeOutdatedSnapshot(): void {
+    const { config, platform, log } = this.context.server;
+    const { path } = this.context.persistence.saving;
+    if (config.values.save.length > 0) return;
+    try {
+      if (platform.disk.statusSync(path)?.isFile === true) platform.disk.unlinkSync(path);
+    } catch (error) {
+      log.warning(`Can't remove the outdated ${path}: ${systemErrorText(error)}`);
+    }
   }
 
   private loadFailed(problem: DatasetProblem | null): void {
@@ -184,7 +214,7 @@ export class DiskLoad implements SnapshotLoad {
     };
     try {
       file.replace(path);
-      if (values['rdb-del-sync-files'] && values.save.length === 0 && !values.appendonly) {
+      if (values['rdb-del-sync-files'] && values.save.length === 0) {
         server.log.notice(
           'Removing the RDB file obtained from the master. This replica has persistence disabled',
         );
@@ -194,7 +224,6 @@ export class DiskLoad implements SnapshotLoad {
     } catch (error) {
       warn(`rename the temp DB into ${path}`, error);
     }
-    file.discard();
   }
 
   private refuse(reason: string): void {

@@ -7,14 +7,17 @@ import type { KeyspaceLoader } from '../../persistence/loading/keyspace-loader.j
 import { RdbError } from '../../rdb/errors.js';
 import type { Timer } from '../../platform/platform.js';
 import type { AnnouncedPayload, SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';
+import type { Progress } from '../../server/progress.js';
 import {
   announceDataset,
   DatasetAside,
+  newTransferPace,
   SHUTTING_DOWN,
   type SnapshotLoadContext,
 } from './dataset-replacement.js';
 
 export class DisklessLoad implements SnapshotLoad {
+  readonly pace: Progress;
   private readonly aside: DatasetAside;
   private readonly loader: KeyspaceLoader;
   /** The present pause of `key-load-delay`. */
@@ -30,6 +33,7 @@ export class DisklessLoad implements SnapshotLoad {
     private readonly isSwapDb: boolean,
   ) {
     const { server, persistence } = context;
+    this.pace = newTransferPace(server);
     server.log.notice('MASTER <-> REPLICA sync: Loading DB in memory');
     this.aside = new DatasetAside(context);
     this.loader = this.aside.loader;
@@ -41,6 +45,7 @@ export class DisklessLoad implements SnapshotLoad {
     this.receivedBytes += bytes.length;
     this.context.persistence.loading.setLoadedBytes(this.receivedBytes);
     this.read(() => this.loader.reader.push(bytes));
+    this.pace.note(this.loader.keysLoaded, this.loader.keysAnnounced);
   }
 
   finish(): void {

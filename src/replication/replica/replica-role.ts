@@ -58,7 +58,7 @@ export interface ReplicaRoleContext {
   /** Called when the master has replied to PSYNC. Returns false when this server is a master again. */
   readonly onAnswered: (accepted: boolean) => boolean;
   /** Opens the append-only log, if it is enabled, after dataset and offset have become those of the master. */
-  readonly resumeLog: () => void;
+  readonly resumeLog: (received: SnapshotLoadResult['received']) => void;
   /** The dataset is that of the master now, after a full or a partial resynchronisation. */
   readonly onSynchronised: () => void;
   /** The replica has stopped inside a transaction or a script, of which it has applied a part. */
@@ -235,7 +235,7 @@ export class ReplicaRole implements LinkOwner {
     const databaseIndex = position === null ? 0 : result.streamDatabase;
     // The log begins with this position.
     this.resumePoint = { databaseIndex };
-    resumeLog();
+    resumeLog(result.received);
     return this.applierAt(history.offset, databaseIndex, connection);
   }
 

@@ -2,7 +2,9 @@
  * The interface between the transfer of a snapshot and its load: the transfer passes bytes to the load, and the load calls
  * back when the snapshot has become the dataset. load-method.ts chooses between the implementations.
  */
+import type { ReceivedSnapshot } from '../../persistence/aof/received-base.js';
 import type { PayloadFrame } from '../../resp/payload-framing.js';
+import type { Progress } from '../../server/progress.js';
 
 /** The position in the stream as the snapshot contains it. */
 export interface SnapshotLoadResult {
@@ -10,10 +12,14 @@ export interface SnapshotLoadResult {
   readonly streamDatabase: number;
   /** The term of a durable group at that offset, if the master has stored it. */
   readonly term?: string;
+  /** The file of the snapshot, if the append-only log may take it. */
+  readonly received?: ReceivedSnapshot;
 }
 
 /** Loads one snapshot. After `abandon` the listener is not called any more. */
 export interface SnapshotLoad {
+  /** It counts keys, because most masters do not know the length of a snapshot in advance. */
+  readonly pace: Progress;
   /** Takes a piece of the snapshot. The buffer may be reused when this method returns. */
   push(bytes: Buffer): void;
   /** All bytes were pushed: makes the snapshot the dataset. */

@@ -17,6 +17,8 @@ export interface TransferProgress {
   /** 0 when the master did not send the length. */
   readonly totalBytes: number;
   readonly receivedBytes: number;
+  /** Undefined until the snapshot begins. */
+  readonly pace?: SnapshotLoad['pace'];
 }
 
 export interface TransferListener extends Omit<SnapshotLoadListener, 'onBackpressure'> {
@@ -58,7 +60,7 @@ export class SnapshotTransfer implements ChannelSink, PayloadSink, SnapshotLoadL
 
   get progress(): TransferProgress {
     const { frame, receivedBytes } = this;
-    return { totalBytes: frame?.kind === 'length' ? frame.bytes : 0, receivedBytes };
+    return { totalBytes: frame?.kind === 'length' ? frame.bytes : 0, receivedBytes, pace: this.load?.pace };
   }
 
   /** Takes bytes from the master. The chunk may be reused when this method returns. */

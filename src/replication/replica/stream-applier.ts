@@ -165,6 +165,7 @@ export class StreamApplier {
     // The master's commands must see expired keys until its DEL arrives, because the master decides when a key expires.
     keyspace.expiryMode = 'see';
     const pipeline = Pipeline.take();
+    server.stalls.setReplaying(true);
     while (!this.closed && !server.suspension.isActive && !server.longArguments.isReadingFor(client)) {
       if (watch.failure !== null) break;
       watch.beginCommand();
@@ -176,6 +177,7 @@ export class StreamApplier {
         this.applied = advance(this.startOffset, decoder.consumedBytes);
       }
     }
+    server.stalls.setReplaying(false);
     client.endInput();
     pipeline.release();
     // A command of the stream cannot change the role, so the former mode is still right.

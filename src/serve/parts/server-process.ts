@@ -5,6 +5,7 @@ import { ClientError, reasonOf } from '../../client/errors.js';
 import { KeptConnection } from '../../client/kept-connection.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Logger } from '../../log/logger.js';
+import { progressIn } from '../../monitoring/model/progress.js';
 import type { Timer } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { localHostOf } from '../addresses/listening.js';
@@ -18,14 +19,15 @@ import {
   HEARTBEAT_MS,
   LOOK_MS,
   PROCEDURE_MS,
+  RESTART_MS,
   RETRY_MS,
   START_LOOK_MS,
   STOP_LIMIT_MS,
 } from '../times.js';
 import type { ServerWatch } from './server-watch.js';
-import { readServer, viewQuestions, type OwnServer } from './views.js';
+import { readServer, viewFields, viewQuestions, type OwnServer } from './views.js';
 
-/** A process that has not answered for so many timeouts in a row is killed. A load still answers. See also server-watch.ts. */
+/** A process that has not answered for so many timeouts in a row is killed, unless it replays writes. See also server-watch.ts. */
 const MOST_TIMEOUTS = 15;
 /** A server that keeps refusing its member is restarted, because it then gets its users from a new file. */
 const SHUT_OUT = /^(WRONGPASS|NOPERM)/;
@@ -74,6 +76,7 @@ export class ServerProcess {
   private retry: Timer | null = null;
   private timeouts = 0;
   private shutOutAtMs = Infinity;
+  private progressDueAtMs = Infinity;
   private exitsAtMs: number[] = [];
   /** By subject: the command that the process has accepted last, or is being sent. */
   private readonly applied = new Map<string, { readonly text: string; isAccepted: boolean }>();
@@ -215,6 +218,7 @@ export class ServerProcess {
         this.view = error === null ? readServer(replies) : null;
         this.isBusy = reply instanceof ReplyError && reply.code === 'BUSY';
         this.noteOutcome(error);
+        if (error === null) this.logProgress(replies);
         this.askAgain();
         this.restartIfShutOut([error, ...replies]);
         if (before === undefined || before !== this.view?.revision) this.context.onChange();
@@ -223,10 +227,23 @@ export class ServerProcess {
     }
   }
 
+  /** Tells of a load or a copy every few seconds, and so not of a short one. */
+  private logProgress(replies: readonly Reply[]): void {
+    const { nowMs, view } = this;
+    const progress = progressIn(view?.info ?? viewFields(replies));
+    this.progressDueAtMs =
+      progress === null ? Infinity : Math.min(this.progressDueAtMs, nowMs + RESTART_MS / 2);
+    if (nowMs < this.progressDueAtMs) return;
+    this.progressDueAtMs = Infinity;
+    this.context.log.notice(`The server has ${progress}.`);
+  }
+
   private noteOutcome(error: Error | null): void {
-    this.timeouts = isTimeout(error) ? this.timeouts + 1 : 0;
+    const isReplaying = isTimeout(error) && this.context.serverWatch.takePulse();
+    this.timeouts = isTimeout(error) && !isReplaying ? this.timeouts + 1 : 0;
     const isStarting = error !== null && 'code' in error && error.code === 'ECONNREFUSED';
     if (error === null) this.lastComplaint = this.view === null ? this.lastComplaint : '';
+    else if (isReplaying) this.complain('The server replays slow writes, and answers afterwards.', 'notice');
     else if (!isStarting)
       this.complain(
         `The server does not answer: ${reasonOf(error)}`,

@@ -1,6 +1,6 @@
-/** Reads the file in which the member's server names a command that it is stuck in, and kills a server that stays stuck. */
+/** Reads the files in which the member's server tells why it does not answer, and kills a server that stays stuck in a command. */
 import { join } from 'node:path';
-import { parseStall, STALL_FILE, type StalledCommand } from '../../failover/stalled-command.js';
+import { parseStall, PULSE_FILE, STALL_FILE, type StalledCommand } from '../../failover/stalled-command.js';
 import type { Logger } from '../../log/logger.js';
 import { describeStall, type StallReport } from '../../monitoring/model/stall.js';
 import type { Platform } from '../../platform/platform.js';
@@ -13,6 +13,8 @@ export class ServerWatch {
   /** The last stall. */
   stall: StallReport | undefined;
   private readonly path: string;
+  private readonly pulsePath: string;
+  private lastPulse: string | null = null;
   private process: RunningProcess | null = null;
   private wasMaster = false;
   private noticedAtMs = 0;
@@ -25,16 +27,25 @@ export class ServerWatch {
     private readonly log: Logger,
   ) {
     this.path = join(directory, STALL_FILE);
+    this.pulsePath = join(directory, PULSE_FILE);
   }
 
   /** Called before each start of the server. The file may be from before a start of the member. */
   prepare(): void {
-    this.useFile(() => this.platform.disk.unlinkSync(this.path));
+    for (const path of [this.path, this.pulsePath])
+      this.useFile(path, () => this.platform.disk.unlinkSync(path));
     this.wasMaster = false;
   }
 
   onStarted(process: RunningProcess): void {
     this.process = process;
+  }
+
+  /** Whether the server has been replaying writes since the last call. After a restart it would have to replay them again. */
+  takePulse(): boolean {
+    const { lastPulse, pulsePath } = this;
+    this.lastPulse = this.useFile(pulsePath, () => this.platform.disk.versionSync(pulsePath));
+    return this.lastPulse !== null && this.lastPulse !== lastPulse;
   }
 
   /** Returns whether a command is the cause of the end. */
@@ -89,16 +100,18 @@ export class ServerWatch {
   }
 
   private read(): StalledCommand | null {
-    return this.useFile(() => parseStall(this.platform.disk.readFileSync(this.path).latin1Slice()));
+    return this.useFile(this.path, () =>
+      parseStall(this.platform.disk.readFileSync(this.path).latin1Slice()),
+    );
   }
 
   /** Null without the file. The server may remove it at any moment. */
-  private useFile<Result>(use: () => Result): Result | null {
+  private useFile<Result>(path: string, use: () => Result): Result | null {
     try {
-      return this.platform.disk.versionSync(this.path) === null ? null : use();
+      return this.platform.disk.versionSync(path) === null ? null : use();
     } catch (error) {
       if (!isSystemError(error)) throw error;
-      const problem = `Cannot use ${this.path}: ${systemErrorText(error)}`;
+      const problem = `Cannot use ${path}: ${systemErrorText(error)}`;
       const isGone = 'code' in error && error.code === 'ENOENT';
       if (!isGone && problem !== this.lastProblem) this.log.warning(problem);
       this.lastProblem = problem;

@@ -32,6 +32,11 @@ export function viewQuestions(isCluster: boolean): string[][] {
   return isCluster ? [view, ['CLUSTER', 'NODES'], ['CLUSTER', 'INFO']] : [view];
 }
 
+/** The fields in the replies, also those of a server that is loading and so has no view. */
+export function viewFields([viewReply]: readonly Reply[]): InfoFields | undefined {
+  return Array.isArray(viewReply) ? infoFields(viewReply[1]) : undefined;
+}
+
 export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): OwnServer | null {
   if (!Array.isArray(viewReply)) return null;
   const [revision, infoReply, recordText] = viewReply;

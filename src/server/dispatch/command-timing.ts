@@ -13,8 +13,13 @@ import type { Command } from './command.js';
 const SHORTEST_NOTEWORTHY_RUN_MS = 1;
 /** A reply of this size takes noticeable time, so the run ends with its command. */
 const LARGE_REPLY_BYTES = 16 * 1024;
+/** The size of a log tells well enough how long writes of up to this duration take to replay. */
+const USUAL_WRITE_MS = 0.02;
 
 export class CommandTiming {
+  /** The time that all writes have taken beyond the usual one. A replay of the append-only log takes it again. */
+  dearWriteMs = 0;
+  private dirtyAtDearWrite = 0;
   /** The end time of the last command, which is the start time of the next one. Valid within one turn. */
   private lastTimeMs = 0;
   private runCommand: Command | null = null;
@@ -85,5 +90,14 @@ export class CommandTiming {
     command.microseconds += elapsedMs * 1000;
     if (this.server.tracksLatency) command.recordLatency(elapsedMs / count, count);
     this.server.statistics.commandMilliseconds += elapsedMs;
+    if (elapsedMs > count * USUAL_WRITE_MS && command.isWrite)
+      this.addDearWrite(elapsedMs - count * USUAL_WRITE_MS);
+  }
+
+  private addDearWrite(extraMs: number): void {
+    const { dirty } = this.server.keyspace;
+    // SORT without STORE, for example, is not logged.
+    if (dirty !== this.dirtyAtDearWrite) this.dearWriteMs += extraMs;
+    this.dirtyAtDearWrite = dirty;
   }
 }

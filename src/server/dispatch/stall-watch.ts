@@ -6,7 +6,7 @@
  * the process if it was in flight when another master was lost, has broken an invariant, or is a script that takes much memory.
  * With `watchdog-period` a file names the command, too.
  */
-import { STALL_FILE } from '../../failover/stalled-command.js';
+import { PULSE_FILE, STALL_FILE } from '../../failover/stalled-command.js';
 import type { Watchdog } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import type { Client } from '../clients/client.js';
@@ -46,9 +46,10 @@ export class StallWatch {
       this.close();
       if (periodMs === 0) return;
       const path = platform.disk.absolutePath(STALL_FILE);
+      const pulsePath = platform.disk.absolutePath(PULSE_FILE);
       const onError = (error: Error): void =>
         log.warning(`The watchdog has failed: ${systemErrorText(error)}`);
-      const options = { path, periodMs: Math.max(periodMs, LEAST_PERIOD_MS), onError };
+      const options = { path, pulsePath, periodMs: Math.max(periodMs, LEAST_PERIOD_MS), onError };
       this.watchdog = platform.processes.startWatchdog?.(options) ?? null;
     });
   }
@@ -56,6 +57,11 @@ export class StallWatch {
   close(): void {
     this.watchdog?.close();
     this.watchdog = null;
+  }
+
+  /** Writes of the log or of the master have ended once before. So they are no stall, however long they take. */
+  setReplaying(isReplaying: boolean): void {
+    this.watchdog?.setPulsing(isReplaying);
   }
 
   /** Returns true if {@link end} must follow. */

@@ -8,6 +8,7 @@ import { COLUMNS } from '../wrap.js';
 interface Row {
   readonly state: string;
   readonly role: string | null;
+  readonly progress?: string | null;
   readonly disagreement?: string | null;
 }
 
@@ -29,7 +30,7 @@ const GAP = '  ';
 /** The name, the role and the state are shown even beside the long names of Kubernetes. */
 const LEAST_COLUMNS = 3;
 
-/** A member's disagreement follows its row. Columns that do not fit are left out, the last ones first. */
+/** A member's progress and disagreement follow its row. Columns that do not fit are left out, the last ones first. */
 export function printMembers<Member extends Row>(
   screen: Screen,
   members: readonly Member[],
@@ -57,6 +58,7 @@ export function printMembers<Member extends Row>(
     const line = lineOf(columns.map(({ cell }) => cell(member)));
     if (member.state !== 'up') screen.line((member.state === 'down' ? red : yellow)(line));
     else screen.line(member.role === 'master' ? green(line) : line);
+    if (member.progress) screen.indented(yellow(member.progress));
     if (member.disagreement) screen.indented(yellow(`disagrees: ${member.disagreement}`));
   }
 }

@@ -12,6 +12,7 @@ import { withMemberTroubles } from './member-troubles.js';
 import { openClients } from './open-clients.js';
 import type { Observation, Scene } from './rule.js';
 import { SETTING_RULES } from './setting-rules.js';
+import { smallDisks } from './small-disks.js';
 import { VOTER_RULES } from './voter-rules.js';
 
 const RULES = [
@@ -25,6 +26,7 @@ const RULES = [
   ...SETTING_RULES,
   differentFiles,
   openClients,
+  smallDisks,
   ...BACKUP_RULES,
 ];
 

@@ -55,6 +55,8 @@ export class FileSystem {
   /** The duration of an fsync, and of other operations. May be changed at any time. */
   syncLatency: Duration;
   latency: Duration;
+  /** The room that the disk reports. Only {@link faults} make it full. */
+  freeBytes: number | null = null;
   private readonly directories = new Map<string, Directory>();
   private lastId = 0;
   private boots = 0;

@@ -194,6 +194,10 @@ export class ProcessDisk implements Disk {
       : this.system.text(this.absolutePath(path));
   }
 
+  freeBytes(_path: string, callback: (bytes: number | null) => void): void {
+    callback(this.system.freeBytes);
+  }
+
   identitySync(path: string): FileIdentity | null {
     return this.system.identity(this.absolutePath(path));
   }

@@ -1,0 +1,23 @@
+/** Gives writes a duration in virtual time, in which code takes none. */
+import { onTestFinished } from 'vitest';
+import { Dispatcher } from '../../src/server/dispatch/dispatcher.js';
+import type { Client } from '../../src/server/clients/client.js';
+import { patch } from '../simulation/mutations/patch.js';
+
+/** Until the end of the test each INCRBY takes as many milliseconds as it adds, for the clients that are chosen. */
+export function makeIncrementsDear(isChosen: (client: Client) => boolean = () => true): void {
+  const [applied] = patch(
+    Dispatcher,
+    'execute',
+    (execute) =>
+      function (this: Dispatcher, client, command, request) {
+        const isDear = command.name === 'incrby' && isChosen(client);
+        if (isDear) this.timing.endRun();
+        if (isDear) client.server.platform.processes.blockingSleep(request.safeInteger(2));
+        execute.call(this, client, command, request);
+        // As for ZUNIONSTORE, which is timed by itself.
+        if (isDear) this.timing.endRun();
+      },
+  );
+  onTestFinished(() => applied.remove());
+}
