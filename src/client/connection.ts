@@ -11,7 +11,7 @@ import { EventEmitter } from 'eventemitter3';
 import type { Address, Platform, Timer } from '../platform/platform.js';
 import { formatAddress } from './address.js';
 import { CommandLink } from './command-link.js';
-import type { Credentials } from './credentials.js';
+import { loginCommand, type Credentials } from './credentials.js';
 import { Deadline, TLS_TURNS } from './deadline.js';
 import { ClientError } from './errors.js';
 import { ReplyError, type Reply } from './reply.js';
@@ -191,7 +191,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     else this.postponed.push([args, callback]);
   }
 
-  /** @param first begins with AUTH */
+  /** @param first begins with the login */
   private logInWithEither(first: readonly (readonly string[])[], formerPassword: string): void {
     const postponed: Parameters<CommandLink['send']>[] = [];
     this.postponed = postponed;
@@ -212,7 +212,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
       this.link.send(args, (reply) => {
         if (reply instanceof ReplyError && args[0] !== 'CLIENT') {
           // The PING behind an optional login shows whether the server needs one.
-          if (args[0] === 'AUTH' && this.options.isOptional) refusal = reply;
+          if ((args[0] === 'AUTH' || args[0] === 'HELLO') && this.options.isOptional) refusal = reply;
           else if (args[0] !== 'PING') return this.close(reply);
           else if (refusal !== null && DENIALS.has(reply.code)) return this.close(refusal);
         }
@@ -229,13 +229,14 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
 }
 
 function setupCommands(options: ConnectionOptions): string[][] {
-  const { username, password, isOptional, clientName, database = 0 } = options;
+  const { password, isOptional, clientName, database = 0 } = options;
   const first: string[][] = [];
-  if (password !== undefined) {
-    first.push(username === undefined ? ['AUTH', password] : ['AUTH', username, password]);
+  const login = loginCommand(options, password);
+  if (login !== null) {
+    first.push(login);
     if (isOptional) first.push(['PING']);
   }
-  if (clientName !== undefined) first.push(['CLIENT', 'SETNAME', clientName]);
+  if (clientName !== undefined && login?.[0] !== 'HELLO') first.push(['CLIENT', 'SETNAME', clientName]);
   if (database !== 0) first.push(['SELECT', String(database)]);
   return first;
 }

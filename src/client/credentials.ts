@@ -1,5 +1,6 @@
 /** The login of a connection. Its password may change while the program runs. */
 import { bytesFromText } from '../resp/ascii.js';
+import { OBSERVER_NAME } from '../resp/observers.js';
 import type { OptionReader } from './options.js';
 
 /** Text, or a function that gives the present password. The function is called for each new connection. */
@@ -54,6 +55,19 @@ export function credentialsFromText(
       return former;
     },
   };
+}
+
+/** The first command of a connection; null if it needs none. An observer names itself there, because a full server decides at that command. */
+export function loginCommand(
+  { username, clientName }: Credentials,
+  password: string | undefined,
+): string[] | null {
+  if (clientName === OBSERVER_NAME) {
+    const login = password === undefined ? [] : ['AUTH', username ?? 'default', password];
+    return ['HELLO', '2', ...login, 'SETNAME', clientName];
+  }
+  if (password === undefined) return null;
+  return username === undefined ? ['AUTH', password] : ['AUTH', username, password];
 }
 
 /** The same login with further fields. A spread would freeze its passwords. */

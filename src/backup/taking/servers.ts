@@ -1,7 +1,7 @@
 /** The connections over which a backup asks servers about their state. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';
-import { loginWith, type Credentials } from '../../client/credentials.js';
+import { loginCommand, loginWith, type Credentials } from '../../client/credentials.js';
 import { KeptConnection } from '../../client/kept-connection.js';
 import { QueryPool } from '../../client/query-pool.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
@@ -67,15 +67,15 @@ export class Servers {
     greet: (own: WireConnection) => Link | Promise<Link>,
   ): Promise<Link> {
     const { platform, credentials, timeoutMs } = this;
-    const { username, password, formerPassword } = credentials;
+    const { password, formerPassword } = credentials;
     const connection = await WireConnection.open(platform, address, SILENCE_LIMIT_MS).catch(
       (error: unknown) => Promise.reject(sourceError(address, systemErrorText(error))),
     );
     const limit = platform.timers.after(4 * timeoutMs, () => connection.lose('it does not answer'));
-    const auth = username === undefined ? ['AUTH'] : ['AUTH', username];
+    const passwords = formerPassword === undefined ? [password] : [password, formerPassword];
     try {
-      for (const word of [password, formerPassword])
-        if (word !== undefined && (await connection.ask([...auth, word])).type !== 'error') break;
+      for (const login of passwords.map((word) => loginCommand(credentials, word)))
+        if (login !== null && (await connection.ask(login)).type !== 'error') break;
       return await greet(connection);
     } catch (error) {
       connection.close();

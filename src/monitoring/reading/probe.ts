@@ -1,11 +1,12 @@
 /** The connection to one member, and its latest reading. A member that does not reply delays no other probe. */
 import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
-import type { Credentials } from '../../client/credentials.js';
+import { loginCommand, type Credentials } from '../../client/credentials.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { isError } from '../../platform/is-error.js';
 import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
+import type { OBSERVER_NAME } from '../../resp/observers.js';
 import { numberIn, partsOf, printable, type Fields } from './member-text.js';
 import { askMember, type Ask } from './questions.js';
 import { Trials } from './trials.js';
@@ -21,7 +22,7 @@ export interface ProbeOptions {
   readonly masterName: string | null;
   /** It has no part in a failover, so it gets no trials. */
   readonly isOnlyRead?: boolean;
-  readonly clientName?: string;
+  readonly clientName?: typeof OBSERVER_NAME;
   /** Limit for each reply. */
   readonly timeoutMs: number;
   /** Called when the member closes a connection on which it has answered. */
@@ -73,13 +74,12 @@ export class Probe {
       connectTimeoutMs: timeoutMs,
       callTimeoutMs: timeoutMs,
     });
-    const { username, password } = credentials;
+    const login = loginCommand({ username: credentials.username, clientName }, credentials.password);
     // The next command shows a wrong password. A member that needs none refuses AUTH, and can be read all the same.
     const closeIfFull = (_error: Error | null, reply: Reply): void => {
       if (reply instanceof ReplyError && FULL.test(reply.message)) connection.close(reply);
     };
-    if (password !== undefined) connection.ask(['AUTH', ...[username ?? []].flat(), password], closeIfFull);
-    if (clientName !== undefined) connection.ask(['CLIENT', 'SETNAME', clientName], closeIfFull);
+    if (login !== null) connection.ask(login, closeIfFull);
     return connection;
   }
 

@@ -195,8 +195,8 @@ export class Survey extends EventEmitter<SurveyEvents> {
   }
 }
 
-/** The servers of `vedette serve` do not count a connection with this name as an application. Elsewhere the user may lack the right to set it. */
-function observerNameIn({ served }: Target): string | undefined {
+/** The servers of `vedette serve` do not count a connection with this name as an application, and keep room for it. Elsewhere the user may lack the right to set it. */
+export function observerNameIn({ served }: Pick<Target, 'served'>): typeof OBSERVER_NAME | undefined {
   return served === undefined ? undefined : OBSERVER_NAME;
 }
 

@@ -3,8 +3,10 @@
  *
  * The users of `maxclients-exempt-users` always have room. But the user of a connection is known only after its login. So a full
  * server takes a connection on probation, and refuses it at its first command unless that is the login of such a user.
+ * It also has a few places for `vedette status` and backups, which name themselves in their login.
  */
 import { isWord, splitWords } from '../../resp/ascii.js';
+import { OBSERVER_NAME } from '../../resp/observers.js';
 import type { Request } from '../../resp/request.js';
 import type { Command } from '../dispatch/command.js';
 import { GateRank, type Gate } from '../dispatch/gates.js';
@@ -16,6 +18,8 @@ const PROBATION_MS = 2000;
 /** The descriptors that are kept for exempt users. At most half of them are for connections on probation. */
 const MOST_RESERVED_DESCRIPTORS = 512;
 const RESERVED_SHARE = 1 / 8;
+/** Any client can take the name of an observer, so their number is limited. Each tool needs two to four connections. */
+const OBSERVER_PLACES = 32;
 
 export class Admission implements Gate {
   readonly rank = GateRank.Admission;
@@ -23,6 +27,7 @@ export class Admission implements Gate {
   firstSpareDescriptor = Infinity;
   /** The oldest first. */
   private readonly onProbation = new Set<Client>();
+  private readonly observers = new Set<Client>();
 
   constructor(private readonly server: Server) {}
 
@@ -54,6 +59,7 @@ export class Admission implements Gate {
   }
 
   forget(client: Client): void {
+    this.observers.delete(client);
     if (this.onProbation.delete(client) && this.onProbation.size === 0) this.server.gates.remove(this);
   }
 
@@ -63,13 +69,10 @@ export class Admission implements Gate {
   }
 
   refusal(client: Client, command: Command, request: Request): string | null {
-    if (!this.onProbation.has(client)) return null;
-    if (this.isExempt(client.user.name) && !client.needsAuthentication) {
-      this.forget(client);
-      return null;
-    }
+    if (!this.onProbation.has(client) || this.admits(client)) return null;
     // A replica sends PING before its login.
     if (command.name === 'ping' || this.isExempt(userInLogin(command, request))) return null;
+    if (command.name === 'hello' && this.hasPlaceFor(request.text(request.count - 1))) return null;
     this.server.statistics.rejectedConnections++;
     client.closeAfterReply = true;
     return this.refusalText;
@@ -86,9 +89,25 @@ export class Admission implements Gate {
     );
   }
 
-  private endProbation(client: Client): void {
+  private hasPlaceFor(clientName: string): boolean {
+    return (
+      clientName === OBSERVER_NAME &&
+      this.observers.size < Math.min(OBSERVER_PLACES, this.reservedDescriptors / 4)
+    );
+  }
+
+  /** Ends the probation of a client that may stay. */
+  private admits(client: Client): boolean {
+    const isExempt = this.isExempt(client.user.name);
+    if (client.needsAuthentication || !(isExempt || this.hasPlaceFor(client.name))) return false;
     this.forget(client);
-    if (this.isExempt(client.user.name) && !client.needsAuthentication) return;
+    if (!isExempt) this.observers.add(client);
+    return true;
+  }
+
+  private endProbation(client: Client): void {
+    if (this.admits(client)) return;
+    this.forget(client);
     if (client.closeAfterReply) return client.close();
     this.server.statistics.rejectedConnections++;
     client.closeWithError(this.refusalText);

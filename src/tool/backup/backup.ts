@@ -11,6 +11,7 @@ import { findMasters, type Masters } from '../../backup/taking/masters.js';
 import { takeBackup } from '../../backup/taking/take-backup.js';
 import { namedLogin } from '../../client/credentials.js';
 import { counted, formatBytes, formatDuration, listed } from '../../monitoring/format.js';
+import { observerNameIn } from '../../monitoring/reading/survey.js';
 import { machineName } from '../../platform/node/machine.js';
 import { withStorage } from '../../platform/node/storage/index.js';
 import type { Platform } from '../../platform/platform.js';
@@ -62,7 +63,7 @@ export async function backup(
     const timeoutMs = isPatient ? PATIENT_TIMEOUT_MS : servers.timeoutMs;
     const serverCredentials = namedLogin(
       memberLogin(platform) ?? servers.serverCredentials,
-      flags.clientName,
+      flags.clientName ?? observerNameIn(servers),
     );
     masters = await findMasters(machine, { ...servers, serverCredentials, timeoutMs }, machineName());
     const run = { machine, masters, place, screen, flags, signal: ending.signal };

@@ -2,6 +2,7 @@
 import { Option, type Command } from 'commander';
 import type { Source } from '../../backup/taking/masters.js';
 import type { HostAndPort } from '../../client/address.js';
+import type { Target } from '../../monitoring/reading/survey.js';
 import type { Platform } from '../../platform/platform.js';
 import { addressesWithPort, SERVER_PORT } from '../option-values.js';
 import { accessFrom, addTargetOptions, type TargetFlags } from '../target-flags.js';
@@ -22,7 +23,7 @@ export async function serversFrom(
   platform: Platform,
   flags: ServerFlags,
   command: Command,
-): Promise<{ machine: Platform; servers: Source }> {
+): Promise<{ machine: Platform; servers: Source & Pick<Target, 'served'> }> {
   const { server, sentinel, cluster } = flags;
   if ([server ?? sentinel ?? cluster, command.args.at(0)].filter((given) => given !== undefined).length !== 1)
     command.error('error: one of a member, --server, --sentinel or --cluster must be given');

@@ -28,8 +28,8 @@ export function withChangedSettings(
       reason: `${root.reason} CONFIG SET or an edited --config has changed ${name}${value === undefined ? '' : ` to ${value}`} for the whole group.`,
       commands: [
         advice('Give it another value with CONFIG SET, or take the change back:'),
-        ...stepsOf({ command }),
         ...root.commands.filter((step) => !sets(step)),
+        ...stepsOf({ command }),
       ],
     };
     drafts = [absorbing(cause, effects), ...drafts.filter((each) => !effects.includes(each))];

@@ -5,7 +5,11 @@ import { describeStall } from '../stall.js';
 import type { Peer, Server } from '../topology.js';
 import { memoryHogOf, takesClients } from '../writes.js';
 import { allServers, type Observation, type Rule, type Scene } from './rule.js';
-import { MORE, type Shell, type Step } from './shell.js';
+import { advice, MORE, type Shell, type Step } from './shell.js';
+
+/** The advised limit gives the operator time, and is likely to fit the machine. A small one needs room for the backlog too. */
+const MEMORY_GROWTH = 1.25;
+const SPARE_MEGABYTES = 2;
 
 export const CLIENT_RULES: readonly Rule[] = [stalledCommands, busyMembers, fullMembers];
 
@@ -20,18 +24,34 @@ export function relieve(master: Server, shell: Shell): Step[] | null {
   if (master.problem?.kind === 'busy') return endScript(master, shell);
   if (isOverloaded(master)) return [shell.set(master, 'maxclients', MORE)];
   if (master.answer?.write?.code !== 'OOM') return null;
+  const limitBytes = numberIn(master.info, 'maxmemory') ?? 0;
   switch (memoryHogOf(master)) {
     case 'backlog':
-      return [
-        shell.set(master, 'repl-backlog-size', Math.floor((numberIn(master.info, 'maxmemory') ?? 0) / 16)),
-      ];
+      return shell.setNow(master, 'repl-backlog-size', Math.floor(limitBytes / 16), 'Shrink the backlog');
     case 'clients':
-      return [shell.at(master, 'CLIENT', 'LIST'), shell.set(master, 'maxmemory-clients', '25%')];
+      return [
+        shell.at(master, 'CLIENT', 'LIST'),
+        ...shell.setNow(master, 'maxmemory-clients', '25%', 'Find those clients, and limit their buffers'),
+      ];
     case 'scripts':
       return [shell.at(master, 'SCRIPT', 'FLUSH')];
     case null:
-      return [shell.at(master, 'INFO', 'memory'), shell.set(master, 'maxmemory', MORE)];
+      return master.answer.write.text.includes('maxmemory')
+        ? raiseMemory(master, limitBytes, shell)
+        : [
+            advice('The process is near the limit of its machine or container. Delete keys, or add memory.'),
+            shell.at(master, 'INFO', 'memory'),
+          ];
   }
+}
+
+function raiseMemory(master: Server, limitBytes: number, shell: Shell): Step[] {
+  const neededBytes = Math.max(limitBytes, numberIn(master.info, 'used_memory') ?? 0);
+  const megabytes = Math.ceil((neededBytes * MEMORY_GROWTH) / 2 ** 20) + SPARE_MEGABYTES;
+  return [
+    advice('Delete keys, or let a cache evict them with CONFIG SET maxmemory-policy allkeys-lru.'),
+    ...shell.setNow(master, 'maxmemory', `${megabytes}mb`, 'If the machines have room, raise the limit'),
+  ];
 }
 
 function endScript(server: Peer, shell: Shell): Step[] {

@@ -96,6 +96,15 @@ export class Shell {
       : this.change(server);
   }
 
+  /** For a setting that must change at once. Under `vedette serve` the master changes it for the whole group. */
+  setNow(master: Peer, name: string, value: string | number, purpose: string): Step[] {
+    const text = `${purpose}${this.isServed ? '. This holds at once, for all members' : ''}:`;
+    return [
+      { kind: 'advice', text, line: null, setting: name },
+      this.at(master, 'CONFIG', 'SET', name, value),
+    ];
+  }
+
   /** Gives a server a renewed certificate. `vedette serve` notices a changed file. */
   renew(server: Peer, directive: string): Step {
     if (this.served === undefined) return this.set(server, directive, NEW_CERTIFICATE);
