@@ -13,7 +13,7 @@ const [PROXY_DISTANCE, HTTP_DISTANCE, PEERS_DISTANCE, SENTINEL_DISTANCE] = [1000
 
 /** No server lists its paths. `vedette watch` and `vedette up` have the routes of a member. */
 const PATHS = [
-  ...['/', '/events', '/status.json', '/history.json', '/metrics', '/live', '/ready'],
+  ...['/', '/events', '/status.json', '/history.json', '/load.json', '/metrics', '/live', '/ready'],
   ...['/health/master', '/health/replica', '/health/failover'],
 ];
 

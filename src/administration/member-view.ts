@@ -2,7 +2,7 @@
  * Tells the member of this server its role, its leader, its record and its reason for waiting when they change.
  *
  * `MEMBER VIEW ms` is postponed until the view differs from the last one on its connection, or for that time at most. The reply
- * has the number of changes so far, the fields in the form of INFO, and the record. Commands behind it run in the same turn.
+ * has the number of changes so far, the fields in the form of INFO, the record, and news of the slow log. Commands behind it run in the same turn.
  */
 import { formatRecord } from '../failover/durable/group-record.js';
 import type { Timer } from '../platform/platform.js';
@@ -12,6 +12,7 @@ import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { InfoWriter } from '../server/info.js';
 import type { Server } from '../server/server.js';
+import { SlowLogFeed } from './slow-log-feed.js';
 
 /** The offset moves with each write, so it only travels along. */
 const OFFSET = /^durable_history_offset:.*/m;
@@ -20,6 +21,7 @@ export class MemberView {
   /** Set in cluster mode. The member asks for the nodes behind this command. */
   cluster: { readonly fingerprint: string } | null = null;
   private revision = 0;
+  private readonly slowLog: SlowLogFeed;
   /** Null after a step of the group, or when time has passed. */
   private knownGroupState: string | null = null;
   private told: { readonly client: Client; readonly server: string; readonly group: string } | null = null;
@@ -29,8 +31,10 @@ export class MemberView {
     private readonly server: Server,
     private readonly replication: Replication,
   ) {
+    this.slowLog = new SlowLogFeed(server);
     replication.group.stepListeners.push(() => this.check());
     server.cronTasks.push(() => {
+      this.slowLog.tick();
       if (this.serverState !== this.told?.server) this.check();
     });
     server.closeListeners.push(() => this.waiting?.timer.cancel());
@@ -57,10 +61,11 @@ export class MemberView {
       this.server.cronTimer.noteUse();
     }
     const { reply } = client;
-    reply.arrayHeader(3);
+    reply.arrayHeader(4);
     reply.integer(this.revision);
     reply.bulk(this.fields);
     reply.bulk(this.recordText);
+    reply.bulk(hasChanged ? this.slowLog.takeNews(told?.client !== client) : '');
   }
 
   private postpone(client: Client, request: Request): void {
@@ -117,6 +122,7 @@ export class MemberView {
       priority,
       group.hasStarted,
       this.cluster?.fingerprint,
+      this.slowLog.revision,
     ].join();
   }
 }

@@ -8,6 +8,7 @@ import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
 import type { LabState } from '../monitoring/web/messages.js';
 import { Failovers } from './failovers.js';
+import { Card, LoadCards } from './load.js';
 import { Load, Rates } from './rates.js';
 import { ServedMembers } from './served-members.js';
 import { Topology } from './topology.js';
@@ -89,14 +90,13 @@ function Page() {
           ))}
           <Failovers failovers={failovers} named={(text) => withNames(text, names)} />
         </aside>
-        <div>
-          {lab !== null && <Load lab={lab} act={act} />}
-          <h2>Commands a second {served === undefined ? 'at the masters' : 'from applications'}</h2>
-          <div class="card">
-            <Rates lines={[{ label: 'commands', color: '#2f81d6', points: commands }]} />
-          </div>
-        </div>
+        <div>{lab !== null && <Load lab={lab} act={act} />}</div>
       </main>
+      <LoadCards>
+        <Card title="Commands a second" hint={served === undefined ? 'at the masters' : 'from applications'}>
+          <Rates lines={[{ label: 'commands', color: '#2f81d6', points: commands }]} />
+        </Card>
+      </LoadCards>
     </>
   );
 }

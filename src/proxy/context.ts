@@ -10,6 +10,7 @@ import type { LinkPool } from './servers/link-pool.js';
 import type { Term } from './servers/watched-server.js';
 import type { CompleteSettings } from './settings.js';
 import type { TrackingPeer } from './state/tracking.js';
+import type { WaitHistogram } from './waits.js';
 
 export type ProxyPlatform = Pick<Platform, 'clock' | 'timers' | 'random' | 'network' | 'hash'>;
 
@@ -21,6 +22,7 @@ export interface ProxyContext {
   readonly credentials: Credentials;
   readonly log: Logger;
   readonly counters: ProxyCounters;
+  readonly waits: WaitHistogram;
   readonly memory: MemoryAccount;
   readonly scripts: ScriptStore;
   readonly links: LinkPool;

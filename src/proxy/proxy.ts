@@ -22,6 +22,7 @@ import { MasterRoute } from './servers/master-route.js';
 import { ReplicaRoute } from './servers/replica-route.js';
 import type { Route } from './servers/route.js';
 import { withDefaults, type ProxySettings } from './settings.js';
+import { WaitHistogram } from './waits.js';
 
 /** How often the servers are asked for their role and offset. */
 const POLL_INTERVAL_MS = 100;
@@ -30,6 +31,7 @@ const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
 
 export class Proxy {
   readonly counters: ProxyCounters = newCounters();
+  readonly waits = new WaitHistogram();
   /** The addresses that were bound; null before the start, and without that port. */
   address: HostAndPort | null = null;
   replicaAddress: HostAndPort | null = null;
@@ -67,6 +69,7 @@ export class Proxy {
       ),
       log,
       counters: this.counters,
+      waits: this.waits,
       memory: { usedBytes: 0, plentyBytes: complete.maxTotalBytes / 16 },
       scripts: new ScriptStore(),
       links: new LinkPool(),

@@ -2,6 +2,7 @@
 import { ClientConnection } from '../client/connection.js';
 import { ReplyError } from '../client/reply.js';
 import { isError } from '../platform/is-error.js';
+import type { Proxy } from '../proxy/proxy.js';
 import type { Administrator } from './access/administrator.js';
 import type { Ledger } from './access/ledger.js';
 import type { Passwords } from './access/passwords.js';
@@ -11,8 +12,10 @@ import { firstKeyring, stampOf } from './model/keyring.js';
 import { addressOf, type MemberName } from './model/member-list.js';
 import type { Report } from './model/report.js';
 import type { Machine, MemberSettings } from './model/settings.js';
+import { GroupSlowLog } from './model/slow-log.js';
 import type { Users } from './model/users.js';
 import { decideEntry } from './peers/entry.js';
+import { HeardWaits } from './peers/heard-waits.js';
 import type { Peers } from './peers/peers.js';
 import {
   askMember,
@@ -39,11 +42,14 @@ interface ExchangeContext {
 interface ExchangeOwner {
   report(): Report;
   hasParts(): boolean;
+  proxy(): Proxy | null;
   carryOut(order: Order, subject: string, done: OrderDone): void;
 }
 
 export class Exchange {
   readonly visitors: Visitors;
+  readonly slowLog: GroupSlowLog;
+  private readonly waits: HeardWaits;
   private revision = 0;
   private announced = '';
 
@@ -52,6 +58,8 @@ export class Exchange {
     private readonly owner: ExchangeOwner,
   ) {
     this.visitors = new Visitors(context.machine.platform.clock);
+    this.slowLog = new GroupSlowLog(context.settings.self, context.runId);
+    this.waits = new HeardWaits(context.machine.platform.clock, context.runId);
   }
 
   /** Tells the others if the report has changed. All ask back then, so what changes often, or at all members together, waits for their next question. */
@@ -87,6 +95,9 @@ export class Exchange {
     const { machine, settings, folder, users, passwords, administrator } = this.context;
     const { group, names } = folder.state;
     const { keyring } = folder;
+    // The slow log has keys and values, and a witness keeps no data.
+    const wantsSlowLog =
+      wantsLedger && receiver !== undefined && !settings.list.witnesses.includes(settings.self);
     return {
       groupToken: group === null ? null : users.peerToken,
       groupId: group?.id,
@@ -102,6 +113,7 @@ export class Exchange {
       ...administrator.ledgerExchange.request(wantsLedger ? receiver : undefined),
       isNew: names === undefined && !folder.state.wasListed,
       wantsTurn: administrator.wantsTurn,
+      slowLogCursor: wantsSlowLog ? this.slowLog.cursorAt(receiver) : undefined,
     };
   }
 
@@ -110,6 +122,7 @@ export class Exchange {
     const { secret } = answer;
     const { group } = folder.state;
     if (group === null || answer.report.group?.id !== group.id) return answer;
+    if (answer.slowLog !== undefined) this.slowLog.takeShared(answer.report.name, answer.slowLog);
     const report = this.context.administrator.ledgerExchange.take(answer);
     const keyring = answer.keyring ?? (secret === null ? null : firstKeyring(machine.platform.hash, secret));
     // Another secret of the same origin is an earlier or later one, and no sign of a separation.
@@ -169,10 +182,13 @@ export class Exchange {
                 this.owner.report(),
               ),
               grantsTurn,
+              slowLog: isFellow || sender === null ? this.slowLog.after(request.slowLogCursor) : undefined,
+              waits: request.wantsWaits === true ? this.waits.all(this.owner.proxy()) : undefined,
               outcome: order === null ? null : 'OK',
               ...results,
             },
       );
+    if (request.waits !== undefined) this.waits.take(request.waits);
     if (sender !== null) peers.onVisit(sender);
     if (sender !== null && isFellow && !request.wantsSecret) this.visitors.onVisit(sender.name);
     if (sender !== null && group === null && groupToken !== null) this.visitors.onClaim(sender.name);

@@ -12,6 +12,7 @@ import type { AccessSettings, Machine } from './model/settings.js';
 import { Users } from './model/users.js';
 import { Notes } from './notes.js';
 import { startGroupProxy, tellStalls } from './parts/proxy.js';
+import { waitsOf } from './peers/heard-waits.js';
 import { Peers } from './peers/peers.js';
 import { LOOK_MS } from './times.js';
 
@@ -35,11 +36,16 @@ export class Front {
     const { platform, network } = machine;
     this.passwords = new Passwords(platform, settings, null);
     this.notes = new Notes(platform.clock, machine.logOf('member'));
+    const runId = platform.random.hex(16);
     const request = { groupToken: null, wantsSecret: true, sender: null, order: null };
     this.peers = new Peers(
       { clock: platform.clock, timers: platform.timers, network },
       {
-        request: () => ({ ...request, passwordTokens: this.passwords.ownTokens }),
+        request: () => ({
+          ...request,
+          passwordTokens: this.passwords.ownTokens,
+          waits: waitsOf(runId, this.proxy),
+        }),
         onChange: () => this.look(),
       },
     );

@@ -139,6 +139,7 @@ export class Member {
       {
         report: () => this.report,
         hasParts: () => this.keeper !== null,
+        proxy: () => this.proxy,
         carryOut: (order, subject, done) => this.takeOrder(order, subject, done),
       },
     );
@@ -206,6 +207,7 @@ export class Member {
       hasObserverUser: true,
       backup: this.backup,
       stall: this.serverWatch.stall,
+      slowLogSerial: this.exchange.slowLog.serial || undefined,
       ...parts,
       hasData: parts.hasData && !this.repair.isDamaged,
     };
@@ -345,6 +347,7 @@ export class Member {
   }
 
   private work(): void {
+    this.exchange.slowLog.takeOwn(this.keeper?.server?.view?.slowLog ?? null);
     this.administer();
     if (this.phase === 'stopping') return this.exchange.announce();
     this.watchServer();

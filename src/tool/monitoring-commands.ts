@@ -1,11 +1,13 @@
-/** The command lines of `vedette status`, `history` and `watch`. Their code is loaded when they run. */
+/** The command lines of `vedette status`, `load`, `history` and `watch`. Their code is loaded when they run. */
 import type { Command } from 'commander';
 import type { Platform } from '../platform/platform.js';
 import type { Terminal } from '../platform/terminal.js';
 import { addListenTlsOptions } from './listen-tls.js';
 import { portNumber } from './option-values.js';
 import { Screen } from './screen.js';
-import { addSiteOptions, DEFAULT_PAGE_PORT, type SiteFlags } from './site-flags.js';
+import { addSiteOptions, DEFAULT_PAGE_PORT } from './site-flags.js';
+import type { LoadFlags } from './status/load.js';
+import type { WatchFlags } from './status/watch.js';
 import { accessFrom, addTargetOptions, type TargetFlags } from './target-flags.js';
 
 interface PrintFlags extends TargetFlags {
@@ -41,6 +43,19 @@ export function addMonitoringCommands(
     });
 
   addTargetOptions(
+    program.command('load').description('show what takes the time and the memory, and the slow log'),
+    platform,
+  )
+    .option('--largest-keys', 'also search the largest keys, at a replica')
+    .option('--all', 'shorten no table')
+    .option('--json', 'print one JSON object')
+    .addHelpText('after', '\nExit status: 0 measured, 1 the search is incomplete, 2 no master answers')
+    .action(async (_member: unknown, flags: PrintFlags & LoadFlags, command: Command) => {
+      const { load } = await import('./status/load.js');
+      onStatus(await load(await accessFrom(platform, flags, command, 'show'), screenFor(flags), flags));
+    });
+
+  addTargetOptions(
     program.command('history').description('print the last failovers as one timeline'),
     platform,
   )
@@ -53,14 +68,11 @@ export function addMonitoringCommands(
   const watchCommand = program.command('watch').description('serve a live page, metrics and health checks');
   addListenTlsOptions(watchCommand);
   addSiteOptions(
-    addTargetOptions(watchCommand, platform).option(
-      '--port <port>',
-      'the port for HTTP',
-      portNumber,
-      DEFAULT_PAGE_PORT,
-    ),
-  ).action(async (_member: unknown, flags: TargetFlags & SiteFlags & { port: number }, command: Command) => {
+    addTargetOptions(watchCommand, platform)
+      .option('--port <port>', 'the port for HTTP', portNumber, DEFAULT_PAGE_PORT)
+      .option('--show-keys', 'show keys and arguments to all who can open the page'),
+  ).action(async (_member: unknown, flags: TargetFlags & WatchFlags, command: Command) => {
     const { watch } = await import('./status/watch.js');
-    onStatus(await watch(await accessFrom(platform, flags, command), screenFor(flags), flags, flags.port));
+    onStatus(await watch(await accessFrom(platform, flags, command), screenFor(flags), flags));
   });
 }

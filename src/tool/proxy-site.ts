@@ -3,6 +3,7 @@ import { Scrape } from '../monitoring/web/metrics.js';
 import { respond, type Route } from '../monitoring/web/site.js';
 import type { HttpResponse } from '../platform/http.js';
 import type { Proxy } from '../proxy/proxy.js';
+import { WAIT_LIMITS_MS } from '../proxy/waits.js';
 
 export function routesOf(proxy: Proxy): Route {
   return ({ pathname }) => {
@@ -19,7 +20,7 @@ export function routesOf(proxy: Proxy): Route {
   };
 }
 
-export function proxyMetrics({ counters, master }: Proxy): HttpResponse | Promise<HttpResponse> {
+export function proxyMetrics({ counters, master, waits }: Proxy): HttpResponse | Promise<HttpResponse> {
   const scrape = new Scrape();
   const add = (name: string, value: number, help: string): void =>
     scrape.add(`vedette_proxy_${name}`, help, value);
@@ -33,5 +34,13 @@ export function proxyMetrics({ counters, master }: Proxy): HttpResponse | Promis
   add('unknown_outcomes_total', counters.unknownOutcomes, 'Commands whose outcome is unknown.');
   add('expired_commands_total', counters.expiredCommands, 'Commands that have waited too long.');
   add('lost_writes_total', counters.lostWrites, 'Answered writes that the next master lacks.');
+  let count = 0;
+  const limits = [...WAIT_LIMITS_MS.map((ms) => String(ms / 1000)), '+Inf'];
+  const points = limits.map((limit, index) => [limit, (count += waits.counts[index])] as const);
+  scrape.addDistribution(
+    'vedette_proxy_wait_seconds',
+    'The time from a command to its reply, without blocking commands.',
+    { type: 'histogram', points, sum: waits.totalMs / 1000, count },
+  );
   return scrape.response();
 }

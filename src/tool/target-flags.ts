@@ -1,4 +1,4 @@
-/** The options by which `vedette status`, `history` and `watch` name a topology and get into its members. */
+/** The options by which `vedette status`, `load`, `history` and `watch` name a topology and get into its members. */
 import { Option, type Command } from 'commander';
 import { LoginSource, type LoginFlags } from '../cli/logins.js';
 import type { HostAndPort } from '../client/address.js';
@@ -104,7 +104,11 @@ export async function accessToMembers(
     return { machine: access.machine, target, cli, absence: error.message };
   }
   const current = access.keptCurrent(reports);
-  const target = { ...targetOfMembers(reports[0].list, access.credentials, current, words), ...common };
+  const target = {
+    ...targetOfMembers(reports[0].list, access.credentials, current, words),
+    ...common,
+    askMembersLoad: () => access.askForLoad(current()),
+  };
   return { machine: access.machine, target, cli, reports };
 }
 

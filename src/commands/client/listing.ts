@@ -7,6 +7,8 @@ import { parseInteger } from '../arguments.js';
 import { isFilterName, readFilters } from './filters.js';
 
 export function listClients(client: Client, request: Request): void {
+  if (request.count === 3 && request.isWord(2, 'sources'))
+    return client.reply.verbatim('txt', client.server.clients.sources.describe());
   const selected = selectedClients(client, request.texts());
   if (typeof selected === 'string') {
     client.reply.error(selected);

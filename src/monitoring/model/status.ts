@@ -27,6 +27,11 @@ export interface Status {
   readonly backup?: BackupStatus;
 }
 
+/** The name of its member under `vedette serve`, and otherwise its address. */
+export function nameOfServer({ served }: Status, address: string): string {
+  return served?.find(({ addresses }) => addresses.includes(address))?.name ?? address;
+}
+
 export interface BackupStatus {
   readonly place: string;
   /** The newest restorable moment and its age; null if there is none. */

@@ -2,7 +2,7 @@
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import { fieldsOfValue, infoFields } from '../../client/info.js';
 import { fieldsOf, type Reply } from '../../client/reply.js';
-import { textFromBytes } from '../../resp/ascii.js';
+import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
 
 export type Fields = ReadonlyMap<string, string>;
 
@@ -10,12 +10,21 @@ export type Fields = ReadonlyMap<string, string>;
 const CONTROLS = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 const UNUSUAL_IN_LINES = /[^ -~\r\n]|\r(?!\n)|(?<!\r)\n/;
 
+const LONGEST_DATA_BYTES = 512;
+
 /** Decodes UTF-8, and writes control characters as escapes such as `\x1b`. */
 export function printable(bytes: string): string {
   return textFromBytes(bytes).replace(CONTROLS, (character) => {
     const code = character.charCodeAt(0).toString(16);
     return code.length > 2 ? `\\u${code.padStart(4, '0')}` : `\\x${code.padStart(2, '0')}`;
   });
+}
+
+/** For a key or an argument, which may be long and need not be UTF-8. */
+export function printableData(bytes: string): string {
+  const shown = bytes.length > LONGEST_DATA_BYTES ? `${bytes.slice(0, LONGEST_DATA_BYTES)}...` : bytes;
+  if (bytesFromText(textFromBytes(shown)) === shown) return printable(shown);
+  return printable(shown.replace(/[\x80-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`));
 }
 
 /** The lines of a text, each one printable. */

@@ -7,6 +7,7 @@ import { isError } from '../../platform/is-error.js';
 import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import type { OBSERVER_NAME } from '../../resp/observers.js';
+import { Denials } from './denials.js';
 import { numberIn, partsOf, printable, type Fields } from './member-text.js';
 import { askMember, type Ask } from './questions.js';
 import { Trials } from './trials.js';
@@ -43,12 +44,14 @@ export class Probe {
   private underWay: Promise<void> | null = null;
   private isClosed = false;
   private readonly trials: Trials;
+  private readonly denials: Denials;
 
   constructor(
     private readonly platform: ProbePlatform,
     readonly options: ProbeOptions,
   ) {
-    this.trials = new Trials(platform, options, () => this.open());
+    this.denials = new Denials(platform.clock);
+    this.trials = new Trials(platform, options, this.denials, () => this.open());
   }
 
   /**
@@ -65,6 +68,11 @@ export class Probe {
       this.connection ??= this.connect();
       this.connection.ask(args, (error, reply) => (error === null ? resolve(reply) : reject(error)));
     });
+
+  /** For a command that this program's user may lack. Resolves to the error if the connection fails. */
+  askIfAllowed(args: readonly string[]): Promise<Reply | Error> {
+    return this.denials.ask(args, () => this.ask(...args).catch((error: Error) => error));
+  }
 
   /** Opens a further connection, which the caller closes. */
   open(): ClientConnection {

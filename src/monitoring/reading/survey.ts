@@ -4,6 +4,7 @@ import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { Credentials } from '../../client/credentials.js';
 import { OBSERVER_NAME } from '../../resp/observers.js';
 import { delay } from '../../platform/delay.js';
+import type { MembersLoad } from '../load/sample.js';
 import type { BackupReport } from '../model/backup.js';
 import { describeStall, type StallReport } from '../model/stall.js';
 import { addressIn, listedReplicas, printable } from './member-text.js';
@@ -38,6 +39,7 @@ export interface Target {
   readonly backups?: () => readonly BackupReport[];
   readonly stalls?: () => ReadonlyMap<string, StallReport>;
   readonly placements?: () => readonly Placement[];
+  readonly askMembersLoad?: () => Promise<MembersLoad>;
 }
 
 /** A sentinel pings once a second. After a longer silence its own view tells whether only this program is cut off. */
@@ -54,8 +56,8 @@ interface SurveyEvents {
 
 export class Survey extends EventEmitter<SurveyEvents> {
   readonly probes = new Map<string, Probe>();
+  isClosed = false;
   private readonly seeds: readonly string[];
-  private isClosed = false;
 
   constructor(
     private readonly platform: ProbePlatform,

@@ -10,6 +10,7 @@ import { CHECK_CODES, type Check } from '../../failover/checks.js';
 import type { Platform } from '../../platform/platform.js';
 import { keySlot } from '../../resp/key-slot.js';
 import { bytesFromText } from '../../resp/ascii.js';
+import type { Denials } from './denials.js';
 import { addressIn, fieldsOfMap, printable } from './member-text.js';
 import type { ProbeOptions } from './probe.js';
 import { elementsOf, type Facts } from './questions.js';
@@ -18,8 +19,6 @@ import { askRights, type Trier } from './rights.js';
 
 const KEY_PREFIX = 'vedette:trial:';
 const CHECKS_LAST_MS = { passed: 5000, failed: 1500 };
-/** Each denied command is an entry in the server's ACL LOG, so it is not sent again for this time. */
-const DENIAL_LASTS_MS = 60_000;
 /** The member must reply before this program gives up. */
 const SHARE_OF_TIMEOUT = 2 / 3;
 const LONGEST_CHECK_MS = 60_000;
@@ -28,7 +27,6 @@ const INCONCLUSIVE: ReadonlySet<string> = new Set(['NOPERM', 'NOAUTH', 'ERR', 'M
 
 export class Trials implements Trier {
   private connection: ClientConnection | null = null;
-  private readonly denials = new Map<string, { readonly reply: ReplyError; readonly untilMs: number }>();
   private latest: { readonly checks: Checks; readonly subject: string; readonly untilMs: number } | null =
     null;
   private keyNumber = 0;
@@ -37,6 +35,7 @@ export class Trials implements Trier {
   constructor(
     private readonly platform: Pick<Platform, 'clock' | 'hash'>,
     private readonly options: ProbeOptions,
+    private readonly denials: Denials,
     private readonly open: () => ClientConnection,
   ) {}
 
@@ -62,28 +61,22 @@ export class Trials implements Trier {
   }
 
   async ask(args: readonly string[]): Promise<Reply | Error> {
-    const name = args.slice(0, 2).join(' ');
-    const denial = this.denials.get(name);
-    if (denial !== undefined && this.nowMs < denial.untilMs) return denial.reply;
     if (this.isClosed) return new ClientError('CLOSED', 'the probe is closed');
-    if (this.connection?.isClosed !== false) this.connection = this.open();
-    const reply = await send(this.connection, args);
-    if (reply instanceof ReplyError && reply.code === 'NOPERM')
-      this.denials.set(name, { reply, untilMs: this.nowMs + DENIAL_LASTS_MS });
-    return reply;
+    return this.denials.ask(args, () => {
+      if (this.connection?.isClosed !== false) this.connection = this.open();
+      return send(this.connection, args);
+    });
   }
 
   async queue(args: readonly string[]): Promise<Reply | Error> {
     const name = `MULTI ${args[0]}`;
-    if (this.nowMs < (this.denials.get(name)?.untilMs ?? 0)) return null;
+    if (this.denials.of(name) !== null) return null;
     // The command is sent only when the transaction is known to be open, and on the same connection.
     if ((await this.ask(['MULTI'])) !== 'OK') return null;
     const connection = this.connection!;
     const [reply, discarded] = await Promise.all([send(connection, args), send(connection, ['DISCARD'])]);
     if (discarded !== 'OK') connection.close();
-    const denial = [reply, discarded].find((each) => each instanceof ReplyError && each.code === 'NOPERM');
-    if (denial instanceof ReplyError)
-      this.denials.set(name, { reply: denial, untilMs: this.nowMs + DENIAL_LASTS_MS });
+    for (const each of [reply, discarded]) this.denials.note(name, each);
     return reply;
   }
 

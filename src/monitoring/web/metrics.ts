@@ -48,6 +48,10 @@ const INFO_METRICS = Object.entries({
   maxclients: 'max_clients',
   used_memory: 'memory_used_bytes',
   used_memory_rss: 'memory_used_rss_bytes',
+  used_memory_peak: 'memory_used_peak_bytes',
+  mem_fragmentation_ratio: 'mem_fragmentation_ratio',
+  used_cpu_sys: 'cpu_sys_seconds_total',
+  used_cpu_user: 'cpu_user_seconds_total',
   maxmemory: 'memory_max_bytes',
   loading: 'loading_dump_file',
   rdb_last_save_time: 'rdb_last_save_timestamp_seconds',
@@ -75,11 +79,24 @@ const LINK_METRICS: ReadonlySet<string> = new Set([
 
 const FAULTS: readonly ServedMemberStatus['state'][] = ['down', 'hanging', 'disk fails', 'load fails'];
 
+export const EXPORTER_HELP = 'As in redis_exporter.';
+
+type Labels = Record<string, string>;
+
+interface Distribution {
+  readonly type: 'histogram' | 'summary';
+  /** The count up to each limit, or the value at each quantile. */
+  readonly points: readonly (readonly [label: string, value: number])[];
+  readonly sum: number;
+  readonly count: number;
+}
+
 /** The values of one scrape. A name that ends with `_total` is a counter. */
 export class Scrape {
   readonly registry = new Registry();
+  private readonly distributions = new Map<string, string>();
 
-  add(name: string, help: string, value: number | boolean | null, labels: Record<string, string> = {}): void {
+  add(name: string, help: string, value: number | boolean | null, labels: Labels = {}): void {
     if (value === null) return;
     const options = { name, help, labelNames: Object.keys(labels), registers: [this.registry] };
     const known = this.registry.getSingleMetric(name);
@@ -88,8 +105,41 @@ export class Scrape {
     else ((known as Gauge | undefined) ?? new Gauge(options)).set(labels, Number(value));
   }
 
+  /** Adds metrics of redis_exporter for one server. */
+  ofServer(addr: string): (name: string, value: number | boolean | null, labels?: Labels) => void {
+    return (name, value, labels) => this.add(`redis_${name}`, EXPORTER_HELP, value, { addr, ...labels });
+  }
+
+  /** prom-client takes only single observations, and these are counted already. The labels must be printable. */
+  addDistribution(
+    name: string,
+    help: string,
+    { type, points, sum, count }: Distribution,
+    labels: Labels = {},
+  ): void {
+    const line = (suffix: string, value: number, further: Labels = {}): string => {
+      const pairs = Object.entries({ ...labels, ...further }).map(
+        ([key, text]) => `${key}=${JSON.stringify(text)}`,
+      );
+      return `${name}${suffix}${pairs.length === 0 ? '' : `{${pairs.join()}}`} ${value}\n`;
+    };
+    const lines = [
+      this.distributions.get(name) ?? `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`,
+      ...points.map(([at, value]) =>
+        type === 'histogram' ? line('_bucket', value, { le: at }) : line('', value, { quantile: at }),
+      ),
+      line('_sum', sum),
+      line('_count', count),
+    ];
+    this.distributions.set(name, lines.join(''));
+  }
+
+  async text(): Promise<string> {
+    return [await this.registry.metrics(), ...this.distributions.values()].join('\n');
+  }
+
   async response(): Promise<HttpResponse> {
-    return respond(200, await this.registry.metrics(), this.registry.contentType);
+    return respond(200, await this.text(), this.registry.contentType);
   }
 }
 
@@ -139,8 +189,7 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
 }
 
 function scrapeMember(scrape: Scrape, addr: string, { info, masters }: Answer, nowMs: number): void {
-  const add = (name: string, value: number | boolean | null, labels = {}) =>
-    scrape.add(`redis_${name}`, 'As in redis_exporter.', value, { addr, ...labels });
+  const add = scrape.ofServer(addr);
   add('instance_info', 1, {
     role: info.get('role') ?? '',
     redis_version: info.get('redis_version') ?? '',
@@ -156,8 +205,11 @@ function scrapeMember(scrape: Scrape, addr: string, { info, masters }: Answer, n
       LINK_METRICS.has(name) ? followed : {},
     );
   }
-  for (const [db, value] of info)
-    if (/^db\d+$/.test(db)) add('db_keys', numberIn(fieldsOfValue(value), 'keys'), { db });
+  for (const [db, value] of info) {
+    if (!/^db\d+$/.test(db)) continue;
+    add('db_keys', numberIn(fieldsOfValue(value), 'keys'), { db });
+    add('db_keys_expiring', numberIn(fieldsOfValue(value), 'expires'), { db });
+  }
   for (const [address, line] of listedReplicas(info)) {
     const { host, port } = partsOf(address);
     const labels = { slave_ip: host, slave_port: String(port), slave_state: line.get('state') ?? '' };

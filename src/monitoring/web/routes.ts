@@ -2,7 +2,9 @@
 import type { EventEmitter } from 'eventemitter3';
 import type { Platform } from '../../platform/platform.js';
 import type { Monitor } from '../live/monitor.js';
+import { LoadReader } from '../load/load-reader.js';
 import { pageFilePath } from '../page-files.js';
+import { scrapeCommands } from './command-metrics.js';
 import { FailoverCounters } from './failover-counters.js';
 import { healthOf } from './health.js';
 import type { LabState } from './messages.js';
@@ -24,12 +26,15 @@ const FILES: ReadonlyMap<string, readonly [file: () => string, type: string]> = 
   ['/chart.js', [() => pageFilePath('chart.js'), 'text/javascript']],
 ]);
 
+/** @param showsKeys whether all who get into the site may see keys and arguments */
 export function routesOf(
-  { disk, clock }: Pick<Platform, 'disk' | 'clock'>,
+  { disk, clock, timers }: Pick<Platform, 'disk' | 'clock' | 'timers'>,
   monitor: Monitor,
   lab: Lab | null,
+  showsKeys: () => boolean,
   counters = new FailoverCounters(),
 ): Route {
+  const load = new LoadReader({ clock, timers }, monitor, showsKeys);
   const count = (): void => counters.take(monitor.failovers, clock.monotonicMs());
   count();
   monitor.on('failovers', count);
@@ -37,6 +42,12 @@ export function routesOf(
     if (method === 'POST' && lab !== null && path.startsWith('/lab/')) {
       const problem = await lab.act(path.slice('/lab/'.length), query.get('member') ?? '');
       return respond(problem === null ? 200 : 409, problem ?? 'OK');
+    }
+    if (method === 'POST' && path === '/largest-keys') {
+      const search = load.searchKeys();
+      return search === null
+        ? respond(403, 'This page shows no keys. See --show-keys.\n')
+        : respond(202, JSON.stringify(search.result), 'application/json');
     }
     // HAProxy checks with OPTIONS.
     if (!['GET', 'HEAD', 'OPTIONS'].includes(method)) return respond(405, 'This page only reads.\n');
@@ -47,9 +58,11 @@ export function routesOf(
     if (path === '/metrics') {
       const scrape = scrapeTopology(monitor.status, monitor.survey.readings);
       for (const metric of counters.metricsAt(clock.monotonicMs())) scrape.registry.registerMetric(metric);
+      await scrapeCommands(scrape, monitor);
       return scrape.response();
     }
     if (path === '/status.json') return respond(200, JSON.stringify(monitor.status), 'application/json');
+    if (path === '/load.json') return respond(200, JSON.stringify(await load.read()), 'application/json');
     if (path === '/history.json')
       return respond(200, JSON.stringify({ failovers: monitor.failovers }), 'application/json');
     if (path === '/events') return respond(200, (write) => stream(write, monitor, lab), 'text/event-stream');

@@ -5,6 +5,7 @@ import type { Connection, ConnectionHandler, Timer } from '../../platform/platfo
 import type { ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
 import { CommandQueue } from '../state/command-queue.js';
+import { WaitTimer } from '../waits.js';
 
 /** As Redis's `tcp-keepalive`. */
 const KEEP_ALIVE_SECONDS = 300;
@@ -19,6 +20,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
   isClosed = false;
   protected readonly queue: CommandQueue;
   protected readonly output: Output;
+  protected readonly waits: WaitTimer;
   /** The client has sent all that it will send. */
   protected hasEnded = false;
   protected isStopping = false;
@@ -37,6 +39,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
     this.name = formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
     this.queue = new CommandQueue(context.memory);
     this.output = new Output(connection, context.memory);
+    this.waits = new WaitTimer(context.platform.clock, context.waits, this.queue);
     connection.handler = this;
     connection.setKeepAlive(KEEP_ALIVE_SECONDS);
   }
@@ -104,6 +107,15 @@ export abstract class AcceptedClient implements ConnectionHandler {
   destroy(): void {
     this.release();
     this.connection.destroy();
+  }
+
+  protected takeCommands(chunk: Buffer): void {
+    const { queue } = this;
+    const { tail } = queue;
+    queue.append(chunk);
+    if (queue.tail === tail) return;
+    this.context.counters.commands += queue.tail - tail;
+    this.waits.noteArrival();
   }
 
   protected setPaused(isPaused: boolean): void {

@@ -79,9 +79,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     } else if (this.isStopping && (this.dropsInput || !(queue.hasPartial || this.isInTransaction))) {
       this.dropsInput = true;
     } else if (queue.protocolError === null) {
-      const { tail } = queue;
-      queue.append(chunk);
-      this.context.counters.commands += queue.tail - tail;
+      this.takeCommands(chunk);
     }
     this.advance();
   }
@@ -104,6 +102,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     if (this.isClosed) return;
     const isFull = upstream.phase !== 'tunnel' && this.applyLimits();
     this.output.flush();
+    this.waits.noteReplies();
     if (this.hasEnded || this.isStopping || queue.protocolError !== null) this.closeIfDone();
     if (!this.isClosed) this.applyBackPressure(isFull);
   }

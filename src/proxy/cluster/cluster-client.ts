@@ -77,9 +77,8 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
       this.dropsInput = true;
     } else if (queue.protocolError === null) {
       const { tail } = queue;
-      queue.append(chunk);
+      this.takeCommands(chunk);
       if (queue.head === tail) this.replies.notePipeline();
-      this.context.counters.commands += queue.tail - tail;
     }
     this.advance();
   }
@@ -108,6 +107,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     if (this.isClosed) return;
     const { queue } = this;
     this.replies.flush();
+    this.waits.noteReplies();
     // A command is kept until its reply, because it may be redirected.
     if (queue.isEmpty && queue.neededBytes > Math.max(SMALL_BYTES, this.context.settings.maxClientBytes))
       queue.protocolError = 'too big request for the proxy';

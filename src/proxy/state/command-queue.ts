@@ -3,7 +3,7 @@
  * Positions count the bytes that the client has sent. They are kept small and in a plain array, because V8 gives each field that has
  * once held a number from a Float64Array, or a large one, an object of its own. That spreads to all offsets on the hot path.
  */
-import { effectOf, Kind, kindWithoutArguments } from '../commands/kinds.js';
+import { effectOf, isBlocking, Kind, kindWithoutArguments } from '../commands/kinds.js';
 import { kindOfArguments } from '../commands/names.js';
 import { ByteQueue, type MemoryAccount } from '../framing/byte-queue.js';
 import { argumentsOf, CommandScanner } from '../framing/command-scanner.js';
@@ -24,6 +24,8 @@ export class CommandQueue {
   sent = 0;
   /** The command that has not arrived completely. */
   tail = 0;
+  /** The latest command that may block. */
+  lastBlocking = -1;
   /** Whether {@link settled} has a reply. The hot path asks this, because the size of a map lies two objects away. */
   hasSettled = false;
   /** Why the bytes after the last command are no command; null if nothing is wrong. */
@@ -236,6 +238,7 @@ export class CommandQueue {
     const index = this.tail & this.mask;
     this.ends[index] = end;
     this.kinds[index] = scannedKind <= Kind.Other ? scannedKind : this.exactKind(scannedKind);
+    if (scannedKind > Kind.Other && isBlocking(this.kinds[index])) this.lastBlocking = this.tail;
     this.tail++;
   }
 

@@ -199,6 +199,8 @@ export interface Report {
   readonly backup?: BackupReport;
   /** The last command that has stalled the server, for some minutes. */
   readonly stall?: StallReport;
+  /** Changes with the slow log of its server, so that the others fetch the news at once. */
+  readonly slowLogSerial?: number;
 }
 
 const names = v.array(memberName);
@@ -333,6 +335,7 @@ export const reportShape: Shape<Report> = v.object({
   hasObserverUser: v.optional(v.boolean()),
   backup: v.optional(backupShape),
   stall: v.optional(stallShape),
+  slowLogSerial: v.optional(count),
 });
 
 export function noteOf({ text, command, isRepairable }: Trouble): Note {

@@ -17,13 +17,15 @@ const HELLO = '&__sentinel__:hello';
 /** The page of a member asks what `vedette status` asks. It may queue its trial of a write, and discards it. */
 const OBSERVING =
   '+ping +info +config|get +config|ckfailover +client|setname +client|list +acl|list +acl|dryrun +multi +discard +set ~vedette:trial:*';
+/** The page also shows the load, and searches the largest keys. */
+const MEASURING = '+slowlog|get +slowlog|len +select +readonly +scan +type +memory|usage %R~*';
 /** The follower of `--backup` has the same login. In a cluster it also reads the keys of moving slots. */
 const FOLLOWING = '+role +psync +replconf';
-const READING_SLOTS = '+exec +select +asking +cluster|getkeysinslot +dump +pexpiretime %R~*';
+const READING_SLOTS = '+exec +asking +cluster|getkeysinslot +dump +pexpiretime';
 
 const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>> = {
   server: {
-    observer: `${OBSERVING} ${FOLLOWING}`,
+    observer: `${OBSERVING} ${MEASURING} ${FOLLOWING}`,
     replica: '+ping +psync +replconf +member',
     // For the sentinels that members of 0.3.0 run during an upgrade.
     sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
@@ -31,7 +33,7 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
     member: '+info +config|set +acl|setuser +replicaof +failover +script|kill +member +dbsize +role',
   },
   node: {
-    observer: `${OBSERVING} ${FOLLOWING} ${READING_SLOTS} +cluster|info +cluster|nodes +cluster|history +subscribe &${FAILOVER_CHANNEL}`,
+    observer: `${OBSERVING} ${MEASURING} ${FOLLOWING} ${READING_SLOTS} +cluster|info +cluster|nodes +cluster|history +subscribe &${FAILOVER_CHANNEL}`,
     replica:
       '+ping +psync +replconf +member +role +cluster +client|info +client|kill +client|setname +@write ~*',
     proxy: '+ping +role +info +script|load +client|unblock +client|list +cluster|nodes',

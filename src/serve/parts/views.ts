@@ -1,5 +1,6 @@
 /** The questions that a member asks its own server, and the meaning of the replies. */
 import { MEMBER_COMMAND } from '../../administration/protocol.js';
+import { slowLogNewsShape, type SlowLogNews } from '../../administration/slow-log-feed.js';
 import { parseAddress, type HostAndPort } from '../../client/address.js';
 import { parseClusterNodes, rangesOf, type NodeView } from '../../client/cluster-nodes.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
@@ -8,6 +9,7 @@ import { parseRecord, type GroupRecord } from '../../failover/durable/group-reco
 import { parseTerm } from '../../failover/durable/term.js';
 import { readWait } from '../../failover/durable/wait.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
+import { parseJson } from '../../platform/json-shapes.js';
 import { isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
 import type { ServerView, ServerWait } from '../model/report.js';
 import { HEARTBEAT_MS } from '../times.js';
@@ -24,6 +26,7 @@ export interface OwnServer {
   readonly replicas: readonly MemberName[];
   /** Empty outside a cluster. */
   readonly nodes: readonly NodeView[];
+  readonly slowLog: SlowLogNews | null;
 }
 
 /** The server holds the first question until its view changes (administration/member-view.ts). */
@@ -39,7 +42,7 @@ export function viewFields([viewReply]: readonly Reply[]): InfoFields | undefine
 
 export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): OwnServer | null {
   if (!Array.isArray(viewReply)) return null;
-  const [revision, infoReply, recordText] = viewReply;
+  const [revision, infoReply, recordText, news] = viewReply;
   const info = new Map([...infoFields(infoReply), ...infoFields(clusterInfo)]);
   const nodes = typeof nodesReply === 'string' ? parseClusterNodes(nodesReply) : [];
   const myself = nodes.find(({ flags }) => flags.has('myself'));
@@ -91,7 +94,8 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
     answersNeeded: count('durable_answers_needed'),
     refusal: info.get('durable_refusal') || undefined,
   };
-  return { shared, revision: Number(revision), info, record, replicas, nodes };
+  const slowLog = typeof news === 'string' && news !== '' ? parseJson(news, slowLogNewsShape) : null;
+  return { shared, revision: Number(revision), info, record, replicas, nodes, slowLog };
 }
 
 /** The view of any server, from its reply to INFO. */

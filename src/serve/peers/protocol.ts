@@ -13,11 +13,13 @@ import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
 import { count, hex, parseJson, type Shape } from '../../platform/json-shapes.js';
+import { WAIT_LIMITS_MS, type ProxyWaits } from '../../proxy/waits.js';
 import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
 import { keyringShape, type Keyring } from '../model/keyring.js';
 import { memberName, type MemberName } from '../model/member-list.js';
 import { reportShape, type Report } from '../model/report.js';
 import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/shared-ledger.js';
+import { sharedSlowLogShape, type SharedSlowLog } from '../model/slow-log.js';
 
 export const COMMAND = 'MEMBER';
 const ORDERS = [
@@ -56,6 +58,11 @@ export interface PeerRequest {
   /** The sender has joined, and the others have never listed it. */
   readonly isNew?: boolean;
   readonly wantsTurn?: boolean;
+  /** The cursor of the receiver's last slow log, or empty for all of it. Without it the answer has none. */
+  readonly slowLogCursor?: string;
+  readonly wantsWaits?: boolean;
+  /** From a `--proxy-only`, because the members cannot ask it. */
+  readonly waits?: ProxyWaits;
 }
 
 export interface PeerAnswer {
@@ -69,6 +76,9 @@ export interface PeerAnswer {
   /** The sender's next cursor; null if it does not get the ledger. */
   readonly position?: Position | null;
   readonly grantsTurn?: boolean;
+  readonly slowLog?: SharedSlowLog;
+  /** Those of the member's proxy, and of each `--proxy-only` that it hears from. */
+  readonly waits?: readonly ProxyWaits[];
   /** The result of the order `list-changes`. */
   readonly changes?: readonly ListedChange[];
   /** The result of the order `inspect-source`, as sentences. */
@@ -77,6 +87,11 @@ export interface PeerAnswer {
 
 /** Takes the reason against an order, or null and the order's results. */
 export type OrderDone = (refusal: string | null, results?: Pick<PeerAnswer, 'changes' | 'remarks'>) => void;
+
+const waitsShape: Shape<ProxyWaits> = v.object({
+  id: hex,
+  counts: v.pipe(v.array(count), v.length(WAIT_LIMITS_MS.length + 1)),
+});
 
 export const requestShape: Shape<PeerRequest> = v.object({
   groupToken: v.nullable(hex),
@@ -93,6 +108,9 @@ export const requestShape: Shape<PeerRequest> = v.object({
   cursor: v.optional(positionShape),
   isNew: v.optional(v.boolean()),
   wantsTurn: v.optional(v.boolean()),
+  slowLogCursor: v.optional(v.string()),
+  wantsWaits: v.optional(v.boolean()),
+  waits: v.optional(waitsShape),
 });
 
 /** An answer as it is sent. */
@@ -107,6 +125,8 @@ const answerShape: Shape<SentAnswer> = v.object({
   ledger: v.optional(sharedLedgerShape),
   position: v.nullish(positionShape),
   grantsTurn: v.optional(v.boolean()),
+  slowLog: v.optional(sharedSlowLogShape),
+  waits: v.optional(v.array(waitsShape)),
   changes: v.optional(
     v.array(v.object({ subject: v.string(), value: v.string(), inFile: v.nullable(v.string()) })),
   ),

@@ -170,6 +170,8 @@ export class Client implements ConnectionHandler {
   totalBytesIn = 0;
   totalBytesOut = 0;
   totalCommands = 0;
+  /** The time that the server has spent on its commands. */
+  commandMs = 0;
   infoRequests = 0;
 
   /** Number of open {@link holdReplies} calls. */

@@ -3,6 +3,7 @@ import type { OutputBufferLimit } from '../../config/special-types.js';
 import type { Connection } from '../../platform/platform.js';
 import { TLS_ON_PLAIN_PORT } from '../../resp/request-decoder.js';
 import { VirtualConnection } from '../../sharing/virtual-connection.js';
+import { ClientSources } from '../statistics/client-sources.js';
 import { Admission } from './admission.js';
 import { Applications } from './applications.js';
 import { Client, type ClientKind } from './client.js';
@@ -42,6 +43,7 @@ export class Clients {
   isSpared: ((sender: Client, target: Client) => boolean) | null = null;
   readonly admission: Admission;
   readonly applications: Applications;
+  readonly sources: ClientSources;
   readonly ownTraffic: OwnTraffic;
   private nextId = 1;
   /** Why the server has ended connections on purpose, by their ids, oldest first. */
@@ -52,6 +54,7 @@ export class Clients {
   constructor(private readonly server: Server) {
     this.admission = new Admission(server);
     this.applications = new Applications(server);
+    this.sources = new ClientSources(server, (client) => addressOf(client.connection, 'remote'));
     this.ownTraffic = new OwnTraffic(server);
   }
 
@@ -145,6 +148,7 @@ export class Clients {
     this.admission.forget(client);
     this.ownTraffic.forget(client);
     this.applications.onClose(client);
+    this.sources.onClose(client);
     server.pubsub.release(client);
     server.tracking.disable(client);
     server.monitors.delete(client);

@@ -41,7 +41,7 @@ export class CommandTiming {
   /** Records the duration of a command, also for the slow log and the latency events. */
   time(client: Client, command: Command, request: Request): void {
     const elapsedMs = this.elapsedMs();
-    this.addTime(command, elapsedMs, 1);
+    this.addTime(client, command, elapsedMs, 1);
     if (elapsedMs >= this.server.slowCommandMs) this.server.recordSlow(client, command, request, elapsedMs);
   }
 
@@ -71,7 +71,7 @@ export class CommandTiming {
     this.runClient = null;
     this.runLength = 0;
     const elapsedMs = this.elapsedMs();
-    this.addTime(command, elapsedMs, runLength);
+    this.addTime(client, command, elapsedMs, runLength);
     // A slow command in a run has an external cause, such as garbage collection or a large value. A command with a
     // large reply is always the last of its run, so the last one is recorded.
     if (elapsedMs >= this.server.slowCommandMs)
@@ -86,7 +86,8 @@ export class CommandTiming {
   }
 
   /** @param count number of calls that took this time together */
-  private addTime(command: Command, elapsedMs: number, count: number): void {
+  private addTime(client: Client, command: Command, elapsedMs: number, count: number): void {
+    (client.caller ?? client).commandMs += elapsedMs;
     command.microseconds += elapsedMs * 1000;
     if (this.server.tracksLatency) command.recordLatency(elapsedMs / count, count);
     this.server.statistics.commandMilliseconds += elapsedMs;

@@ -14,6 +14,8 @@ export interface LoggedCommand {
   readonly args: readonly string[];
   readonly clientAddress: string;
   readonly clientName: string;
+  /** It has come from the master or from a file, so it has run before. */
+  readonly isReplayed: boolean;
 }
 
 const MAX_LENGTH_DIRECTIVES = {
@@ -34,8 +36,9 @@ export function createCommandLogs(config: ServerConfig): CommandLogs {
 }
 
 export class CommandLog {
+  nextId = 0;
+  resets = 0;
   private entries: LoggedCommand[] = [];
-  private nextId = 0;
 
   constructor(
     private readonly config: ServerConfig,
@@ -57,6 +60,7 @@ export class CommandLog {
       args: this.shorten(request, client.secretArguments ?? []),
       clientAddress: addressOf(client.connection, 'remote'),
       clientName: client.name,
+      isReplayed: (client.caller ?? client).isTrusted,
     });
     this.trim();
   }
@@ -67,6 +71,7 @@ export class CommandLog {
 
   reset(): void {
     this.entries = [];
+    this.resets++;
   }
 
   private trim(): void {

@@ -4,6 +4,7 @@ import { ClientConnection } from '../../client/connection.js';
 import { credentialsFromText, type Credentials } from '../../client/credentials.js';
 import { reasonOf } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
+import type { MembersLoad } from '../../monitoring/load/sample.js';
 import { isError } from '../../platform/is-error.js';
 import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
@@ -16,6 +17,7 @@ import { askLeads } from '../../serve/parts/lead-proof.js';
 import { askMember, type Order, type PeerAnswer } from '../../serve/peers/protocol.js';
 import { changeLog } from '../change-log.js';
 import { platformFor, type TlsFlags } from '../tls-flags.js';
+import { askMembersLoad } from './members-load.js';
 import { namesKnownTo } from './roster.js';
 
 const TIMEOUT_MS = 2000;
@@ -83,6 +85,10 @@ export class MemberAccess {
     const outcomes = await Promise.allSettled(others.map((other) => this.ask(other)));
     // The first member's notes name the members that do not answer.
     return [first, ...outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))];
+  }
+
+  askForLoad(reports: readonly Report[]): Promise<MembersLoad> {
+    return askMembersLoad(this.machine, [this.password() ?? []].flat(), reports);
   }
 
   /** Whether a member's server is a working master. It can be one while the member's own process hangs. */

@@ -66,10 +66,11 @@ async function watch(
   service: Service,
   authorityFile: string | undefined,
 ): Promise<Watching> {
-  const [{ Monitor }, { RequestedMonitor }, { proxyMetrics }] = await Promise.all([
+  const [{ Monitor }, { RequestedMonitor }, { proxyMetrics }, { askMembersLoad }] = await Promise.all([
     import('../../monitoring/live/monitor.js'),
     import('./requested-monitor.js'),
     import('../proxy-site.js'),
+    import('./members-load.js'),
   ]);
   const credentials = credentialsFromText(undefined, () => access.passwords().at(0));
   const reports = (): Report[] => [
@@ -87,10 +88,19 @@ async function watch(
       return login().password;
     },
   };
-  const monitor = new RequestedMonitor(platform, (chronicle) => {
+  // The password of this site is the group's, which gives all data. A `--proxy-only` whose password was given up gets no reports.
+  const showsKeys = (): boolean => reports().length > 0;
+  const askForLoad = () => askMembersLoad({ ...platform, network }, access.passwords(), reports());
+  const monitor = new RequestedMonitor(platform, showsKeys, (chronicle) => {
     const target = targetOfMembers(access.list, credentials, reports, { program: ['vedette'], options });
     const cli = ['vedette-cli', ...options];
-    return new Monitor({ ...platform, network }, { ...target, serverCredentials }, cli, undefined, chronicle);
+    return new Monitor(
+      { ...platform, network },
+      { ...target, serverCredentials, askMembersLoad: askForLoad },
+      cli,
+      undefined,
+      chronicle,
+    );
   });
   const route: Route = async (url, method) => {
     const response = await monitor.route(url, method);

@@ -17,6 +17,7 @@ export class RequestedMonitor {
 
   constructor(
     private readonly platform: Pick<Platform, 'disk' | 'clock' | 'timers'>,
+    private readonly showsKeys: () => boolean,
     private readonly create: (chronicle: Chronicle) => Monitor,
   ) {}
 
@@ -40,7 +41,9 @@ export class RequestedMonitor {
     const monitor = this.create(this.chronicle);
     return {
       monitor,
-      routes: monitor.start().then(() => routesOf(this.platform, monitor, null, this.counters)),
+      routes: monitor
+        .start()
+        .then(() => routesOf(this.platform, monitor, null, this.showsKeys, this.counters)),
     };
   }
 }

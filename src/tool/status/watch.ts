@@ -8,13 +8,19 @@ import type { Access } from '../target-flags.js';
 import { printHeadline } from './status-screen.js';
 import { utcOffsetOf } from './status.js';
 
-export async function watch(access: Access, screen: Screen, flags: SiteFlags, port: number): Promise<number> {
+export interface WatchFlags extends SiteFlags {
+  readonly port: number;
+  readonly showKeys?: true;
+}
+
+export async function watch(access: Access, screen: Screen, flags: WatchFlags): Promise<number> {
   const { machine, target, cli } = access;
   const monitor = new Monitor(machine, target, cli);
   const ending = untilAskedToEnd(machine, () => undefined);
   try {
     await monitor.start();
-    const site = await listenAs(machine, flags, port, routesOf(machine, monitor, null));
+    const route = routesOf(machine, monitor, null, () => flags.showKeys === true);
+    const site = await listenAs(machine, flags, flags.port, route);
     screen.field('page', site.url);
     screen.field('metrics', `${site.url}metrics`);
     screen.field('health', `${site.url}health/failover`);

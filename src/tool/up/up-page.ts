@@ -21,7 +21,10 @@ export async function openPage(
   const access = await demonstration.access();
   const monitor = new Monitor(access.machine, access.target, access.cli, demonstration.observer);
   const buttons = new Buttons(access, demonstration, monitor);
-  const route = routesOf(platform, monitor, buttons);
+  // This page has no password, so it shows keys only if the servers are as open.
+  const isOpen =
+    access.target.serverCredentials.password === undefined && demonstration.topology.tls === null;
+  const route = routesOf(platform, monitor, buttons, () => isOpen);
   const listen = (at: number) => listenAs(platform, {}, at, route);
   const site = await listen(port ?? DEFAULT_PAGE_PORT).catch((error: unknown) => {
     if (port !== undefined || !(error instanceof LabError)) throw error;

@@ -1,0 +1,218 @@
+/** The load: waits, memory, commands, clients, the slow log and the largest keys. It is fetched only while the page is visible. */
+import type { ComponentChildren } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { formatDuration } from '../monitoring/format.js';
+import {
+  bucketText,
+  clientTable,
+  commandTable,
+  evictionText,
+  formatCount,
+  formatShortTime,
+  keyTable,
+  memoryText,
+  searchText,
+  slowTable,
+  waitText,
+  type Table,
+} from '../monitoring/load/load-text.js';
+import type { LargestKeys, Load, Memory, Waits } from '../monitoring/load/load.js';
+
+const INTERVAL_MS = 2000;
+const FIRST_ROWS = 6;
+const NEARLY_FULL = 0.9;
+const LABELLED_MS = [1, 10, 100, 1000, 10_000];
+
+async function fetchJson<Value>(path: string, method: string): Promise<Value> {
+  const response = await fetch(path, { method });
+  if (!response.ok) throw new Error(await response.text());
+  return (await response.json()) as Value;
+}
+
+/** @param children the first card */
+export function LoadCards({ children }: { children: ComponentChildren }) {
+  const [load, setLoad] = useState<Load | null>(null);
+  const [problem, setProblem] = useState('');
+  useEffect(() => {
+    let timer = 0;
+    const refresh = async (): Promise<void> => {
+      try {
+        if (!document.hidden) setLoad(await fetchJson<Load>('load.json', 'GET'));
+        setProblem('');
+      } catch (error) {
+        setProblem(`These figures are old: ${(error as Error).message}`);
+      }
+      timer = window.setTimeout(() => void refresh(), INTERVAL_MS);
+    };
+    void refresh();
+    return () => window.clearTimeout(timer);
+  }, []);
+  const search = (): void =>
+    void fetchJson<LargestKeys>('largest-keys', 'POST').then(
+      (largestKeys) => setLoad((latest) => latest && { ...latest, largestKeys }),
+      (error: Error) => setProblem(`The search has not begun: ${error.message}`),
+    );
+  return (
+    <>
+      <h2>
+        Load{' '}
+        <span class="quiet">
+          {load === null ? 'is being measured' : `over the last ${formatDuration(load.periodMs)}`}
+        </span>
+      </h2>
+      {[problem, ...(load?.notes ?? [])].filter(Boolean).map((note) => (
+        <p class="card at-risk">{note}</p>
+      ))}
+      <div class="cards">
+        {children}
+        {load?.waits && <WaitCard waits={load.waits} />}
+        {load !== null && (
+          <Card title="Memory">
+            {load.memory.length === 0 ? (
+              <p class="quiet">No master answers.</p>
+            ) : (
+              load.memory.map(memoryMeter)
+            )}
+          </Card>
+        )}
+      </div>
+      {load !== null && (
+        <div class="cards tables">
+          <Card title="Commands" hint="at the masters. Busy is the share of one server's time.">
+            <Rows table={commandTable(load)} />
+          </Card>
+          <Card title="Clients" hint="by name, host and user, with their open connections">
+            <Rows table={clientTable(load)} />
+          </Card>
+          <Card
+            title="Slow log"
+            hint={load.showsKeys ? 'of all servers' : 'of all servers, without arguments'}
+          >
+            <Rows table={slowTable(load)} />
+          </Card>
+          <KeyCard load={load} search={search} />
+        </div>
+      )}
+    </>
+  );
+}
+
+export function Card({
+  title,
+  hint,
+  children,
+}: {
+  title: string;
+  hint?: string;
+  children: ComponentChildren;
+}) {
+  return (
+    <section class="card" aria-label={title}>
+      <h3>
+        {title} <span class="quiet">{hint}</span>
+      </h3>
+      {children}
+    </section>
+  );
+}
+
+function WaitCard({ waits }: { waits: Waits }) {
+  const most = waits.buckets.reduce((largest, { commands }) => Math.max(largest, commands), 1);
+  return (
+    <Card title="Waits" hint={`of clients at ${waits.proxies} ${waits.proxies === 1 ? 'proxy' : 'proxies'}`}>
+      <p>{waitText(waits)}</p>
+      <div class="histogram" aria-hidden="true">
+        {waits.buckets.map(({ upToMs, commands }, index) => (
+          <div title={`${formatCount(commands)} ${bucketText(waits, index)}`}>
+            {commands > 0 && <i style={{ height: `${(100 * commands) / most}%` }} />}
+            {upToMs !== null && LABELLED_MS.includes(upToMs) && (
+              <span class="quiet">{formatShortTime(upToMs)}</span>
+            )}
+          </div>
+        ))}
+      </div>
+    </Card>
+  );
+}
+
+function memoryMeter(memory: Memory) {
+  const { server, usedBytes, limitBytes, policy } = memory;
+  const share = Math.min(1, usedBytes / (limitBytes ?? Infinity));
+  // A cache is meant to be full.
+  const tone =
+    share < NEARLY_FULL || policy.startsWith('allkeys') ? 'advice' : share < 1 ? 'at-risk' : 'down';
+  return (
+    <div key={server} class={tone}>
+      <p>
+        {memoryText(memory)} <span class="quiet">at {server}</span>
+      </p>
+      {limitBytes !== null && (
+        <div class="meter">
+          <i style={{ width: `${100 * share}%` }} />
+        </div>
+      )}
+      <p class="quiet">{evictionText(memory)}</p>
+    </div>
+  );
+}
+
+function KeyCard({ load: { largestKeys, showsKeys }, search }: { load: Load; search: () => void }) {
+  const hint = largestKeys === null ? undefined : `of ${new Date(largestKeys.startMs).toLocaleString()}`;
+  return (
+    <Card title="Largest keys" hint={hint}>
+      {largestKeys !== null && largestKeys.keys.length > 0 && <Rows table={keyTable(largestKeys)} />}
+      {showsKeys ? (
+        <p class="quiet">
+          <button onClick={search} disabled={largestKeys?.isRunning}>
+            Search
+          </button>{' '}
+          {largestKeys === null
+            ? 'It runs in small slices, at a replica if there is one.'
+            : searchText(largestKeys)}
+        </p>
+      ) : (
+        <p class="quiet">
+          This page shows no keys. Use <code>vedette load --largest-keys</code>, or{' '}
+          <code>vedette watch --show-keys</code>.
+        </p>
+      )}
+    </Card>
+  );
+}
+
+function Rows({ table: { columns, rows } }: { table: Table }) {
+  const [showsAll, setShowsAll] = useState(false);
+  if (rows.length === 0) return <p class="quiet">None.</p>;
+  const most = rows.reduce((largest, { weight }) => Math.max(largest, weight), Number.MIN_VALUE);
+  return (
+    <>
+      <div class="table">
+        <table>
+          <thead>
+            <tr>
+              {columns.map(([title, kind]) => (
+                <th class={`${kind} quiet`}>{title}</th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {(showsAll ? rows : rows.slice(0, FIRST_ROWS)).map(({ cells, weight }) => (
+              <tr style={{ '--share': `${(100 * weight) / most}%` }}>
+                {cells.map((cell, index) => (
+                  <td class={columns[index][1]} title={cell}>
+                    <div>{cell}</div>
+                  </td>
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+      {rows.length > FIRST_ROWS && (
+        <button onClick={() => setShowsAll(!showsAll)}>
+          {showsAll ? 'Show fewer' : `Show ${rows.length - FIRST_ROWS} more`}
+        </button>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,72 @@
+/** How long the clients of a proxy wait for their replies: from the arrival of a whole command to its reply. */
+import type { Clock } from '../platform/platform.js';
+import type { CommandQueue } from './state/command-queue.js';
+
+/** The upper limits of the buckets. A further bucket has all longer waits. Members tell each other the counts without these limits. */
+export const WAIT_LIMITS_MS: readonly number[] = [
+  0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000,
+];
+
+/** Further commands count as part of the last arrival. */
+const MOST_ARRIVALS = 1024;
+
+/** The counts of one run of a proxy. */
+export interface ProxyWaits {
+  readonly id: string;
+  readonly counts: readonly number[];
+}
+
+export class WaitHistogram {
+  readonly counts = new Float64Array(WAIT_LIMITS_MS.length + 1);
+  totalMs = 0;
+
+  add(waitMs: number, commands: number): void {
+    let bucket = 0;
+    while (bucket < WAIT_LIMITS_MS.length && waitMs > WAIT_LIMITS_MS[bucket]) bucket++;
+    this.counts[bucket] += commands;
+    this.totalMs += waitMs * commands;
+  }
+}
+
+/**
+ * Times the commands of one client. It reads the clock once for each arrival and for each batch of replies, and not for each command.
+ * A blocking command waits on purpose, so it is left out, with the commands that arrive beside or behind it.
+ */
+export class WaitTimer {
+  /** Rings of the arrivals: the number behind the last command, and the time, or NaN if they are left out. They grow on demand. */
+  private readonly ends = [0];
+  private readonly timesMs = [NaN];
+  private first = 0;
+  private length = 0;
+  private answered = 0;
+
+  constructor(
+    private readonly clock: Pick<Clock, 'monotonicMs'>,
+    private readonly histogram: WaitHistogram,
+    private readonly queue: CommandQueue,
+  ) {}
+
+  noteArrival(): void {
+    const { queue, timesMs } = this;
+    const isNew = this.length < MOST_ARRIVALS;
+    if (isNew) this.length++;
+    const index = (this.first + this.length - 1) % MOST_ARRIVALS;
+    this.ends[index] = queue.tail;
+    if (queue.lastBlocking >= queue.head) timesMs[index] = NaN;
+    else if (isNew) timesMs[index] = this.clock.monotonicMs();
+  }
+
+  noteReplies(): void {
+    const { head } = this.queue;
+    if (head === this.answered) return;
+    const nowMs = this.clock.monotonicMs();
+    while (this.length > 0 && this.answered < head) {
+      const end = this.ends[this.first];
+      const upTo = Math.min(end, head);
+      const waitMs = nowMs - this.timesMs[this.first];
+      if (waitMs >= 0) this.histogram.add(waitMs, upTo - this.answered);
+      this.answered = upTo;
+      if (upTo === end) this.first = --this.length === 0 ? 0 : (this.first + 1) % MOST_ARRIVALS;
+    }
+  }
+}
