@@ -27,6 +27,8 @@ export const LINES = {
       'keep the data when [the master returns empty](../guards.md#a-master-that-comes-back-empty)',
     'repl-backlog-follows-maxmemory':
       '`repl-backlog-size` is a sixteenth of `maxmemory`, up to 64 MB; `CONFIG SET` of that size switches this off',
+    'repl-backlog-disk-size':
+      'a replica gets up to this size of missed writes from the AOF, or up to the size of its base if that is larger; 0: none',
     'maxclients-exempt-users':
       'users that can [log in beyond `maxclients`](member.md#too-many-clients), in one argument with blanks between them',
     'aof-resume-replication':
@@ -166,6 +168,8 @@ export const LINES = {
     durable_silent_members: 'the members with data whose answers the last election lacked',
     durable_awaited_copies:
       'the silent members that may have the only copy of a write, if that was the reason',
+    repl_backlog_disk_histlen: 'the bytes of the stream that a replica can get from the AOF',
+    repl_backlog_disk_kept_bytes: 'the size of the AOF files that stay only for absent replicas',
     empty_master: '`refused` while this replica keeps its data from an empty master, otherwise `none`',
     'master_link_problem master_link_problem_reason':
       '`snapshot-refused` or `command-failed`, and the place and error',

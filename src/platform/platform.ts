@@ -257,6 +257,8 @@ export interface FileHandle {
     callback: (error: NodeJS.ErrnoException | null, bytes: Buffer) => void,
     room?: Buffer,
   ): void;
+  /** Sets the position of the next {@link read}. No operation may be under way. */
+  seek(position: number): void;
   /** fsync: the bytes written so far survive a crash once this has called back without an error. */
   sync(callback: (error: NodeJS.ErrnoException | null) => void): void;
   /**

@@ -5,7 +5,8 @@
  * cursor. A block is dropped when no cursor has to read it and the remaining backlog is still as long as configured.
  * Therefore a slow replica can make the backlog longer than configured, up to the replica's output buffer limit.
  */
-import { allocateBytes, copyBytes } from '../resp/byte-ranges.js';
+import { allocateBytes, copyBytes, equalBytes } from '../resp/byte-ranges.js';
+import type { Request } from '../resp/request.js';
 import { advance, toOffset, type Offset } from './identity.js';
 
 /** The minimum of `repl-backlog-size`, as in Redis. */
@@ -150,8 +151,20 @@ function blockSizeFor(backlogBytes: number): number {
   return Math.min(MAX_BLOCK_BYTES, Math.ceil(backlogBytes / BLOCKS_PER_BACKLOG));
 }
 
+/** The position of a replica in the stream. */
+export interface StreamCursor {
+  /** The bytes that memory holds for it. */
+  readonly pendingBytes: number;
+  /** Its next bytes come from the append-only log (disk-backlog/). */
+  readonly isOnDisk: boolean;
+  /** As {@link BacklogCursor.read}. */
+  read(maxBytes: number): Buffer | null;
+  close(): void;
+}
+
 /** The position of one reader. A cursor must be closed, because the backlog keeps all bytes after it. */
-export class BacklogCursor {
+export class BacklogCursor implements StreamCursor {
+  readonly isOnDisk = false;
   private closed = false;
 
   constructor(
@@ -187,12 +200,54 @@ export class BacklogCursor {
     return bytes;
   }
 
+  /** Passes bytes, which must be pending. */
+  skip(count: number): void {
+    let position = this.position + count;
+    while (position > this.block.used) {
+      position -= this.block.used;
+      this.moveTo(this.block.next!);
+    }
+    this.position = position;
+  }
+
+  /** Passes the next bytes if they are equal to a range. So many must be pending. */
+  skipEqual(bytes: Buffer, start: number, end: number): boolean {
+    let { block, position } = this;
+    for (let at = start; at < end; block = block.next!, position = 0) {
+      const length = Math.min(end - at, block.used - position);
+      if (!equalBytes(block.bytes, position, bytes, at, length)) return false;
+      at += length;
+    }
+    this.skip(end - start);
+    return true;
+  }
+
+  /** As {@link Request.locate}, for the command within the next `maxBytes` pending bytes. The cursor stays before it. */
+  locate(request: Request, maxBytes: number): boolean {
+    const { block, position } = this;
+    let length = Math.min(maxBytes, block.used - position);
+    if (request.locate(block.bytes, position, position + length)) return true;
+    while (length < maxBytes) {
+      length = Math.min(maxBytes, 4 * length + 256);
+      if (request.locate(this.peek(length), 0, length)) return true;
+    }
+    return false;
+  }
+
   close(): void {
     if (this.closed) return;
     this.closed = true;
     this.block.isReusable = false;
     this.block.readers--;
     this.backlog.trim();
+  }
+
+  private peek(length: number): Buffer {
+    const bytes = allocateBytes(length);
+    let { block, position } = this;
+    for (let at = 0; at < length; block = block.next!, position = 0)
+      at += block.bytes.copy(bytes, at, position, block.used);
+    return bytes;
   }
 
   private moveTo(block: Block): void {

@@ -2,25 +2,37 @@
  * The replication history of this server's dataset: replication ids, offset and backlog. Each method is one event that
  * changes them.
  */
+import type { Fork } from '../persistence/aof/backlog-index.js';
 import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
 import {
   branchOff,
-  continueSaved,
+  forksOf,
   newHistory,
   randomReplicationId,
+  sharedEnd,
   type Identity,
   type Offset,
+  type PreviousHistory,
   type ReplicationId,
 } from './identity.js';
 import { isSameHistory } from './replica/handshake.js';
 import { OutgoingStream } from './outgoing-stream.js';
-import { decidePsync, type PsyncDecision, type PsyncRequest } from './master/psync-decision.js';
+import {
+  decidePsync,
+  type BacklogWindow,
+  type PsyncDecision,
+  type PsyncRequest,
+} from './master/psync-decision.js';
 
 export class History {
   readonly stream: OutgoingStream;
   /** The stored term of the last record of a durable group in this history (failover/durable/history.ts). */
   term: string | undefined = undefined;
+  /** The lowest offset of a replica that the append-only log can serve. */
+  firstOffsetOnDisk: () => number = () => Infinity;
   private current: Identity;
+  /** The history that the append-only log had when it was opened. */
+  private logged: Identity | null = null;
   /** The position of the dataset that this master has loaded; see {@link unchangedPosition}. */
   private loaded: StreamPosition | null = null;
 
@@ -44,7 +56,31 @@ export class History {
 
   /** Decides whether a replica can continue without a snapshot. */
   decide(request: PsyncRequest): PsyncDecision {
-    return decidePsync(request, this.current, this.stream.backlog);
+    return decidePsync(request, this.current, this.window);
+  }
+
+  /** The part of the stream that is in memory or on disk; null without a backlog. */
+  get window(): BacklogWindow | null {
+    const { backlog } = this.stream;
+    if (backlog === null) return null;
+    const first = Math.min(backlog.first, this.firstOffsetOnDisk() + 1);
+    return { first, length: backlog.offset + 1 - first };
+  }
+
+  /** As {@link sharedEnd}. */
+  sharedEnd(replid: string): number | null {
+    return sharedEnd(this.current, replid);
+  }
+
+  /** The histories that the one with an id continues, as far as this server knows them. The newest is first. */
+  forksBefore(replid: string): readonly PreviousHistory[] {
+    if (this.sharedEnd(replid) === null) return this.logged?.replid === replid ? this.logged.earlier : [];
+    const forks = forksOf(this.current);
+    return forks.slice(forks.findIndex((fork) => fork.replid === replid) + 1);
+  }
+
+  noteLoadedForks(replid: string, forks: readonly Fork[]): void {
+    this.logged = newHistory(replid as ReplicationId, forks as readonly PreviousHistory[]);
   }
 
   /**
@@ -117,9 +153,9 @@ export class History {
    * offset.
    */
   continueLoaded(replid: ReplicationId, offset: Offset, streamDatabase: number): void {
-    this.stream.restartAt(offset);
+    this.resumeLoaded(replid, offset);
     this.keepBacklog();
-    this.current = continueSaved(this.freshId(), replid, offset);
+    this.current = branchOff(this.current, this.freshId(), offset);
     this.loaded = { replid, offset, streamDatabase, term: this.term };
   }
 
@@ -132,14 +168,14 @@ export class History {
     const position = this.loaded;
     this.loaded = null;
     if (position === null) return null;
-    this.current = newHistory(position.replid as ReplicationId);
-    this.stream.restartAt(position.offset as Offset);
+    this.resumeLoaded(position.replid as ReplicationId, position.offset as Offset);
     return position.streamDatabase;
   }
 
   /** A replica has loaded a dataset with a replication id and an offset, and can resume from there. */
   resumeLoaded(replid: ReplicationId, offset: Offset): void {
-    this.current = newHistory(replid);
+    const forks = this.forksBefore(replid).filter(({ end }) => end <= offset + 1);
+    this.current = newHistory(replid, forks);
     this.stream.restartAt(offset);
   }
 

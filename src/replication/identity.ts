@@ -4,6 +4,7 @@
  * The rules are those of PSYNC2. An id names one history. A promotion begins a new history with a new id, and the old id
  * stays valid up to the offset of the promotion.
  */
+import { toLowerAscii } from '../resp/ascii.js';
 
 declare const offsetBrand: unique symbol;
 declare const replicationIdBrand: unique symbol;
@@ -57,11 +58,16 @@ export interface PreviousHistory {
 export interface Identity {
   readonly replid: ReplicationId;
   readonly previous: PreviousHistory | null;
+  /** The histories before that, the newest first. Redis forgets them. */
+  readonly earlier: readonly PreviousHistory[];
 }
 
+/** Each promotion and each start of a master adds one. */
+const MOST_EARLIER_HISTORIES = 64;
+
 /** A history without a previous one: at start, when the first backlog is created, after a full resynchronisation. */
-export function newHistory(replid: ReplicationId): Identity {
-  return { replid, previous: null };
+export function newHistory(replid: ReplicationId, earlier: readonly PreviousHistory[] = []): Identity {
+  return { replid, previous: null, earlier };
 }
 
 /**
@@ -69,10 +75,21 @@ export function newHistory(replid: ReplicationId): Identity {
  * @param at the last offset that both histories share
  */
 export function branchOff(identity: Identity, replid: ReplicationId, at: Offset): Identity {
-  return { replid, previous: { replid: identity.replid, end: advance(at, 1) } };
+  const earlier = forksOf(identity).slice(0, MOST_EARLIER_HISTORIES);
+  return { replid, previous: { replid: identity.replid, end: advance(at, 1) }, earlier };
 }
 
-/** The history of a master that has started from a snapshot. It continues the saved history. */
-export function continueSaved(replid: ReplicationId, saved: ReplicationId, savedOffset: Offset): Identity {
-  return { replid, previous: { replid: saved, end: advance(savedOffset, 1) } };
+/** All histories that one continues, the newest first. */
+export function forksOf({ previous, earlier }: Identity): readonly PreviousHistory[] {
+  return previous === null ? earlier : [previous, ...earlier];
+}
+
+/** The first offset that is not shared with the history of an id: Infinity for the own id, null for an unknown one. */
+export function sharedEnd(identity: Identity, replid: string): number | null {
+  if (isSameId(replid, identity.replid)) return Infinity;
+  return forksOf(identity).find((fork) => isSameId(fork.replid, replid))?.end ?? null;
+}
+
+function isSameId(first: string, second: string): boolean {
+  return first === second || toLowerAscii(first) === toLowerAscii(second);
 }

@@ -116,7 +116,7 @@ function writeReplicas(info: InfoWriter, server: Server, replication: Replicatio
   }
 }
 
-function writeHistory(info: InfoWriter, server: Server, { history }: Replication): void {
+function writeHistory(info: InfoWriter, server: Server, { history, diskBacklog }: Replication): void {
   const { replid, previous } = history.identity;
   const { backlog } = history.stream;
   info.field('master_replid', replid);
@@ -127,6 +127,10 @@ function writeHistory(info: InfoWriter, server: Server, { history }: Replication
   info.field('repl_backlog_size', backlog?.sizeBytes ?? server.config.values['repl-backlog-size']);
   info.field('repl_backlog_first_byte_offset', backlog?.first ?? 0);
   info.field('repl_backlog_histlen', backlog?.length ?? 0);
+  const firstOnDisk = history.firstOffsetOnDisk();
+  if (firstOnDisk === Infinity) return;
+  info.field('repl_backlog_disk_histlen', history.offset - firstOnDisk);
+  info.field('repl_backlog_disk_kept_bytes', diskBacklog.keptBytes);
 }
 
 /** A reason may quote keys and arguments of any length and with any bytes. */

@@ -7,12 +7,14 @@ export function replicationMemory(
   history: History,
   translated: History | null,
   replicas: Replicas,
+  /** The backlog keeps these until the next write to the append-only log. */
+  unrecordedBytes: number,
 ): ReplicationMemory {
   const { backlog } = history.stream;
   if (backlog === null) return { backlogBytes: 0, beyondBacklogBytes: 0 };
   // The backlog is trimmed by whole blocks, so it can exceed its size even if no replica lags.
-  const isForReplicas = replicas.receivers.length > 0;
-  const backlogBytes = isForReplicas ? Math.min(backlog.memoryBytes, backlog.sizeBytes) : backlog.memoryBytes;
+  const isHeld = replicas.receivers.length > 0 || unrecordedBytes > backlog.sizeBytes;
+  const backlogBytes = isHeld ? Math.min(backlog.memoryBytes, backlog.sizeBytes) : backlog.memoryBytes;
   const allBytes = backlog.memoryBytes + (translated?.stream.backlog?.memoryBytes ?? 0);
   return { backlogBytes, beyondBacklogBytes: allBytes - backlogBytes };
 }

@@ -14,8 +14,8 @@ import { advance, START, type Offset } from './identity.js';
 import { StreamBarriers } from './stream-barriers.js';
 
 /** Lower case, as in Redis. */
-const PING = Buffer.from('*1\r\n$4\r\nping\r\n', 'latin1');
-const GETACK = Buffer.from('*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n', 'latin1');
+export const PING = Buffer.from('*1\r\n$4\r\nping\r\n', 'latin1');
+export const GETACK = Buffer.from('*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n', 'latin1');
 
 /** No database is selected, so SELECT must precede the next command. */
 const NONE = -1;
@@ -23,6 +23,8 @@ const NONE = -1;
 export class OutgoingStream implements PropagationSink {
   readonly destination = 'replicas';
   readonly barriers = new StreamBarriers();
+  /** Called when the backlog was created, emptied or dropped. */
+  onNewBacklog: () => void = () => undefined;
   private currentBacklog: Backlog | null = null;
   private offsetWithoutBacklog: Offset = START;
   private lastWrite: Offset = START;
@@ -53,13 +55,16 @@ export class OutgoingStream implements PropagationSink {
 
   /** Keeps the stream from the present offset on. */
   createBacklog(sizeBytes: number): void {
-    this.currentBacklog ??= new Backlog(sizeBytes, this.offset);
+    if (this.currentBacklog !== null) return;
+    this.currentBacklog = new Backlog(sizeBytes, this.offset);
+    this.onNewBacklog();
   }
 
   /** Stops keeping the stream. No cursor may be open. */
   dropBacklog(): void {
     this.offsetWithoutBacklog = this.offset;
     this.currentBacklog = null;
+    this.onNewBacklog();
   }
 
   /** Continues at another offset, because the dataset was replaced. An existing backlog is emptied. */
@@ -70,6 +75,7 @@ export class OutgoingStream implements PropagationSink {
     this.currentBacklog = sizeBytes === undefined ? null : new Backlog(sizeBytes, offset);
     this.barriers.clear();
     this.forgetSelection();
+    if (sizeBytes !== undefined) this.onNewBacklog();
   }
 
   /** Inserts SELECT before the next command, for replicas that get the stream from the present offset on. */

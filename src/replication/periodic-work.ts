@@ -45,6 +45,7 @@ export class PeriodicWork {
     this.replication.history.stream.backlog?.releaseSpare();
     this.replication.translated.history?.stream.backlog?.releaseSpare();
     this.replication.group.everySecond();
+    this.replication.diskBacklog.everySecond();
     if (this.replication.role !== null) return this.replication.translated.keepAlive(nowMs);
     this.pingReplicas(nowMs, this.server.config.values['repl-ping-replica-period'] * SECOND_MS);
     this.freeUnusedBacklog(nowMs);

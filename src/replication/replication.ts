@@ -27,6 +27,7 @@ import {
 } from './coordinated-failover.js';
 import { DatasetRecord } from './dataset-record.js';
 import { replicationDebugSubcommands } from './debug.js';
+import { DiskBacklog } from './disk-backlog/disk-backlog.js';
 import { DurableGroup } from './group/durable-group.js';
 import { Announcement, announceChange } from './hand-over/announcement.js';
 import { memberTrials } from './group/member-trials.js';
@@ -63,6 +64,7 @@ export class Replication {
   readonly history: History;
   readonly translated: TranslatedHistory;
   readonly replicas: Replicas;
+  readonly diskBacklog: DiskBacklog;
   readonly fullSync: FullSync;
   readonly waiters: AckWaiters;
   readonly failover: CoordinatedFailover;
@@ -100,6 +102,7 @@ export class Replication {
     );
     this.replicas = new Replicas(server, () => turnEnd.noteProgress());
     this.replicas.guard(this.history);
+    this.diskBacklog = new DiskBacklog(server, this.aof, this.history, this.replicas, () => this.group);
     this.translated = new TranslatedHistory(server, this.replicas, turnEnd.onStreamAppended);
     const record = new DatasetRecord(server);
     this.origins = new DatasetOrigins(server, persistence, this.history, this.replicas, record);
@@ -158,6 +161,7 @@ export class Replication {
       translated: this.translated,
       replicas: this.replicas,
       fullSync: this.fullSync,
+      diskBacklog: this.diskBacklog,
       refusal: (options) => this.syncRefusal(options),
       onBacklogCreated: () => this.ownRole.effects.updateSink(),
       onOnline: () => {
@@ -412,7 +416,13 @@ export class Replication {
       this.ownRole.effects.tick();
       this.periodicWork.run(server.steadyNowMs);
     });
-    server.replicationMemory = () => replicationMemory(this.history, this.translated.history, this.replicas);
+    server.replicationMemory = () =>
+      replicationMemory(
+        this.history,
+        this.translated.history,
+        this.replicas,
+        this.diskBacklog.recorder.unrecordedBytes,
+      );
     for (const [name, handler] of replicationDebugSubcommands(this))
       server.debugSubcommands.set(name, handler);
     server.flushAllListeners.push(() => this.fullSync.onFlushAll());
@@ -443,6 +453,7 @@ export class Replication {
     const session = this.replicas.of(client);
     if (session !== undefined) {
       this.replicas.remove(session);
+      this.diskBacklog.onReplicaGone(session);
       this.origins.noteGone(client);
       this.group.noteSessions();
       this.fullSync.onReplicaGone(session);

@@ -206,7 +206,8 @@ export class ServerRole {
     // A master has no position until it leads. If it stops before, its log must still reach the place that it claims.
     if (group().isEnabled) persistence.aof.mark();
     // After a restart there is no backlog yet. With one, a member that has the same offset needs no snapshot.
-    if (group().isEnabled && this.replicaRole.currentResumePoint !== null) history.keepBacklog();
+    if ((group().isEnabled || persistence.aof.isOpen) && this.replicaRole.currentResumePoint !== null)
+      history.keepBacklog();
     this.replicaRole = null;
     this.context.guard.end();
     this.acceptDataset();

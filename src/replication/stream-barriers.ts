@@ -2,6 +2,7 @@
  * The places in a stream that some kinds of replicas cannot pass, because they cannot execute the command there
  * (newer-commands.ts). Such a replica is disconnected before it gets the command, and needs a snapshot from after it.
  */
+import { Request } from '../resp/request.js';
 import { LIMITED_KINDS, type LimitedKind, type ReplicaKind } from './master/replica-kind.js';
 import { NewerCommands } from './newer-commands.js';
 
@@ -28,6 +29,25 @@ export class StreamBarriers {
       this.last.set(kind, barrier);
       this.onBarrier(kind, barrier);
     }
+  }
+
+  /**
+   * Examines commands from the disk, which an earlier process may have added to the stream. Returns their first barrier for a kind.
+   * @param offset that before their first byte
+   */
+  examineEarlier(kind: ReplicaKind, bytes: Buffer, offset: number): Barrier | null {
+    if (kind === 'any') return null;
+    const request = new Request();
+    for (let at = 0; at < bytes.length;) {
+      const isCommand = request.locate(bytes, at, bytes.length);
+      const command = isCommand ? this.commands.find(bytes, at, request.end) : null;
+      at = isCommand ? request.end : at + 1;
+      if (command === null || command.executedBy.includes(kind)) continue;
+      const barrier = { offset: offset + at, description: command.description };
+      if (this.after(kind, barrier.offset) === null) this.last.set(kind, barrier);
+      return barrier;
+    }
+    return null;
   }
 
   /** The last barrier for a replica that has the stream up to an offset; null if it can execute all that follows. */

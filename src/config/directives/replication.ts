@@ -53,6 +53,7 @@ export const replicationDirectives = {
     clamp: { min: 16 * 1024, max: SAFE_MAX },
   }),
   'repl-backlog-follows-maxmemory': yesNo(false),
+  'repl-backlog-disk-size': memory({ default: 128 * 1024 * 1024, min: 0, max: SAFE_MAX }),
   'repl-backlog-ttl': integer({ default: 3600, min: 0, max: SAFE_MAX }),
   'repl-disable-tcp-nodelay': yesNo(false),
   'repl-diskless-sync': yesNo(true),

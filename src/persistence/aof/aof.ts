@@ -16,6 +16,7 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { Snapshots } from '../snapshots.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 import { AppendLog } from './append-log.js';
+import type { LogBacklog } from './log-backlog.js';
 import { LogDirectory } from './log-directory.js';
 import { LogLoad, type LogEnding, type LogLoadResult } from './log-load.js';
 import { openLogAtStart, readLogAtStart } from './log-opening.js';
@@ -38,6 +39,9 @@ export class Aof implements RewrittenLog {
   /** Called when a log that takes commands opens, and when it closes. */
   readonly openListeners: (() => void)[] = [];
   readonly rewrites: Rewrites;
+  readonly directory: LogDirectory;
+  /** Set by replication. */
+  backlog: LogBacklog | null = null;
   baseBytes = 0;
   /** The server has started without a log on its disk. */
   isNew = false;
@@ -49,7 +53,6 @@ export class Aof implements RewrittenLog {
   loadedEnding: LogEnding | null = null;
   private state: State = 'off';
   private log: AppendLog | null = null;
-  private readonly directory: LogDirectory;
   /** Size in bytes of the files that are no longer appended to. */
   private otherBytes = 0;
   private problem: string | null = null;
@@ -291,6 +294,8 @@ export class Aof implements RewrittenLog {
     const isMarked = this.snapshots.filePosition() !== null;
     if (mode === 'begin') this.attach(handle, 0, { ...EMPTY_LOG, isMarked });
     else if (this.log?.switchTo(handle, isMarked) !== true) return false;
+    // The first increment of a log enters the manifest together with its base.
+    this.backlog?.onIncrement(this.directory.manifest.incrementSequence + (mode === 'begin' ? 1 : 0));
     this.measure();
     return true;
   }
@@ -369,6 +374,7 @@ export class Aof implements RewrittenLog {
       {
         // A suspended command counts as executed in the stream, but it is not in the log yet.
         position: () => (server.suspension.isActive ? null : this.snapshots.streamPosition()),
+        backlog: this.backlog,
         maySkipSync: () => this.maySkipSync,
         onProblem: (problem) => {
           if (this.log === log) this.setProblem(problem);
@@ -430,6 +436,7 @@ export class Aof implements RewrittenLog {
     const { manifest } = directory;
     const current = manifest.increments.at(-1);
     this.attach(handle, current === undefined ? 0 : (directory.sizeOf(current.name) ?? 0), end);
+    this.backlog?.onIncrement(manifest.incrementSequence);
     this.state = 'on';
     this.measure();
     this.baseBytes = manifest.base === null ? 0 : (directory.sizeOf(manifest.base.name) ?? 0);

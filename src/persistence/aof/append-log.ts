@@ -21,7 +21,8 @@ import type { PropagationSink } from '../../server/dispatch/propagation.js';
 import type { Server } from '../../server/server.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { CommandBuffer } from './command-buffer.js';
-import type { LogEnd } from './position-marks.js';
+import type { LogBacklog } from './log-backlog.js';
+import { continues, type LogEnd } from './position-marks.js';
 
 const SYNC_INTERVAL_MS = 1000;
 /** The longest time for which writing is postponed because of a running fsync, as in Redis. */
@@ -35,6 +36,8 @@ const MARK_INTERVAL_MS = 5000;
 export interface AppendLogOwner {
   /** The position in the replication stream to which the dataset belongs; null if no replica could resume there. */
   readonly position: () => StreamPosition | null;
+  /** Null without replication. */
+  readonly backlog: LogBacklog | null;
   /** Whether an fsync may be left out now (`no-appendfsync-on-rewrite`). */
   readonly maySkipSync: () => boolean;
   /** Writing or syncing failed (the text of the error), or both succeed again (null). */
@@ -46,6 +49,7 @@ export interface AppendLogOwner {
 export class AppendLog implements PropagationSink {
   readonly destination = 'log';
   private readonly buffer: CommandBuffer;
+  private backlog: LogBacklog | null;
   /** Files from before {@link switchTo} that are not durable yet. */
   private readonly earlierFiles: FileHandle[] = [];
   /** Bytes in the current file. */
@@ -87,6 +91,8 @@ export class AppendLog implements PropagationSink {
     end: LogEnd,
   ) {
     this.buffer = new CommandBuffer(end);
+    this.backlog = owner.backlog;
+    this.backlog?.onOpened(end.index);
     this.fileBytes = fileBytes;
     this.written = server.logPosition;
     this.durable = server.logPosition;
@@ -160,7 +166,7 @@ export class AppendLog implements PropagationSink {
 
   /** Writes this turn's output before the clients get their replies. */
   readonly beforeReplies = (): void => {
-    if (this.isMarkRequested) this.mark();
+    if (this.isMarkRequested || this.backlog?.wantsMark() === true) this.mark();
     if (this.buffer.length === 0 && !this.server.heldReplies.awaitsLog) return;
     this.flush();
   };
@@ -189,6 +195,8 @@ export class AppendLog implements PropagationSink {
     this.fileBytes = 0;
     this.hasCurrentFileFailed = false;
     this.buffer.beginFile(isBaseMarked);
+    // The first mark repeats the index of the backlog, which a restart could not find in the replaced files.
+    this.lastMarkMs = -Infinity;
     this.startSync(() => undefined, [...this.earlierFiles]);
     return true;
   }
@@ -211,6 +219,8 @@ export class AppendLog implements PropagationSink {
       for (const file of this.earlierFiles) file.close(() => undefined);
       this.handle.close(() => done(error));
     });
+    this.backlog?.onClosed();
+    this.backlog = null;
   }
 
   private flush(): void {
@@ -282,6 +292,7 @@ export class AppendLog implements PropagationSink {
     this.writtenOffset = server.replicationOffset;
     this.writtenMark = buffer.lastMark;
     buffer.clear();
+    this.backlog?.onWritten();
     if (this.writeProblem !== null) {
       server.log.warning('AOF write error looks solved. The server can write again.');
       this.writeProblem = null;
@@ -297,7 +308,16 @@ export class AppendLog implements PropagationSink {
     this.isMarkRequested &&= server.suspension.isActive;
     if (buffer.isMarked(position) || (position === null && buffer.length === 0)) return;
     const lengthBefore = buffer.length;
-    buffer.mark(position);
+    const { backlog } = this;
+    if (position === null || backlog === null) buffer.mark(position, '');
+    else {
+      const isAdvance = continues(position, buffer.lastMark);
+      buffer.mark(
+        position,
+        backlog.annotate(position, buffer, this.fileBytes + buffer.sectionStart, isAdvance),
+      );
+      backlog.onMarked(this.sizeBytes);
+    }
     server.logPosition += buffer.length - lengthBefore;
     this.lastMarkMs = server.steadyNowMs;
   }

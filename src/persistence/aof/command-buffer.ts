@@ -8,6 +8,7 @@ import { LONGEST_BUFFER_BYTES } from '../../resp/string-limits.js';
 import { NO_DATABASE } from '../../server/dispatch/propagation.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
+import type { LogSection } from './log-backlog.js';
 import { positionMark, termLine, type LogEnd } from './position-marks.js';
 
 const INITIAL_BYTES = 64 * 1024;
@@ -15,8 +16,9 @@ const LARGEST_KEPT_BYTES = 1024 * 1024;
 /** Under heavy writes the buffer fills during each fsync, so a large one outlasts the second between two of them. */
 const MOST_IDLE_CHECKS = 15;
 
-export class CommandBuffer {
-  private bytes = allocateBytes(INITIAL_BYTES);
+export class CommandBuffer implements LogSection {
+  bytes = allocateBytes(INITIAL_BYTES);
+  sectionStart = 0;
   /** The length of the buffer. Reading it from a Buffer takes longer. */
   private capacity = INITIAL_BYTES;
   private used = 0;
@@ -40,6 +42,10 @@ export class CommandBuffer {
 
   get length(): number {
     return this.used;
+  }
+
+  get sectionChecksum(): number {
+    return extendChecksum(this.checksum, this.bytes, this.checkedBytes, this.sectionStart);
   }
 
   /** The bytes added since {@link clear}. Valid until more are added. */
@@ -74,11 +80,12 @@ export class CommandBuffer {
   }
 
   /** Adds the position to which the commands up to here have brought the dataset; null if it has none any more. */
-  mark(position: StreamPosition | null): void {
-    const term = termLine(position, this.lastMark);
-    if (term !== '') this.addLine(term);
+  mark(position: StreamPosition | null, annotations: string): void {
+    const lines = annotations + termLine(position, this.lastMark);
+    if (lines !== '') this.addLine(lines);
     this.updateChecksum();
     this.addLine(`${positionMark(position, this.lastMark, this.checksum)}\r\n`);
+    this.sectionStart = this.used;
     this.lastMark = position;
     this.namesPosition = position !== null;
     this.endsWithMark = true;
@@ -100,6 +107,7 @@ export class CommandBuffer {
     if (this.used > this.capacity / 8) this.idleChecks = 0;
     this.updateChecksum();
     this.used = 0;
+    this.sectionStart = 0;
     this.checkedBytes = 0;
   }
 

@@ -27,6 +27,8 @@ type Done = (error: Error | null) => void;
 export type ManifestChange = (manifest: Manifest) => Manifest | null;
 
 export class LogDirectory {
+  /** The replaced increments that replicas may need. Replication sets this function. */
+  chooseKept: () => readonly LogFile[] = () => [];
   private current: Manifest = EMPTY_MANIFEST;
   private isLoaded = false;
   /** The first change is under way, and the others wait. */
@@ -199,7 +201,8 @@ export class LogDirectory {
    * the next rewrite or start tries again.
    */
   deleteHistory(done: () => void): void {
-    const { history } = this.current;
+    const kept = this.chooseKept();
+    const history = this.current.history.filter((file) => !kept.includes(file));
     if (history.length === 0 || this.config.values['aof-disable-auto-gc']) return done();
     // The manifest that declares them history may not be durable yet, if its last step has failed.
     this.disk.syncDirectory(this.path, (error) => {

@@ -97,7 +97,7 @@ export class LogLoad {
         isAhead: this.position.isAhead,
         edit,
         ending: hasUnplacedWrites ? 'unplaced' : isCut ? 'cut' : 'mark',
-        end: { isMarked, checksum: this.checksum },
+        end: { isMarked, checksum: this.checksum, index: this.position.index },
       });
     }
     const startedAtMs = server.platform.clock.monotonicMs();

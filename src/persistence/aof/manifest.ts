@@ -18,7 +18,7 @@ export interface Manifest {
   readonly base: LogFile | null;
   /** The commands since then, in the order in which they are loaded. */
   readonly increments: readonly LogFile[];
-  /** Files that a rewrite has replaced and that are to be deleted. */
+  /** Files that a rewrite has replaced and that are to be deleted when no replica needs them. */
   readonly history: readonly LogFile[];
   /** The highest sequence numbers so far. */
   readonly baseSequence: number;
@@ -140,7 +140,11 @@ export function nextBase(manifest: Manifest, baseName: string, format: 'rdb' | '
 /** The increment that follows the last one. */
 export function nextIncrement(manifest: Manifest, baseName: string): LogFile {
   const sequence = manifest.incrementSequence + 1;
-  return { name: `${baseName}.${sequence}.incr.aof`, sequence };
+  return { name: incrementName(baseName, sequence), sequence };
+}
+
+export function incrementName(baseName: string, sequence: number): string {
+  return `${baseName}.${sequence}.incr.aof`;
 }
 
 /** Adds the file in which the log continues. */

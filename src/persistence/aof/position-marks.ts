@@ -17,6 +17,7 @@
  */
 import { parseSafeInteger } from '../../resp/numbers.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
+import { LoadedIndex, type BacklogIndex } from './backlog-index.js';
 import { EMPTY_CHECKSUM, formatChecksum } from './checksum.js';
 
 const PREFIX = '#REPL:';
@@ -30,9 +31,11 @@ export interface LogEnd {
   readonly isMarked: boolean;
   /** The checksum of the file that is appended to. */
   readonly checksum: number;
+  /** Null unless the log ends with a mark. */
+  readonly index: BacklogIndex | null;
 }
 
-export const EMPTY_LOG: LogEnd = { isMarked: false, checksum: EMPTY_CHECKSUM };
+export const EMPTY_LOG: LogEnd = { isMarked: false, checksum: EMPTY_CHECKSUM, index: null };
 
 /** Where another program has changed a log. */
 export type LogEdit = 'last file' | 'earlier file';
@@ -44,7 +47,8 @@ export function termLine(position: StreamPosition | null, last: StreamPosition |
     : `${TERM_PREFIX}${position.term}\r\n`;
 }
 
-function continues({ replid, offset, term }: StreamPosition, last: StreamPosition | null): boolean {
+/** Whether the mark for a position names only the advance since the last one. */
+export function continues({ replid, offset, term }: StreamPosition, last: StreamPosition | null): boolean {
   return last !== null && last.replid === replid && offset >= last.offset && last.term === term;
 }
 
@@ -62,8 +66,18 @@ export function positionMark(
     : `${PREFIX}${replid}:${offset}:${end}`;
 }
 
+export function isMark(annotation: string): boolean {
+  return annotation.startsWith(PREFIX);
+}
+
+/** NaN if the mark names no offset. */
+export function offsetOfMark(mark: string, lastOffset: number): number {
+  const text = mark.slice(PREFIX.length);
+  return text[0] === '+' ? lastOffset + Number(ADVANCE.exec(text)?.[1]) : Number(WHOLE.exec(text)?.[2]);
+}
+
 export function isMarkWith(annotation: string, checksum: string): boolean {
-  return annotation.startsWith(PREFIX) && annotation.endsWith(`:${checksum}`);
+  return isMark(annotation) && annotation.endsWith(`:${checksum}`);
 }
 
 /** The position of the dataset while a log is loaded. */
@@ -80,10 +94,16 @@ export class LoadedPosition {
   private lastNamed: StreamPosition | null = null;
   private isFileChecked = false;
   private nextTerm: string | undefined = undefined;
+  private readonly loadedIndex = new LoadedIndex();
 
   /** Null if the dataset belongs to no known position. */
   get current(): StreamPosition | null {
     return this.isPresent && this.edit === null ? this.last : null;
+  }
+
+  /** Null if the dataset belongs to no known position. */
+  get index(): BacklogIndex | null {
+    return this.current && this.loadedIndex.at(this.current);
   }
 
   /** The last position that the log names. The dataset has everything up to there, and perhaps further writes. */
@@ -135,7 +155,10 @@ export class LoadedPosition {
    */
   take(annotation: string, checksum: number): boolean {
     if (annotation.startsWith(TERM_PREFIX)) this.nextTerm = annotation.slice(TERM_PREFIX.length);
-    if (!annotation.startsWith(PREFIX)) return false;
+    if (!isMark(annotation)) {
+      this.loadedIndex.take(annotation);
+      return false;
+    }
     this.begin(this.read(annotation.slice(PREFIX.length), checksum));
     this.nextTerm = undefined;
     return true;
@@ -150,6 +173,7 @@ export class LoadedPosition {
   private read(text: string, checksum: number): StreamPosition | null {
     const whole = WHOLE.exec(text);
     const advance = whole === null ? ADVANCE.exec(text) : null;
+    this.loadedIndex.takeMark(whole !== null);
     this.check(whole?.[4] ?? advance?.[3], checksum);
     if (whole !== null) return position(whole[1], parseSafeInteger(whole[2]), whole[3], this.nextTerm);
     if (advance === null || this.last === null) return null;

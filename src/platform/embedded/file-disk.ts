@@ -136,6 +136,7 @@ export class FileDisk implements Disk {
       writeSync: (bytes) => file.writeSync(bytes),
       read: (maxBytes, callback) =>
         file.read(maxBytes, (error, bytes) => this.owner.run(() => callback(error, bytes))),
+      seek: (position) => file.seek(position),
       sync: (callback) => file.sync(this.told(callback)),
       truncate: (sizeBytes, callback) => file.truncate(sizeBytes, this.told(callback)),
       close: (callback) => {

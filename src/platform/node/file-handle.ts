@@ -77,6 +77,10 @@ export class NodeFileHandle implements FileHandle {
     });
   }
 
+  seek(position: number): void {
+    this.position = position;
+  }
+
   sync(callback: Done): void {
     this.enqueueAfterSync(() => fsync(this.descriptor, (error) => this.finish(() => callback(error))));
   }

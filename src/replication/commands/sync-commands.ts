@@ -26,6 +26,8 @@ export const SLOT_RECORD_PREFIX = 'slot-move ';
 export const SESSION_RECORD_PREFIX = 'session ';
 /** Begins a capability that is a record about the messages which are kept for proxies. */
 export const MESSAGE_RECORD_PREFIX = 'message ';
+/** Begins the record that tells the place of those messages. Without a place it makes a replica drop them. */
+export const MESSAGE_BACKLOG_RECORD = `${MESSAGE_RECORD_PREFIX}backlog`;
 /** The longest host name, as in Redis. */
 const HOST_LIMIT = 256;
 const NODE_ID = /^[0-9a-f]{40}$/;

@@ -1,6 +1,5 @@
 /** Decides between partial and full resynchronisation. Pure. */
-import { toLowerAscii } from '../../resp/ascii.js';
-import type { Identity, Offset } from '../identity.js';
+import { sharedEnd, type Identity, type Offset } from '../identity.js';
 
 /** The arguments of PSYNC. The replication id is `?` when the replica asks for a full resynchronisation. */
 export interface PsyncRequest {
@@ -18,9 +17,9 @@ export interface BacklogWindow {
 export type FullResyncReason =
   /** The replica asked for a full resynchronisation. */
   | 'requested'
-  /** The replication id is neither the present nor the previous one. */
+  /** The replication id is neither the present one nor an earlier one. */
   | 'unknown-history'
-  /** The replica has applied more of the previous history than this server shares with it. */
+  /** The replica has applied more of an earlier history than this server shares with it. */
   | 'diverged'
   /** The backlog does not contain the requested bytes, or there is no backlog. */
   | 'out-of-backlog'
@@ -37,15 +36,10 @@ export function decidePsync(
   identity: Identity,
   window: BacklogWindow | null,
 ): PsyncDecision {
-  const asked = toLowerAscii(request.replid);
-  if (asked !== toLowerAscii(identity.replid)) {
-    if (request.replid.startsWith('?')) return { kind: 'full', reason: 'requested' };
-    const { previous } = identity;
-    if (previous === null || asked !== toLowerAscii(previous.replid)) {
-      return { kind: 'full', reason: 'unknown-history' };
-    }
-    if (request.offset > previous.end) return { kind: 'full', reason: 'diverged' };
-  }
+  if (request.replid.startsWith('?')) return { kind: 'full', reason: 'requested' };
+  const end = sharedEnd(identity, request.replid);
+  if (end === null) return { kind: 'full', reason: 'unknown-history' };
+  if (request.offset > end) return { kind: 'full', reason: 'diverged' };
   if (window === null || request.offset < window.first) return { kind: 'full', reason: 'out-of-backlog' };
   // The offset after the last byte is valid: the replica has everything.
   if (request.offset > window.first + window.length) return { kind: 'full', reason: 'ahead' };

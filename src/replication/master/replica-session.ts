@@ -10,7 +10,7 @@ import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import type { Client } from '../../server/clients/client.js';
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { MemberId } from '../../failover/durable/term.js';
-import type { BacklogCursor } from '../backlog.js';
+import type { BacklogCursor, StreamCursor } from '../backlog.js';
 import type { History } from '../history.js';
 import { START, type Offset } from '../identity.js';
 import { Channel, partHeader } from '../interleaving.js';
@@ -73,7 +73,7 @@ export type ReplicaState =
   /** The RDB file is being sent. */
   | { readonly kind: 'bulk'; readonly sender: SnapshotSender; readonly cursor: BacklogCursor | null }
   /** The replica gets the stream; with `afterAck` only after it has acknowledged the snapshot. */
-  | { readonly kind: 'online'; readonly cursor: BacklogCursor; afterAck: boolean };
+  | { readonly kind: 'online'; readonly cursor: StreamCursor; afterAck: boolean };
 
 /** The names of the states in INFO and in the log. */
 const STATE_NAMES = {
@@ -95,7 +95,7 @@ export class ReplicaSession implements ConnectionHandler {
   diskAckOffset: Offset = START;
   /** Set once the acknowledgements of this replica count in a durable group (failover/durable/replica-tracker.ts). */
   memberId: MemberId | null = null;
-  /** How much of the stream the replica had at a partial resynchronisation; null after a snapshot. */
+  /** How much of the stream the replica had at a partial resynchronisation from memory; otherwise null. */
   resumedOffset: number | null = null;
   /** Bytes written to the connection. */
   bytesSent = 0;
@@ -132,6 +132,11 @@ export class ReplicaSession implements ConnectionHandler {
     return this.state.kind === 'online';
   }
 
+  /** The replica is behind the backlog in memory. */
+  get readsDisk(): boolean {
+    return this.state.kind === 'online' && this.state.cursor.isOnDisk;
+  }
+
   get stateName(): (typeof STATE_NAMES)[ReplicaState['kind']] {
     return STATE_NAMES[this.state.kind];
   }
@@ -163,7 +168,7 @@ export class ReplicaSession implements ConnectionHandler {
   }
 
   /** The replica gets the stream from the cursor's position on. */
-  goOnline(cursor: BacklogCursor, afterAck: boolean, nowMs: number): void {
+  goOnline(cursor: StreamCursor, afterAck: boolean, nowMs: number): void {
     this.state = { kind: 'online', cursor, afterAck: afterAck && !this.isInterleaving };
     if (this.isInterleaving) this.write(partHeader(Channel.End, 0));
     this.isInterleaving = false;
@@ -234,7 +239,7 @@ export class ReplicaSession implements ConnectionHandler {
     this.write(bytes);
   }
 
-  private pumpStream(cursor: BacklogCursor): void {
+  private pumpStream(cursor: StreamCursor): void {
     while (this.connection.bufferedBytes === 0 && !this.isStopped) {
       const bytes = cursor.read(PIECE_BYTES);
       if (bytes === null) return;

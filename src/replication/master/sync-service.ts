@@ -1,6 +1,7 @@
 /** Carries out PSYNC and SYNC: makes a client a replica, by a partial or a full resynchronisation. */
 import type { Client } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
+import type { DiskBacklog } from '../disk-backlog/disk-backlog.js';
 import type { FullSync } from './full-sync.js';
 import type { History } from '../history.js';
 import { NO_REPLICATION_ID, type Offset } from '../identity.js';
@@ -17,6 +18,7 @@ export interface SyncServiceContext {
   readonly translated: TranslatedHistory;
   readonly replicas: Replicas;
   readonly fullSync: FullSync;
+  readonly diskBacklog: DiskBacklog;
   /** The error text if no replica can be synchronised now; otherwise null. */
   readonly refusal: (options: ReplconfOptions) => string | null;
   /** A backlog was created, so writes must be appended to the stream from now on. */
@@ -60,6 +62,8 @@ export class SyncService {
     const { server, translated } = this.context;
     const history =
       translated.history?.identity.replid === request.replid ? translated.history : this.context.history;
+    // A restarted replica has no backlog in memory yet.
+    if (this.replconfOptionsOf(client).catchUpPlace !== null) history.keepBacklog();
     const decision = history.decide(request);
     if (decision.kind === 'continue') {
       const barrier = history.stream.barriers.after(
@@ -98,20 +102,22 @@ export class SyncService {
   }
 
   private continueStream(client: Client, history: History, from: Offset): void {
-    const { server, onOnline } = this.context;
+    const { server, diskBacklog, onOnline } = this.context;
     const { backlog } = history.stream;
     const session = this.openSession(client, false);
     if (session === null || backlog === null) return;
     server.statistics.syncPartialOk++;
     const answer = session.options.supportsPsync2 ? `+CONTINUE ${history.identity.replid}` : '+CONTINUE';
     session.send(Buffer.from(`${answer}\r\n`, 'latin1'));
-    const cursor = backlog.open(from);
+    const cursor = from < backlog.first ? diskBacklog.open(session, backlog, from - 1) : backlog.open(from);
     server.log.notice(
       `Partial resynchronization request from ${session.name} accepted. ` +
-        `Sending ${cursor.pendingBytes} bytes of backlog starting from offset ${from}.`,
+        `Sending ${backlog.offset + 1 - from} bytes of backlog starting from offset ${from}` +
+        `${cursor.isOnDisk ? ', from the append-only log' : ''}.`,
     );
     session.history = history;
-    session.resumedOffset = from - 1;
+    // A replica that is far behind must not count from an old record on, because writes could then wait for it.
+    session.resumedOffset = cursor.isOnDisk ? null : from - 1;
     session.goOnline(cursor, false, server.steadyNowMs);
     onOnline();
   }
@@ -157,7 +163,7 @@ export class SyncService {
       case 'diverged':
         log.notice(
           'Partial resynchronization not accepted: Requested offset for second ID was ' +
-            `${request.offset}, but I can reply up to ${previous?.end ?? -1}`,
+            `${request.offset}, but I can reply up to ${this.context.history.sharedEnd(request.replid) ?? -1}`,
         );
         return;
       case 'out-of-backlog':

@@ -8,7 +8,7 @@
  * The record `message backlog <id> <former id> <position>` tells the replicas where the master is, and `message backlog` ends it.
  */
 import type { Backlog } from '../../replication/backlog.js';
-import { MESSAGE_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
+import { MESSAGE_BACKLOG_RECORD } from '../../replication/commands/sync-commands.js';
 import type { Replication } from '../../replication/replication.js';
 import { CommandWriter } from '../../resp/command-writer.js';
 import { keyOfEvent } from '../../resp/event-channels.js';
@@ -22,7 +22,6 @@ import { recordCommand } from '../records.js';
 import { Listeners, tellRank } from './listeners.js';
 import { MessageBacklog, messageRecord } from './message-backlog.js';
 
-const BACKLOG_RECORD = `${MESSAGE_RECORD_PREFIX}backlog`;
 /** An id begins with so many characters of its master's replication id, and ends with random ones. */
 const REPLID_CHARACTERS = 12;
 
@@ -166,7 +165,7 @@ export class MessageKeeper implements KeptMessages {
     if (backlog === null || list === this.toldReplicas) return false;
     this.toldReplicas = list;
     this.stream = this.replication.history.stream.backlog;
-    this.propagate(`${BACKLOG_RECORD} ${backlog.id} ${this.formerId} ${backlog.end}`);
+    this.propagate(`${MESSAGE_BACKLOG_RECORD} ${backlog.id} ${this.formerId} ${backlog.end}`);
     return true;
   }
 
@@ -180,7 +179,7 @@ export class MessageKeeper implements KeptMessages {
 
   private apply(request: Request): void {
     const { current } = this;
-    if (!request.startsWith(2, BACKLOG_RECORD))
+    if (!request.startsWith(2, MESSAGE_BACKLOG_RECORD))
       return current?.append(request.buffer, request.start, request.end);
     const [, , id, formerId, positionText] = request.text(2).split(' ');
     const position = Number(positionText);
@@ -195,9 +194,10 @@ export class MessageKeeper implements KeptMessages {
     if (!this.isOn) return;
     const { dispatcher, pause, propagation } = this.server;
     if (dispatcher.isExecuting) return this.listeners.holdUntilUnitEnds();
-    // The stream of a replica that copies all data begins only with its snapshot.
+    // The stream of a replica that copies all data begins only with its snapshot, and that from the disk has no messages.
     let onlineReplicas = 0;
-    for (const { isOnline } of this.replication.replicas.list) if (isOnline) onlineReplicas++;
+    for (const { isOnline, readsDisk } of this.replication.replicas.list)
+      if (isOnline && !readsDisk) onlineReplicas++;
     if (onlineReplicas > this.onlineReplicas) this.toldReplicas = null;
     this.onlineReplicas = onlineReplicas;
     if (pause.isActive || !this.announce()) return;
@@ -216,7 +216,7 @@ export class MessageKeeper implements KeptMessages {
     if (isNeeded && !this.isOn) this.begin(null);
     if (!isNeeded && this.isOn) {
       this.replace(null);
-      this.propagate(BACKLOG_RECORD);
+      this.propagate(MESSAGE_BACKLOG_RECORD);
     }
     listeners.tick(this.ownBacklog());
   }

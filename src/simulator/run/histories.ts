@@ -10,6 +10,7 @@
  */
 import type { DataService } from '../../launch/data-server.js';
 import { toOffset } from '../../replication/identity.js';
+import { Request } from '../../resp/request.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from './scene.js';
 import { SHARED_KEY_PREFIX } from '../workload/mixed-commands.js';
@@ -50,6 +51,8 @@ const WRITES = new RegExp(
 const REMOVALS = /\r\n(?:DEL|UNLINK)((?:\r\n\$\d+\r\n\S+)+)\r\n/gi;
 const KEYS = new RegExp(`\\n(${KEY_PREFIX}\\d+)`, 'g');
 const FLUSHES = /\r\nFLUSHALL\r\n/gi;
+/** A stream from the disk has this in the place of a message. The second form is its end, at the beginning of a backlog. */
+const FILLERS = /\*3\r\n\$8\r\nREPLCONF\r\n\$4\r\ncapa\r\n\$\d+\r\nmessage backlog\.*\r\n|^[^*]*[.g]\r\n/g;
 
 export class Histories {
   private readonly histories = new Map<string, History>();
@@ -160,14 +163,35 @@ export class Histories {
     const skipped = Math.max(0, history.firstOffset - from);
     const start = from + skipped - history.firstOffset;
     const shared = bytes.subarray(skipped, skipped + Math.max(0, history.length - start));
-    if (!shared.equals(history.bytes.subarray(start, start + shared.length))) {
-      const at = firstDifference(shared, history.bytes.subarray(start));
-      const offset = from + skipped + at;
-      const text = `${quote(shared, at)} where the history has ${quote(history.bytes.subarray(start), at)}`;
-      this.onDifference(member, { replid, offset }, text);
-    }
+    this.check(member, replid, from, bytes);
     const fresh = bytes.subarray(skipped + shared.length);
     if (fresh.length > 0) this.append(replid, history, fresh);
+  }
+
+  /** Compares bytes with those that are recorded. A replica that catches up gets those of earlier histories too. */
+  private check(
+    member: SimulatedMember,
+    replid: string,
+    from: number,
+    bytes: Buffer,
+    later: readonly string[] = [],
+  ): void {
+    const history = this.histories.get(replid);
+    if (history === undefined || later.includes(replid)) return;
+    const { parent, firstOffset } = history;
+    if (parent !== null && from < parent.end)
+      this.check(member, parent.replid, from, bytes.subarray(0, parent.end - from), [...later, replid]);
+    const start = Math.max(from, firstOffset);
+    const end = Math.min(from + bytes.length, firstOffset + history.length);
+    if (start >= end) return;
+    const seen = bytes.subarray(start - from, end - from);
+    const recorded = history.bytes.subarray(start - firstOffset, end - firstOffset);
+    if (seen.equals(recorded)) return;
+    const restored = withMessages(seen, recorded);
+    const at = firstDifference(restored, withMessages(recorded, restored));
+    if (at === seen.length) return;
+    const text = `${quote(seen, at)} where the history has ${quote(recorded, at)}`;
+    this.onDifference(member, { replid, offset: start + at }, text);
   }
 
   private append(replid: string, history: History, bytes: Buffer): void {
@@ -238,6 +262,21 @@ export class Histories {
 /** One of the processes that a member has had, for example `server-1 3`. */
 export function processName({ name, process }: SimulatedMember): string {
   return `${name} ${process.incarnation}`;
+}
+
+/** Replaces each filler for which the other stream has one message of the same length. */
+function withMessages(stream: Buffer, other: Buffer): Buffer {
+  const restored = Buffer.from(stream);
+  const request = new Request();
+  for (const { 0: filler, index } of stream.latin1Slice().matchAll(FILLERS)) {
+    const end = index + filler.length;
+    const isMessage =
+      request.locate(other, index, end) &&
+      request.end === end &&
+      /^(s?publish|replconf capa message) /i.test(request.texts().join(' '));
+    if (isMessage || filler[0] !== '*') other.copy(restored, index, index, end);
+  }
+  return restored;
 }
 
 function firstDifference(a: Buffer, b: Buffer): number {

@@ -126,9 +126,9 @@ testMutations([
           CommandBuffer,
           'mark',
           (original) =>
-            function (this: CommandBuffer, position) {
+            function (this: CommandBuffer, position, annotations) {
               const bytes = lengths.get(this) ?? 0;
-              original.call(this, position && { ...position, offset: position.offset - bytes });
+              original.call(this, position && { ...position, offset: position.offset - bytes }, annotations);
             },
         ),
       );

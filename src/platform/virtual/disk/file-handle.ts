@@ -40,6 +40,10 @@ export class VirtualFileHandle implements FileHandle {
     );
   }
 
+  seek(position: number): void {
+    this.position = position;
+  }
+
   sync(callback: Done): void {
     this.enqueue('sync', () => this.system.sync(this.path, this.file), callback);
   }

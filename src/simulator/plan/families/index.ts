@@ -1,6 +1,7 @@
 /** Adds an operator's work to a drawn plan: a random subset of the families of faults. */
 import { SeededRandom } from '../../../platform/virtual/index.js';
 import type { AnyPlan, Plan, ServedPlan } from '../plan.js';
+import { absences } from './absences.js';
 import { newIdentities, relocations, renumberings, sharedAddresses } from './addresses.js';
 import { downWhenRefused } from './down-when-refused.js';
 import { durableDisks } from './durable-disks.js';
@@ -39,6 +40,7 @@ export const FAMILIES: readonly Family[] = [
   proxy,
   outages,
   hangingDisks,
+  absences,
 ];
 
 export const FAMILY_NAMES: readonly string[] = [

@@ -55,15 +55,17 @@ describe('a replica with an append-only log', () => {
     expect(base).toContain('before');
     expect(base).not.toContain('own');
     const commands = logOf(replica, '2.incr.aof').replace(/\r\n/g, ' ');
+    const index = '#BACKLOG #SPAN:0:2:0:00000000 #STREAM:=54 ';
+    const logged = encodeCommands([
+      ['SELECT', '3'],
+      ['SET', 'after', '1'],
+    ]);
     const checksum = extendChecksum(
       EMPTY_CHECKSUM,
-      encodeCommands([
-        ['SELECT', '3'],
-        ['SET', 'after', '1'],
-      ]),
+      Buffer.concat([logged, Buffer.from(index.replaceAll(' ', '\r\n'))]),
     );
     const mark = `#REPL:${master.replid}:${master.offset}:3:${formatChecksum(checksum)}`;
-    expect(commands).toBe(`*2 $6 SELECT $1 3 *3 $3 SET $5 after $1 1 ${mark} `);
+    expect(commands).toBe(`*2 $6 SELECT $1 3 *3 $3 SET $5 after $1 1 ${index}${mark} `);
   });
 
   it('a replica reports to its master which offset is on its disk', () => {

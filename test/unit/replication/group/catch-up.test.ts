@@ -5,6 +5,7 @@ import { Group } from '../../../support/simulated-group.js';
 
 const LOGGING = ['appendonly yes'];
 const ELECTING = [...LOGGING, 'durable-election-timeout 1000'];
+const SHORT_BACKLOG = ['repl-backlog-size 16384', 'repl-backlog-disk-size 0'];
 
 /** Only b has the value of `last`, and it must not take over. */
 function groupWithoutMaster(
@@ -46,7 +47,7 @@ describe('if only a replica with priority 0 has the last write', () => {
 
   it('the other one takes a snapshot if the backlog is too short', () => {
     const value = 'x'.repeat(1_000_000);
-    const group = groupWithoutMaster([...ELECTING, 'repl-backlog-size 16384'], value);
+    const group = groupWithoutMaster([...ELECTING, ...SHORT_BACKLOG], value);
     group.untilWrites('c');
     expect(group.call('c', 'MGET', 'first', 'last')).toEqual(['everywhere', value]);
   });
@@ -54,7 +55,7 @@ describe('if only a replica with priority 0 has the last write', () => {
   it.each(['disabled', 'swapdb'])(
     'a snapshot that breaks off costs no data (repl-diskless-load %s)',
     (load) => {
-      const lines = [...ELECTING, 'repl-backlog-size 16384', `repl-diskless-load ${load}`];
+      const lines = [...ELECTING, ...SHORT_BACKLOG, `repl-diskless-load ${load}`];
       const value = 'x'.repeat(1_000_000);
       const group = groupWithoutMaster(lines, value);
       const { replication, server } = group.service('c');
@@ -73,14 +74,14 @@ describe('if only a replica with priority 0 has the last write', () => {
     },
   );
 
-  it('the same after a restart of that replica', () => {
+  it('that replica sends the write from its log after a restart', () => {
     const group = groupWithoutMaster(ELECTING, 'acknowledged');
     group.call('b', 'CONFIG', 'REWRITE');
     group.kill('b');
     group.restart('b');
     group.untilWrites('c');
     expect(group.call('c', 'GET', 'last')).toBe('acknowledged');
-    expect(group.call('b', 'INFO', 'stats')).toContain('sync_full:1');
+    expect(group.call('b', 'INFO', 'stats')).toMatch(/sync_full:0\s+sync_partial_ok:1/);
   });
 
   it('that replica offers its copy although its log ends after its last mark', () => {

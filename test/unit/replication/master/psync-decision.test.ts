@@ -1,11 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  branchOff,
-  continueSaved,
-  newHistory,
-  toOffset,
-  type ReplicationId,
-} from '../../../../src/replication/identity.js';
+import { branchOff, newHistory, toOffset, type ReplicationId } from '../../../../src/replication/identity.js';
 import { decidePsync } from '../../../../src/replication/master/psync-decision.js';
 
 const OWN = 'a'.repeat(40) as ReplicationId;
@@ -51,7 +45,7 @@ describe('the decision between partial and full resynchronisation', () => {
   });
 
   it('is a partial resynchronisation for a replica at the offset from which its master was restarted', () => {
-    const restarted = continueSaved(OWN, OLD, toOffset(700));
+    const restarted = branchOff(newHistory(OLD), OWN, toOffset(700));
     const empty = { first: 701, length: 0 };
     expect(decidePsync({ replid: OLD, offset: 701 }, restarted, empty).kind).toBe('continue');
     expect(decidePsync({ replid: OLD, offset: 702 }, restarted, empty).kind).toBe('full');

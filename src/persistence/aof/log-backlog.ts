@@ -1,0 +1,33 @@
+/** The calls by which a log lets replication use it as a backlog (replication/disk-backlog/). */
+import type { StreamPosition } from '../snapshot/snapshot-frame.js';
+import type { BacklogIndex } from './backlog-index.js';
+
+/** The unwritten bytes of a log since its last mark. */
+export interface LogSection {
+  readonly bytes: Buffer;
+  readonly sectionStart: number;
+  /** The position in `bytes` after the section. */
+  readonly length: number;
+  /** The checksum of the file before the section. */
+  readonly sectionChecksum: number;
+}
+
+export interface LogBacklog {
+  /** A log opens. @param index null for a new log, and for one that does not end with a mark */
+  onOpened(index: BacklogIndex | null): void;
+  /** The log continues in this increment. */
+  onIncrement(sequence: number): void;
+  /** Called at the end of each turn. True if so much of the stream waits for a mark that it should not wait for a write. */
+  wantsMark(): boolean;
+  /**
+   * Returns the annotations that go between a section and its mark.
+   * @param fileBytes the length of the file before the section
+   * @param isAdvance the section follows a mark of the same history and term, so its own mark is a short one
+   */
+  annotate(position: StreamPosition, section: LogSection, fileBytes: number, isAdvance: boolean): string;
+  /** That mark ends at this length of the file. */
+  onMarked(fileBytes: number): void;
+  /** The operating system has all marks. */
+  onWritten(): void;
+  onClosed(): void;
+}

@@ -1,0 +1,29 @@
+/** The replicas that may come back for the stream. Pure. */
+
+interface Absence {
+  /** The replica has at most this offset. */
+  readonly offset: number;
+  readonly sinceMs: number;
+}
+
+/** The clients that have asked for the stream choose their names. */
+const MOST_ABSENCES = 256;
+
+export class Absences {
+  private readonly byName = new Map<string, Absence>();
+
+  /** An absence that has begun already stays as it is. */
+  begin(name: string, offset: number, nowMs: number): void {
+    if (!this.byName.has(name) && this.byName.size < MOST_ABSENCES)
+      this.byName.set(name, { offset, sinceMs: nowMs });
+  }
+
+  endIf(isOver: (name: string, sinceMs: number) => boolean): void {
+    for (const [name, { sinceMs }] of this.byName) if (isOver(name, sinceMs)) this.byName.delete(name);
+  }
+
+  /** Whether the stream after an offset may be enough for one of the replicas. */
+  mayResumeFrom(firstOffset: number): boolean {
+    return [...this.byName.values()].some(({ offset }) => offset >= firstOffset);
+  }
+}

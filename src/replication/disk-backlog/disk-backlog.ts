@@ -1,0 +1,183 @@
+/**
+ * The append-only log as the long backlog: how far back it serves a partial resynchronisation, and which increments stay for that
+ * after a rewrite has replaced them.
+ */
+import { SHORT_ABSENCE_MS, SILENCE_MS } from '../../failover/durable/times.js';
+import type { Aof } from '../../persistence/aof/aof.js';
+import type { Span } from '../../persistence/aof/backlog-index.js';
+import { incrementName, type LogFile } from '../../persistence/aof/manifest.js';
+import type { Server } from '../../server/server.js';
+import type { Backlog, StreamCursor } from '../backlog.js';
+import type { DurableGroup } from '../group/durable-group.js';
+import type { History } from '../history.js';
+import type { ReplicaSession } from '../master/replica-session.js';
+import type { Replicas } from '../master/replicas.js';
+import { Absences } from './absences.js';
+import { DiskCursor } from './disk-cursor.js';
+import { StreamRecorder } from './stream-recorder.js';
+
+/** A member that has failed is `away` in the record well within this time. */
+const UNNOTICED_SECONDS = Math.ceil((2 * (SILENCE_MS + SHORT_ABSENCE_MS)) / 1000);
+/** The name of the replicas for which an earlier process has kept increments. */
+const EARLIER_REPLICAS = '';
+
+export class DiskBacklog {
+  readonly recorder: StreamRecorder;
+  /** The size of the increments that stay only for replicas. */
+  keptBytes = 0;
+  /** All servers of a durable group know these from its record, so the next master has the increments too. */
+  private readonly awayMembers = new Absences();
+  /** The other replicas of this server, for `repl-backlog-ttl`. */
+  private readonly goneReplicas = new Absences();
+  /** The offsets of the last seconds in which the group had a master, the oldest first. */
+  private readonly recentOffsets: number[] = Array.from({ length: UNNOTICED_SECONDS }, () => 0);
+
+  constructor(
+    private readonly server: Server,
+    private readonly aof: Aof,
+    private readonly history: History,
+    private readonly replicas: Replicas,
+    private readonly group: () => DurableGroup,
+  ) {
+    const { config } = server;
+    this.recorder = new StreamRecorder(history);
+    aof.backlog = this.recorder;
+    aof.directory.chooseKept = () => this.chooseKept();
+    aof.openListeners.push(() => this.noteEarlierReplicas());
+    history.firstOffsetOnDisk = () => (aof.isComplete ? this.firstOffset : Infinity);
+    config.follow(['repl-backlog-disk-size'], () =>
+      this.recorder.setEnabled(config.values['repl-backlog-disk-size'] > 0),
+    );
+  }
+
+  /** Gives a replica the stream after an offset. If that fails, the replica is disconnected, and its next request is refused. */
+  open(session: ReplicaSession, backlog: Backlog, offset: number): StreamCursor {
+    const { server, recorder, aof, history } = this;
+    const giveUp = (reason: string): void => {
+      server.log.warning(`Replica ${session.name} needs a full resynchronisation, because ${reason}.`);
+      session.client.close();
+    };
+    return new DiskCursor(
+      {
+        platform: server.platform,
+        recorder,
+        backlog,
+        pathOf: (span) => aof.directory.pathOf(this.nameOf(span)),
+        examine: (commands, offsetBefore) => {
+          const barrier = history.stream.barriers.examineEarlier(session.kind, commands, offsetBefore);
+          if (barrier !== null) giveUp(`it cannot execute ${barrier.description}`);
+        },
+        onReadable: () => session.pump(),
+        onDamage: (span, reason) => {
+          recorder.drop(recorder.spans.indexOf(span) + 1);
+          // The next start would fail at the same place.
+          if (span.sequence >= this.firstLoadedSequence) aof.rewrites.schedule();
+          giveUp(`${this.nameOf(span)} cannot be read ${reason}`);
+        },
+        onDropped: () => giveUp('the append-only log does not reach back to its offset any more'),
+      },
+      offset,
+    );
+  }
+
+  onReplicaGone({ name, port, options, isOnline }: ReplicaSession): void {
+    if (!isOnline || port === 0 || options.memberId !== null || options.catchUpPlace !== null) return;
+    this.goneReplicas.endIf((each) => each === name);
+    this.goneReplicas.begin(name, this.history.offset, this.server.steadyNowMs);
+  }
+
+  everySecond(): void {
+    const { recentOffsets, aof } = this;
+    if (!aof.isOpen && this.keptBytes === 0) return;
+    const { stateName } = this.group();
+    if (stateName === 'leading' || stateName === 'following') {
+      recentOffsets.shift();
+      recentOffsets.push(this.history.offset);
+    }
+    const bytesBefore = this.keptBytes;
+    this.chooseKept();
+    if (this.keptBytes < bytesBefore) aof.directory.deleteHistory(() => undefined);
+  }
+
+  /** A copy of all data is cheaper than more of the stream. */
+  private get reachBytes(): number {
+    return Math.max(this.server.config.values['repl-backlog-disk-size'], this.aof.baseBytes);
+  }
+
+  /** The lowest offset from which a replica can resume. */
+  private get firstOffset(): number {
+    const { spans, writtenOffset } = this.recorder;
+    return Math.max(spans.at(0)?.offset ?? Infinity, writtenOffset - this.reachBytes);
+  }
+
+  /** Earlier increments have been replaced. */
+  private get firstLoadedSequence(): number {
+    return this.aof.directory.manifest.increments.at(0)?.sequence ?? 0;
+  }
+
+  /** No replica is expected to ask for the stream up to this offset. */
+  private get unneededOffset(): number {
+    const { firstOffset, awayMembers, goneReplicas } = this;
+    const { aofLastWriteOk, aofLastRewriteOk } = this.server.persistenceStatus;
+    // The disk may be full.
+    if (!aofLastWriteOk || !aofLastRewriteOk) return Infinity;
+    if (awayMembers.mayResumeFrom(firstOffset) || goneReplicas.mayResumeFrom(firstOffset)) return 0;
+    const group = this.group();
+    let offset = group.isEnabled ? this.recentOffsets[0] : Infinity;
+    const inMemoryOffset = this.history.offset - this.server.config.values['repl-backlog-size'];
+    for (const { isOnline, readsDisk, ackOffset } of this.replicas.receivers) {
+      // The link of a replica that lags may be broken already.
+      if (readsDisk || (isOnline && ackOffset > 0 && ackOffset < inMemoryOffset))
+        offset = Math.min(offset, ackOffset);
+    }
+    return offset;
+  }
+
+  /** Returns the replaced increments that stay, and drops the spans of all others. */
+  private chooseKept(): LogFile[] {
+    const { recorder, firstLoadedSequence, reachBytes } = this;
+    const { directory } = this.aof;
+    this.updateAbsences();
+    recorder.drop(Math.max(0, recorder.placeOf(this.firstOffset)));
+    const { unneededOffset } = this;
+    const kept: LogFile[] = [];
+    this.keptBytes = 0;
+    for (let place = recorder.spans.length - 1; place >= 0; place--) {
+      const span = recorder.spans[place];
+      if (span.sequence >= firstLoadedSequence || span.sequence === kept.at(-1)?.sequence) continue;
+      const file = directory.manifest.history.find(({ name }) => name === this.nameOf(span));
+      const keptBytes = this.keptBytes + (directory.sizeOf(this.nameOf(span)) ?? 0);
+      const endOffset = recorder.spans.at(place + 1)?.offset ?? recorder.writtenOffset;
+      // An increment grows to the size of the base, and stays whole for its last byte.
+      if (file === undefined || endOffset <= unneededOffset || keptBytes > 2 * reachBytes) {
+        recorder.drop(place + 1);
+        break;
+      }
+      kept.push(file);
+      this.keptBytes = keptBytes;
+    }
+    return kept;
+  }
+
+  private updateAbsences(): void {
+    const { steadyNowMs: nowMs, config } = this.server;
+    const away: readonly string[] = this.group().record?.away ?? [];
+    for (const id of away) this.awayMembers.begin(id, this.history.offset, nowMs);
+    this.awayMembers.endIf((id) => !away.includes(id));
+    const ttlMs = config.values['repl-backlog-ttl'] * 1000 || Infinity;
+    this.goneReplicas.endIf(
+      (name, sinceMs) =>
+        nowMs - sinceMs > ttlMs || this.replicas.receivers.some((each) => each.name === name),
+    );
+  }
+
+  private noteEarlierReplicas(): void {
+    const { spans, writtenOffset } = this.recorder;
+    if (spans.length > 0 && this.aof.directory.manifest.history.length > 0 && !this.group().isEnabled)
+      this.goneReplicas.begin(EARLIER_REPLICAS, writtenOffset, this.server.steadyNowMs);
+  }
+
+  private nameOf({ sequence }: Span): string {
+    return incrementName(this.aof.directory.baseName, sequence);
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * The position of a replica that is behind the backlog in memory. It reads the log, one block a turn and only as fast as the
+ * replica takes it, until the backlog has the next byte.
+ */
+import type { Span } from '../../persistence/aof/backlog-index.js';
+import type { FileHandle, Platform } from '../../platform/platform.js';
+import { systemErrorText } from '../../platform/system-errors.js';
+import { NO_BYTES } from '../../resp/byte-ranges.js';
+import type { Backlog, BacklogCursor, StreamCursor } from '../backlog.js';
+import { toOffset } from '../identity.js';
+import { SpanDecoder } from './span-decoder.js';
+import type { StreamRecorder } from './stream-recorder.js';
+
+export interface DiskCursorContext {
+  readonly platform: Platform;
+  readonly recorder: StreamRecorder;
+  readonly backlog: Backlog;
+  readonly pathOf: (span: Span) => string;
+  /** Gets whole commands before they can be read. It may close the cursor. @param offset that before their first byte */
+  readonly examine: (commands: Buffer, offset: number) => void;
+  readonly onReadable: () => void;
+  /** The owner closes the cursor after these two. */
+  readonly onDamage: (span: Span, reason: string) => void;
+  readonly onDropped: () => void;
+}
+
+export class DiskCursor implements StreamCursor {
+  private reading: { readonly span: Span; readonly file: FileHandle } | null = null;
+  private decoder = new SpanDecoder();
+  private decoded = NO_BYTES;
+  private inMemory: BacklogCursor | null = null;
+  private isFetching = false;
+  private isClosed = false;
+
+  /** @param offset that of the last byte which the replica has */
+  constructor(
+    private readonly context: DiskCursorContext,
+    private offset: number,
+  ) {}
+
+  get isOnDisk(): boolean {
+    return this.inMemory === null;
+  }
+
+  get pendingBytes(): number {
+    return this.inMemory?.pendingBytes ?? 0;
+  }
+
+  read(maxBytes: number): Buffer | null {
+    if (this.inMemory !== null) return this.inMemory.read(maxBytes);
+    if (this.isFetching || this.isClosed) return null;
+    const { backlog } = this.context;
+    if (this.decoded.length > 0) {
+      const bytes = this.decoded.subarray(0, maxBytes);
+      this.decoded = this.decoded.subarray(bytes.length);
+      this.offset += bytes.length;
+      return bytes;
+    }
+    // Only here, between two commands, because a filler differs from the message in memory.
+    if (this.offset + 1 >= backlog.first) {
+      this.closeFile();
+      this.decoder = new SpanDecoder();
+      this.decoded = NO_BYTES;
+      this.inMemory = backlog.open(toOffset(this.offset + 1));
+      return this.inMemory.read(maxBytes);
+    }
+    this.isFetching = true;
+    this.fetchSoon();
+    return null;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.closeFile();
+    this.inMemory?.close();
+  }
+
+  private readonly fetchSoon = (): void => {
+    this.context.platform.timers.endOfTurn(() => this.fetch());
+  };
+
+  private fetch(): void {
+    if (this.isClosed) return;
+    const { context, decoder, reading, offset } = this;
+    const { spans, writtenOffset, writeListeners } = context.recorder;
+    const place = context.recorder.placeOf(offset);
+    if (place === -1) return context.onDropped();
+    if (offset >= writtenOffset) return void writeListeners.push(this.fetchSoon);
+    if (reading?.span !== spans[place]) return this.open(spans[place]);
+    const bytes = decoder.decode(Math.min(writtenOffset, spans.at(place + 1)?.offset ?? Infinity));
+    if (decoder.damage !== null) return this.fail(reading.span, decoder.damage);
+    if (bytes.length === 0) return this.readBlock(reading.span, reading.file);
+    this.decoded = bytes.subarray(bytes.length - (decoder.offset - offset));
+    this.isFetching = false;
+    context.examine(this.decoded, offset);
+    if (!this.isClosed) context.onReadable();
+  }
+
+  private open(span: Span): void {
+    const { context } = this;
+    this.closeFile();
+    this.decoder.begin(span);
+    context.platform.disk.open(context.pathOf(span), 'read', (error, file) => {
+      if (file === null) return this.fail(span, systemErrorText(error));
+      this.reading = { span, file };
+      if (this.isClosed) return this.closeFile();
+      file.seek(span.fileBytes);
+      this.fetch();
+    });
+  }
+
+  private readBlock(span: Span, file: FileHandle): void {
+    const room = this.decoder.room();
+    file.read(
+      room.length,
+      (error, bytes) => {
+        if (error !== null) return this.fail(span, systemErrorText(error));
+        if (bytes.length === 0) return this.fail(span, 'no mark follows');
+        this.decoder.feed(bytes);
+        this.fetch();
+      },
+      room,
+    );
+  }
+
+  private fail(span: Span, reason: string): void {
+    if (!this.isClosed) this.context.onDamage(span, `at byte ${this.decoder.checkedBytes}: ${reason}`);
+  }
+
+  private closeFile(): void {
+    this.reading?.file.close(() => undefined);
+    this.reading = null;
+  }
+}

@@ -1,0 +1,175 @@
+/**
+ * Makes the log a copy of the stream, on a master and on a replica alike. At each mark it compares the new bytes of both, and adds
+ * their differences to the log (stream-edits.ts). It also keeps the index (persistence/aof/backlog-index.ts).
+ *
+ * The spans have the stream of this server's history without a gap. Wherever that cannot go on, the index begins anew.
+ */
+import { indexLines, spanLine, type BacklogIndex, type Span } from '../../persistence/aof/backlog-index.js';
+import type { LogBacklog, LogSection } from '../../persistence/aof/log-backlog.js';
+import type { StreamPosition } from '../../persistence/snapshot/snapshot-frame.js';
+import type { BacklogCursor } from '../backlog.js';
+import type { History } from '../history.js';
+import { toOffset } from '../identity.js';
+import { EditWriter, NO_EDITS } from './stream-edits.js';
+
+/** A reader holds a section until its mark has confirmed it. A larger one would take too much of its memory and time. */
+export const LARGEST_SECTION_BYTES = 32 * 1024 * 1024;
+/** The stream gets a mark after so many bytes, also while nothing is written. */
+const MARK_DISTANCE_BYTES = 256 * 1024;
+/** A reader passes at most so many bytes before the first one that it sends. */
+const SPAN_BYTES = 4 * 1024 * 1024;
+
+export class StreamRecorder implements LogBacklog {
+  /** In the order of their offsets. */
+  spans: Span[] = [];
+  /** The files have the stream up to here. */
+  writtenOffset = 0;
+  /** Each is called once, after the next write. */
+  readonly writeListeners: (() => void)[] = [];
+  private readonly edits = new EditWriter();
+  private isOpen = false;
+  private isEnabled = true;
+  /** The position up to which the stream is recorded. The cursor keeps the rest in memory. */
+  private replid = '';
+  private offset = 0;
+  private cursor: BacklogCursor | null = null;
+  private sequence = 0;
+  /** The length of the increment at which the last span can go on; -1 if it cannot. */
+  private spanEndBytes = -1;
+  private isIndexDue = false;
+
+  constructor(private readonly history: History) {
+    history.stream.onNewBacklog = () => this.attach();
+  }
+
+  /** The bytes of the stream that wait for a mark. */
+  get unrecordedBytes(): number {
+    return this.cursor?.pendingBytes ?? 0;
+  }
+
+  setEnabled(isEnabled: boolean): void {
+    if (isEnabled === this.isEnabled) return;
+    this.isEnabled = isEnabled;
+    this.beginAnew();
+  }
+
+  /** The place in {@link spans} of the span that has the byte after an offset; -1 without one. */
+  placeOf(offset: number): number {
+    return this.spans.findLastIndex((span) => span.offset <= offset);
+  }
+
+  /** Gives up the oldest spans. */
+  drop(count: number): void {
+    this.spans.splice(0, count);
+  }
+
+  onOpened(index: BacklogIndex | null): void {
+    this.isOpen = true;
+    if (index === null || !this.isEnabled) return this.beginAnew();
+    // The history takes this position next, and then gets its backlog.
+    this.replid = index.position.replid;
+    this.offset = this.writtenOffset = index.position.offset;
+    this.spans = [...index.spans];
+    this.history.noteLoadedForks(this.replid, index.forks);
+    if (this.isAtEndOfStream) this.openCursor();
+  }
+
+  onIncrement(sequence: number): void {
+    this.sequence = sequence;
+    this.spanEndBytes = -1;
+    this.isIndexDue = this.isEnabled;
+  }
+
+  wantsMark(): boolean {
+    const { unrecordedBytes } = this;
+    if (unrecordedBytes > LARGEST_SECTION_BYTES) this.beginAnew();
+    return unrecordedBytes > MARK_DISTANCE_BYTES;
+  }
+
+  annotate(position: StreamPosition, section: LogSection, fileBytes: number, isAdvance: boolean): string {
+    const { bytes, sectionStart, length } = section;
+    const { cursor } = this;
+    const streamBytes = position.offset - this.offset;
+    if (!this.isEnabled) return this.isIndexDue ? this.wholeIndex(position) : '';
+    const isReadable = Math.max(streamBytes, length - sectionStart) <= LARGEST_SECTION_BYTES;
+    if (!isReadable || !this.isInHistory || streamBytes < 0 || streamBytes > this.unrecordedBytes) {
+      this.beginAnew();
+      return indexLines([], []);
+    }
+    const index = this.extendIndex(position, section, fileBytes);
+    this.replid = position.replid;
+    this.offset = position.offset;
+    const mayBeEqual = isAdvance && index === '' && streamBytes === length - sectionStart;
+    if (mayBeEqual && cursor?.skipEqual(bytes, sectionStart, length) === true) return '';
+    return (
+      index +
+      (cursor === null ? NO_EDITS : this.edits.write(bytes, sectionStart, length, cursor, streamBytes))
+    );
+  }
+
+  onMarked(fileBytes: number): void {
+    this.spanEndBytes = fileBytes;
+  }
+
+  onWritten(): void {
+    this.writtenOffset = this.offset;
+    if (this.writeListeners.length > 0) for (const listener of this.writeListeners.splice(0)) listener();
+  }
+
+  onClosed(): void {
+    this.isOpen = false;
+    this.beginAnew();
+  }
+
+  /** Whether the stream goes on from the recorded position. */
+  private get isInHistory(): boolean {
+    return this.offset < (this.history.sharedEnd(this.replid) ?? 0);
+  }
+
+  private get isAtEndOfStream(): boolean {
+    return this.isInHistory && this.history.stream.backlog?.offset === this.offset;
+  }
+
+  /** Returns the annotations for the changes of the index. */
+  private extendIndex(position: StreamPosition, section: LogSection, fileBytes: number): string {
+    const { spans, offset, sequence } = this;
+    const last = spans.at(-1);
+    let line = '';
+    if (
+      last === undefined ||
+      fileBytes !== this.spanEndBytes ||
+      Math.max(fileBytes - last.fileBytes, offset - last.offset) >= SPAN_BYTES
+    ) {
+      const span = { offset, sequence, fileBytes, checksum: section.sectionChecksum };
+      spans.push(span);
+      line = spanLine(span);
+    }
+    return this.isIndexDue || position.replid !== this.replid ? this.wholeIndex(position) : line;
+  }
+
+  private wholeIndex({ replid }: StreamPosition): string {
+    this.isIndexDue = false;
+    return indexLines(this.spans, this.history.forksBefore(replid));
+  }
+
+  private attach(): void {
+    if (this.isAtEndOfStream) this.openCursor();
+    else this.beginAnew();
+  }
+
+  private beginAnew(): void {
+    this.isIndexDue ||= this.isEnabled || this.spans.length > 0;
+    this.spans = [];
+    this.replid = this.history.identity.replid;
+    this.offset = this.history.offset;
+    this.openCursor();
+    this.onWritten();
+  }
+
+  private openCursor(): void {
+    const { backlog } = this.history.stream;
+    this.cursor?.close();
+    this.cursor =
+      this.isOpen && this.isEnabled && backlog !== null ? backlog.open(toOffset(this.offset + 1)) : null;
+  }
+}
