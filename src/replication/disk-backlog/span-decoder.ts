@@ -90,11 +90,16 @@ export class SpanDecoder {
     return this.output.subarray(0, this.outputBytes);
   }
 
+  /** Whether the file before a mark is as it was written. */
+  isConfirmed(mark: string, checksum: number): boolean {
+    return isMarkWith(mark, formatChecksum(checksum));
+  }
+
   /** Returns the damage, or null. */
   private endSection(mark: string, markStart: number, endOffset: number): string | null {
     const { input, sectionStart } = this;
     const checksum = extendChecksum(this.checksum, input, sectionStart, markStart);
-    if (!isMarkWith(mark, formatChecksum(checksum))) return 'the checksum of the next mark is wrong';
+    if (!this.isConfirmed(mark, checksum)) return 'the checksum of the next mark is wrong';
     const sizeBytes = offsetOfMark(mark, this.offset) - this.offset;
     const isPossible =
       sizeBytes >= 0 && sizeBytes <= Math.min(LARGEST_SECTION_BYTES, endOffset - this.offset);

@@ -1,11 +1,12 @@
 /** Deliberate faults in the use of the log as a backlog. */
 import { BacklogCursor } from '../../../src/replication/backlog.js';
 import { DiskBacklog } from '../../../src/replication/disk-backlog/disk-backlog.js';
+import { SpanDecoder } from '../../../src/replication/disk-backlog/span-decoder.js';
 import { EditWriter } from '../../../src/replication/disk-backlog/stream-edits.js';
 import { History } from '../../../src/replication/history.js';
 import { forksOf } from '../../../src/replication/identity.js';
 import { at, replicationScenario } from '../../../src/simulator/scenarios/scenarios.js';
-import { testMutations } from './mutation.js';
+import { simulate, testMutations, testMutationsWith } from './mutation.js';
 import { patch } from './patch.js';
 
 /** Both commands have the same length. */
@@ -91,12 +92,38 @@ testMutations([
       ),
     plan: (seed) =>
       replicationScenario(seed, [
-        at(1000, 600, { kind: 'disk-hang', target: 'server-1' }),
+        command(1000, 'CONFIG', 'SET', 'appendfsync', 'no'),
         at(1400, 3000, { kind: 'kill', target: 'server-2' }),
         at(1500, 200, { kind: 'power-loss', target: 'server-1', torn: false }),
         at(3000, 200, { kind: 'kill', target: 'server-1' }),
       ]),
     timings: 3,
+    rules: ['stream-prefix'],
+  },
+]);
+
+/** The disk changes a key in each block that is read for a replica. */
+const simulateWithDamage: typeof simulate = (plan) => {
+  const [damage] = patch(
+    SpanDecoder,
+    'feed',
+    (original) =>
+      function (this: SpanDecoder, bytes) {
+        original.call(this, Buffer.from(bytes.latin1Slice().replaceAll('split', 'splat'), 'latin1'));
+      },
+  );
+  try {
+    return simulate(plan);
+  } finally {
+    damage.remove();
+  }
+};
+
+testMutationsWith(simulateWithDamage, [
+  {
+    name: 'a damaged increment is sent',
+    apply: () => patch(SpanDecoder, 'isConfirmed', () => () => true),
+    plan: absence,
     rules: ['stream-prefix'],
   },
 ]);

@@ -26,7 +26,7 @@ export type Runner<Plan> = (plan: Plan) => { readonly rule: string; readonly rep
 /** A run takes seconds of CPU time. The long limit only protects against a busy machine. */
 const TIMEOUT_MS = 600_000;
 
-const simulate: Runner<AnyPlan> = (plan) => {
+export const simulate: Runner<AnyPlan> = (plan) => {
   const outcome = run(plan);
   const [violation] = outcome.violations;
   return violation === undefined ? null : { rule: violation.rule, report: outcomeReport(outcome) };
