@@ -40,7 +40,7 @@ const SERVE_LAYERS = [
   ['addresses', 'folder'],
   ['parts', 'peers'],
   ['access', 'copies', 'repair', 'sentinel-port'],
-  ['keepers'],
+  ['keepers', 'fitness'],
 ];
 
 /** Folders of pure decisions, which import no other folder and no package. */

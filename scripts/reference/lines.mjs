@@ -14,6 +14,7 @@ export const LINES = {
     'durable-down-when-refused':
       "with that timeout they elect at once when the master's port refuses connections",
     'durable-preferred-zone': 'the [zone](../guards.md#a-preferred-zone) for the master that they elect',
+    'durable-handicap': '0 to 15; the lowest takes over among equal replicas. `vedette serve` measures it',
     'durable-lease':
       'milliseconds for which a master [answers reads without a round trip](durability.md#what-it-costs)',
     'durable-peers': 'hosts and ports of the other servers of the group',
@@ -153,6 +154,7 @@ export const LINES = {
     durable_isolated: '1: the master reaches too few replicas',
     durable_master_lost: '`refused` or `silent`, if this replica has lost its master',
     durable_disk_problem: '1: an fsync of the AOF hangs, or the group file cannot be written',
+    durable_handicap: '`durable-handicap`',
     durable_priority: '`replica-priority` as it is set, also at a master',
     durable_keeps_messages: '1: this release can send a proxy the messages that its subscribers have missed',
     durable_wait:
@@ -163,7 +165,7 @@ export const LINES = {
     durable_old_releases: 'servers that were refused because they are too old to share the group',
     durable_recorded_acknowledgements:
       'the `min-replicas-to-acknowledge` that the group has recorded; absent if this server has the same',
-    durable_disk_slow: '1: each of the last two writes of the group file took over half a second',
+    durable_disk_slow: '1: a write of the group file takes over half a second',
     durable_fsync_overdue: '1 while an fsync of the AOF has run for ten seconds',
     durable_silent_members: 'the members with data whose answers the last election lacked',
     durable_awaited_copies:

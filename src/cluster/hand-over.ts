@@ -200,7 +200,9 @@ export class HandOver implements HandOverWay {
       const mayLead = ({ isOnline, memberId }: ReplicaSession): boolean =>
         isOnline && (!group.isEnabled || members.some(({ id }) => id === memberId));
       const offset = sessions.reduce((least, { ackOffset }) => Math.min(least, ackOffset), Infinity);
-      if (!sessions.every(mayLead) || offset <= bestOffset) continue;
+      const isBetter: boolean =
+        offset > bestOffset || (offset === bestOffset && node.handicap < (best?.handicap ?? 0));
+      if (!sessions.every(mayLead) || !isBetter) continue;
       best = node;
       bestOffset = offset;
     }

@@ -258,6 +258,7 @@ export class Messenger {
       host: values['cluster-announce-ip'] ?? '',
       flags: flagBits(myself, true),
       isServing: view.isServing,
+      handicap: myself.handicap,
       isInPreferredZone: myself.isInPreferredZone,
       cannotWrite: this.cannotWrite,
       isPaused: view.isPausedForFailover,

@@ -58,7 +58,7 @@ export class Placement {
 
   /**
    * The standing by Redis's rules: replicas that do not work any more count, too. A working one with the same data in the
-   * preferred zone comes first.
+   * preferred zone, or with a lower handicap, comes first.
    */
   rank(master: KnownNode): number {
     const { myself } = this.context.view;
@@ -123,7 +123,7 @@ export class Placement {
   }
 }
 
-/** Whether `a` is preferred to `b` for its zone. */
+/** Whether `a` is preferred to `b` for its zone, or else for its handicap. */
 function isPreferred(a: KnownNode, b: KnownNode): boolean {
-  return a.isInPreferredZone && !b.isInPreferredZone;
+  return a.isInPreferredZone === b.isInPreferredZone ? a.handicap < b.handicap : a.isInPreferredZone;
 }

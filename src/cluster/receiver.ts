@@ -128,6 +128,7 @@ export class Receiver {
     sender.replicationOffset = header.offset;
     sender.isPausedForFailover = header.isPaused;
     sender.isInPreferredZone = header.isInPreferredZone;
+    sender.handicap = header.handicap;
     if (!header.cannotWrite) sender.unwritableSinceMs = 0;
     else if (sender.unwritableSinceMs === 0) sender.unwritableSinceMs = nowMs;
     const { masterId, offset } = header;

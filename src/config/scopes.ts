@@ -36,6 +36,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'durable-election-timeout': '--down-after',
   'durable-down-when-refused': 'down-when-refused at port 26379',
   'durable-preferred-zone': 'preferred-zone at port 26379',
+  'durable-handicap': 'replica-priority',
   'durable-peers': '--members',
   'durable-name': '--self',
   'durable-wish': '--members',

@@ -33,6 +33,8 @@ export interface ReplicaFacts {
   readonly isUnsynchronised?: boolean;
   /** The operator prefers a master in its zone. */
   readonly isInPreferredZone: boolean;
+  /** `durable-handicap`: lower is better. Sentinels do not know it. */
+  readonly handicap?: number;
   /** How many bytes of the replication stream it has processed. */
   readonly offset: bigint;
   readonly suspected: boolean;
@@ -186,6 +188,7 @@ export function compareReplicas(a: ReplicaFacts, b: ReplicaFacts, isDataAwaited 
       compareHistories(historyOf(b, bTerm), historyOf(a, aTerm)) ||
       a.priority - b.priority ||
       compareZones(a, b) ||
+      (a.handicap ?? 0) - (b.handicap ?? 0) ||
       compareIdentities(a, b)
     );
   }

@@ -74,6 +74,7 @@ export class Exchange {
       typedNotes: undefined,
       reachedRuns: undefined,
       addresses: undefined,
+      fitness: undefined,
     });
     if (text === this.announced) return;
     this.announced = text;

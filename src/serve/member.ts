@@ -21,6 +21,7 @@ import { disagreements } from './decisions/disagreements.js';
 import { promiseOf } from './decisions/group-size.js';
 import { Outlook } from './decisions/outlook.js';
 import { Exchange } from './exchange.js';
+import { FitnessKeeper } from './fitness/fitness-keeper.js';
 import { Folder } from './folder/folder.js';
 import { checkFolder, Forming } from './forming.js';
 import { GroupLog } from './group-log.js';
@@ -73,6 +74,7 @@ export class Member {
   private readonly readiness: Readiness;
   private readonly forming: Forming;
   private readonly departure: Departure;
+  private readonly fitness: FitnessKeeper;
   private listener: Listener | null = null;
   private timer: Timer | null = null;
   private phase: Report['phase'] = 'running';
@@ -147,6 +149,7 @@ export class Member {
     this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
     this.departure = new Departure(this.folder, this.log);
+    this.fitness = new FitnessKeeper(this.keeperContext(), peers);
     this.forming = new Forming(
       { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
       {
@@ -208,6 +211,7 @@ export class Member {
       backup: this.backup,
       stall: this.serverWatch.stall,
       slowLogSerial: this.exchange.slowLog.serial || undefined,
+      fitness: this.fitness.report,
       ...parts,
       hasData: parts.hasData && !this.repair.isDamaged,
     };
@@ -293,6 +297,7 @@ export class Member {
     this.readiness.isReady = false;
     this.timer?.cancel();
     this.forming.close();
+    this.fitness.close();
     this.exchange.announce();
     const finish = (): void => {
       this.listener?.close();
@@ -428,6 +433,7 @@ export class Member {
     repair.look(outlook, keeper.server, keeper.hasAllParts);
     this.tell([
       ...condition.notes,
+      ...this.fitness.look(outlook, keeper.server),
       ...admitter.notes,
       ...disagreements(outlook),
       ...this.exchange.visitors.notes(outlook),

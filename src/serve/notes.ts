@@ -18,6 +18,7 @@ const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: nu
   'lists-differ': [ROUND_MS, PROCEDURE_MS],
   'passwords-differ': [ROUND_MS, PROCEDURE_MS],
   information: [ROUND_MS, Infinity],
+  weakness: [ROUND_MS, PROCEDURE_MS],
 };
 
 interface Entry {
@@ -60,8 +61,9 @@ export class Notes {
   }
 }
 
-/** A wait for a member goes on when the error of the last attempt changes. */
+/** A wait for a member goes on when the error of the last attempt changes, and a weakness when its figure does. */
 function keyOf(note: Note): string {
+  if (note.kind === 'weakness') return note.text;
   return note.absent === undefined ? wordsOf(note) : `${note.kind} ${note.absent.name}`;
 }
 

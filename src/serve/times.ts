@@ -43,6 +43,15 @@ export const LONGEST_PAUSE_MS = 15_000;
 /** The time between two PINGs to a node grows in a large cluster, because each node sends to all others. */
 export const PING_MS_PER_NODE = 25;
 
+// A good master
+
+/** From these delays on a member is starved, has a slow disk, or is distant. Loaded machines, disks with platters and the zones of a region stay below. */
+export const HARMFUL_DELAYS_MS = { cpu: 20, disk: 300, distance: 20 } as const;
+/** A master hands over when a replica has been clearly better for this time. It is longer than the window of each measurement. */
+export const WEAK_MASTER_MS = 30_000;
+/** Load repeats daily. A master that stays sound for so long shows that the role has not caused the weakness of its predecessor. */
+export const LOAD_CYCLE_MS = 25 * 3_600_000;
+
 // The server
 
 /** A server that is starting or busy cannot tell its view, so its member tries this often. */

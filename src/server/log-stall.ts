@@ -6,6 +6,7 @@
  * cause in Redis.
  */
 import type { Logger } from '../log/logger.js';
+import { CRON_MS } from './cron-timer.js';
 
 /** Longer than the period of a sentinel's PING, so that one is answered during each of many slow fsyncs. */
 const STALL_MS = 2000;
@@ -13,6 +14,8 @@ const STALL_MS = 2000;
 const LONGEST_GAP_MS = STALL_MS / 2;
 /** No disk that works needs this time for an fsync. */
 const OVERDUE_MS = 10_000;
+/** Without writes there are no fsyncs, and the last ones tell nothing about the disk after this time. */
+const REMEMBERED_MS = 60_000;
 
 export class LogStall {
   /** Called when a stall begins or ends. */
@@ -22,14 +25,27 @@ export class LogStall {
   isOverdue = false;
   private runningSinceMs: number | null = null;
   private waitedMs = 0;
+  private seenRunningAtMs = -Infinity;
+  private runningMs = 0;
+  /** The durations of the last three fsyncs, as far as the periodic work has seen them. */
+  private readonly durationsMs = [0, 0, 0];
   /** The last look during the present wait; null without a wait. */
   private lookedAtMs: number | null = null;
   private readonly postponed: (() => void)[] = [];
 
   constructor(private readonly log: Logger) {}
 
+  /** The time that each of the last fsyncs has taken at least. */
+  usualFsyncMs(nowMs: number): number {
+    const [first, second, third] = this.durationsMs;
+    return nowMs - this.seenRunningAtMs > REMEMBERED_MS ? 0 : Math.min(first, second, third);
+  }
+
   /** Periodic work during any fsync. */
   noteRunning(nowMs: number): void {
+    // A long command delays the news of the end, and that is not the fault of the disk.
+    if (this.runningSinceMs !== null) this.runningMs += Math.min(nowMs - this.seenRunningAtMs, CRON_MS);
+    this.seenRunningAtMs = nowMs;
     this.runningSinceMs ??= nowMs;
     this.isOverdue = nowMs - this.runningSinceMs >= OVERDUE_MS;
   }
@@ -48,6 +64,9 @@ export class LogStall {
 
   /** An fsync has ended. */
   noteProgress(): void {
+    this.durationsMs.shift();
+    this.durationsMs.push(this.runningMs);
+    this.runningMs = 0;
     this.isOverdue = false;
     this.runningSinceMs = null;
     this.waitedMs = 0;

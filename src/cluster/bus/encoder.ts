@@ -7,6 +7,7 @@ import {
   GossipAt,
   HEADER_BYTES,
   HOST_BYTES,
+  HANDICAP_SHIFT,
   HeaderAt,
   ID_BYTES,
   MessageFlag,
@@ -87,7 +88,9 @@ function writeHeader(bytes: Buffer, header: MessageHeader): void {
     (header.isForced ? MessageFlag.forceAck : 0) |
     (header.knowsExtensions ? MessageFlag.extensions : 0);
   bytes[HeaderAt.ownFlags] =
-    (header.isInPreferredZone ? OwnFlag.preferredZone : 0) | (header.cannotWrite ? OwnFlag.cannotWrite : 0);
+    (header.handicap << HANDICAP_SHIFT) |
+    (header.isInPreferredZone ? OwnFlag.preferredZone : 0) |
+    (header.cannotWrite ? OwnFlag.cannotWrite : 0);
 }
 
 function writePayload(bytes: Buffer, body: MessageBody): void {

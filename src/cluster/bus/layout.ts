@@ -48,6 +48,8 @@ export const GossipAt = {
 export const MessageFlag = { paused: 1, forceAck: 2, extensions: 4 } as const;
 
 export const OwnFlag = { preferredZone: 1, cannotWrite: 2 } as const;
+/** The upper bits of the same byte are the handicap. */
+export const HANDICAP_SHIFT = 4;
 
 export const ExtensionType = { hostname: 0, humanName: 1, forgottenNode: 2, shardId: 3 } as const;
 /** The later types differ between the two. Redis has only one: the secret of the connections for its moves of slots. */

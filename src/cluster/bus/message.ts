@@ -65,6 +65,8 @@ export interface MessageHeader {
   readonly isForced: boolean;
   /** The sender is in the zone that it prefers for masters. */
   readonly isInPreferredZone: boolean;
+  /** The sender's `durable-handicap`. */
+  readonly handicap: number;
   /** The sender refuses writes, because its disk does not take them, or its durable shard does not confirm them. */
   readonly cannotWrite: boolean;
   /** The sender understands ping extensions. */

@@ -47,6 +47,7 @@ export const ANNOUNCED = [
   'cluster-announce-human-nodename',
   'cluster-replica-no-failover',
   'cluster-preferred-zone',
+  'durable-handicap',
   'availability-zone',
 ] as const;
 
@@ -130,5 +131,6 @@ function announce(
   myself.humanName = values['cluster-announce-human-nodename'];
   const zone = values['availability-zone'];
   myself.isInPreferredZone = zone !== '' && zone === values['cluster-preferred-zone'];
+  myself.handicap = values['durable-handicap'];
   myself.neverFailsOver = values['cluster-replica-no-failover'];
 }

@@ -52,6 +52,8 @@ export class KnownNode {
   neverFailsOver = false;
   /** Its `availability-zone` is its `cluster-preferred-zone`. */
   isInPreferredZone = false;
+  /** Its `durable-handicap`. */
+  handicap = 0;
   /** Since when it has said that its disk does not take writes; 0: it does. */
   unwritableSinceMs = 0;
   /** Its last message said that it waits for a replica to take over. */

@@ -4,6 +4,9 @@ import type { DirectiveTable } from '../directive.js';
 import { masterAddress, serverAddresses } from '../special-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
+/** The cluster bus has four bits for it. */
+export const GREATEST_HANDICAP = 15;
+
 export const LONGEST_LEASE_MS = 250;
 
 export const replicationDirectives = {
@@ -31,6 +34,7 @@ export const replicationDirectives = {
   'durable-election-timeout': integer({ default: 0, min: 0, max: INT_MAX }),
   'durable-down-when-refused': yesNo(true, { isLeftOutOfAll: true }),
   'durable-preferred-zone': optionalText({ isLeftOutOfAll: true }),
+  'durable-handicap': integer({ default: 0, min: 0, max: GREATEST_HANDICAP, isLeftOutOfAll: true }),
   'durable-lease': integer({
     default: 50,
     min: 10,

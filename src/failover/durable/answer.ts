@@ -51,6 +51,8 @@ export interface GroupAnswer {
   readonly priority?: number;
   /** Its `availability-zone` is its `durable-preferred-zone`. */
   readonly isInPreferredZone?: boolean;
+  /** `durable-handicap`, unless it is 0. */
+  readonly handicap?: number;
   /** All ids that the server has given up, the latest first. */
   readonly formerIds: readonly MemberId[];
   /** The former ids whose promises the server still knows. None of them has voted in a later term than `promised`. */
@@ -173,6 +175,7 @@ function optionalFields(fields: Record<string, unknown>): Partial<GroupAnswer> {
     masterSyncedOffset: isAmount(masterSyncedOffset) ? masterSyncedOffset : undefined,
     slowSaveMs: isAmount(slowSaveMs) ? slowSaveMs : undefined,
     isInPreferredZone: fields.isInPreferredZone === true || undefined,
+    handicap: isAmount(fields.handicap) ? fields.handicap : undefined,
     isRestored: fields.isRestored === true,
     isRecovering: fields.isRecovering === true,
     isLoading: fields.isLoading === true,

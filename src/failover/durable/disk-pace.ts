@@ -6,14 +6,20 @@ import type { GroupAnswer } from './answer.js';
 import { GIVE_UP_MS, RESPONSE_MS } from './times.js';
 
 export class DiskPace {
-  /** The usual time of a write; undefined on a quick disk. */
-  slowSaveMs: number | undefined = undefined;
+  /** The usual time of an fsync of the log. The file is seldom written, so only this shows a slow disk before an election. */
+  fsyncMs = 0;
+  #usualMs = 0;
   #lastMs = 0;
+
+  /** The usual time of a write, which syncs the file and its folder; undefined on a quick disk. */
+  get slowSaveMs(): number | undefined {
+    const usualMs = Math.min(Math.max(this.#usualMs, 2 * this.fsyncMs), GIVE_UP_MS);
+    return usualMs > RESPONSE_MS ? Math.ceil(usualMs) : undefined;
+  }
 
   /** One long write may have hung, so the shorter of the last two counts. */
   noteWrite(durationMs: number): void {
-    const usualMs = Math.min(durationMs, this.#lastMs, GIVE_UP_MS);
-    this.slowSaveMs = usualMs > RESPONSE_MS ? Math.ceil(usualMs) : undefined;
+    this.#usualMs = Math.min(durationMs, this.#lastMs);
     this.#lastMs = durationMs;
   }
 }

@@ -94,6 +94,8 @@ export class GroupMachine implements Core {
   refusal: SuccessionRefusal | null = null;
   /** The voters that the last election has lacked; null since this server has led or followed. */
   lacking: Wait | null = null;
+  /** This server has won an election on an order, and has followed no other master since. */
+  wasOrdered = false;
   #role: Role = FOLLOWER;
   #hasStarted = false;
   #isEnabled = false;
@@ -170,6 +172,7 @@ export class GroupMachine implements Core {
 
   step(event: GroupEvent, nowMs: number, facts: ServerFacts): GroupOutput {
     const step: Step = { nowMs, facts, policy: this.policyFor(facts), actions: [] };
+    this.member.saves.pace.fsyncMs = facts.usualFsyncMs ?? 0;
     if (this.#hasStarted) this.#followSetting(step, 'doubt');
     this.#handle(step, event);
     this.#advance(step, LINK_EVENTS.has(event.kind));
@@ -448,6 +451,7 @@ export class GroupMachine implements Core {
   }
 
   #becomeFollower(step: Step): void {
+    this.wasOrdered = false;
     this.#endCandidacy(step);
     this.#setRole(step, FOLLOWER);
   }

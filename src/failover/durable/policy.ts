@@ -26,6 +26,7 @@ export interface Core {
   readonly isCampaigning: boolean;
   readonly isElected: boolean;
   refusal: SuccessionRefusal | null;
+  wasOrdered: boolean;
   answer(moment: Moment): GroupAnswer;
 }
 

@@ -121,9 +121,11 @@ export interface ServerFacts {
   readonly isLogStalled: boolean;
   /** An fsync of the log has not ended for long, whether or not a reply waits for it. */
   readonly isFsyncOverdue: boolean;
+  readonly usualFsyncMs?: number;
   /** As in {@link GroupAnswer}. */
   readonly priority: number;
   readonly isInPreferredZone?: boolean;
+  readonly handicap?: number;
   readonly boundForMs: number;
   readonly hasLostMaster: boolean;
 }

@@ -144,6 +144,7 @@ export class VoterState {
       leaseMs: facts.leaseMs,
       priority: facts.priority,
       isInPreferredZone: facts.isInPreferredZone || undefined,
+      handicap: facts.handicap || undefined,
       declaration: facts.declaration,
       formerIds,
       inheritedIds: this.#inheritedIds,

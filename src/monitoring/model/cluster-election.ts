@@ -6,6 +6,7 @@ import {
   type ReplicaFacts,
 } from '../../failover/replica-ranking.js';
 import { counted } from '../format.js';
+import { numberIn } from '../reading/member-text.js';
 import {
   fileCheck,
   fileProblem,
@@ -37,6 +38,7 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
         : missingConsent(replica, group, lost));
     return {
       ...replica.facts,
+      handicap: numberIn(replica.info, 'durable_handicap') ?? 0,
       suspected: replica.facts.suspected || lost.has(replica),
       dataGeneration: isVedette(replica) ? replica.facts.dataGeneration : 1,
       promotionRefused: refusal ?? replica.facts.promotionRefused,
@@ -47,8 +49,8 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
   // Chance decides between replicas with the same data.
   const winners = ranking.ranked
     .filter(
-      ({ offset, isInPreferredZone }) =>
-        offset === best.offset && isInPreferredZone === best.isInPreferredZone,
+      ({ offset, isInPreferredZone, handicap }) =>
+        offset === best.offset && handicap === best.handicap && isInPreferredZone === best.isInPreferredZone,
     )
     .map(({ name }) => replicas.find(({ address }) => address === name)!);
   return {

@@ -22,6 +22,7 @@ export function servedElection(group: Group, lost: ReadonlySet<Peer>): Election 
   };
   const facts = replicas.map((replica): ReplicaFacts => ({
     ...replica.facts,
+    handicap: numberIn(replica.info, 'durable_handicap') ?? 0,
     // The servers break a tie by this id.
     runId: replica.info.get('durable_member') ?? '',
     suspected: !replica.isAlive || lost.has(replica),

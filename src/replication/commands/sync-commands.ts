@@ -127,6 +127,10 @@ function takeOptions(replication: Replication, client: Client, request: Request)
       reply.integer(replication.priority);
       return;
     }
+    if (option === 'handicap') {
+      reply.integer(replication.group.handicap);
+      return;
+    }
     if (option === 'prepare') {
       answerCandidate(replication.group, client, args.slice(i + 1));
       return;

@@ -116,6 +116,14 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.isForced;
   }
 
+  get handicap(): number {
+    return this.context.server.config.values['durable-handicap'];
+  }
+
+  get wasOrdered(): boolean {
+    return this.machine.wasOrdered;
+  }
+
   get requirements(): readonly Requirement[] {
     return this.machine.leader?.requirements ?? NO_REQUIREMENTS;
   }

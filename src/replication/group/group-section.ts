@@ -76,6 +76,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   // Proxies tell this release from earlier ones by it.
   info.field('durable_keeps_messages', true);
   info.field('durable_priority', group.configuredPriority);
+  info.field('durable_handicap', group.handicap);
   info.field('durable_wait', wait?.reason ?? '');
   info.field('durable_wait_voters', formatVoters(wait?.voters ?? []));
   info.field('durable_wait_needs_voters', wait?.needsVoters === true);

@@ -54,9 +54,11 @@ export function readFacts(
     mayAppend: sources.mayAppend(),
     isLogStalled: server.logStall.isStalled,
     isFsyncOverdue: server.logStall.isOverdue,
+    usualFsyncMs: server.logStall.usualFsyncMs(nowMs),
     // A server that hands over, or whose log fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
     priority: own.log.isFailing || !sources.mayAppend() ? 0 : priorityOf(sources),
     isInPreferredZone: zone !== '' && zone === values['durable-preferred-zone'],
+    handicap: values['durable-handicap'],
     electionTimeoutMs: values['durable-election-timeout'],
     leaseMs: values['durable-lease'],
     peers: values['durable-peers'],

@@ -15,7 +15,7 @@ import { openPeerLink } from '../peer-link.js';
 
 /** A replica that has not answered after this time delays no other one. */
 export const ANSWER_MS = 100;
-/** A replica with a better priority has this time to catch up. */
+/** A replica with a better priority or handicap has this time to catch up. */
 export const PREFERENCE_MS = 1000;
 /** A replica that this server has disconnected is back within this time. */
 const RETURN_MS = 2000;
@@ -29,6 +29,8 @@ export interface Successor {
   link: CommandLink | null;
   /** Null until it has answered. */
   priority: number | null;
+  /** `durable-handicap` */
+  handicap: number;
   /** Why it does not take over; null without such a reason. */
   obstacle: string | null;
   /** When it last had a link to this server. */
@@ -68,6 +70,7 @@ export class Successors {
       address,
       link: null,
       priority: null,
+      handicap: 0,
       obstacle,
       linkedMs: this.server.steadyClock.nowMs(),
     };
@@ -93,10 +96,12 @@ export class Successors {
   /** Whether a replica that has all writes may take over now, or a better one is worth waiting for. */
   accepts({ name }: ReplicaSession): boolean {
     const { remaining } = this;
-    const own = remaining.find((each) => each.name === name)?.priority ?? null;
+    const { priority: own = null, handicap = 0 } = remaining.find((each) => each.name === name) ?? {};
+    const hasFitterRival = remaining.some((each) => each.priority === own && each.handicap < handicap);
     const waitedMs = this.server.steadyClock.nowMs() - this.askedMs;
     return (
       own !== null &&
+      (!hasFitterRival || waitedMs >= PREFERENCE_MS) &&
       remaining.every(({ priority }) =>
         priority === null ? waitedMs >= ANSWER_MS : priority >= own || waitedMs >= PREFERENCE_MS,
       )
@@ -150,6 +155,12 @@ export class Successors {
     const link = openPeerLink(this.server, successor.address, onClose, takeError);
     successor.link = link;
     link.send(['PING'], takeError);
+    if (this.server.config.values['min-replicas-to-acknowledge'] > 0) {
+      // A server of 0.3.0 replies with an error.
+      link.send(['REPLCONF', 'handicap', '?'], (told) => {
+        if (typeof told === 'number') successor.handicap = told;
+      });
+    }
     link.send(['INFO', 'replication'], (reply) => {
       hasAnswered = true;
       const fields = infoFields(reply);

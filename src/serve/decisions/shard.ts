@@ -1,5 +1,6 @@
 /** Which node the members of a shard follow, and when its preferred member takes it back. Pure. */
 import type { NodeView } from '../../client/cluster-nodes.js';
+import type { MemberName } from '../model/member-list.js';
 import type { Layout, Report, Shard } from '../model/report.js';
 import { shardOf, zonesIn } from './layout.js';
 import type { Outlook } from './outlook.js';
@@ -57,10 +58,30 @@ export function headOf(
 export function shouldTakeBack(outlook: Outlook, layout: Layout, shard: Shard): boolean {
   const { own } = outlook;
   if (shard.members[0] !== own.name || own.server?.isLeading !== false) return false;
+  return isSteady(outlook) && isUneven(outlook, layout, ownersIn(outlook));
+}
+
+/** Whether all listed members are ready and stay, so that a change of the master disturbs no other procedure. */
+export function isSteady(outlook: Outlook): boolean {
   const stays = ({ isReady, isLeaving }: Report): boolean => isReady && isLeaving !== true;
-  if (outlook.agreementOn(outlook.list)?.every(stays) !== true) return false;
+  return outlook.agreementOn(outlook.list)?.every(stays) === true;
+}
+
+/** Whether no shard is taken back after this member has handed over to the successor. */
+export function isSpreadEvenlyWith(outlook: Outlook, successor: MemberName): boolean {
+  const { own, group } = outlook;
+  if (group.layout === null) return true;
+  const masters = ownersIn(outlook).map((name) => (name === own.name ? successor : name));
+  return isOwner(own) && !isUneven(outlook, group.layout, masters);
+}
+
+function ownersIn({ all }: Outlook): MemberName[] {
+  return all.filter(isOwner).map(({ name }) => name);
+}
+
+function isUneven(outlook: Outlook, layout: Layout, masters: readonly MemberName[]): boolean {
   const zoneOf = zonesIn(outlook.all);
-  const masterZones = outlook.all.filter(isOwner).map(({ name }) => zoneOf(name));
+  const masterZones = masters.map(zoneOf);
   const zones = new Set(layout.shards.flatMap(({ members }) => members.map(zoneOf)));
   const counts = [...zones]
     .map((zone) => masterZones.filter((other) => other === zone).length)

@@ -16,6 +16,8 @@ const NOTE_KINDS = [
   'passwords-differ',
   // A state that may last.
   'information',
+  // The member is starved, has a slow disk, or is distant.
+  'weakness',
   // A problem that a member mends by itself, if the others work.
   'repairable',
   'problem',

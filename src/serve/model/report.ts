@@ -142,6 +142,20 @@ export interface AccessReport {
   readonly isOpenToClients?: boolean;
 }
 
+export const WEAKNESSES = ['cpu', 'disk', 'distance'] as const;
+export type Weakness = (typeof WEAKNESSES)[number];
+
+/** The facts by which members compare each other as masters (decisions/fitness.ts). */
+export interface Fitness {
+  /** The usual wait for the CPU, for an fsync, and for answers of most copies; 0 if it is too short to matter. */
+  readonly delaysMs: Readonly<Record<Weakness, number>>;
+  /** `replica-priority`; 0 if the server cannot take over. */
+  readonly priority: number;
+  readonly isInPreferredZone: boolean;
+  /** The member has handed over for this reason, and gets the role back only by an election or an order. */
+  readonly yieldedFor?: Weakness;
+}
+
 export interface Report {
   readonly name: MemberName;
   /** Stays as long as the member's folder. */
@@ -201,6 +215,8 @@ export interface Report {
   readonly stall?: StallReport;
   /** Changes with the slow log of its server, so that the others fetch the news at once. */
   readonly slowLogSerial?: number;
+  /** Absent in 0.3.0. */
+  readonly fitness?: Fitness;
 }
 
 const names = v.array(memberName);
@@ -240,6 +256,14 @@ const stallShape: Shape<StallReport> = v.object({
   client: v.string(),
   sinceMs: count,
   outcome: v.picklist(STALL_OUTCOMES),
+});
+
+const fitnessShape: Shape<Fitness> = v.object({
+  delaysMs: v.object({ cpu: count, disk: count, distance: count }),
+  priority: count,
+  isInPreferredZone: v.boolean(),
+  // A later release may have more reasons.
+  yieldedFor: v.fallback(v.optional(v.picklist(WEAKNESSES)), undefined),
 });
 
 const accessShape: Shape<AccessReport> = v.object({
@@ -336,6 +360,7 @@ export const reportShape: Shape<Report> = v.object({
   backup: v.optional(backupShape),
   stall: v.optional(stallShape),
   slowLogSerial: v.optional(count),
+  fitness: v.optional(fitnessShape),
 });
 
 export function noteOf({ text, command, isRepairable }: Trouble): Note {

@@ -56,6 +56,12 @@ export class Peers {
     return link?.contact.kind === 'answered' ? link.answeredAtMs : null;
   }
 
+  /** The time that the last answer took; null unless this member answers. */
+  roundTripMs(name: MemberName): number | null {
+    const link = this.links.get(name);
+    return link?.contact.kind === 'answered' ? link.roundTripMs : null;
+  }
+
   /** Asks exactly these members from now on. */
   watch(names: Iterable<MemberName>): void {
     const wanted = new Set(names);
@@ -122,6 +128,8 @@ class PeerLink {
   contact: Contact = { kind: 'untried', round: 0 };
   seenStamp = '';
   answeredAtMs: number | null = null;
+  roundTripMs = 0;
+  private askedAtMs = 0;
   private answeredStamp = '';
   private readonly connection: KeptConnection;
   private state: 'idle' | 'asking' | 'asking-again' | 'closed' = 'idle';
@@ -143,6 +151,7 @@ class PeerLink {
     this.state = 'asking';
     this.timer.cancel();
     const round = this.round();
+    this.askedAtMs = this.platform.clock.monotonicMs();
     askMember(
       this.connection.open(),
       this.owner.request(this.name),
@@ -160,6 +169,7 @@ class PeerLink {
 
   private take(answer: PeerAnswer | Error, round: number): void {
     if (this.state === 'closed') return;
+    this.roundTripMs = this.platform.clock.monotonicMs() - this.askedAtMs;
     const { contact: before, answeredStamp } = this;
     // A new connection looks the name up again.
     if (isError(answer) || answer.report.name !== this.name) this.connection.close();

@@ -10,6 +10,7 @@ import type { Fields } from '../../sentinel/commands/instance-maps.js';
 import { MASTER_SETTINGS } from '../../sentinel/configuration/master-settings.js';
 import type { DurableOutlook } from '../../sentinel/failover/durable-outlook.js';
 import type { InfoSection } from '../../server/info.js';
+import { handicapOf } from '../decisions/fitness.js';
 import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
 import type { ServerView } from '../model/report.js';
 import { isLinkUp, type ShownGroup, type ShownInstance } from './shown-group.js';
@@ -111,6 +112,7 @@ export function rankingOf(group: ShownGroup, acceptsLoss = false): Ranking<Candi
       runId: id,
       priority: view?.priority ?? DEFAULT_PRIORITY,
       isInPreferredZone: report?.zone !== '' && report?.zone === group.settings.preferredZone,
+      handicap: report?.fitness && handicapOf(report.fitness),
       offset: BigInt(view?.offset ?? 0),
       suspected: downSinceMs !== null,
       connected: silentSinceMs === null,

@@ -43,6 +43,7 @@ import { checkShardData } from './shard-data.js';
 import { checkShortPauses } from './short-pauses.js';
 import { checkSlotOwners } from './slot-owners.js';
 import { checkStandstill } from './standstill.js';
+import { checkSteadyMaster } from './steady-master.js';
 import { checkStreamPrefix } from './stream-prefix.js';
 import { checkWaitPromise } from './wait-promise.js';
 import { checkWholeSlots } from './whole-slots.js';
@@ -97,6 +98,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkMajorityServes(scene);
   checkShortPauses(scene);
   checkWorkingMaster(scene);
+  checkSteadyMaster(scene);
   checkOneGroup(scene);
   checkDeclaredVotes(scene);
   checkNamedMaster(scene);

@@ -39,6 +39,7 @@ type ExplicitProcedure =
   | 'one member and back'
   | 'failover to a hung member'
   | 'failover on slow disks'
+  | 'load that starves each master'
   | 'failover during a reboot'
   | 'failover beside a hung voter'
   | 'two failures while growing'

@@ -30,6 +30,7 @@ const CONFIG_PATH = '/etc/vedette.conf';
 /** The time from the spawn of a part to its first instruction. */
 const PART_START_MS = 120;
 const LOOK_MS = 20;
+const QUOTA_PERIOD_MS = 100;
 const ORDER_MS = 30_000;
 const PART_KINDS: readonly PartKind[] = ['server', 'sentinel'];
 
@@ -190,6 +191,15 @@ export class ServedWorld {
     const processes = [...this.virtualWorld.host(host).processes];
     for (const process of processes) process.pause();
     return () => processes.forEach((process) => process.resume());
+  }
+
+  /** Lets time pass, of which these machines run a fifth, as under a container's quota. */
+  starve(hosts: () => readonly string[], forMs: number): void {
+    for (const endMs = this.nowMs + forMs; this.nowMs < endMs; this.advance(0.2 * QUOTA_PERIOD_MS)) {
+      const resumptions = hosts().map((host) => this.freeze(host));
+      this.advance(0.8 * QUOTA_PERIOD_MS);
+      for (const resume of resumptions) resume();
+    }
   }
 
   losePower(host: string, torn = true): void {

@@ -27,6 +27,7 @@ function header(overrides: Partial<MessageHeader> = {}): MessageHeader {
     host: '',
     flags: 0x11,
     isServing: false,
+    handicap: 0,
     isInPreferredZone: false,
     cannotWrite: false,
     isPaused: false,

@@ -55,6 +55,7 @@ abstract class BaseCampaign implements Campaign {
 export class OrderedCampaign extends BaseCampaign {
   override conclude(step: Step, outcome: Outcome): void {
     super.conclude(step, outcome);
+    this.core.wasOrdered = outcome.kind === 'won';
     if (outcome.kind === 'lost' && outcome.why.kind === 'behind') this.core.timer.behindAtMs = step.nowMs;
   }
 }

@@ -95,6 +95,7 @@ function comparePlaces(a: GroupAnswer, b: GroupAnswer): number {
     Number(a.isIncumbent === true) - Number(b.isIncumbent === true) ||
     (b.priority ?? Number.MAX_SAFE_INTEGER) - (a.priority ?? Number.MAX_SAFE_INTEGER) ||
     Number(a.isInPreferredZone === true) - Number(b.isInPreferredZone === true) ||
+    (b.handicap ?? 0) - (a.handicap ?? 0) ||
     (a.id < b.id ? 1 : -1)
   );
 }

@@ -19,6 +19,7 @@ import {
 import { replace, rotatePassword, shrinkToOneAndBack } from './maintenance.js';
 import { makeClientMistake, makeMistake } from './mistake-trials.js';
 import type { Steps } from './steps.js';
+import { starveEachMaster } from './weak-masters.js';
 
 /** Returns false when a rule was broken. */
 export function perform(steps: Steps, procedure: Procedure): boolean {
@@ -43,6 +44,8 @@ export function perform(steps: Steps, procedure: Procedure): boolean {
       return failOverToHungMember(steps);
     case 'failover on slow disks':
       return failOverOnSlowDisks(steps);
+    case 'load that starves each master':
+      return starveEachMaster(steps);
     case 'failover during a reboot':
       return failOverDuringReboot(steps);
     case 'failover beside a hung voter':

@@ -1,0 +1,14 @@
+/** A deliberate fault in the hand-over of a weak master. */
+import { FitnessKeeper } from '../../../src/serve/fitness/fitness-keeper.js';
+import { testMutations } from './mutation.js';
+import { wrapGetter } from './patch.js';
+import { withProcedure } from './served-plans.js';
+
+testMutations([
+  {
+    name: 'a member does not tell that it has handed over for a weakness',
+    apply: () => wrapGetter(FitnessKeeper, 'report', (fitness) => ({ ...fitness, yieldedFor: undefined })),
+    plan: withProcedure('load that starves each master'),
+    rules: ['steady-master'],
+  },
+]);
