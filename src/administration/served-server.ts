@@ -148,6 +148,10 @@ export class ServedServer implements Administration {
     if (request.isWord(1, 'view')) return this.view.answer(client, request);
     if (request.isWord(1, 'wait')) return this.wait(client, request.safeInteger(2));
     if (request.isWord(1, 'changes')) return this.tellChanges(client);
+    if (request.isWord(1, 'silent')) {
+      this.replication.group.silence.noteReport(request.text(2));
+      return reply.ok();
+    }
     if (client === this.waitingClient) this.endWait?.();
     const instruction = parseJson(textFromBytes(request.text(2)), instructionShape);
     if (instruction === null) reply.error('ERR Invalid instruction');

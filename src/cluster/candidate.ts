@@ -3,6 +3,7 @@
  * The candidacies in failover/ decide when to ask for votes and whether the replica has won.
  */
 import type { CandidateFacts, CandidateStep } from '../failover/candidacy.js';
+import { nextQuestionMs } from '../failover/early-suspicion.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { HoldReason } from '../failover/events.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
@@ -228,11 +229,22 @@ export class Candidate {
           manualFailover.refuse();
           return Infinity;
         }
-        const againMs = context.nowMs + ASK_GROUP_AGAIN_MS;
+        const againMs = this.nextQuestionToGroupMs();
+        consent.expire();
         election.candidacy.holdBack(againMs);
         return againMs;
       }
     }
+  }
+
+  /** The other members notice a silent machine a moment sooner or later than this one. */
+  private nextQuestionToGroupMs(): number {
+    const {
+      context: { nowMs },
+      group: { silence },
+    } = this.parts;
+    const soonMs = silence.isMachineSilent ? nextQuestionMs(silence.machineSilentAtMs, nowMs) : Infinity;
+    return Math.min(Math.ceil(soonMs), nowMs + ASK_GROUP_AGAIN_MS);
   }
 
   private requestVotes(master: KnownNode, openEpoch: Epoch | null): boolean {

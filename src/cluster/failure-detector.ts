@@ -8,6 +8,7 @@
 import { Agreement, FailureReports } from '../failover/agreement.js';
 import type { Randomness } from '../platform/platform.js';
 import { isConnectionRefused } from '../platform/system-errors.js';
+import type { MasterSilence } from '../replication/group/master-silence.js';
 import type { Bus } from './bus/bus.js';
 import type { DeadMasters } from './dead-masters.js';
 import { describeNode, peerAndMaster, peerReference, type FailoverEventPublisher } from './events.js';
@@ -47,6 +48,7 @@ export interface FailureDetectorParts {
   readonly events: FailoverEventPublisher;
   readonly suspicions: NodeSuspicions;
   readonly deadMasters: DeadMasters;
+  readonly silence: MasterSilence;
   readonly random: Randomness;
 }
 
@@ -204,7 +206,18 @@ export class FailureDetector {
       if (node === view.myself || node.membership !== 'member') continue;
       nextMs = Math.min(nextMs, this.check(node, nowMs));
     }
-    return nextMs;
+    return Math.min(nextMs, this.checkMachineOfMaster(nowMs));
+  }
+
+  /** A replica suspects its master when the whole machine is silent, unless the bus has brought a message since. Returns the next deadline. */
+  private checkMachineOfMaster(nowMs: number): number {
+    const { context, silence } = this.parts;
+    const { master } = context.view.myself;
+    if (master?.health !== 'alive' || master.dataReceivedMs >= silence.reportedAtMs) return Infinity;
+    if (nowMs < silence.machineSilentAtMs) return silence.machineSilentAtMs;
+    if (master.pingSentMs === 0) this.ping(master);
+    this.suspect(master, Math.round(nowMs - master.dataReceivedMs));
+    return Infinity;
   }
 
   private check(node: KnownNode, nowMs: number): number {

@@ -50,6 +50,11 @@ export class GroupConsent {
     return this.refusal === null ? 'given' : 'refused';
   }
 
+  /** Makes the next {@link get} ask again. */
+  expire(): void {
+    this.answeredAtMs = -Infinity;
+  }
+
   /** Forgets the answer and the question. */
   reset(): void {
     this.refusal = null;

@@ -75,7 +75,8 @@ export class MasterFitness {
   private get isAgreementOverdue(): boolean {
     const { values, nowMs } = this.context;
     const isFast = this.group.record !== null && values['cluster-election-delay'] === 'fast';
-    const waitMs = isFast ? FAST_AGREEMENT_MS : AGREEMENT_MS;
+    // The other masters do not watch the machine, and would agree only after their timeout.
+    const waitMs = this.group.silence.isMachineSilent ? 0 : isFast ? FAST_AGREEMENT_MS : AGREEMENT_MS;
     return this.suspicion !== null && nowMs - this.suspicion.sinceMs >= waitMs;
   }
 

@@ -108,7 +108,18 @@ export function createNodeParts(foundation: NodeFoundation): NodeParts {
     random,
   });
   const deadMasters = new DeadMasters({ context, network: server.tls.replicationNetwork, scheduler, events });
-  const detector = new FailureDetector({ context, bus, messenger, events, suspicions, deadMasters, random });
+  const { silence } = group;
+  silence.listeners.push(() => scheduler.wake());
+  const detector = new FailureDetector({
+    context,
+    bus,
+    messenger,
+    events,
+    suspicions,
+    deadMasters,
+    silence,
+    random,
+  });
   const manualFailover = new ManualFailover({
     context,
     messenger,

@@ -75,6 +75,7 @@ export class Exchange {
       reachedRuns: undefined,
       addresses: undefined,
       fitness: undefined,
+      silenceLimitMs: undefined,
     });
     if (text === this.announced) return;
     this.announced = text;

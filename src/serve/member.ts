@@ -47,6 +47,7 @@ import { Peers, type PeersOwner } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
 import { Readiness } from './readiness.js';
 import { Repair } from './repair/repair.js';
+import { MasterWatch } from './silence/master-watch.js';
 import { HEARTBEAT_MS, LOOK_MS } from './times.js';
 
 export class Member {
@@ -68,6 +69,7 @@ export class Member {
   private readonly exchange: Exchange;
   private readonly port: PeerPort;
   private readonly serverWatch: ServerWatch;
+  private readonly masterWatch: MasterWatch | null;
   private admitter: Admitter;
   private readonly repair: Repair;
   private readonly addresses: KnownAddresses;
@@ -146,6 +148,8 @@ export class Member {
       },
     );
     const context = { machine, settings, folder, log: this.log, onChange: owner.onChange };
+    const watching = { users, peers, request: () => this.exchange.request(), ...context };
+    this.masterWatch = settings.watchesMachines === true ? new MasterWatch(watching) : null;
     this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
     this.departure = new Departure(this.folder, this.log);
@@ -208,6 +212,7 @@ export class Member {
       access: this.accessReport,
       changedSettings: this.ledger.changedSettings,
       hasObserverUser: true,
+      silenceLimitMs: this.masterWatch?.limitMs,
       backup: this.backup,
       stall: this.serverWatch.stall,
       slowLogSerial: this.exchange.slowLog.serial || undefined,
@@ -302,6 +307,7 @@ export class Member {
     const finish = (): void => {
       this.listener?.close();
       this.port.close();
+      this.masterWatch?.close();
       this.admitter.close();
       this.administrator.close();
       this.hasEnded = true;
@@ -379,6 +385,7 @@ export class Member {
     const { group } = this.folder.state;
     this.administrator.attach(this.keeper?.server ?? this.forming.moveIn?.server ?? null);
     const outlook = group && new Outlook(this.report, group, this.peers.contacts);
+    if (outlook !== null) this.masterWatch?.look(outlook, this.keeper);
     if (outlook !== null) this.keeper?.followLeader?.(outlook);
     this.administrator.look(outlook);
   }

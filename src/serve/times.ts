@@ -34,6 +34,10 @@ export const GONE_MS = NEWS_MS + PEER_TIMEOUT_MS;
 
 /** The default of `--down-after`. It covers a server that is busy with one long command. */
 export const DEFAULT_DOWN_AFTER_MS = 3000;
+/** The master's member gives a sign of life this often. A container's quota can delay one by 100 ms, which does not make it late. */
+export const PULSE_MS = 125;
+/** The master's machine may be silent for this time at least. It covers a pulse whose packet is sent again after 200 ms. */
+export const LEAST_SILENCE_MS = 400;
 /** An election or a hand-over usually takes less than this time. */
 export const ELECTION_MS = 1000;
 /** A failover has ended this long after the timeout, also on a busy machine. */
@@ -84,5 +88,5 @@ export const RESTART_MS = 10_000;
 export const PROCEDURE_MS = 60_000;
 /** A Kubernetes Secret reaches all pods within this time. */
 export const ROTATION_MS = 120_000;
-/** A stall stays in the report until an operator has had time to look. */
-export const STALL_SHOWN_MS = 15 * 60_000;
+/** A stall is remembered for this time, because it may come again, and an operator needs time to look. */
+export const STALL_MEMORY_MS = 15 * 60_000;

@@ -67,8 +67,8 @@ export class MemberSearch {
   }
 
   /** Whether the poll waits for a voter that the last master has not recorded as away. */
-  awaitsPresentVoter({ facts }: Step, poll: Poll): boolean {
-    const present = this.#others.filter(({ id }) => !this.record.away.includes(id));
+  awaitsPresentVoter({ facts }: Step, poll: Poll, silentId?: MemberId): boolean {
+    const present = this.#others.filter(({ id }) => id !== silentId && !this.record.away.includes(id));
     return addressesOf(this.record, present, facts.master?.host ?? null).some((each) =>
       poll.isAwaiting(each),
     );

@@ -87,6 +87,8 @@ export interface ServerFacts {
   readonly isSynchronising: boolean;
   /** The time since the last bytes of this master's stream or snapshot; Infinity if there were none. */
   readonly masterSilentMs: number;
+  /** The time until the master's whole machine counts as silent, and negative afterwards. Only a member of `vedette serve` can tell. */
+  readonly machineSilentInMs?: number;
   /** The offset of this server's dataset in the replication stream, and its stored term (history.ts). */
   readonly offset: number;
   readonly term: string | undefined;

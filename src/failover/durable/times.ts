@@ -4,6 +4,8 @@
 
 /** A master with `durable-election-timeout` sends something at least this often. */
 export const HEARTBEAT_MS = 300;
+/** After this silence of the stream a replica believes its member that the master's machine is silent. */
+export const MISSED_HEARTBEAT_MS = HEARTBEAT_MS + 50;
 /** A replica acknowledges at least once per second. After this time without news or progress it counts as absent. */
 export const SILENCE_MS = 1500;
 /**

@@ -40,7 +40,8 @@ export class Drain {
     if (!this.isLeaving || leg.isDrained) return;
     const isOnlyReading =
       blockedKind !== null && blockedKind !== Kind.BlockingWrite && queue.head + 1 === queue.sent;
-    if (isOnlyReading || leg.link.server.isSilent || nowMs - this.progressAtMs > PATIENCE_MS)
+    const { isSilent, lateForMs } = leg.link.server;
+    if (isOnlyReading || isSilent || lateForMs >= 0 || nowMs - this.progressAtMs > PATIENCE_MS)
       leg.link.giveUp('the client has left it');
   }
 

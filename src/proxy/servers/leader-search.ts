@@ -11,7 +11,7 @@ import type { ProxyContext } from '../context.js';
 /** The time between two questions to a working leader, and between two rounds without one. */
 const LEADER_POLL_MS = 500;
 const SEARCH_POLL_MS = 100;
-/** A leader whose connection breaks has probably ended. Its successor comes soon, so the rounds are quicker for a time. */
+/** A leader whose connection breaks, or whose answer is late, may be gone. Its successor comes soon, so the rounds are quicker for a time. */
 const HURRIED_POLL_MS = 15;
 const HURRY_MS = 500;
 /** A leader that has not answered for this long may have been replaced. */
@@ -44,11 +44,15 @@ export class LeaderSearch {
   private timer: Timer | null = null;
   private hurriesUntilMs = -Infinity;
 
-  /** @param onLeader called for each answer of the leader, with the time of the question */
+  /**
+   * @param onLeader called for each answer of the leader, with the time of the question
+   * @param lateForMs as in `WatchedServer`, which asks the master more often than this search does
+   */
   constructor(
     private readonly context: ProxyContext,
     addresses: readonly HostAndPort[],
     private readonly onLeader: (address: HostAndPort, askedAtMs: number) => void,
+    private readonly lateForMs: (address: HostAndPort) => number,
   ) {
     this.listed = addresses.map(notYetAsked);
   }
@@ -84,7 +88,15 @@ export class LeaderSearch {
   private get workingLeader(): Asked | null {
     if (this.leader?.isAble !== true) return null;
     const { server } = this.leader;
-    return server.isAwaited && this.nowMs - server.askedAtMs > SILENCE_MS ? null : server;
+    const isSilent = server.isAwaited && this.nowMs - server.askedAtMs > SILENCE_MS;
+    return isSilent || this.lateForMs(server.address) >= 0 ? null : server;
+  }
+
+  private get isHurried(): boolean {
+    if (this.leader === null || this.workingLeader !== null) return false;
+    const lateForMs = this.lateForMs(this.leader.server.address);
+    const isAwaited = lateForMs >= 0 && lateForMs < HURRY_MS && this.context.counters.clients > 0;
+    return isAwaited || this.nowMs < this.hurriesUntilMs;
   }
 
   private get nowMs(): number {
@@ -93,15 +105,14 @@ export class LeaderSearch {
 
   private poll(): void {
     const leader = this.workingLeader;
-    if (leader === null) this.askAll(this.nowMs < this.hurriesUntilMs ? this.leader?.server : undefined);
+    if (leader === null) this.askAll(this.isHurried ? this.leader?.server : undefined);
     else if (this.nowMs - leader.askedAtMs >= LEADER_POLL_MS) this.ask(leader);
     this.schedule();
   }
 
   private schedule(): void {
-    const isHurried = this.workingLeader === null && this.nowMs < this.hurriesUntilMs;
     this.timer?.cancel();
-    this.timer = this.context.platform.timers.after(isHurried ? HURRIED_POLL_MS : SEARCH_POLL_MS, () =>
+    this.timer = this.context.platform.timers.after(this.isHurried ? HURRIED_POLL_MS : SEARCH_POLL_MS, () =>
       this.poll(),
     );
   }

@@ -82,8 +82,12 @@ export class MasterRoute implements Route, ServerWatcher {
     private readonly owner: MasterRouteOwner,
   ) {
     this.toReachable = addressTranslation(context.settings.addressMap);
-    this.search = new LeaderSearch(context, context.settings.durableServers ?? [], (address, askedAtMs) =>
-      this.onLeader(address, askedAtMs),
+    this.search = new LeaderSearch(
+      context,
+      context.settings.durableServers ?? [],
+      (address, askedAtMs) => this.onLeader(address, askedAtMs),
+      (address) =>
+        this.server && sameAddress(this.server.address, address) ? this.server.lateForMs : -Infinity,
     );
     this.sentinels = context.settings.isToldMaster === true ? null : this.followSentinels(sentinelPlatform);
   }

@@ -18,6 +18,8 @@ const CONNECT_TIMEOUT_MS = 1000;
 const REPLY_TIMEOUT_MS = 5000;
 /** A server that has not answered for this long is taken for frozen when clients leave it. */
 const SILENCE_MS = 500;
+/** The answer of a durable master is late if it takes this much longer than the last one. A successor may come soon. */
+const LATE_MS = 200;
 /** A connection by name that leads to an unexpected server is made again after this time. */
 const DOUBT_MS = 1000;
 /** The time between two questions while no client needs the answers. */
@@ -68,6 +70,7 @@ export class WatchedServer {
   private lastRole: RoleReport['role'] | null = null;
   /** When the check in progress began; null if there is none. */
   private askedAtMs: number | null = null;
+  private lastCheckMs = 0;
   private waitingForThisCheck: (() => void)[] = [];
   private waitingForNextCheck: (() => void)[] = [];
   private readonly deniedCommands = new Set<string>();
@@ -90,6 +93,12 @@ export class WatchedServer {
 
   get isSilent(): boolean {
     return this.askedAtMs !== null && this.context.platform.clock.monotonicMs() - this.askedAtMs > SILENCE_MS;
+  }
+
+  /** For how long the answer of this durable server has been late; negative if it is not. */
+  get lateForMs(): number {
+    if (this.askedAtMs === null || this.report === null || !this.isDurable) return -Infinity;
+    return this.context.platform.clock.monotonicMs() - this.askedAtMs - this.lastCheckMs - LATE_MS;
   }
 
   /** Whether no script has become known since this server got them. */
@@ -157,6 +166,7 @@ export class WatchedServer {
     else if (this.report?.role === 'replica') this.loadNewScripts(connection);
     connection.ask(['ROLE'], (error, reply) => {
       if (error !== null) return;
+      this.lastCheckMs = this.context.platform.clock.monotonicMs() - askedAtMs;
       const report = readRole(reply);
       if (report !== null && this.isPrepared) this.accept(report, askedAtMs);
       else if (reply instanceof ReplyError) this.problem = reply.message;

@@ -29,6 +29,7 @@ import type { AcknowledgingGroup } from './acknowledged-stream.js';
 import { CopyFiles } from './copy-files.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
 import { GroupFileError, NO_FILE, type FoundFile } from './group-file.js';
+import { MasterSilence } from './master-silence.js';
 import type { OldReleases } from './old-releases.js';
 import { RecentAddresses } from './recent-addresses.js';
 import { readFacts, type FactSources } from './server-facts.js';
@@ -68,6 +69,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   private readonly driver: GroupDriver;
   private readonly machine: GroupMachine;
   readonly shutdown: StopClaim;
+  readonly silence: MasterSilence;
   private readonly files: CopyFiles;
   private readonly waiting = new RecentAddresses();
   private lastKeeps: LogFacts['keeps'] = 'nothing';
@@ -77,6 +79,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   private isReportingProgress = false;
 
   constructor(private readonly context: DurableGroupContext) {
+    this.silence = new MasterSilence(context);
+    this.silence.listeners.push(() => this.look());
     this.driver = new GroupDriver(
       context,
       () => this.facts,
@@ -365,16 +369,6 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return sinceMs === null ? 0 : this.nowMs - sinceMs;
   }
 
-  /** How this replica has lost its master. Silence tells that only where masters send heartbeats. */
-  get masterLoss(): 'refused' | 'silent' | null {
-    const { config, steadyClock } = this.context.server;
-    const link = this.context.link();
-    if (link === null || link.stateName === 'sync' || link.lastStreamMs === -Infinity) return null;
-    if (link.isRefused && config.values['durable-down-when-refused']) return 'refused';
-    const timeoutMs = config.values['durable-election-timeout'] || Infinity;
-    return steadyClock.nowMs() - link.lastStreamMs >= timeoutMs ? 'silent' : null;
-  }
-
   /** INFO's `durable_state`. */
   get stateName(): 'leading' | 'standing' | 'not-leading' | 'apart' | 'following' {
     if (this.machine.leader !== null) return 'leading';
@@ -578,6 +572,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
       boundForMs,
       log: this.files.facts,
       stop: this.shutdown.stage,
+      machineSilentInMs: this.silence.machineSilentAtMs - this.context.server.steadyClock.nowMs(),
       hasLostMaster: this.hasLostMaster(),
       shardAddresses: this.shardAddresses(),
       isOnlyClusterNode: this.isOnlyClusterNode(),

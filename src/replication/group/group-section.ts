@@ -68,7 +68,8 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
     );
   }
   if (isMaster && !group.isLeading) info.field('durable_replicas_waiting', group.waitingReplicas.join(','));
-  if (!isMaster) info.field('durable_master_lost', group.masterLoss ?? '');
+  if (!isMaster) info.field('durable_master_lost', group.silence.loss ?? '');
+  if (group.silence.isMachineSilent) info.field('durable_master_machine_silent', true);
   info.field('durable_disk_problem', group.hasDiskProblem);
   info.field('durable_fsync_overdue', group.isFsyncOverdue);
   info.field('durable_disk_slow', group.isDiskSlow);

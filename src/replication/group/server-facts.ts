@@ -23,7 +23,13 @@ export function readFacts(
   sources: FactSources,
   own: Pick<
     ServerFacts,
-    'boundForMs' | 'hasLostMaster' | 'shardAddresses' | 'isOnlyClusterNode' | 'log' | 'stop'
+    | 'boundForMs'
+    | 'machineSilentInMs'
+    | 'hasLostMaster'
+    | 'shardAddresses'
+    | 'isOnlyClusterNode'
+    | 'log'
+    | 'stop'
   >,
 ): ServerFacts {
   const { server } = sources;

@@ -6,6 +6,7 @@ import { OLD_RELEASE } from '../../config/version.js';
 import { formatAnswer } from '../../failover/durable/answer.js';
 import { DiskPace } from '../../failover/durable/disk-pace.js';
 import {
+  allMembers,
   compareRecords,
   hasMember,
   membershipsOf,
@@ -17,11 +18,13 @@ import { parseVoteRequest, type VoteRequest } from '../../failover/durable/voter
 import { newWitness, witnessAfter, witnessAnswer } from '../../failover/durable/witness.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { GroupFile, GroupFileError } from '../../replication/group/group-file.js';
-import { votingMembers, votingWitness } from '../model/member-list.js';
+import { isMemberName, votingMembers, votingWitness, type MemberName } from '../model/member-list.js';
 import type { KeeperContext } from './keeper.js';
 import type { Caller } from '../peers/peer-port.js';
 
 export class Witness {
+  /** The member whose machine is silent, although its connection looks open. */
+  silentMember: MemberName | null = null;
   private readonly file: GroupFile;
   private readonly pace = new DiskPace();
   /** The state on disk. */
@@ -53,6 +56,13 @@ export class Witness {
   /** The latest record that a master has sent. */
   get record(): GroupRecord | null {
     return this.state.record;
+  }
+
+  /** The member of that record's master. */
+  get master(): MemberName | undefined {
+    const { record } = this;
+    const name = record && allMembers(record).find(({ id }) => id === record.master)?.name;
+    return isMemberName(name) ? name : undefined;
   }
 
   /** Whether the master has still to record this witness as a voter, or to complete that change. */
@@ -110,7 +120,7 @@ export class Witness {
     const unsaved = { isLeaving: isLeaving || undefined, masterSyncedOffset, slowSaveMs: pace.slowSaveMs };
     const { self: name, list } = this.context.settings;
     const declaration = { name, wish: { names: votingMembers(list), version: 0 } };
-    const isMasterConnected = this.masterConnection?.isGone === false;
+    const isMasterConnected = this.masterConnection?.isGone === false && this.master !== this.silentMember;
     return `+${formatAnswer({ declaration, isMasterConnected, ...unsaved, ...witnessAnswer(state) })}`;
   }
 

@@ -75,6 +75,7 @@ export interface ServerView {
   /** The rest is only shown to Sentinel clients. Absent in 0.3.0. */
   readonly runId?: string;
   readonly priority?: number;
+  readonly isMasterMachineSilent?: boolean;
   readonly isHidden?: boolean;
   readonly isLinkUp?: boolean;
   readonly isWholeVoter?: boolean;
@@ -209,6 +210,8 @@ export interface Report {
   readonly changedSettings?: readonly string[];
   /** Its server has the user for the pages of members. Absent in 0.3.0. */
   readonly hasObserverUser?: boolean;
+  /** For how long it lets its master's machine be silent. Absent with `--down-after` and in 0.3.0; such a member is not watched. */
+  readonly silenceLimitMs?: number;
   /** Only with `--backup`. */
   readonly backup?: BackupReport;
   /** The last command that has stalled the server, for some minutes. */
@@ -330,6 +333,7 @@ export const reportShape: Shape<Report> = v.object({
       lostMaster: v.optional(v.picklist(['refused', 'silent'])),
       runId: v.optional(hex),
       priority: v.optional(count),
+      isMasterMachineSilent: v.optional(v.boolean()),
       isHidden: v.optional(v.boolean()),
       isLinkUp: v.optional(v.boolean()),
       isWholeVoter: v.optional(v.boolean()),
@@ -357,6 +361,7 @@ export const reportShape: Shape<Report> = v.object({
   access: v.optional(accessShape),
   changedSettings: v.optional(v.array(v.string())),
   hasObserverUser: v.optional(v.boolean()),
+  silenceLimitMs: v.optional(count),
   backup: v.optional(backupShape),
   stall: v.optional(stallShape),
   slowLogSerial: v.optional(count),

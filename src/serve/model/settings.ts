@@ -40,6 +40,8 @@ export interface MemberSettings extends AccessSettings {
   /** `--clients-without-password` */
   readonly isOpenToClients?: boolean;
   readonly downAfterMs: number;
+  /** Without `--down-after` a master whose whole machine is silent is replaced sooner (silence/). */
+  readonly watchesMachines?: boolean;
   readonly maxMemoryBytes: number;
   /** Absolute paths, for the server. */
   readonly tlsFiles: {

@@ -7,7 +7,7 @@ import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
 import type { Report, ServerView } from '../model/report.js';
 import type { RunningProcess } from '../model/settings.js';
-import { LONGEST_PAUSE_MS, LONGEST_STALL_MS, REPLACED_STALL_MS, STALL_SHOWN_MS } from '../times.js';
+import { LONGEST_PAUSE_MS, LONGEST_STALL_MS, REPLACED_STALL_MS, STALL_MEMORY_MS } from '../times.js';
 
 export class ServerWatch {
   /** The last stall. */
@@ -63,7 +63,7 @@ export class ServerWatch {
   look(own: ServerView | null, mates: readonly Report[]): void {
     const { stall } = this;
     const nowMs = this.platform.clock.monotonicMs();
-    if (stall?.outcome !== 'running' && nowMs - this.noticedAtMs > STALL_SHOWN_MS) this.stall = undefined;
+    if (stall?.outcome !== 'running' && nowMs - this.noticedAtMs > STALL_MEMORY_MS) this.stall = undefined;
     if (this.process === null) return;
     if (own !== null) this.wasMaster = own.master === null;
     const command = this.read();

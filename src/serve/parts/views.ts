@@ -86,6 +86,7 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
     offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),
     node: myself === undefined ? null : { id: myself.id, slots: slotCount(myself) },
     lostMaster,
+    isMasterMachineSilent: info.has('durable_master_machine_silent') || undefined,
     runId: info.get('run_id'),
     priority: isMaster ? undefined : count('slave_priority'),
     isHidden: info.get('replica_announced') === '0' || undefined,

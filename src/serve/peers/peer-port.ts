@@ -13,6 +13,7 @@ import {
   type PeerRequest,
   type SentAnswer,
 } from './protocol.js';
+import { Pulse } from './pulse.js';
 
 const LONGEST_REQUEST_BYTES = 16 * 1024;
 
@@ -33,17 +34,20 @@ interface Witness {
 
 export class PeerPort {
   private readonly visitors = new Set<Visitor>();
+  private readonly pulse: Pulse;
 
   constructor(
     private readonly timers: Timers,
     private readonly handler: RequestHandler,
     private readonly mostConnections: number,
     private readonly witness: () => Witness | null,
-  ) {}
+  ) {
+    this.pulse = new Pulse(timers);
+  }
 
   accept(connection: Connection): void {
     const { visitors } = this;
-    const visitor = new Visitor(connection, this.timers, this.handler, this.witness, () =>
+    const visitor = new Visitor(connection, this.timers, this.handler, this.witness, this.pulse, () =>
       visitors.delete(visitor),
     );
     connection.handler = visitor;
@@ -75,6 +79,7 @@ class Visitor implements ConnectionHandler {
     private readonly timers: Timers,
     private readonly handler: RequestHandler,
     private readonly witness: () => Witness | null,
+    private readonly pulse: Pulse,
     private readonly onGone: () => void,
   ) {
     this.idle = timers.after(PROCEDURE_MS, () => this.onEnd());
@@ -94,7 +99,7 @@ class Visitor implements ConnectionHandler {
     if (command === null && this.reader.problem === null) return;
     const request = command === null || this.reader.next() !== null ? null : requestOf(command);
     if (request === null) this.answer(new ReplyError('ERR This port is for the members of `vedette serve`.'));
-    else this.handler(request, (answer) => this.answer(answer, request.hasReport));
+    else this.handler(request, (answer) => this.answer(answer, request));
   }
 
   onEnd(): void {
@@ -105,6 +110,7 @@ class Visitor implements ConnectionHandler {
   onClose(): void {
     this.isGone = true;
     this.idle.cancel();
+    this.pulse.remove(this.connection);
     this.onGone();
   }
 
@@ -124,7 +130,7 @@ class Visitor implements ConnectionHandler {
     return true;
   }
 
-  private answer(answer: PeerAnswer | ReplyError, hasReport = false): void {
+  private answer(answer: PeerAnswer | ReplyError, request?: PeerRequest): void {
     if (answer instanceof ReplyError) {
       this.connection.write(
         Buffer.from(`-${bytesFromText(withoutLineBreaks(answer.message))}\r\n`, 'latin1'),
@@ -132,12 +138,20 @@ class Visitor implements ConnectionHandler {
       this.connection.end();
       return;
     }
+    if (request?.wantsPulse === true) return this.beginPulse();
     const text = JSON.stringify(withOffset(answer.report, 0));
-    const isKnown = hasReport && text === this.sentReport;
+    const isKnown = request?.hasReport === true && text === this.sentReport;
     this.sentReport = text;
     const sent: SentAnswer = isKnown ? { ...answer, report: answer.report.server?.offset ?? 0 } : answer;
     const body = bytesFromText(JSON.stringify(sent));
     this.write(`$${body.length}\r\n${body}\r\n`);
+  }
+
+  private beginPulse(): void {
+    if (this.isGone) return;
+    this.hasLoggedIn = true;
+    this.idle.cancel();
+    this.pulse.add(this.connection);
   }
 
   private write(text: string): void {

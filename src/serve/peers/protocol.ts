@@ -63,6 +63,8 @@ export interface PeerRequest {
   readonly wantsWaits?: boolean;
   /** From a `--proxy-only`, because the members cannot ask it. */
   readonly waits?: ProxyWaits;
+  /** In place of an answer the connection gets a line end every `PULSE_MS`. */
+  readonly wantsPulse?: boolean;
 }
 
 export interface PeerAnswer {
@@ -111,6 +113,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   slowLogCursor: v.optional(v.string()),
   wantsWaits: v.optional(v.boolean()),
   waits: v.optional(waitsShape),
+  wantsPulse: v.optional(v.boolean()),
 });
 
 /** An answer as it is sent. */
@@ -137,6 +140,10 @@ export function withOffset(report: Report, offset: number): Report {
   return { ...report, server: report.server && { ...report.server, offset } };
 }
 
+export function commandOf(request: PeerRequest): string[] {
+  return [COMMAND, bytesFromText(JSON.stringify(request))];
+}
+
 /** @param known the last report that this connection has brought, if any */
 export function askMember(
   connection: ClientConnection,
@@ -146,7 +153,7 @@ export function askMember(
   known?: Report,
 ): void {
   connection.ask(
-    [COMMAND, bytesFromText(JSON.stringify({ hasReport: known && true, ...request }))],
+    commandOf({ hasReport: known && true, ...request }),
     (error, reply) => {
       if (error !== null) return callback(error);
       if (reply instanceof ReplyError) return callback(reply);

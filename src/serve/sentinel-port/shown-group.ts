@@ -171,7 +171,11 @@ export class ShownGroup {
       return this.judge(instance, (view !== null || isFollowed) && !isOutdated);
     }
     if (instance.downSinceMs !== null) return;
-    if (loss === 'silent') instance.silentSinceMs = this.nowMs - this.settings.downAfterMs;
+    const limitMs = Math.min(
+      this.settings.downAfterMs,
+      (own?.isMasterMachineSilent && outlook.own.silenceLimitMs) || Infinity,
+    );
+    if (loss === 'silent') instance.silentSinceMs = this.nowMs - limitMs;
     else if (instance === this.master)
       parts.events.publishFailover({ kind: 'found-dead', master: this.reference });
     instance.silentSinceMs ??= this.nowMs;

@@ -62,6 +62,8 @@ export interface PlannedMembers {
   readonly directives?: readonly string[];
   readonly persistence: Extract<Persistence, `aof-${string}`>;
   readonly downAfterMs: number;
+  /** As without `--down-after`: that time is only for a busy server. */
+  readonly watchesMachines?: boolean;
   /** The members start at random moments within this time. */
   readonly startSpreadMs: number;
   /** Whether the operator accepts a loss while members are missing, if the table lets the group wait. */

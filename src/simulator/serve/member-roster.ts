@@ -55,6 +55,7 @@ export class MemberRoster {
         ? { zone: `zone-${index % SHARD_SIZE}`, shardLabel: `shard-${Math.floor(index / SHARD_SIZE)}` }
         : {}),
       downAfterMs: topology.downAfterMs,
+      watchesMachines: topology.watchesMachines,
       clock: clocks.get(host),
       directives: [
         ...(topology.persistence === 'aof-always' ? ['appendfsync always'] : []),

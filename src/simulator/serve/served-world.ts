@@ -50,6 +50,8 @@ export interface ServedOptions {
   readonly shardLabel?: string;
   readonly clock?: ClockPlan;
   readonly downAfterMs?: number;
+  /** As without `--down-after`. */
+  readonly watchesMachines?: boolean;
   readonly directives?: readonly string[];
   /** The machine of `--replicate-from`. */
   readonly source?: string;
@@ -303,6 +305,7 @@ export class ServedWorld {
       zone: options.zone ?? '',
       shardLabel: options.shardLabel ?? '',
       downAfterMs: options.downAfterMs ?? 1000,
+      watchesMachines: options.watchesMachines,
       maxMemoryBytes: 2 ** 30,
       tlsFiles: null,
       config: {

@@ -35,6 +35,7 @@ import type {
   OperatorConfig,
   Source,
 } from '../../serve/model/settings.js';
+import { DEFAULT_DOWN_AFTER_MS } from '../../serve/times.js';
 import { listenTlsFor } from '../listen-tls.js';
 import type { ServeFlags } from './serve-command.js';
 
@@ -141,7 +142,8 @@ export function memberSettings(
     machineName: flags.machine,
     isOpenToClients: flags.clientsWithoutPassword,
     shardLabel: flags.shard ?? '',
-    downAfterMs: flags.downAfter,
+    downAfterMs: flags.downAfter ?? DEFAULT_DOWN_AFTER_MS,
+    watchesMachines: flags.downAfter === undefined,
     maxMemoryBytes:
       flags.maxmemory ??
       Math.max(LEAST_MAX_MEMORY_BYTES, MIB * Math.floor((DATA_SHARE * (shareBytes - IDLE_BYTES)) / MIB)),

@@ -4,7 +4,6 @@ import { parseMemorySize } from '../../config/memory-units.js';
 import type { LogFormat, LogLevel } from '../../log/logger.js';
 import type { Platform } from '../../platform/platform.js';
 import { CLIENT_PORT } from '../../serve/model/member-list.js';
-import { DEFAULT_DOWN_AFTER_MS } from '../../serve/times.js';
 import { commonLogin, givenAddress, givenAddresses } from '../given-address.js';
 import { isNo, millisecondsFrom, parseDuration, portNumber } from '../option-values.js';
 import { publicKeysOption } from '../backup/key-flags.js';
@@ -24,7 +23,7 @@ export interface ServeFlags {
   readonly machine?: string;
   readonly shard?: string;
   readonly proxyOnly?: true;
-  readonly downAfter: number;
+  readonly downAfter?: number;
   readonly stopWait?: number;
   readonly password?: string;
   readonly passwordFile?: string;
@@ -54,7 +53,7 @@ const EXAMPLE = `
 Example, on each of three machines:
   export VEDETTE_PASSWORD=...
   vedette serve --members a.example,b.example,c.example \\
-    --dir /var/lib/vedette --maxmemory 2gb --down-after 3s
+    --dir /var/lib/vedette --maxmemory 2gb
 
 Clients connect to port 6379 of any member, with that password.`;
 
@@ -107,9 +106,10 @@ function optionGroups(): Record<string, Option[]> {
       new Option('--witness <names>', 'members that vote, and have no data'),
       new Option('--self <name>', 'this member in the list (default: by host name or address)'),
       new Option('--proxy-only', 'be no member, but a further address for clients of the group'),
-      new Option('--down-after <time>', 'the time after which a silent master is replaced')
-        .argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS))
-        .default(DEFAULT_DOWN_AFTER_MS),
+      new Option(
+        '--down-after <time>',
+        'the time after which a silent master is replaced (default: 3s for a busy server, and from 400ms for a silent machine)',
+      ).argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS)),
       new Option(
         '--stop-wait <duration>',
         'at SIGTERM, go on for at most this time while the group needs this member, or 0 (default: 25s, and only for a member that is starting)',

@@ -19,7 +19,7 @@ export const NO_LOGIN = { password: '' };
 export interface ServedSettings extends Pick<TopologySettings, 'directory' | 'startTimeoutMs'> {
   /** The first member's port for clients. The proxy has the one below. */
   readonly port: number;
-  readonly downAfterMs: number;
+  readonly downAfterMs?: number;
 }
 
 /** All ports of the members and the proxy. @throws ServeError */
@@ -59,8 +59,7 @@ export class ServedTopology extends Topology {
       this.names.join(),
       '--dir',
       'data',
-      '--down-after',
-      `${settings.downAfterMs}`,
+      ...(settings.downAfterMs === undefined ? [] : ['--down-after', `${settings.downAfterMs}`]),
     ];
     this.members = this.names.map(
       (name, index) =>

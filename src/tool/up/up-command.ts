@@ -2,7 +2,6 @@
 import { Option, type Command } from 'commander';
 import type { Platform } from '../../platform/platform.js';
 import type { Terminal } from '../../platform/terminal.js';
-import { DEFAULT_DOWN_AFTER_MS } from '../../serve/times.js';
 import type { Demonstration } from './demonstration.js';
 import { KeptDirectory } from './kept-directory.js';
 import { countFrom, engineName, millisecondsFrom, portNumber, type EngineName } from '../option-values.js';
@@ -41,7 +40,7 @@ type Typed<Flags extends UpFlags> = Omit<Flags, 'engine'> & {
 };
 
 interface UpServeFlags extends Pick<UpFlags, 'port' | 'dir' | 'json' | 'exec' | 'verbose' | 'watchPort'> {
-  readonly downAfter: number;
+  readonly downAfter?: number;
 }
 
 const DIR_HELP = 'keep configuration, logs and data there, and continue with them next time';
@@ -135,9 +134,8 @@ function addUpServe(
       )
       .option(
         '--down-after <time>',
-        'the time after which a silent master is replaced',
+        'the time after which a silent master is replaced (default: as `vedette serve`)',
         millisecondsFrom(LEAST_DOWN_AFTER_MS),
-        DEFAULT_DOWN_AFTER_MS,
       )
       .option('--dir <directory>', DIR_HELP)
       .option('--watch-port <port>', 'the port of the page (default: a free one)', portNumber),

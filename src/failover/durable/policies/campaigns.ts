@@ -5,7 +5,7 @@ import { savingDelayMs } from '../disk-pace.js';
 import { membershipsOf, type GroupRecord } from '../group-record.js';
 import type { Campaign, Core, Objection, Tally } from '../policy.js';
 import { membersNeeded } from '../quorum.js';
-import type { Step } from '../steps.js';
+import type { Moment, Step } from '../steps.js';
 import { lacksWorkingDisks, type SuccessionRefusal } from '../succession.js';
 import { compareTerms, NO_TERM } from '../term.js';
 
@@ -83,6 +83,10 @@ export class YieldingCampaign extends BaseCampaign {
       return defeat({ kind: 'outbid', by: own.promised, isMaster: false });
     return null;
   }
+}
+
+export function isMachineSilent({ facts }: Moment): boolean {
+  return (facts.machineSilentInMs ?? Infinity) <= 0;
 }
 
 /** Whether so many members have lost the master that it cannot acknowledge writes, and that they can go on without it. */

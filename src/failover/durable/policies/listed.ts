@@ -1,6 +1,6 @@
 /**
  * The servers elect by themselves (`durable-election-timeout`), as those of a list of `vedette serve` do. They replace a master that
- * is silent for that time, or whose port refuses connections, and all of them follow the leader with the greatest term.
+ * is silent for that time, whose whole machine is silent, or whose port refuses connections, and all of them follow the leader with the greatest term.
  */
 import { nextQuestionMs } from '../../early-suspicion.js';
 import { isSameAddress } from '../addresses.js';
@@ -14,15 +14,15 @@ import { lacksAnswers, type SuccessionRefusal } from '../succession.js';
 import { compareTerms, NO_TERM } from '../term.js';
 import { QUICK_POLL_MS, SKEW_MS } from '../times.js';
 import { BasePolicy } from './base.js';
-import { haveLostMaster } from './campaigns.js';
+import { haveLostMaster, isMachineSilent } from './campaigns.js';
 import { isMasterGone, UnorderedCampaign, type Answers } from './unordered-campaign.js';
 
 export class ListedPolicy extends BasePolicy {
   override readonly pollIntervalMs = QUICK_POLL_MS;
-  /** Since when the master's port has refused connections. */
-  #refusedSinceMs: number | null = null;
-  /** When a poll last ended while the link was up and silent. */
-  #polledAtMs = -Infinity;
+  /** Since when the master's port has refused connections, or its machine has counted as silent. */
+  #goneSinceMs: number | null = null;
+  /** The earliest time for the next poll while the link is up and silent. */
+  #repeatAtMs = -Infinity;
 
   override retryMs(): number {
     return QUICK_POLL_MS;
@@ -38,28 +38,31 @@ export class ListedPolicy extends BasePolicy {
     return core.leader?.isUnable ?? (!core.isCampaigning && isWithoutMaster(core, moment));
   }
 
-  watchMaster({ nowMs, facts }: Step): Campaign | null {
+  watchMaster(step: Step): Campaign | null {
+    const { nowMs, facts } = step;
     const { timer } = this.core;
+    const machineSilentAtMs = nowMs + (facts.machineSilentInMs ?? Infinity);
+    const lostAtMs = Math.min(timer.contactAtMs + facts.electionTimeoutMs, machineSilentAtMs);
     timer.pollAtMs = facts.isLinkUp
-      ? Math.max(timer.contactAtMs + facts.electionTimeoutMs, this.#polledAtMs + SKEW_MS)
+      ? Math.max(lostAtMs, this.#repeatAtMs)
       : Math.min(timer.pollAtMs, nowMs + QUICK_POLL_MS);
-    if (!facts.isMasterRefusing) this.#refusedSinceMs = null;
-    else if (this.#refusedSinceMs === null) timer.pollAtMs = this.#refusedSinceMs = nowMs;
+    if (!isGone(step)) this.#goneSinceMs = null;
+    else if (this.#goneSinceMs === null) timer.pollAtMs = this.#goneSinceMs = nowMs;
     return nowMs >= timer.pollAtMs ? new TimerCampaign(this.core, this) : null;
   }
 
-  /** The master's port has just begun to refuse connections. The other voters are about to notice that. */
+  /** The master has just been found gone. The other voters are about to notice that. */
   isUrgent(nowMs: number): boolean {
-    return nowMs - (this.#refusedSinceMs ?? -Infinity) < QUICK_POLL_MS;
+    return nowMs - (this.#goneSinceMs ?? -Infinity) < QUICK_POLL_MS;
   }
 
   /** A poll of this replica has ended without a victory. */
   notePoll({ nowMs, facts }: Step, why: SuccessionRefusal): void {
     const { timer } = this.core;
-    if (facts.isLinkUp) this.#polledAtMs = nowMs;
+    if (facts.isLinkUp) this.#repeatAtMs = nowMs + SKEW_MS;
     // A voter may have answered just before it lost the master too.
     if (why.kind === 'master-in-contact' && this.isUrgent(nowMs) && !timer.awaitsCandidate(nowMs))
-      timer.pollAtMs = nextQuestionMs(this.#refusedSinceMs ?? nowMs, nowMs);
+      timer.pollAtMs = this.#repeatAtMs = nextQuestionMs(this.#goneSinceMs ?? nowMs, nowMs);
   }
 
   /** A restarted or defeated master asks like any other server, and its clients do not wait for that. */
@@ -145,6 +148,7 @@ class TimerCampaign extends UnorderedCampaign {
   }
 
   protected override awaitsAnswers(step: Step, { poll, search }: Tally): boolean {
+    if (isMachineSilent(step)) return search.awaitsPresentVoter(step, poll, this.core.follower.masterId);
     return this.policy.isUrgent(step.nowMs) ? search.awaitsPresentVoter(step, poll) : !poll.isComplete;
   }
 
@@ -152,7 +156,7 @@ class TimerCampaign extends UnorderedCampaign {
     return isWithoutMaster(this.core, moment);
   }
 
-  /** A firewall can refuse one replica. So before the timeout a witness agrees only if its own connection has ended. */
+  /** A firewall can refuse one replica. So before the timeout a witness agrees only if it has lost the master too. */
   protected needsMaster(step: Step, answers: Answers): boolean {
     const { record, own, peers } = answers;
     const agreeing = hasTimedOut(this.core, step)
@@ -166,15 +170,19 @@ class TimerCampaign extends UnorderedCampaign {
     this.policy.notePoll(step, why);
     this.core.refusal = lacksAnswers(why) ? why : null;
     // The link to a machine without power would stay up for a minute, and hide from others that the group waits.
-    if (master === null && lacksAnswers(why) && step.facts.isLinkUp) step.actions.push({ do: 'reconnect' });
+    const isLinkDead = step.facts.isLinkUp && (!isMachineSilent(step) || hasTimedOut(this.core, step));
+    if (master === null && lacksAnswers(why) && isLinkDead) step.actions.push({ do: 'reconnect' });
     this.policy.followWinner(step, lost);
   }
 }
 
+/** The master is lost before the timeout. */
+function isGone(moment: Moment): boolean {
+  return moment.facts.isMasterRefusing || isMachineSilent(moment);
+}
+
 function isWithoutMaster(core: Core, moment: Moment): boolean {
-  return (
-    !core.timer.awaitsCandidate(moment.nowMs) && (moment.facts.isMasterRefusing || hasTimedOut(core, moment))
-  );
+  return !core.timer.awaitsCandidate(moment.nowMs) && (isGone(moment) || hasTimedOut(core, moment));
 }
 
 /** A master that does not lead has no master to wait for, nor has a replica that has had none since its start. */

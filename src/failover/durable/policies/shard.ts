@@ -6,7 +6,13 @@ import type { Poll } from '../poll.js';
 import type { CampaignRequest, Moment, ServerFacts, Step } from '../steps.js';
 import type { SuccessionRefusal } from '../succession.js';
 import { BasePolicy } from './base.js';
-import { haveLostMaster, MASTER_IN_CONTACT, OrderedCampaign, YieldingCampaign } from './campaigns.js';
+import {
+  haveLostMaster,
+  isMachineSilent,
+  MASTER_IN_CONTACT,
+  OrderedCampaign,
+  YieldingCampaign,
+} from './campaigns.js';
 
 export class ShardPolicy extends BasePolicy {
   hasLostMaster({ facts }: Moment): boolean {
@@ -66,7 +72,11 @@ class LostMasterCampaign extends FailedMasterCampaign {
 
   override objection(step: Step, tally: Tally): Objection {
     if (isAgreed(step, tally, tally.record)) return super.objection(step, tally);
-    return tally.poll.isComplete ? defeat(MASTER_IN_CONTACT) : 'wait';
+    const { poll, search } = tally;
+    const awaitsAnswers = isMachineSilent(step)
+      ? search.awaitsPresentVoter(step, poll, this.core.follower.masterId)
+      : !poll.isComplete;
+    return awaitsAnswers ? 'wait' : defeat(MASTER_IN_CONTACT);
   }
 }
 

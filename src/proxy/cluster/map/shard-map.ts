@@ -19,7 +19,7 @@ import { Shard } from './shard.js';
 import { SlotOwners } from './slot-owners.js';
 
 const POLL_MS = 100;
-/** The successor of a master that has ended comes soon, so the rounds are quicker for a time. */
+/** The successor of a master that has ended or is late comes soon, so the rounds are quicker for a time. */
 const HURRIED_POLL_MS = 15;
 const HURRY_MS = 1000;
 /** A view that lacks most of the known nodes counts only when no better one has come for this long. */
@@ -206,13 +206,15 @@ export class ShardMap {
   }
 
   private get troubled(): Shard[] {
-    return this.shards.filter(({ slotCount, isAvailable }) => slotCount > 0 && !isAvailable);
+    return this.shards.filter(
+      ({ slotCount, isAvailable, server }) => slotCount > 0 && (!isAvailable || server.lateForMs >= 0),
+    );
   }
 
   private schedule(): void {
     const isHurried =
       this.context.counters.clients > 0 &&
-      this.troubled.some(({ lostAtMs }) => this.nowMs - lostAtMs < HURRY_MS);
+      this.troubled.some(({ isAvailable, lostAtMs }) => isAvailable || this.nowMs - lostAtMs < HURRY_MS);
     this.timer?.cancel();
     this.timer = this.context.platform.timers.after(isHurried ? HURRIED_POLL_MS : POLL_MS, () => this.tick());
   }

@@ -1,0 +1,46 @@
+/** How this replica has lost its master. Its member of `vedette serve` reports a silent machine long before the timeout. */
+import { formatAddress } from '../../client/address.js';
+import { MISSED_HEARTBEAT_MS } from '../../failover/durable/times.js';
+import type { FactSources } from './server-facts.js';
+
+export class MasterSilence {
+  /** Called after each report. */
+  readonly listeners: (() => void)[] = [];
+  /** On the steady clock, as all times here. */
+  reportedAtMs = 0;
+  private reportedAddress = '';
+
+  constructor(private readonly sources: Pick<FactSources, 'server' | 'link'>) {}
+
+  /** From when the master's machine counts as silent; Infinity without a report. The member does not see the stream, which may still flow. */
+  get machineSilentAtMs(): number {
+    const link = this.reportedAddress === '' ? null : this.sources.link();
+    if (link === null || formatAddress(link) !== this.reportedAddress) return Infinity;
+    return Math.max(this.reportedAtMs, link.lastStreamMs + MISSED_HEARTBEAT_MS);
+  }
+
+  get isMachineSilent(): boolean {
+    return this.nowMs >= this.machineSilentAtMs;
+  }
+
+  /** The silence of the stream alone tells of a loss only where masters send heartbeats. */
+  get loss(): 'refused' | 'silent' | null {
+    const { values } = this.sources.server.config;
+    const link = this.sources.link();
+    if (link === null || link.stateName === 'sync' || link.lastStreamMs === -Infinity) return null;
+    if (link.isRefused && values['durable-down-when-refused']) return 'refused';
+    const timeoutMs = values['durable-election-timeout'] || Infinity;
+    return this.isMachineSilent || this.nowMs - link.lastStreamMs >= timeoutMs ? 'silent' : null;
+  }
+
+  /** @param address of the master whose machine is silent; empty if there is none */
+  noteReport(address: string): void {
+    this.reportedAddress = address;
+    this.reportedAtMs = this.nowMs;
+    for (const listener of this.listeners) listener();
+  }
+
+  private get nowMs(): number {
+    return this.sources.server.steadyClock.nowMs();
+  }
+}
