@@ -45,7 +45,7 @@ export const PARTS = {
     guards: ['src/simulator/', 'src/failover/', 'src/replication/group/', 'scripts/simulate.mjs'],
   },
   members: {
-    tests: ['unit/serve/'],
+    tests: ['unit/serve/', ...within('simulation', 'needless-failovers')],
     guards: ['src/serve/', 'src/administration/'],
   },
   procedures: {

@@ -153,6 +153,8 @@ export const LINES = {
     durable_replicas_without_mode: 'replicas that are not in durable mode',
     durable_isolated: '1: the master reaches too few replicas',
     durable_master_lost: '`refused` or `silent`, if this replica has lost its master',
+    durable_master_machine_silent:
+      "1, while the member of this replica hears nothing of the master's machine",
     durable_disk_problem: '1: an fsync of the AOF hangs, or the group file cannot be written',
     durable_handicap: '`durable-handicap`',
     durable_priority: '`replica-priority` as it is set, also at a master',

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { fieldsOf } from '../../src/client/reply.js';
 import { connect, THREE } from '../support/served-calls.js';
+import { DEFAULT_TIMES } from '../support/silent-machines.js';
 import { MixedGroup } from './mixed-group.js';
 
 const SENTINEL_PORT = 26379;
@@ -27,6 +28,29 @@ function survivesItsMaster(group: MixedGroup): void {
   group.worldOf(master).kill(master);
   group.expectAllWrites();
 }
+
+test.each(['b', 'bc'])(
+  'a silent master of the last release has the whole timeout beside upgraded %s',
+  (hosts) => {
+    const group = new MixedGroup({ ...THREE, ...DEFAULT_TIMES });
+    for (const host of hosts) group.restart(host);
+    group.released.freeze('a');
+    group.current.advance(2500);
+    expect([...group.released.masters, ...group.current.masters]).toEqual(['a']);
+    group.expectAllWrites();
+  },
+);
+
+test('a silent upgraded master is replaced with the vote of the last release, after its timeout', () => {
+  const group = new MixedGroup({ ...THREE, ...DEFAULT_TIMES });
+  for (const host of 'bca') group.restart(host);
+  group.restart('a', group.released);
+  const { master } = group;
+  group.current.freeze(master);
+  group.current.advance(2500);
+  expect([...group.released.masters, ...group.current.masters]).toEqual([master]);
+  group.expectAllWrites();
+});
 
 describe.each([
   ['three members', THREE],

@@ -19,7 +19,7 @@ import type { VoterState } from './voter-state.js';
 /** The state machine, as a policy sees it. */
 export interface Core {
   readonly member: Pick<VoterState, 'noteAnnouncement' | 'noteAddressHint'>;
-  readonly follower: Pick<Follower, 'refusal' | 'isSentToWorkingGroup'>;
+  readonly follower: Pick<Follower, 'masterId' | 'refusal' | 'isSentToWorkingGroup'>;
   readonly leader: Pick<Leader, 'isUnable'> | null;
   readonly timer: ElectionTimer;
   readonly random: GroupRandom;

@@ -12,6 +12,7 @@ import { membersOf } from './members.js';
 import { sentinelTopology } from './sentinel-topology.js';
 import { ServedMembers } from './served-members.js';
 import { servedTopology } from './served-topology.js';
+import { withSilenceLimit } from './silence.js';
 import type { Finding, GroupStatus, Health, Status } from './status.js';
 import type { Topology } from './topology.js';
 import { judge } from './verdict.js';
@@ -23,7 +24,10 @@ export function assess(answers: Readings, cli: readonly string[]): Status {
   const readings = withFailingDisks(answers, servedIn(answers, seen));
   const topology = readings === answers ? seen : topologyOf(readings);
   const served = servedIn(readings, topology);
-  const judged = topology.groups.map((group) => ({ ...group, ...judge(group, timeMs) }));
+  const judged = topology.groups.map((group) => ({
+    ...group,
+    ...judge(withSilenceLimit(group, served), timeMs),
+  }));
   const shell = new Shell(cli, mode, readings.served, readings.logins);
   const scene = { readings, topology, groups: judged, shell, served };
   const observations = observationsIn(scene);

@@ -133,7 +133,7 @@ export interface Verdict {
   readonly risks: readonly string[];
   /** The questions that could not be checked. */
   readonly unchecked: readonly string[];
-  /** An estimate of the time without a master, if it hangs or its machine fails. */
+  /** An estimate of the time without a master, if its machine freezes or fails. */
   readonly takesMs: number | null;
   /** The same, if only its process ends. It is shorter with `down-when-refused`. */
   readonly takesAfterExitMs: number | null;

@@ -53,6 +53,8 @@ export interface Group {
   readonly suspicion: string;
   readonly takesMs: number;
   readonly takesAfterExitMs: number;
+  /** Only where a busy server has more time than a silent machine. */
+  readonly takesIfBusyMs?: number;
 }
 
 export interface Topology {

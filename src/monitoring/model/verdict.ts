@@ -135,7 +135,7 @@ function hostLossOf(group: Group): HostLoss | null {
 
 function textOf(facts: Omit<Verdict, 'text'>, group: Group, tellsLoss: boolean, result: string): string {
   const { outage, obstacle, successor, rivals, risks, unchecked, successorsWithoutHost } = facts;
-  const { master, takesMs, takesAfterExitMs } = group;
+  const { master, takesMs, takesAfterExitMs, takesIfBusyMs } = group;
   const sentences = [
     outage === null ? `If ${master.address} died now,` : `${master.address} is down: ${outage}.`,
   ];
@@ -145,10 +145,12 @@ function textOf(facts: Omit<Verdict, 'text'>, group: Group, tellsLoss: boolean, 
   } else if (outage !== null && (!master.isAlive || master.isSuspected)) {
     sentences.push(`${who} is to take over.`);
   } else {
+    const later =
+      takesIfBusyMs === undefined ? '' : `, ${formatDuration(takesIfBusyMs)} if only its server hangs`;
     const sooner =
       takesAfterExitMs < takesMs ? `, or ${formatDuration(takesAfterExitMs)} if only its process ends` : '';
     sentences.push(
-      `${outage === null ? '' : 'If it died, '}${who} would take over in about ${formatDuration(takesMs)}${sooner}.`,
+      `${outage === null ? '' : 'If it died, '}${who} would take over in about ${formatDuration(takesMs)}${later}${sooner}.`,
     );
     if (successorsWithoutHost.length > 0 && !successorsWithoutHost.includes(successor))
       sentences.push(`If its host failed, ${successorsWithoutHost[0]} would.`);

@@ -194,6 +194,8 @@ export interface ListedMember {
   /** It says that its server answers. */
   readonly hasServer: boolean;
   readonly wait?: WaitStatus;
+  /** For how long it lets its master's machine be silent; absent if it has only the timeout. */
+  readonly silenceLimitMs?: number;
   /** The port at which it gives reports. */
   readonly reportPort?: number;
   /** `silent`: it gives this program no report. `idle`: it runs no parts, because it has left or is not admitted. */

@@ -109,6 +109,12 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     return this.lease.confirmedMs;
   }
 
+  /** Whether the promises of the replicas hold at this moment. */
+  get hasLease(): boolean {
+    const { clock } = this.server.platform;
+    return this.lease.ageMs(clock.monotonicMs(), clock.nowMs()) < this.lease.usableMs;
+  }
+
   /** Whether enough members have the stream up to this offset. At the start of a stream the offsets alone prove nothing. */
   hasReached(offset: number): boolean {
     return this.group.isLeading && this.members.canConfirmReads && this.reachedOffset >= offset;

@@ -16,6 +16,7 @@ import { checkEachCommandOnce } from './each-command-once.js';
 import { checkEachMessageOnce } from './each-message-once.js';
 import { checkEmptyMaster } from './empty-master.js';
 import { checkElectionMajority } from './election-majority.js';
+import { checkEndedLease } from './ended-lease.js';
 import { checkFormerMaster } from './former-master.js';
 import { checkHandOver } from './hand-over.js';
 import { checkLastingChanges } from './lasting-changes.js';
@@ -99,6 +100,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkShortPauses(scene);
   checkWorkingMaster(scene);
   checkSteadyMaster(scene);
+  checkEndedLease(scene);
   checkOneGroup(scene);
   checkDeclaredVotes(scene);
   checkNamedMaster(scene);

@@ -1,7 +1,8 @@
 /**
- * A firewall that refuses the connections of one replica does not make it campaign before the timeout, as long as no other fault
- * has happened. The other voters still have their master.
+ * Two faults make no replica campaign before the timeout, as long as no other fault has happened: one replica alone loses the master,
+ * or a server stands still while the members hear its machine.
  */
+import type { Fault } from '../faults/fault.js';
 import type { Scene } from '../run/scene.js';
 
 export function checkWorkingMaster(scene: Scene): void {
@@ -9,13 +10,18 @@ export function checkWorkingMaster(scene: Scene): void {
   if (plan.kind !== 'serve') return;
   let faultCount = 0;
   let untilMs = -Infinity;
+  const isHarmless = (fault: Fault): boolean =>
+    (fault.kind === 'firewall' && fault.rejected.length === 1) ||
+    (plan.topology.watchesMachines === true &&
+      (fault.kind === 'part-pause' ||
+        (fault.kind === 'partition' && fault.left.length === 1 && fault.right?.length === 1)));
   scene.on('fault', (fault) => {
-    const isOnlyFault = ++faultCount === 1 && fault.kind === 'firewall' && fault.rejected.length === 1;
+    const isOnlyFault = ++faultCount === 1 && isHarmless(fault);
     // The replica's timeout runs from the last heartbeat before the fault.
     untilMs = isOnlyFault ? scene.nowMs + plan.topology.downAfterMs / 2 : -Infinity;
   });
   scene.on('turn', ({ name }, { replication }) => {
     if (scene.nowMs < untilMs && replication.group.stateName === 'standing')
-      scene.violate('working-master', `${name} campaigns, although only one replica has lost the master`);
+      scene.violate('working-master', `${name} campaigns, although most voters hear the master's machine`);
   });
 }

@@ -51,6 +51,7 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
       // While the list changes, each member does the job that its own list gives it.
       isWitness: (reportOf(name)?.list ?? usual).witnesses.includes(name),
       hasServer: Boolean(reportOf(name)?.server),
+      silenceLimitMs: reportOf(name)?.silenceLimitMs,
       wait: waitOf(reportOf(name)),
       state: stateOf(reportOf(name)),
       refuses: absent.find((each) => each.name === name)?.refuses,

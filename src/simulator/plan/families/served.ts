@@ -1,5 +1,6 @@
 /** The families of the plans for `vedette serve`. */
 import type { SeededRandom } from '../../../platform/virtual/index.js';
+import { DEFAULT_DOWN_AFTER_MS } from '../../../serve/times.js';
 import { FOR_GOOD, MASTER, PROCEDURES, type Fault, type FaultDetail } from '../../faults/fault.js';
 import { CLIENT_MISTAKES, type ClientMistakeName } from '../../serve/client-mistakes.js';
 import { DAMAGED_FILES, HARMS, type DamagedFile } from '../../serve/damage.js';
@@ -235,7 +236,18 @@ const pauses: Family<ServedPlan> = {
   add: (plan) => ({ ...plan, hasLocalClients: true, chaosMs: plan.chaosMs + 6000, trials: [] }),
 };
 
+/** The members have no `--down-after`. */
+const defaultTimes: Family<ServedPlan> = {
+  name: 'default-times',
+  share: 0.3,
+  add: (plan) => ({
+    ...plan,
+    topology: { ...plan.topology, downAfterMs: DEFAULT_DOWN_AFTER_MS, watchesMachines: true },
+  }),
+};
+
 export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
+  defaultTimes,
   sequences,
   lastingFaults,
   nameOutages,

@@ -1,0 +1,63 @@
+/** Deliberate faults in the way that members notice a silent machine. */
+import { Lease } from '../../../src/replication/group/lease.js';
+import { MasterSilence } from '../../../src/replication/group/master-silence.js';
+import { Witness } from '../../../src/serve/keepers/witness.js';
+import { Pulse } from '../../../src/serve/peers/pulse.js';
+import type { FaultDetail } from '../../../src/simulator/faults/fault.js';
+import { withServedOperator } from '../../../src/simulator/plan/families/index.js';
+import type { PlannedMembers, ServedPlan } from '../../../src/simulator/plan/plan.js';
+import { at } from '../../../src/simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../../src/simulator/scenarios/served-scenarios.js';
+import { testMutations } from './mutation.js';
+import { patch, patchGetter } from './patch.js';
+
+function planWith(fault: FaultDetail, members?: Partial<PlannedMembers>): (seed: string) => ServedPlan {
+  return (seed) => ({
+    ...withServedOperator(servedScenario(seed, [at(300, 1200, fault)], members), ['default-times']),
+    hasLocalClients: true,
+  });
+}
+
+const cutOffMaster = planWith(
+  { kind: 'partition', left: ['node-1'], right: null },
+  { directives: ['durable-lease 250'] },
+);
+
+testMutations([
+  {
+    name: "a server ignores its member's report of a silent machine",
+    apply: () => patch(MasterSilence, 'noteReport', () => () => undefined),
+    plan: cutOffMaster,
+    rules: ['short-pauses'],
+  },
+  {
+    name: 'a lease outlasts the replacement of a silent machine',
+    apply: () =>
+      patch(
+        Lease,
+        'ageMs',
+        (original) =>
+          function (this: Lease, monotonicMs, wallMs) {
+            return original.call(this, monotonicMs, wallMs) / 4;
+          },
+      ),
+    plan: cutOffMaster,
+    rules: ['ended-lease'],
+  },
+  {
+    name: 'a machine gives no sign of life while its server is busy',
+    apply: () => patch(Pulse, 'beat' as never, (() => () => undefined) as never),
+    plan: planWith({ kind: 'part-pause', target: 'node-1', part: 'server' }),
+    timings: 3,
+    rules: ['working-master'],
+  },
+  {
+    name: "a witness takes the replica's word that the master's machine is silent",
+    apply: () =>
+      patchGetter(Witness, 'master', function (this: Witness) {
+        return this.silentMember as never;
+      }),
+    plan: planWith({ kind: 'partition', left: ['node-1'], right: ['node-2'] }, { shape: 'witness' }),
+    rules: ['working-master'],
+  },
+]);

@@ -1,0 +1,42 @@
+/** Members without `--down-after` in virtual time, and clients that measure their pauses. */
+import { ClientConnection } from '../../src/client/connection.js';
+import { DEFAULT_DOWN_AFTER_MS } from '../../src/serve/times.js';
+import { PASSWORD, type ServedWorld } from '../../src/simulator/serve/served-world.js';
+
+export const DEFAULT_TIMES = { downAfterMs: DEFAULT_DOWN_AFTER_MS, watchesMachines: true };
+
+/** Increments a key of the first shard on one connection, and stops at any reply but the next number. */
+export class Counter {
+  problem: unknown = null;
+  private count = 0;
+  private longestMs = 0;
+  private askedAtMs = 0;
+
+  constructor(
+    private readonly world: ServedWorld,
+    host: string,
+    port = 6379,
+    thinkMs = 20,
+  ) {
+    const process = world.virtualWorld.createProcess(`counter-at-${host}`);
+    const address = { host: world.virtualWorld.host(host).address, port };
+    const connection = new ClientConnection(process, { address, password: PASSWORD });
+    const increment = (): void => {
+      this.askedAtMs = world.nowMs;
+      connection.ask(['INCR', `{b}${host}`], (error, reply) => {
+        this.longestMs = this.longestWaitMs;
+        if (reply === ++this.count) process.timers.after(thinkMs, increment);
+        else this.problem = error ?? reply;
+      });
+    };
+    increment();
+  }
+
+  get longestWaitMs(): number {
+    return Math.max(this.longestMs, this.world.nowMs - this.askedAtMs);
+  }
+}
+
+export function termAt(world: ServedWorld, host: string): number {
+  return world.serverOf(host)!.replication.group.promised.number;
+}
