@@ -231,7 +231,7 @@ export const EVENTS = {
   },
   cut: {
     title: 'its node is cut off',
-    target: '3.7 s',
+    target: '0.7 s',
     skipReason: ({ cut }) => (cut === '' ? 'needs --cut and --mend' : null),
     async run(release, copies, options) {
       const node = nodeOf(copies.master);
