@@ -18,11 +18,11 @@ const STOP_GRACE_MS = 500;
 export abstract class AcceptedClient implements ConnectionHandler {
   readonly name: string;
   isClosed = false;
+  /** The client has sent all that it will send. */
+  hasEnded = false;
   protected readonly queue: CommandQueue;
   protected readonly output: Output;
   protected readonly waits: WaitTimer;
-  /** The client has sent all that it will send. */
-  protected hasEnded = false;
   protected isStopping = false;
   /** The proxy is stopping and has dropped input, so it must drop all further input. */
   protected dropsInput = false;

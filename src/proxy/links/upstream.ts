@@ -3,6 +3,7 @@ import type { Timer } from '../../platform/platform.js';
 import { Kind } from '../commands/kinds.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
 import { failUpTo, settleInFlight, type LostLink, type SessionReport } from '../in-flight/settlement.js';
+import { StrandedCommands } from '../in-flight/stranded-commands.js';
 import { noMaster } from '../own-replies.js';
 import type { WatchedServer } from '../servers/watched-server.js';
 import { ProxySession } from '../sessions/proxy-session.js';
@@ -38,6 +39,8 @@ const NO_IDENTITY = 'its login, database or another part of its state is in doub
 export interface UpstreamOwner {
   /** Whether the client does not take its replies. */
   readonly isSlow: boolean;
+  /** Whether the client has closed its side. */
+  readonly hasEnded: boolean;
   /** Called at the end of each event that does not come from the client. */
   advance(): void;
   /** @param lastReply sent after all others */
@@ -52,6 +55,7 @@ export class Upstream implements LegOwner, SetupOwner {
   private readyLeg: Leg | null = null;
   /** The last link, until its commands in flight are settled. */
   lost: LostLink | null = null;
+  private stranded: StrandedCommands | null = null;
   /** The server for the next link, if the route permits it. */
   private preferred: WatchedServer | null = null;
   /** Why the last link has ended. */
@@ -106,6 +110,7 @@ export class Upstream implements LegOwner, SetupOwner {
   /** Sends what can be sent, and takes the next step towards a usable link. */
   advance(): void {
     const { queue, replies } = this.conversation;
+    if (this.stranded !== null && this.mustDrop(this.stranded)) return this.owner.close();
     if (queue.sent < queue.tail || queue.hasSettled) this.usableLeg?.sendCommands(this.maySend);
     const leg = this.usableLeg;
     if (leg !== null) {
@@ -228,6 +233,8 @@ export class Upstream implements LegOwner, SetupOwner {
     replies.output.flush();
     replies.restartCommand();
     if (phase !== 'preparing') this.lost = leg.remains(cause, this.suspectEnd);
+    if (this.stranded?.areAnswered !== false)
+      this.stranded = StrandedCommands.on(leg, phase === 'preparing', queue);
     state.hasWrittenElsewhere ||= leg.sender.hasWritten;
     if (leg.sender.hasUnconfirmedWrites) state.doubtedTerm ??= link.term;
     this.problem = `${link.server.name}: ${reason.replace(/\.$/, '')}.`;
@@ -304,6 +311,13 @@ export class Upstream implements LegOwner, SetupOwner {
     const { conversation } = this;
     if (!this.hasBeenReady || this.lost !== null) return true;
     return hasCommands(conversation) || isListening(conversation);
+  }
+
+  /** It waits for a usable link, because a client that still reads gets the replies to the commands that have run. */
+  private mustDrop(stranded: StrandedCommands): boolean {
+    const leg = this.usableLeg;
+    if (stranded.areAnswered) this.stranded = null;
+    return this.owner.hasEnded && leg !== null && stranded.wouldMoveWith(leg);
   }
 
   private awaitReturn(): void {

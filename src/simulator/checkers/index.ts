@@ -1,5 +1,6 @@
 /** Installs all checkers. Each checks one rule and does nothing in kinds of runs that the rule does not concern. */
 import type { Scene } from '../run/scene.js';
+import { checkAbandonedWrites } from './abandoned-writes.js';
 import { checkAcknowledgedWrites } from './acknowledged-writes.js';
 import { checkAgreementQuorum } from './agreement-quorum.js';
 import { checkBestPlaced } from './best-placed.js';
@@ -93,6 +94,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkChosenGroup(scene);
   checkLinearizable(scene);
   checkBlockedReads(scene);
+  checkAbandonedWrites(scene);
   checkEachCommandOnce(scene);
   checkEachMessageOnce(scene);
   checkAvailability(scene);

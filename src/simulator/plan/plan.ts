@@ -135,6 +135,8 @@ export type SentinelPlan = Conditions & {
   readonly proxyClients?: number;
   /** One further client of the proxy waits in XREAD. */
   readonly hasBlockedReader?: true;
+  /** Further clients of the proxy close their connections when a reply is late. */
+  readonly hasImpatientClients?: true;
 };
 export type ReplicationPlan = Conditions & {
   readonly kind: 'replication';
@@ -147,6 +149,8 @@ export type ClusterPlan = Conditions & {
   readonly proxyClients?: number;
   /** One further client of the proxy waits in XREAD. */
   readonly hasBlockedReader?: true;
+  /** Further clients of the proxy close their connections when a reply is late. */
+  readonly hasImpatientClients?: true;
 };
 export type ServedPlan = Conditions & {
   readonly kind: 'serve';
@@ -155,6 +159,8 @@ export type ServedPlan = Conditions & {
   readonly proxyClients?: number;
   /** One further client of the proxy waits in XREAD. */
   readonly hasBlockedReader?: true;
+  /** Further clients of the proxy close their connections when a reply is late. */
+  readonly hasImpatientClients?: true;
   /** The mean pause of a further client, which changes users and settings; absent: there is none. */
   readonly changeEveryMs?: number;
   /** Each member's machine has a further client, whose pauses are checked. */

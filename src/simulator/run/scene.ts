@@ -72,6 +72,8 @@ export interface SceneEvents {
   'subscriber-closed': (name: string) => void;
   /** A client of the proxy that was blocked in XREAD got entries. */
   'blocked-read': (read: BlockedRead) => void;
+  /** The proxy has seen the end of a client that had no reply to this write. */
+  abandoned: (key: string, number: number) => void;
   /** A client got +OK for a write. */
   acknowledged: (write: Write) => void;
   /** A client got the reply to WAIT for its latest write. */

@@ -4,6 +4,7 @@ import { keepsAllMessages } from '../checkers/each-message-once.js';
 import type { Scene } from '../run/scene.js';
 import { BlockedReader } from './blocked-reader.js';
 import { IdleSubscriber } from './idle-subscriber.js';
+import { ImpatientClient } from './impatient-client.js';
 import { PipeliningClient } from './pipelining-client.js';
 import type { ProxyUser } from './proxy-user.js';
 import { PublishingClient, type Publication } from './publishing-client.js';
@@ -20,7 +21,7 @@ interface ProxyAccess {
 }
 
 export class ProxyClients {
-  readonly pipelining: readonly ProxyUser[];
+  readonly pipelining: readonly (ProxyUser | ImpatientClient)[];
   private readonly subscriber: IdleSubscriber;
   private readonly checkingSubscriber: SubscribingClient | null = null;
   private readonly publications: Publication[] = [];
@@ -61,7 +62,16 @@ export class ProxyClients {
       pipelining.push(
         new BlockedReader(scene, virtualWorld.createProcess('blocked-reader'), proxy, tags ?? ['']),
       );
-    this.pipelining = pipelining;
+    const impatient = ('hasImpatientClients' in scene.plan ? (tags ?? ['']) : []).map(
+      (tag, index) =>
+        new ImpatientClient(
+          scene,
+          virtualWorld.createProcess(`impatient-${index + 1}`),
+          proxy,
+          `${tag}impatient`,
+        ),
+    );
+    this.pipelining = [...pipelining, ...impatient];
   }
 
   findProblem(): string | null {

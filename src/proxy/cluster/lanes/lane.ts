@@ -103,6 +103,10 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return this.owner.isSlow;
   }
 
+  get hasEnded(): boolean {
+    return this.owner.hasEnded;
+  }
+
   get isEmpty(): boolean {
     return this.parts.length === 0;
   }

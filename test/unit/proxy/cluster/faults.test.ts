@@ -37,6 +37,19 @@ it('gives the true replies to the commands in flight at a master that is lost', 
   expect(cluster.proxy.counters.failovers).toBe(1);
 });
 
+it('drops the command of a client that has gone only at the shard whose master is lost', () => {
+  const cluster = new ProxiedCluster();
+  const [gone, patient] = [cluster.connect(), cluster.connect()];
+  gone.pipeline('INCR a', 'INCR b');
+  cluster.world.losePower('m1');
+  gone.send('INCR b', 'INCR a');
+  gone.connection.end();
+  expect(patient.call('INCR b')).toBe(2);
+  cluster.world.advance(2000);
+  expect(patient.call('MGET a b')).toEqual(['2', '2']);
+  expect(cluster.proxy.counters.clients).toBe(1);
+});
+
 it('meets the targets for a killed master and for a hand-over, in virtual time', () => {
   const cluster = new ProxiedCluster();
   const client = cluster.connect();

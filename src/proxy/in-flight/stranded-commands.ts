@@ -1,0 +1,42 @@
+/**
+ * The commands that have waited for a server which was then lost. If their client has closed its side, they go to no other server:
+ * it has probably given up, and has sent them again on a new connection or reported a failure.
+ *
+ * A client that only sends and closes looks the same. So its commands go on after a hand-over, and on a new link to the same server.
+ */
+import { refusalOf } from '../commands/refusals.js';
+import type { Leg } from '../links/leg.js';
+import type { Term } from '../servers/watched-server.js';
+import type { CommandQueue } from '../state/command-queue.js';
+
+export class StrandedCommands {
+  private readonly end: number;
+
+  private constructor(
+    private readonly queue: CommandQueue,
+    private readonly term: Term,
+  ) {
+    this.end = queue.tail;
+  }
+
+  /** Called at the end of a link. Returns null if no command waits, or if the server was left in order. */
+  static on({ link, isDrained }: Leg, isPreparing: boolean, queue: CommandQueue): StrandedCommands | null {
+    const { report, isSilent } = link.server;
+    const refusal = link.reader.refused?.replies.get(queue.head);
+    const isDemoted =
+      report?.role === 'replica' || (refusal !== undefined && refusalOf(refusal) === 'demoted');
+    // The first write of a link is not sent before its session is open.
+    const owesReply = isPreparing || !isDrained || link.nextOwnRequest !== null;
+    const isLost = !isDemoted && (owesReply || isSilent || report === null);
+    return isLost && !queue.isEmpty ? new StrandedCommands(queue, link.term) : null;
+  }
+
+  get areAnswered(): boolean {
+    return this.queue.head >= this.end;
+  }
+
+  /** Whether this link would take one of them to another server. */
+  wouldMoveWith({ link }: Leg): boolean {
+    return link.term !== this.term && this.queue.sent < this.end;
+  }
+}
