@@ -4,6 +4,7 @@ export { startCluster, startSentinelTopology, startServer } from './embedding/st
 export {
   startProxy,
   type ClusterProxyOptions,
+  type MemberProxyOptions,
   type ProxyOptions,
   type StartedProxy,
 } from './embedding/start-proxy.js';

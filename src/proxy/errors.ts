@@ -1,8 +1,9 @@
 /**
  * - `CANNOT_LISTEN`: a port cannot be opened.
+ * - `REFUSED`: the members have another password, or the option `cluster` does not fit them.
  * - `STOPPED`: the proxy was stopped during its start.
  */
-export type ProxyErrorCode = 'CANNOT_LISTEN' | 'STOPPED';
+export type ProxyErrorCode = 'CANNOT_LISTEN' | 'REFUSED' | 'STOPPED';
 
 /** A proxy cannot start. Callers test `code`, never the text. */
 export class ProxyError extends Error {

@@ -1,10 +1,9 @@
 /** A proxy: its ports, its clients, and the routes that lead them to the servers of one Sentinel group or of one cluster. */
-import { formatAddress, type HostAndPort } from '../client/address.js';
+import type { HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
 import type { StalledCommand } from '../failover/stalled-command.js';
 import type { Logger } from '../log/logger.js';
-import type { Connection, Listener, ListenOptions, Network, Timer } from '../platform/platform.js';
-import { systemErrorText } from '../platform/system-errors.js';
+import type { Connection, Network, Timer } from '../platform/platform.js';
 import type { AcceptedClient } from './clients/accepted-client.js';
 import { ProxyClient } from './clients/proxy-client.js';
 import { ClusterClient } from './cluster/cluster-client.js';
@@ -12,10 +11,11 @@ import { ShardMap } from './cluster/map/shard-map.js';
 import { VisibleIds } from './cluster/visible-ids.js';
 import type { ProxyContext, ProxyPlatform } from './context.js';
 import { newCounters, type ProxyCounters } from './counters.js';
-import { ProxyError } from './errors.js';
+import type { ProxyError } from './errors.js';
 import { FailureLog } from './failure-log.js';
 import { Pacer } from './links/pacer.js';
 import { TOO_MANY_CLIENTS } from './own-replies.js';
+import { Ports, type Port } from './ports.js';
 import { ScriptStore } from './script-store.js';
 import { LinkPool } from './servers/link-pool.js';
 import { MasterRoute } from './servers/master-route.js';
@@ -35,6 +35,8 @@ export class Proxy {
   /** The addresses that were bound; null before the start, and without that port. */
   address: HostAndPort | null = null;
   replicaAddress: HostAndPort | null = null;
+  /** See {@link refuseClients}. */
+  isRefusing = false;
 
   private readonly context: ProxyContext;
   private readonly failureLog: FailureLog;
@@ -43,7 +45,7 @@ export class Proxy {
   private readonly visibleIds = new VisibleIds();
   private replicaRoute: ReplicaRoute | null = null;
   private readonly clients = new Set<AcceptedClient>();
-  private readonly listeners: Listener[] = [];
+  private ports: Ports | null = null;
   private readonly timers: Timer[] = [];
   private phase: 'running' | 'stopping' | 'stopped' = 'running';
   private readonly stopCallbacks: (() => void)[] = [];
@@ -93,7 +95,7 @@ export class Proxy {
     return this.servers.master;
   }
 
-  /** Whether a new client would be served. */
+  /** Whether a client that is accepted would be served. */
   get isReady(): boolean {
     const { servers } = this;
     const hasServer = servers instanceof ShardMap ? servers.messageShard !== null : servers.master !== null;
@@ -102,25 +104,44 @@ export class Proxy {
 
   /** Calls back when the ports are open. Commands that arrive before a master is known wait for it. */
   start(callback: (error: ProxyError | null) => void): void {
-    const { settings, platform, log } = this.context;
-    const fail = (error: ProxyError): void => this.stop(() => callback(error));
-    const { servers } = this;
-    servers.start();
-    this.timers.push(platform.timers.every(TICK_INTERVAL_MS, () => this.tick()));
-    this.listen(settings.port, servers, fail, (address) => {
-      this.address = address;
-      const destination = servers instanceof ShardMap ? 'the cluster' : `the master of ${settings.name}`;
-      log.notice(`Ready to accept connections for ${destination} at ${formatAddress(address)}`);
-      if (settings.replicaPort === undefined || servers instanceof ShardMap) return callback(null);
-      this.replicaRoute = new ReplicaRoute(this.context, servers, this.pollIntervalMs, () =>
-        this.tellClients(),
-      );
-      this.listen(settings.replicaPort, this.replicaRoute, fail, (replicaAddress) => {
-        this.replicaAddress = replicaAddress;
-        log.notice(`Ready to accept connections for its replicas at ${formatAddress(replicaAddress)}`);
-        callback(null);
-      });
-    });
+    this.findServers();
+    this.listen(callback);
+  }
+
+  /** One half of {@link start}, for an owner that gets the proxy's login later. */
+  listen(callback: (error: ProxyError | null) => void): void {
+    const { context, servers } = this;
+    this.timers.push(context.platform.timers.every(TICK_INTERVAL_MS, () => this.tick()));
+    if (context.settings.replicaPort !== undefined && servers instanceof MasterRoute)
+      this.replicaRoute = new ReplicaRoute(context, servers, this.pollIntervalMs, () => this.tellClients());
+    this.ports = new Ports(context, this.wantedPorts());
+    this.admitClients(callback);
+  }
+
+  /** The other half. */
+  findServers(): void {
+    this.servers.start();
+  }
+
+  /** Gives the reason for the errors of commands that have waited too long before {@link findServers}. */
+  explainWait(reason: string): void {
+    if (this.servers instanceof ShardMap) this.servers.problem = reason;
+    else this.servers.discoveryProblem = reason;
+  }
+
+  /** Ends all connections and closes the ports, because a client tries its next address only if it cannot connect. */
+  refuseClients(): void {
+    this.isRefusing = true;
+    this.ports?.close();
+    this.disconnectClients();
+  }
+
+  /** Opens the ports. The proxy stops if that fails. */
+  admitClients(callback: (error: ProxyError | null) => void): void {
+    this.isRefusing = false;
+    this.ports?.open((error) =>
+      error?.code === 'CANNOT_LISTEN' ? this.stop(() => callback(error)) : callback(error),
+    );
   }
 
   /** Closes the ports, lets the commands in flight finish within `shutdownTimeoutMs`, and closes all connections. */
@@ -130,7 +151,8 @@ export class Proxy {
     if (this.phase === 'stopping') return;
     this.phase = 'stopping';
     const { platform, settings } = this.context;
-    for (const listener of this.listeners) listener.close();
+    this.ports?.close();
+    this.ports = null;
     this.timers.push(platform.timers.after(settings.shutdownTimeoutMs, () => this.disconnectClients()));
     for (const client of this.clients) client.stop();
     this.finishIfEmpty();
@@ -169,47 +191,23 @@ export class Proxy {
       : Math.min(POLL_INTERVAL_MS, Math.ceil(maxReplicaLagMs / 4));
   }
 
-  private listen(
-    port: number,
-    route: Route | ShardMap,
-    onError: (error: ProxyError) => void,
-    onListening: (address: HostAndPort) => void,
-  ): void {
-    const { platform, settings } = this.context;
-    const address = { host: settings.host, port };
-    platform.network.listen(
-      address,
-      this.listenOptions(),
-      (connection) => this.accept(connection, route),
-      (error, listener) => {
-        if (listener === null) {
-          const text = `Cannot listen on ${formatAddress(address)}: ${systemErrorText(error)}`;
-          return onError(new ProxyError('CANNOT_LISTEN', text, { cause: error }));
-        }
-        if (this.phase !== 'running') {
-          listener.close();
-          return onError(new ProxyError('STOPPED', 'The proxy was stopped before it had started'));
-        }
-        this.listeners.push(listener);
-        onListening('port' in listener.address ? listener.address : address);
-      },
-    );
-  }
-
-  private listenOptions(): ListenOptions {
-    const { settings, log } = this.context;
-    const onAcceptError = (error: Error): void =>
-      log.warning(`Cannot accept a client: ${systemErrorText(error)}`);
-    if (settings.listenTls === undefined) return { onAcceptError };
-    return {
-      onAcceptError,
-      tls: {
-        settings: settings.listenTls,
-        admits: (descriptor) => descriptor < (settings.firstReservedDescriptor ?? Infinity),
-        onFailure: (error, peer) =>
-          log.verbose(`No TLS connection with ${formatAddress(peer)}: ${error.message}`),
-      },
+  private wantedPorts(): Port[] {
+    const { servers, replicaRoute } = this;
+    const { host, port, replicaPort, socketPath, name } = this.context.settings;
+    const main = {
+      destination: servers instanceof ShardMap ? 'the cluster' : `the master of ${name}`,
+      accept: (connection: Connection) => this.accept(connection, servers),
     };
+    const ports: Port[] = [{ address: { host, port }, onBound: (bound) => (this.address = bound), ...main }];
+    if (socketPath !== undefined) ports.push({ address: { path: socketPath }, ...main });
+    if (replicaPort !== undefined && replicaRoute !== null)
+      ports.push({
+        address: { host, port: replicaPort },
+        onBound: (bound) => (this.replicaAddress = bound),
+        destination: 'its replicas',
+        accept: (connection) => this.accept(connection, replicaRoute),
+      });
+    return ports;
   }
 
   private accept(connection: Connection, route: Route | ShardMap): void {
@@ -228,7 +226,7 @@ export class Proxy {
     counters.clients = clients.size;
     counters.connections++;
     // A TLS handshake may end after the port was closed.
-    if (this.phase !== 'running') client.destroy();
+    if (this.phase !== 'running' || this.isRefusing) client.destroy();
     else if (clients.size > context.settings.maxClients) client.close(TOO_MANY_CLIENTS);
     else client.advance();
   }
@@ -236,7 +234,12 @@ export class Proxy {
   private needsProtection(connection: Connection): boolean {
     const { protectedMode, listenTls } = this.context.settings;
     const hasCertificate = listenTls?.().clientCertificates === 'required';
-    return protectedMode && !hasCertificate && !LOOPBACK.test(connection.remoteAddress);
+    return (
+      protectedMode &&
+      !hasCertificate &&
+      !connection.isLocalSocket &&
+      !LOOPBACK.test(connection.remoteAddress)
+    );
   }
 
   private tick(): void {

@@ -47,6 +47,8 @@ export interface ProxyBasics {
 }
 
 export interface ProxySettings extends ProxyBasics {
+  /** A Unix socket that leads where `port` does, always without TLS. Default: none. */
+  readonly socketPath?: string;
   /** Makes both ports TLS ports. It is called for each connection, so that the next one has a renewed certificate. */
   readonly listenTls?: () => TlsServerSettings;
   /** A connection with a descriptor from this number on is closed before its TLS handshake. Default: none. */

@@ -4,8 +4,10 @@
  * All work happens in {@link Member.look}, from the present reports. Nothing is remembered but the folder's state and how long
  * conditions have lasted, so a member can be killed at any moment.
  */
+import { join } from 'node:path';
 import { formatAddress } from '../client/address.js';
 import type { Credentials } from '../client/credentials.js';
+import { MEMBER_DIRECTORY } from '../launch/member-files.js';
 import type { Logger } from '../log/logger.js';
 import type { Listener, Timer } from '../platform/platform.js';
 import { isSystemError, systemErrorText } from '../platform/system-errors.js';
@@ -17,6 +19,7 @@ import { membersIn, SecretKeeper } from './access/secret-keeper.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
 import { listeningOnAll } from './addresses/listening.js';
 import { Admitter } from './copies/admitter.js';
+import { CutOff } from './cut-off.js';
 import { disagreements } from './decisions/disagreements.js';
 import { promiseOf } from './decisions/group-size.js';
 import { Outlook } from './decisions/outlook.js';
@@ -74,6 +77,7 @@ export class Member {
   private readonly repair: Repair;
   private readonly addresses: KnownAddresses;
   private readonly readiness: Readiness;
+  private readonly cutOff: CutOff;
   private readonly forming: Forming;
   private readonly departure: Departure;
   private readonly fitness: FitnessKeeper;
@@ -102,7 +106,7 @@ export class Member {
     const { platform, network } = machine;
     this.log = machine.logOf('member');
     this.folder = new Folder(platform, settings, this.log);
-    this.addresses = new KnownAddresses(platform, settings);
+    this.addresses = new KnownAddresses(platform, join(settings.directory, MEMBER_DIRECTORY), settings);
     this.runId = platform.random.hex(40);
     this.users = new Users(platform.hash, () => this.folder.keyring);
     this.ledger = new Ledger(platform, settings, this.log, () => this.lookSoon());
@@ -152,6 +156,7 @@ export class Member {
     this.masterWatch = settings.watchesMachines === true ? new MasterWatch(watching) : null;
     this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
+    this.cutOff = new CutOff(platform.clock, peers, this.log, (error) => this.stop(error));
     this.departure = new Departure(this.folder, this.log);
     this.fitness = new FitnessKeeper(this.keeperContext(), peers);
     this.forming = new Forming(
@@ -446,8 +451,10 @@ export class Member {
       ...this.exchange.visitors.notes(outlook),
     ]);
     this.groupLog.look(outlook, keeper.proxy?.counters.pausedMs ?? 0);
+    if (settings.refusesWhenCutOff === true && keeper.proxy !== null)
+      this.cutOff.look(outlook, condition.works, keeper.proxy);
     this.readiness.judge(outlook, condition, {
-      hasAllParts: keeper.hasAllParts && !repair.hasFailingDisk,
+      hasAllParts: keeper.hasAllParts && !repair.hasFailingDisk && keeper.proxy?.isRefusing !== true,
       isGateClosed: this.administrator.isGateClosed,
     });
     if (this.departure.look(outlook, keeper)) this.withdraw(keeper);

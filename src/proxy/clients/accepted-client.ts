@@ -14,6 +14,7 @@ const LINGER_MS = 10_000;
 const SLOWEST_BYTES_PER_MS = 100;
 /** At a stop a client may send further commands before it has read its last replies and the end. */
 const STOP_GRACE_MS = 500;
+const HIGHEST_PORT = 65_535;
 
 export abstract class AcceptedClient implements ConnectionHandler {
   readonly name: string;
@@ -36,7 +37,10 @@ export abstract class AcceptedClient implements ConnectionHandler {
     protected readonly connection: Connection,
     private readonly onGone: (client: AcceptedClient) => void,
   ) {
-    this.name = formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
+    // Servers take only names in the form of an address, and the clients of a Unix socket have none.
+    this.name = connection.isLocalSocket
+      ? `[unix]:${1 + (context.counters.connections % HIGHEST_PORT)}`
+      : formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
     this.queue = new CommandQueue(context.memory);
     this.output = new Output(connection, context.memory);
     this.waits = new WaitTimer(context.platform.clock, context.waits, this.queue);

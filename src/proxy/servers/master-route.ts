@@ -49,6 +49,7 @@ interface Sentinels {
 
 export class MasterRoute implements Route, ServerWatcher {
   readonly isReadOnly = false;
+  discoveryProblem = 'No sentinel has answered yet.';
   /** Null if the proxy is told its master. */
   private readonly sentinels: Sentinels | null;
   private told: HostAndPort | null = null;
@@ -68,7 +69,6 @@ export class MasterRoute implements Route, ServerWatcher {
   private replicaSinceMs: number | null = null;
   private promotionPoll: Timer | null = null;
   private hold: Timer | null = null;
-  private discoveryProblem = 'No sentinel has answered yet.';
   /** The last server that clients could use, and since when they cannot. */
   private lastUsed: WatchedServer | null = null;
   private pausedAtMs: number | null = null;

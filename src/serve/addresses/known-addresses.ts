@@ -1,9 +1,9 @@
 /**
  * The last addresses of all members' names. The member keeps them in its folder, for its parts and for its own next start. So
- * neither a failover nor a restart needs a name server.
+ * neither a failover nor a restart needs a name server. A `--proxy-only` does the same.
  */
 import { join } from 'node:path';
-import { Addresses, ADDRESSES_FILE, MEMBER_DIRECTORY } from '../../launch/member-files.js';
+import { Addresses, ADDRESSES_FILE } from '../../launch/member-files.js';
 import { isNumericAddress } from '../../platform/numeric-address.js';
 import type { Platform } from '../../platform/platform.js';
 import type { Contacts } from '../model/contact.js';
@@ -16,18 +16,22 @@ import { localHostOf } from './listening.js';
 const PRIVATE = 0o600;
 
 export class KnownAddresses {
-  private readonly directory: string;
   private readonly addresses: Addresses;
   private savedText: string;
   private isSaving = false;
   private runs = '';
   private retryAtMs = Infinity;
 
+  /**
+   * @param settings null for a proxy that is no member
+   * @param onSaveFailure a member needs none, because it reports a failing disk by itself
+   */
   constructor(
     private readonly platform: Platform,
-    private readonly settings: MemberSettings,
+    private readonly directory: string,
+    private readonly settings: MemberSettings | null,
+    private readonly onSaveFailure?: (error: Error) => void,
   ) {
-    this.directory = join(settings.directory, MEMBER_DIRECTORY);
     this.addresses = Addresses.read(platform.disk, this.directory);
     this.savedText = this.addresses.text;
     this.pointAtThisMachine();
@@ -36,7 +40,7 @@ export class KnownAddresses {
 
   /** The addresses that other machines can use too. The member's own name may lead elsewhere here. */
   get shared(): NonNullable<Report['addresses']> {
-    return [...this.addresses.byName].filter(([host]) => host !== hostOf(this.settings.self));
+    return [...this.addresses.byName].filter(([host]) => !this.ownNames.map(hostOf).includes(host));
   }
 
   /**
@@ -52,7 +56,7 @@ export class KnownAddresses {
     if (runs === this.runs && clock.monotonicMs() < this.retryAtMs) return;
     this.runs = runs;
     this.retryAtMs = Infinity;
-    for (const host of new Set([this.settings.self, ...contacts.keys(), ...visitors].map(hostOf))) {
+    for (const host of new Set([...this.ownNames, ...contacts.keys(), ...visitors].map(hostOf))) {
       if (isNumericAddress(host)) continue;
       network.resolve(host, (error, _first, isLastKnown, found) => {
         if (error !== null || isLastKnown) this.retryLater();
@@ -65,6 +69,10 @@ export class KnownAddresses {
       });
     }
     this.save();
+  }
+
+  private get ownNames(): MemberName[] {
+    return this.settings === null ? [] : [this.settings.self];
   }
 
   /** A new member may never have resolved a name. Then it takes the addresses that another member knows. */
@@ -81,6 +89,7 @@ export class KnownAddresses {
   /** Lets the proxy and the page reach their own member directly, if its name leads elsewhere on this machine or to a NAT. */
   private pointAtThisMachine(): void {
     const { addresses, settings } = this;
+    if (settings === null) return;
     const { self, list, bindHost, otherBindHosts = [] } = settings;
     addresses.clearLocalHosts();
     if (list.isCluster) return;
@@ -107,8 +116,10 @@ export class KnownAddresses {
     const path = join(this.directory, ADDRESSES_FILE);
     this.platform.disk.replaceFile(path, Buffer.from(text, 'latin1'), PRIVATE, (error) => {
       this.isSaving = false;
-      // The member reports a failing disk by itself.
-      if (error !== null) return this.retryLater();
+      if (error !== null) {
+        this.onSaveFailure?.(error);
+        return this.retryLater();
+      }
       this.savedText = text;
       this.save();
     });

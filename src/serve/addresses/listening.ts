@@ -47,6 +47,7 @@ export function localHostOf({ bindHost }: Binding): string {
 /** A network whose `listen` opens the port on all addresses of the member, or on none. */
 export function listeningOnAll(network: Network, binding: Binding): Network {
   const listen: Network['listen'] = (address, options, onConnection, onReady) => {
+    if ('path' in address) return network.listen(address, options, onConnection, onReady);
     const hosts = bindHostsOf(binding);
     const opened: Listener[] = [];
     const close = (): void => opened.forEach((listener) => listener.close());

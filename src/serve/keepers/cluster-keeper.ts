@@ -32,7 +32,7 @@ export class ClusterKeeper implements Keeper {
     const { machine, settings, users, log } = context;
     // Clients of Redis Cluster do not need the proxy, so a port that is taken does not stop the member.
     const onFailure = ({ message }: Error): void => log.warning(`This member has no proxy. ${message}`);
-    this.proxy = startGroupProxy(machine, settings, settings.self, users, onFailure, 'member');
+    this.proxy = startGroupProxy(machine, settings, users, onFailure);
     this.conditions = new ConditionTimer(context.machine.platform.clock);
   }
 

@@ -57,9 +57,7 @@ export class GroupKeeper implements Keeper {
     const hasFormerVote = isWitness ? context.folder.hasGroupRecord : this.witness !== null;
     this.onlyJob = hasFormerVote ? undefined : isWitness ? 'witness' : 'copy';
     this.formerCopy = isWitness ? new ServerProcess(context) : null;
-    this.proxy = isWitness
-      ? null
-      : startGroupProxy(machine, settings, settings.self, users, context.onFailure, 'member');
+    this.proxy = isWitness ? null : startGroupProxy(machine, settings, users, context.onFailure);
     this.conditions = new ConditionTimer(machine.platform.clock);
   }
 

@@ -4,6 +4,7 @@ import type { Credentials } from '../../client/credentials.js';
 import type { LogFormat, Logger, LogLevel } from '../../log/logger.js';
 import type { Network, Platform } from '../../platform/platform.js';
 import type { TlsServerSettings } from '../../platform/tls.js';
+import type { ProxySettings } from '../../proxy/settings.js';
 import type { MemberList, MemberName } from './member-list.js';
 import type { ProcessLimits } from './process-limits.js';
 
@@ -20,6 +21,13 @@ export interface AccessSettings {
   readonly listenTls: (() => TlsServerSettings) | null;
   /** Absent where the system sets none. */
   readonly limits?: ProcessLimits;
+  /** These come before the settings that the proxy gets from the others. */
+  readonly proxy?: ProxySettings;
+}
+
+export interface FrontSettings extends AccessSettings {
+  /** An existing folder for the members' last addresses. Without it a start needs a name server. */
+  readonly addressDirectory?: string;
 }
 
 export interface MemberSettings extends AccessSettings {
@@ -39,6 +47,8 @@ export interface MemberSettings extends AccessSettings {
   readonly shardLabel: string;
   /** `--clients-without-password` */
   readonly isOpenToClients?: boolean;
+  /** `--refuse-when-cut-off` */
+  readonly refusesWhenCutOff?: boolean;
   readonly downAfterMs: number;
   /** Without `--down-after` a master whose whole machine is silent is replaced sooner (silence/). */
   readonly watchesMachines?: boolean;
@@ -89,3 +99,5 @@ export interface Machine {
   /** Starts a process that ends with this one. `onExit` is called once, later, with a phrase such as `status 1`. */
   startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void): RunningProcess;
 }
+
+export type ProxyMachine = Pick<Machine, 'platform' | 'network' | 'logOf'>;

@@ -1,5 +1,6 @@
 /** The proxy of a member. It runs in the member's own process. */
 import { shareOfGroup } from '../../administration/guards.js';
+import type { ProxyError } from '../../proxy/errors.js';
 import { Proxy } from '../../proxy/proxy.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import { listeningOnAll } from '../addresses/listening.js';
@@ -7,28 +8,45 @@ import { ServeError } from '../model/errors.js';
 import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
 import { UNLIMITED_PROCESS } from '../model/process-limits.js';
 import type { Report } from '../model/report.js';
-import type { AccessSettings, Machine } from '../model/settings.js';
+import type { AccessSettings, MemberSettings, ProxyMachine } from '../model/settings.js';
 import type { Users } from '../model/users.js';
 import { COMMAND_TIMEOUT_MS } from '../times.js';
 import { MASTER_NAME } from './configuration.js';
+
+export function startGroupProxy(
+  machine: ProxyMachine,
+  settings: MemberSettings,
+  users: Users,
+  onFailure: (error: ServeError) => void,
+): Proxy {
+  const proxy = createGroupProxy(machine, settings, settings.self, users, 'member');
+  proxy.start(failuresTo(onFailure));
+  return proxy;
+}
+
+/** The callback for the opening of a proxy's ports. */
+export function failuresTo(onFailure: (error: ServeError) => void): (error: ProxyError | null) => void {
+  return (error) => {
+    if (error?.code === 'CANNOT_LISTEN') onFailure(new ServeError('PORT_IN_USE', error.message));
+  };
+}
 
 /**
  * @param self gives the port; it is asked first if it is a member
  * @param owner a member of a group tells its proxy the master, and any other proxy has to search
  */
-export function startGroupProxy(
-  machine: Machine,
-  { list, bindHost, otherBindHosts, listenTls, limits = UNLIMITED_PROCESS }: AccessSettings,
+export function createGroupProxy(
+  machine: ProxyMachine,
+  { list, bindHost, otherBindHosts, listenTls, limits = UNLIMITED_PROCESS, proxy }: AccessSettings,
   self: MemberName,
   users: Users,
-  onFailure: (error: ServeError) => void,
   owner: 'member' | 'front',
 ): Proxy {
   const { username } = users.loginOf('proxy');
   const password = (): string => users.loginOf('proxy').password;
   const names = list.names.toSorted((a, b) => Number(b === self) - Number(a === self));
   const servers = dataMembers(list).map((name) => addressOf(name, 'server'));
-  const proxy = new Proxy(
+  return new Proxy(
     { ...machine.platform, network: listeningOnAll(machine.network, { bindHost, otherBindHosts }) },
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
@@ -36,7 +54,6 @@ export function startGroupProxy(
       durableServers: owner === 'front' && servers.length > 1 ? servers : [],
       name: MASTER_NAME,
       cluster: list.isCluster ? names.map((name) => addressOf(name, 'clients')) : undefined,
-      usesHostNames: listenTls !== null,
       host: bindHost,
       port: addressOf(self, owner === 'member' && list.isCluster ? 'proxy' : 'clients').port,
       masterUsername: username,
@@ -55,13 +72,10 @@ export function startGroupProxy(
       renewLogin: (login) => users.renewedLogin(login),
       // A group without a password listens only on loopback, and any other one is open only on request.
       protectedMode: false,
+      ...proxy,
     },
     machine.logOf('proxy'),
   );
-  proxy.start((error) => {
-    if (error?.code === 'CANNOT_LISTEN') onFailure(new ServeError('PORT_IN_USE', error.message));
-  });
-  return proxy;
 }
 
 /** A server that is stuck cannot tell the proxies which command it is running, so its member does. */

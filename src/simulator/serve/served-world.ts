@@ -12,6 +12,7 @@ import { ServeError } from '../../serve/model/errors.js';
 import { addressOf, checkedList, parseMemberName } from '../../serve/model/member-list.js';
 import type {
   AccessSettings,
+  FrontSettings,
   Machine,
   MemberSettings,
   PartKind,
@@ -46,6 +47,7 @@ export interface ServedOptions {
   /** Whether `--bind` names the machine's address. Otherwise the member listens on all. */
   readonly bindsOwnAddress?: boolean;
   readonly isOpenToClients?: boolean;
+  readonly refusesWhenCutOff?: boolean;
   readonly zone?: string;
   readonly shardLabel?: string;
   readonly clock?: ClockPlan;
@@ -129,9 +131,9 @@ export class ServedWorld {
   }
 
   /** Starts a proxy without a member. */
-  startFront(host: string, options: ServedOptions): Front {
+  startFront(host: string, options: ServedOptions, settings: Partial<FrontSettings> = {}): Front {
     const process = this.virtualWorld.createProcess(host);
-    const access = accessOf(options, () => [PASSWORD]);
+    const access = { ...accessOf(options, () => [PASSWORD]), ...settings };
     const front = new Front(this.surroundingsOf(host, process), access, parseMemberName(host), () =>
       process.exit(0),
     );
@@ -302,6 +304,7 @@ export class ServedWorld {
       machineAddresses: [process.host.address],
       directory: DIRECTORY,
       isOpenToClients: options.isOpenToClients,
+      refusesWhenCutOff: options.refusesWhenCutOff,
       zone: options.zone ?? '',
       shardLabel: options.shardLabel ?? '',
       downAfterMs: options.downAfterMs ?? 1000,

@@ -14,6 +14,7 @@ import type { Logger } from '../../log/logger.js';
 import { interfaceAddresses } from '../../platform/node/machine.js';
 import { addressFamily, isLinkLocal, isLoopbackHost, isWildcard } from '../../platform/numeric-address.js';
 import type { Platform } from '../../platform/platform.js';
+import type { ProxySettings } from '../../proxy/settings.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import { bindHostsOf } from '../../serve/addresses/listening.js';
 import { readMembersFile, watchMembersFile } from '../../serve/addresses/members-file.js';
@@ -103,13 +104,41 @@ export function accessSettings(
     refuse(
       `a member that listens on ${outerHost} needs a password. Set VEDETTE_PASSWORD, or give --password-file. With --clients-without-password only members and operators need it.`,
     );
+  if (flags.cacert !== undefined && cert === undefined && outerHost !== undefined)
+    refuse(`a proxy of a group with TLS needs --cert and --cert-key to listen on ${outerHost}`);
   return {
     list,
+    proxy: proxySettings(flags),
     bindHost: bindHosts[0],
     otherBindHosts: bindHosts.slice(1),
     passwords,
     listenTls: listenTlsFor(platform, { listenCert: cert, listenKey: certKey }, log) ?? null,
     limits: processLimits(openFilesLimit(platform.disk) ?? Infinity, platform.memory.limitBytes()),
+  };
+}
+
+/** @throws ServeError */
+function proxySettings({
+  proxyOnly,
+  cluster,
+  socket,
+  replicaPort,
+  maxReplicaLag,
+  maxWait,
+  cacert,
+}: ServeFlags): ProxySettings {
+  if (socket !== undefined && proxyOnly !== true) refuse('--socket needs --proxy-only');
+  if (socket === '') refuse('--socket needs a path');
+  if (replicaPort !== undefined && proxyOnly !== true) refuse('--replica-port needs --proxy-only');
+  if (replicaPort !== undefined && cluster === true) refuse('--replica-port does not work with --cluster');
+  if (maxReplicaLag !== undefined && replicaPort === undefined)
+    refuse('--max-replica-lag needs --replica-port');
+  return {
+    socketPath: socket,
+    replicaPort,
+    maxReplicaLagMs: maxReplicaLag,
+    maxWaitMs: maxWait,
+    usesHostNames: cacert !== undefined,
   };
 }
 
@@ -141,6 +170,7 @@ export function memberSettings(
     zone: flags.zone ?? flags.machine ?? '',
     machineName: flags.machine,
     isOpenToClients: flags.clientsWithoutPassword,
+    refusesWhenCutOff: flags.refuseWhenCutOff,
     shardLabel: flags.shard ?? '',
     downAfterMs: flags.downAfter ?? DEFAULT_DOWN_AFTER_MS,
     watchesMachines: flags.downAfter === undefined,

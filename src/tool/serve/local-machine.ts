@@ -35,7 +35,9 @@ export class LocalMachine implements Machine {
     const { cert, certKey, cacert, loglevel: level, logFormat: format, proxyOnly } = flags;
     this.lines = new PartLines({ level, format, hasMember: proxyOnly !== true });
     const usesTls = [cert, certKey, cacert].some((path) => path !== undefined);
-    if (usesTls && (cert === undefined || cacert === undefined))
+    // The clients of a proxy beside them need no TLS, so it needs no certificate.
+    const needsCertificate = proxyOnly !== true || certKey !== undefined;
+    if (usesTls && ((needsCertificate && cert === undefined) || cacert === undefined))
       throw new ServeError('BAD_SETTING', 'TLS needs --cert, --cert-key and --cacert');
     const tls = { tls: true, cert, certKey, cacert } as const;
     this.network = usesTls ? platformFor(platform, tls, this.logOf('member')).network : platform.network;

@@ -11,6 +11,8 @@ import { targetOfMembers } from './member-target.js';
 
 export interface Service {
   readonly isReady: boolean;
+  /** Only for a proxy that is no member. */
+  readonly isListening?: boolean;
   readonly acceptedPasswordHashes: readonly string[];
   readonly proxy: Proxy | null;
   readonly observerLogin: Credentials | null;

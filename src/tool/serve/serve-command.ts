@@ -3,6 +3,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { parseMemorySize } from '../../config/memory-units.js';
 import type { LogFormat, LogLevel } from '../../log/logger.js';
 import type { Platform } from '../../platform/platform.js';
+import { DEFAULTS, LEAST_REPLICA_LAG_MS } from '../../proxy/settings.js';
 import { CLIENT_PORT } from '../../serve/model/member-list.js';
 import { commonLogin, givenAddress, givenAddresses } from '../given-address.js';
 import { isNo, millisecondsFrom, parseDuration, portNumber } from '../option-values.js';
@@ -24,6 +25,11 @@ export interface ServeFlags {
   readonly shard?: string;
   readonly proxyOnly?: true;
   readonly downAfter?: number;
+  readonly socket?: string;
+  readonly replicaPort?: number;
+  readonly maxReplicaLag?: number;
+  readonly maxWait?: number;
+  readonly refuseWhenCutOff?: true;
   readonly stopWait?: number;
   readonly password?: string;
   readonly passwordFile?: string;
@@ -105,7 +111,6 @@ function optionGroups(): Record<string, Option[]> {
       ),
       new Option('--witness <names>', 'members that vote, and have no data'),
       new Option('--self <name>', 'this member in the list (default: by host name or address)'),
-      new Option('--proxy-only', 'be no member, but a further address for clients of the group'),
       new Option(
         '--down-after <time>',
         'the time after which a silent master is replaced (default: 3s for a busy server, and from 400ms for a silent machine)',
@@ -120,6 +125,25 @@ function optionGroups(): Record<string, Option[]> {
       new Option('-p, --port <port>', 'the port for clients of members without one')
         .argParser(portNumber)
         .default(CLIENT_PORT),
+    ],
+    'Clients:': [
+      new Option('--proxy-only', "be no member, but the group's proxy on the machine of an application"),
+      new Option('--socket <path>', 'with --proxy-only, listen on a Unix socket too'),
+      new Option('--replica-port <port>', 'with --proxy-only, a port for reads from replicas').argParser(
+        portNumber,
+      ),
+      new Option(
+        '--max-replica-lag <time>',
+        `how far a replica may be behind to get reads (default: ${DEFAULTS.maxReplicaLagMs / 1000}s)`,
+      ).argParser(millisecondsFrom(LEAST_REPLICA_LAG_MS)),
+      new Option(
+        '--max-wait <time>',
+        `how long commands wait for a master (default: ${DEFAULTS.maxWaitMs / 1000}s)`,
+      ).argParser(millisecondsFrom(1)),
+      new Option(
+        '--refuse-when-cut-off',
+        'a member that is cut off from the others ends connections, and refuses new ones',
+      ),
     ],
     'Data:': [
       new Option('--dir <folder>', "this member's data and state").default('vedette-data'),
@@ -183,7 +207,10 @@ export function withoutUrls(typed: ServeFlags): ServeFlags {
     flags[name] &&= addresses.map(({ address }) => address).join(',');
     return addresses;
   });
-  if (members.some(({ hasTls }) => hasTls) && flags.cert === undefined)
+  if (
+    members.some(({ hasTls }) => hasTls) &&
+    (flags.proxyOnly === true ? flags.cacert : flags.cert) === undefined
+  )
     throw new RangeError('a member with rediss:// needs --cert, --cert-key and --cacert');
   const { user = 'default', password } = commonLogin(members) ?? {};
   if (user !== 'default')

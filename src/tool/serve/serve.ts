@@ -17,6 +17,7 @@ import { addressOf, type MemberName, type PortKind } from '../../serve/model/mem
 import type { AccessSettings } from '../../serve/model/settings.js';
 import { onAskedToEnd } from '../signals.js';
 import { accessSettings, listOf, memberSettings } from './flag-settings.js';
+import { frontSettings } from './front-settings.js';
 import { LocalMachine } from './local-machine.js';
 import type { MemberBackup } from './member-backup.js';
 import { openMemberSite } from './member-site.js';
@@ -51,7 +52,9 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   if (settings !== null) await lockOwnFolder(platform, settings.directory, log);
   await checkPorts(platform, access, self, portsOf(access, self, flags));
   const service =
-    settings === null ? new Front(machine, access, self, onEnd) : new Member(machine, settings, onEnd);
+    settings === null
+      ? new Front(machine, await frontSettings(platform, flags, access, log), self, onEnd)
+      : new Member(machine, settings, onEnd);
   const backup = service instanceof Member ? await backupOf(machine, flags, service) : null;
   const site = await openMemberSite(machine, settings ?? access, self, service, flags.cacert);
   const unit = UnitState.follow(platform, service, log);

@@ -37,7 +37,8 @@ export class UnitState {
 
   private look(): void {
     const { service, notifier } = this;
-    if (!service.isReady)
+    // An application that starts after its proxy must not wait for the group.
+    if (!(service.isListening ?? service.isReady))
       return notifier.sendStatus(withoutLineBreaks(service.report?.notes.at(0) ?? 'Starting'));
     this.close();
     // A unit cannot become unready again, so no line must claim that all is well.

@@ -39,7 +39,7 @@ test('the parts of a member behind NAT reach their own ports on this machine, an
     directory: DIRECTORY,
     bindHost: '10.0.0.1',
   };
-  new KnownAddresses(process, settings as MemberSettings).follow(
+  new KnownAddresses(process, `${settings.directory}/member`, settings as MemberSettings).follow(
     new Map([[names[1], { kind: 'untried', round: 0 }]]),
   );
   world.advance(100);
