@@ -25,7 +25,7 @@ const CHANGE = [
   ...within('unit', 'backup/ cluster/ embedding/ migration/ proxy/ replication/ sentinel/ sessions/'),
   ...within('unit', 'value-types/ commands/forms-of-values keyspace/slot-index resp/request-decoder'),
   ...within('unit/client', 'discovery cluster-discovery'),
-  ...within('unit/monitoring', 'clocks evidence load'),
+  ...within('unit/monitoring', 'clocks evidence small-disks load'),
   ...within('unit/persistence', 'damaged-input aof/log-position'),
   ...within('unit/scripting', 'sizes'),
   ...within('unit/serve', 'members'),

@@ -110,7 +110,7 @@ export class LogFileLoad {
     this.parts.onProgress(this.unmarked.nextStart ?? readBytes);
     const isPaused = this.delay.isDue || replay.isSliceOver || snapshot?.reader.paused === true;
     if (!isPaused && blocks !== null) return this.readBlock(blocks);
-    const delayMs = this.delay.take() + (snapshot?.takeDelayMs() ?? 0);
+    const delayMs = Math.max(1, this.delay.take() + (snapshot?.takeDelayMs() ?? 0));
     this.timer = this.parts.server.platform.timers.after(delayMs, () => {
       this.advance(() => (commands === null ? this.takeSnapshot(null) : this.takeCommands()));
     });

@@ -152,7 +152,7 @@ export class ServerProcess {
     if (state.kind === 'stopped') return callback();
     if (state.kind !== 'running') return void state.stopCallbacks.push(callback);
     const { timers } = this.context.machine.platform;
-    // A server refuses to stop while it writes its first log, as after a full synchronisation.
+    // A server refuses to stop while it writes its first log, as after the load of a snapshot.
     const repetition = timers.every(RETRY_MS, () => state.process.kill('SIGTERM'));
     const limit = timers.after(STOP_LIMIT_MS, () => {
       this.context.log.warning(`The server has not ended in ${STOP_LIMIT_MS} ms, and is killed.`);

@@ -1,5 +1,6 @@
 /** Deliberate faults in the handling of files and of snapshots that a replica cannot load. */
 import { Eligibility } from '../../../src/cluster/eligibility.js';
+import { Rewrites } from '../../../src/persistence/aof/rewrites.js';
 import { DatasetLoss } from '../../../src/persistence/dataset-loss.js';
 import {
   TemporaryFile,
@@ -7,6 +8,7 @@ import {
   type TemporaryKind,
 } from '../../../src/persistence/temporary-files.js';
 import type { Disk } from '../../../src/platform/platform.js';
+import { encodeCommands } from '../../../src/resp/command-writer.js';
 import type { Server } from '../../../src/server/server.js';
 import { SNAPSHOTTING } from '../../../src/simulator/faults/fault.js';
 import type { Plan } from '../../../src/simulator/plan/plan.js';
@@ -64,7 +66,48 @@ function onlyReplicaLosesData(seed: string): Plan {
   ]);
 }
 
+/** A replica copies the data to a new disk, and then loses power. */
+function losesPowerAfterCopy(seed: string): Plan {
+  const faults = [
+    at(500, 100, { kind: 'replacement', target: 'server-2' }),
+    at(2000, 100, { kind: 'power-loss', target: 'server-2', torn: false }),
+  ];
+  return replicationScenario(seed, faults, { persistence: 'aof-always' });
+}
+
 testMutations([
+  {
+    name: 'a received snapshot becomes the base of the log without an fsync',
+    apply: () =>
+      patch(
+        TemporaryFiles,
+        'create',
+        (create) =>
+          function (this: TemporaryFiles, kind) {
+            const file = create.call(this, kind);
+            if (kind === 'snapshot') file.handle.sync = (done) => file.handle.write(Buffer.alloc(0), done);
+            return file;
+          },
+      ),
+    plan: losesPowerAfterCopy,
+    rules: ['log-position'],
+  },
+  {
+    name: 'a received snapshot becomes the base of the log with a command after its end',
+    apply: () =>
+      patch(
+        Rewrites,
+        'beginWith',
+        (begin) =>
+          function (this: Rewrites, received) {
+            received?.handle.writeSync(encodeCommands([['SET', 'stray', '1']]));
+            received?.handle.sync(() => undefined);
+            begin.call(this, received);
+          },
+      ),
+    plan: losesPowerAfterCopy,
+    rules: ['log-position'],
+  },
   {
     name: 'the last save at a shutdown has the temporary name of the save that it aborts',
     apply: shareTemporaryNames,

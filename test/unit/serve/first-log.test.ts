@@ -1,4 +1,4 @@
-/** A server refuses SIGTERM while it writes its first log, as after a full synchronisation. The time is virtual. */
+/** A server refuses SIGTERM while it writes its first log, as after the load of a snapshot. The time is virtual. */
 import { expect, test } from 'vitest';
 import { formed } from '../../support/served-calls.js';
 
