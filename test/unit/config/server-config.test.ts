@@ -92,6 +92,7 @@ describe('CONFIG GET', () => {
         'down-when-refused',
         'election-timeout',
         'group-file',
+        'handicap',
         'lease',
         'name',
         'peers',

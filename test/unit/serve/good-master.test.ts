@@ -3,9 +3,10 @@ import { expect, test } from 'vitest';
 import { ServedClient } from '../../../src/simulator/serve/served-client.js';
 import { PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { connect, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';
+import { DEFAULT_TIMES } from '../../support/silent-machines.js';
 
-const GROUP = { ...THREE, downAfterMs: 3000 };
-const CLUSTER = { members: [...'abcdefghi'], isCluster: true, downAfterMs: 3000 };
+const GROUP = { ...THREE, ...DEFAULT_TIMES };
+const CLUSTER = { members: [...'abcdefghi'], isCluster: true, ...DEFAULT_TIMES };
 const MEASURED_MS = 16_000;
 const HANDED_OVER_MS = 50_000;
 
