@@ -92,14 +92,21 @@ export class MemberView {
     info.field('aof_rewrite_in_progress', status.aofRewriteInProgress);
     info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
+    for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
+    return this.server.info.render(['replication']) + info.toString();
+  }
+
+  /** INFO does not have these. They only travel along, and end no wait. */
+  private get fitnessFacts(): Record<string, boolean | number> {
     const { config, logStall, steadyNowMs } = this.server;
     const { values } = config;
     const zone = values[this.cluster === null ? 'durable-preferred-zone' : 'cluster-preferred-zone'];
-    info.field('in_preferred_zone', zone !== '' && zone === values['availability-zone']);
-    info.field('never_fails_over', this.cluster !== null && values['cluster-replica-no-failover']);
-    info.field('leads_by_order', this.replication.group.wasOrdered);
-    info.field('usual_fsync_ms', logStall.usualFsyncMs(steadyNowMs));
-    return this.server.info.render(['replication']) + info.toString();
+    return {
+      in_preferred_zone: zone !== '' && zone === values['availability-zone'],
+      never_fails_over: this.cluster !== null && values['cluster-replica-no-failover'],
+      leads_by_order: this.replication.group.wasOrdered,
+      usual_fsync_ms: logStall.usualFsyncMs(steadyNowMs),
+    };
   }
 
   private get recordText(): string {
