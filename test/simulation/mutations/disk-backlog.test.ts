@@ -79,7 +79,7 @@ testMutations([
     rules: ['stream-prefix'],
   },
   {
-    name: 'an earlier history is continued beyond its fork',
+    name: 'a replica resumes although it has more of an earlier history',
     apply: () =>
       patch(
         History,
@@ -87,7 +87,7 @@ testMutations([
         (original) =>
           function (this: History, request) {
             const isEarlier = forksOf(this.identity).findIndex(({ replid }) => replid === request.replid) > 0;
-            return original.call(this, isEarlier ? { ...request, replid: this.identity.replid } : request);
+            return original.call(this, isEarlier ? { ...request, offset: Math.min(request.offset, this.sharedEnd(request.replid)!) } : request);
           },
       ),
     plan: (seed) =>
