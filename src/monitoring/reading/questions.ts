@@ -27,6 +27,7 @@ const SETTINGS = [
   ...['save', 'appendonly', 'stop-writes-on-bgsave-error', 'maxmemory', 'maxmemory-policy', 'databases'],
   ...['requirepass', 'masterauth', 'masteruser', 'repl-backlog-size', 'repl-ping-replica-period'],
   ...[
+    'repl-backlog-disk-size',
     'min-replicas-to-write',
     'min-replicas-max-lag',
     'min-replicas-to-acknowledge',

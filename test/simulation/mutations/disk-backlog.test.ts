@@ -87,7 +87,12 @@ testMutations([
         (original) =>
           function (this: History, request) {
             const isEarlier = forksOf(this.identity).findIndex(({ replid }) => replid === request.replid) > 0;
-            return original.call(this, isEarlier ? { ...request, offset: Math.min(request.offset, this.sharedEnd(request.replid)!) } : request);
+            return original.call(
+              this,
+              isEarlier
+                ? { ...request, offset: Math.min(request.offset, this.sharedEnd(request.replid)!) }
+                : request,
+            );
           },
       ),
     plan: (seed) =>

@@ -131,14 +131,18 @@ function* noPersistence({ groups, shell }: Scene): Iterable<Observation> {
   }
 }
 
+function backlogBytesOf(server: Peer): number {
+  const onDisk =
+    settingOf(server, 'appendonly') === 'yes' ? numberSetting(server, 'repl-backlog-disk-size') : 0;
+  return Math.max(numberSetting(server, 'repl-backlog-size') ?? Infinity, onDisk ?? 0);
+}
+
 function* smallBacklog({ groups, shell }: Scene): Iterable<Observation> {
   for (const group of groups) {
     const absenceMs = Math.max(group.takesMs, SHORTEST_ABSENCE_MS);
     const writtenBytes = ((group.master.answer?.streamBytesPerSecond ?? 0) * absenceMs) / 1000;
     const neededBytes = Math.max(writtenBytes, MEGABYTE);
-    const small = serversOf(group).filter(
-      (server) => (numberSetting(server, 'repl-backlog-size') ?? Infinity) < neededBytes,
-    );
+    const small = serversOf(group).filter((server) => backlogBytesOf(server) < neededBytes);
     if (small.length === 0 || group.replicas.length === 0) continue;
     const need =
       writtenBytes > MEGABYTE
