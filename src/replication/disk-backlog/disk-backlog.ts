@@ -25,6 +25,8 @@ export class DiskBacklog {
   readonly recorder: StreamRecorder;
   /** The size of the increments that stay only for replicas. */
   keptBytes = 0;
+  /** The partial resynchronisations that have begun on the disk. */
+  resumeCount = 0;
   /** All servers of a durable group know these from its record, so the next master has the increments too. */
   private readonly awayMembers = new Absences();
   /** The other replicas of this server, for `repl-backlog-ttl`. */
@@ -57,6 +59,7 @@ export class DiskBacklog {
       server.log.warning(`Replica ${session.name} needs a full resynchronisation, because ${reason}.`);
       session.client.close();
     };
+    this.resumeCount++;
     return new DiskCursor(
       {
         platform: server.platform,

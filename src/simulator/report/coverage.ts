@@ -128,6 +128,7 @@ function countSynchronisations(scene: Scene, count: (name: string, by: number) =
     if (statistics === undefined) return;
     count('full resyncs', statistics.syncFull);
     count('partial resyncs', statistics.syncPartialOk);
+    count('partial resyncs from the log', member.dataService?.replication.diskBacklog.resumeCount ?? 0);
     count('partial resyncs refused', statistics.syncPartialError);
   };
   scene.on('ending', (member) => add(member));
