@@ -50,7 +50,7 @@ export class FitnessKeeper {
     this.meter = new DelayMeter(platform, {
       mates: () => this.mates,
       roundTripMs: (name) => peers.roundTripMs(name),
-      fsyncMs: () => this.field('usual_fsync_ms'),
+      fsyncMs: () => this.numberInView('usual_fsync_ms'),
     });
   }
 
@@ -69,8 +69,8 @@ export class FitnessKeeper {
     this.server = server;
     this.mates = server === null ? [] : matesOf(outlook);
     this.settings = {
-      priority: this.field('never_fails_over') === 1 ? 0 : this.field('durable_priority'),
-      isInPreferredZone: this.field('in_preferred_zone') === 1,
+      priority: this.numberInView('never_fails_over') === 1 ? 0 : this.numberInView('durable_priority'),
+      isInPreferredZone: this.numberInView('in_preferred_zone') === 1,
     };
     const own = { name: outlook.own.name, ...this.report };
     const reports = this.mates.flatMap((name) => outlook.reportOf(name) ?? []);
@@ -96,7 +96,7 @@ export class FitnessKeeper {
       .map((each) => weaknessNote(own, each));
   }
 
-  private field(name: string): number {
+  private numberInView(name: string): number {
     return Number(this.server?.view?.info.get(name) ?? 0);
   }
 
@@ -118,7 +118,7 @@ export class FitnessKeeper {
       const former = outlook.reportOf(this.asReplica.master.name);
       if (former?.phase !== 'running' || former.runId !== this.asReplica.master.runId) this.asReplica = null;
     }
-    return this.field('leads_by_order') === 1 ? (this.asReplica?.weaknesses ?? []) : [];
+    return this.numberInView('leads_by_order') === 1 ? (this.asReplica?.weaknesses ?? []) : [];
   }
 
   private handOver(outlook: Outlook, own: Copy, { successor, weakness }: HandOver): void {
