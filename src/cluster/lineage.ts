@@ -115,6 +115,7 @@ export class Lineage {
     if (event === 'given-up') {
       this.synchronised = false;
       this.isIncomplete = true;
-    } else if (this.isFollowingMaster) this.noteSynchronised();
+    } else if (event === 'reloaded') this.isIncomplete = false;
+    else if (this.isFollowingMaster) this.noteSynchronised();
   }
 }

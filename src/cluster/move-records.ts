@@ -36,8 +36,8 @@ export class MoveRecords {
   ) {
     replication.onSlotRecord = (record, isLive) => this.receive(record, isLive);
     replication.datasetListeners.push((event) => {
-      if (event === 'synchronised') this.takeLoaded();
-      else this.discard();
+      if (event === 'given-up') this.discard();
+      else this.takeLoaded();
     });
     snapshots.ownFields.set(OPEN_IMPORTS_FIELD, () => this.all.join('\n'));
     snapshots.beginListeners.push(() => this.repeat());

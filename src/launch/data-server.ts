@@ -16,6 +16,7 @@ import { registerClusterCommands, registerCommandsWithoutCluster } from '../clus
 import type { ClusterView } from '../cluster/view/cluster-view.js';
 import { replicationPortOf } from '../cluster/view/ports.js';
 import { Migration } from '../migration/migration.js';
+import type { SnapshotFacts } from '../persistence/loading/keyspace-loader.js';
 import { Persistence } from '../persistence/persistence.js';
 import { learnAddress } from '../platform/host-names.js';
 import { Replication } from '../replication/replication.js';
@@ -33,6 +34,7 @@ export interface DataService extends Service {
   readonly cluster: Cluster | null;
   readonly replication: Replication;
   readonly persistence: Persistence;
+  readonly sessions: Sessions;
 }
 
 /** @throws {ClusterStartError} if the server is to be a cluster node and cannot start as one */
@@ -77,6 +79,7 @@ export function composeDataServer(parts: ServiceParts): DataService {
     cluster,
     replication,
     persistence,
+    sessions,
     runningMode,
     status: () => statusOf(replication),
     release() {
@@ -87,12 +90,15 @@ export function composeDataServer(parts: ServiceParts): DataService {
       removeLeftoversAtStart(server, persistence.temporaryPrefixes);
       served?.start(lines);
       server.start();
-      persistence.loadAtStart((problem, facts) => {
+      const onLoaded = (problem: string | null, facts: SnapshotFacts | null): void => {
         if (problem === null) replication.start(facts);
         else reportLoadFailure(config, platform.disk, problem);
         if (problem === null && cluster !== null) cluster.start(done);
         else done(problem);
-      });
+      };
+      replication.rewind.beforeLoad((loads) =>
+        loads ? persistence.loadAtStart(onLoaded) : onLoaded(null, null),
+      );
       warmUpConfigRewrite(server);
       learnAddressesOfGroup(server, replication);
     },

@@ -3,6 +3,7 @@
  * changes them.
  */
 import type { Fork } from '../persistence/aof/backlog-index.js';
+import type { ResumableRange } from '../failover/durable/history-offer.js';
 import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
 import {
   branchOff,
@@ -81,6 +82,15 @@ export class History {
 
   noteLoadedForks(replid: string, forks: readonly Fork[]): void {
     this.logged = newHistory(replid as ReplicationId, forks as readonly PreviousHistory[]);
+  }
+
+  /** The positions from which {@link decide} lets a replica continue. */
+  resumableRanges(): ResumableRange[] {
+    const { window, current } = this;
+    if (window === null) return [];
+    return [{ replid: current.replid, end: this.offset + 1 }, ...forksOf(current)]
+      .filter(({ end }) => end >= window.first)
+      .map(({ replid, end }) => ({ replid, first: window.first - 1, last: end - 1 }));
   }
 
   /**

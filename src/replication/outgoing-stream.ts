@@ -17,6 +17,9 @@ import { StreamBarriers } from './stream-barriers.js';
 export const PING = Buffer.from('*1\r\n$4\r\nping\r\n', 'latin1');
 export const GETACK = Buffer.from('*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n', 'latin1');
 
+/** More than the heartbeats between two marks of an idle log. */
+const HEARTBEATS_BYTES = 8192;
+
 /** No database is selected, so SELECT must precede the next command. */
 const NONE = -1;
 
@@ -51,6 +54,21 @@ export class OutgoingStream implements PropagationSink {
   /** The database that the stream has selected at the present offset; 0 if SELECT comes next. */
   get selectedDatabase(): number {
     return this.selected === NONE ? 0 : this.selected;
+  }
+
+  /** The offset after which the stream has only PING and REPLCONF GETACK up to `offset`, as far as the backlog shows. */
+  beforeHeartbeats(offset: number): number {
+    const { backlog } = this;
+    if (backlog === null || offset < backlog.first || offset > backlog.offset) return offset;
+    const start = Math.max(backlog.first - 1, offset - HEARTBEATS_BYTES);
+    const cursor = backlog.open(advance(START, start + 1));
+    let text = '';
+    while (start + text.length < offset) text += cursor.read(offset - start - text.length)?.latin1Slice();
+    cursor.close();
+    const beats = [PING.latin1Slice(), GETACK.latin1Slice()];
+    for (let beat; (beat = beats.find((each) => text.endsWith(each))) !== undefined;)
+      text = text.slice(0, -beat.length);
+    return start + text.length;
   }
 
   /** Keeps the stream from the present offset on. */

@@ -44,6 +44,7 @@ import { MasterGuard } from './replica/master-guard.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import type { ReplconfOptions } from './master/replica-session.js';
 import { Replicas } from './master/replicas.js';
+import { datasetAt, type Rewind } from './rewind/rewind.js';
 import { ServerRole, type ClusterNode, type DatasetDefect, type DatasetEvent } from './server-role.js';
 import { SyncService } from './master/sync-service.js';
 import { PeriodicWork } from './periodic-work.js';
@@ -82,8 +83,9 @@ export class Replication {
   /** As a replica this server may keep its data instead of copying those of an empty master. */
   readonly guard: MasterGuard;
 
+  readonly aof: Persistence['aof'];
+
   private readonly server: Server;
-  private readonly aof: Persistence['aof'];
   private readonly ownRole: ServerRole;
   private readonly periodicWork: PeriodicWork;
 
@@ -122,7 +124,7 @@ export class Replication {
         if (event === 'synchronised') {
           this.guard.noteSynchronised();
           this.group.onSynchronised();
-        } else this.group.onDatasetGivenUp();
+        }
         for (const listener of this.datasetListeners) listener(event);
       },
     });
@@ -182,6 +184,10 @@ export class Replication {
   /** This server's role as a replica; null for a master. */
   get role(): ReplicaRole | null {
     return this.ownRole.asReplica;
+  }
+
+  get rewind(): Rewind {
+    return this.ownRole.rewind;
   }
 
   /** The present position in the stream, for a snapshot; null when no replica could resume from that snapshot. */
@@ -248,15 +254,8 @@ export class Replication {
     this.origins.begin();
     const { loadedEnding, lastLoadedPosition, isLoadedAhead } = this.aof;
     const known = this.ownRole.begin(facts) ?? lastLoadedPosition;
-    this.group.start(
-      known && {
-        replicationId: known.replid,
-        offset: known.offset,
-        term: known.term,
-        ending: loadedEnding ?? 'mark',
-        isAhead: isLoadedAhead,
-      },
-    );
+    this.group.start(known && datasetAt(known, loadedEnding ?? 'mark', isLoadedAhead));
+    this.rewind.onStarted();
   }
 
   /** Closes the link to the master and cancels all timers. The server closes the connections of the replicas. */

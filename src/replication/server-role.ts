@@ -21,14 +21,16 @@ import { beginLoadAsConfigured } from './replica/load-method.js';
 import type { MasterGuard } from './replica/master-guard.js';
 import { ReplicaRole, type ResumePoint } from './replica/replica-role.js';
 import type { BeginSnapshotLoad } from './replica/snapshot-load.js';
+import { Rewind } from './rewind/rewind.js';
 import { RoleEffects } from './role-effects.js';
 import type { TranslatedHistory } from './translated-history.js';
 
 /**
  * `synchronised`: a replica's dataset is now that of its master. `given-up`: the replica has discarded its dataset for a
- * snapshot of the master that is not complete yet, or has applied a part of a transaction and stopped.
+ * snapshot of the master that is not complete yet, or has applied a part of a transaction and stopped. `reloaded`: after that
+ * it has the dataset of its own log.
  */
-export type DatasetEvent = 'synchronised' | 'given-up';
+export type DatasetEvent = 'synchronised' | 'given-up' | 'reloaded';
 
 /**
  * Why a replica must not be promoted. `lost`: it has discarded its keys and has not loaded new ones. `missing`: it has no keys,
@@ -66,18 +68,25 @@ export interface ServerRoleContext {
 export class ServerRole {
   readonly effects: RoleEffects;
   readonly formerClients: FormerClients;
+  readonly rewind: Rewind;
   private readonly beginLoad: BeginSnapshotLoad;
   private replicaRole: ReplicaRole | null = null;
   private isPartlyApplied = false;
+  /** A forced promotion waits for the dataset that the log has. */
+  private awaitsPromotion = false;
 
   constructor(private readonly context: ServerRoleContext) {
     const { server, persistence, history, replicas } = context;
     this.effects = new RoleEffects(server, history, replicas, persistence.aof, () => this.replicaRole);
     this.formerClients = new FormerClients(server);
-    this.beginLoad = beginLoadAsConfigured({
-      server,
-      persistence,
-      detachReplicas: () => this.detachReplicas(),
+    const loadContext = { server, persistence, detachReplicas: () => this.detachReplicas() };
+    this.beginLoad = beginLoadAsConfigured(loadContext);
+    this.rewind = new Rewind({
+      group: context.group,
+      leavePosition: () => this.leavePosition(),
+      takePosition: (position) => this.takePosition(position),
+      onIdle: () => (this.awaitsPromotion ? this.promote() : this.replicaRole?.link.retryNow()),
+      ...loadContext,
     });
     server.config.follow(['propagation-error-behavior'], () => this.replicaRole?.onErrorBehaviorChanged());
   }
@@ -163,6 +172,7 @@ export class ServerRole {
           'I may be able to synchronize with the new master with just a partial transfer.',
       );
     }
+    this.awaitsPromotion = false;
     group.onDemoted();
     this.effects.unblockClients();
     // The age of the dataset stays the same under a new master. It is read here, before the old link is closed.
@@ -203,6 +213,9 @@ export class ServerRole {
     const { server, history, replicas, persistence, group, onChange } = this.context;
     if (this.replicaRole === null) return;
     this.replicaRole.close();
+    this.rewind.onAttemptFailed();
+    this.awaitsPromotion = this.rewind.hidesDataset;
+    if (this.awaitsPromotion) return;
     // A master has no position until it leads. If it stops before, its log must still reach the place that it claims.
     if (group().isEnabled) persistence.aof.mark();
     // After a restart there is no backlog yet. With one, a member that has the same offset needs no snapshot.
@@ -306,11 +319,29 @@ export class ServerRole {
 
   /** The dataset is about to be replaced, so this server's own replicas must synchronise again. */
   private detachReplicas(): void {
+    this.leavePosition();
+    this.context.onDatasetEvent('given-up');
+  }
+
+  private leavePosition(): void {
     this.context.replicas.disconnectAll();
     this.context.translated.close();
     this.context.history.dropBacklog();
     this.replicaRole?.forgetResumePoint();
-    this.context.onDatasetEvent('given-up');
+    this.context.group().onDatasetGivenUp();
+  }
+
+  private takePosition(position: StreamPosition | null): void {
+    const { history, server, persistence, onDatasetEvent } = this.context;
+    const replid = parseReplicationId(position?.replid ?? '');
+    history.term = (position ?? persistence.aof.lastLoadedPosition)?.term;
+    if (position !== null && replid !== null) {
+      history.resumeLoaded(replid, toOffset(position.offset));
+      server.replicationOffset = history.offset;
+      this.replicaRole?.beginResumePoint(position.streamDatabase);
+    }
+    this.acceptDataset();
+    onDatasetEvent('reloaded');
   }
 
   private startRole(target: FailoverTarget, resume: ResumePoint | null, staleSinceMs = 0): void {
@@ -324,6 +355,7 @@ export class ServerRole {
         history,
         replicas,
         beginLoad: this.beginLoad,
+        rewind: this.rewind,
         spoolDisk: {
           platform: this.context.server.platform,
           createFile: () => this.context.persistence.temporaries.create('stream'),
@@ -332,6 +364,7 @@ export class ServerRole {
         onAnswered: (accepted) => failover().onAnswered(accepted),
         resumeLog: (received) => persistence.aof.resume(received),
         onSynchronised: () => {
+          this.rewind.onSynchronised();
           this.acceptDataset();
           onDatasetEvent('synchronised');
         },

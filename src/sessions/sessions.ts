@@ -81,9 +81,7 @@ export class Sessions implements RecorderOwner {
       // The log of a replica needs the record, too.
       if (isLive) server.propagation.addRequest(NO_DATABASE, request);
     };
-    replication.datasetListeners.push((event) =>
-      event === 'synchronised' ? this.takeLoaded() : this.discard(),
-    );
+    replication.datasetListeners.push((event) => (event === 'given-up' ? this.discard() : this.takeLoaded()));
     snapshots.ownFields.set(SESSIONS_FIELD, () => joinRecords(this.records()));
     snapshots.baseCommands = () => this.records().map(recordCommand);
   }
@@ -283,6 +281,8 @@ export class Sessions implements RecorderOwner {
 
   /** The dataset is about to be replaced. */
   private discard(): void {
+    // A client of the former master may still be reading its last reply.
+    for (const client of [...this.recorders.keys()]) client.close();
     this.dropDetached();
     this.ended.clear();
     this.server.keyspace.loadedFields.delete(SESSIONS_FIELD);

@@ -45,6 +45,7 @@ const LINK_EVENTS: ReadonlySet<GroupEvent['kind']> = new Set([
   'successor-introduced',
   'record-received',
   'dataset-discarded',
+  'reloaded',
   'synchronised',
   'caught-up',
 ]);
@@ -248,6 +249,8 @@ export class GroupMachine implements Core {
         return;
       case 'dataset-discarded':
         return member.noteDatasetDiscarded();
+      case 'reloaded':
+        return member.noteReloaded(event.dataset, event.isIntact);
       case 'synchronised':
         policy.onSynchronised?.();
         this.lacking = null;

@@ -63,9 +63,8 @@ export class Leader {
   readonly #replicas = new ReplicaTracker();
   readonly #witnesses = new WitnessTracker();
   readonly #quorumCheck: QuorumCheck;
-  /** The history with which this master was elected, and the offset of its stream then. */
-  readonly #startHistory: HistoryPosition;
-  readonly #startOffset: number;
+  /** The history with which this master was elected, the offset of its stream then, and the time. */
+  readonly start: { readonly history: HistoryPosition; readonly offset: number; readonly atMs: number };
   #record: GroupRecord;
   /** The offset after the present record; Infinity while it is being appended. */
   #recordOffset = Infinity;
@@ -96,8 +95,7 @@ export class Leader {
     private expected: readonly MemberId[],
   ) {
     const { facts, actions } = step;
-    this.#startHistory = member.history(facts);
-    this.#startOffset = facts.offset;
+    this.start = { history: member.history(facts), offset: facts.offset, atMs: step.nowMs };
     this.#quorumCheck = new QuorumCheck(member, poller, this.#witnesses);
     this.#record = firstRecord;
     this.#revision = member.adopt(firstRecord, facts.offset);
@@ -469,9 +467,9 @@ export class Leader {
       witness: this.#witnesses.wanted(this.#record),
       expected: [...this.expected, ...this.reconnecting(nowMs).map(([id]) => id)],
       acknowledged:
-        facts.acknowledgedOffset > this.#startOffset
+        facts.acknowledgedOffset > this.start.offset
           ? { term: this.#record.term, offset: facts.acknowledgedOffset }
-          : this.#startHistory,
+          : this.start.history,
       absentMs: new Map([...this.#absentSinceMs].map(([id, sinceMs]) => [id, nowMs - sinceMs])),
       retired: new Set([...this.#retired].filter((id) => !returning.includes(id))),
       acknowledgements: facts.acknowledgements,

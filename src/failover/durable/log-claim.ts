@@ -48,6 +48,22 @@ export function isClaimTrue(
   }
 }
 
+/**
+ * The claim that is as true for a log which is cut at `mark` as the given one is for the uncut log (history-offer.ts).
+ * @param end the last place of the uncut log
+ * @param isComplete its last write is complete
+ */
+export function claimAfterCut(
+  claim: LogClaim | null,
+  mark: HistoryPosition,
+  end: HistoryPosition,
+  isComplete: boolean,
+): LogClaim | null {
+  if (claim?.kind === 'written' && !isComplete) return null;
+  const hasStopped = claim?.kind === 'stopped' && compareHistories(end, claim.history) >= 0;
+  return hasStopped ? { kind: 'stopped', history: mark } : claim;
+}
+
 export class LogClaims {
   /** The claim of the next write of the file. */
   current: LogClaim | null = null;

@@ -83,7 +83,7 @@ export interface ServerFacts {
   readonly isLinkUp: boolean;
   /** The link has worked, and now the master's port refuses connections. */
   readonly isMasterRefusing: boolean;
-  /** This replica receives or loads a snapshot. */
+  /** This replica receives or loads a snapshot, or loads its log again. */
   readonly isSynchronising: boolean;
   /** The time since the last bytes of this master's stream or snapshot; Infinity if there were none. */
   readonly masterSilentMs: number;
@@ -194,6 +194,8 @@ export type GroupEvent =
   | { readonly kind: 'replica-introduced'; readonly replica: GroupAnswer }
   /** This replica has discarded its dataset for a snapshot, or has got the dataset of its master. */
   | { readonly kind: 'dataset-discarded' | 'synchronised' }
+  /** After `dataset-discarded` the replica has the dataset of its own log. `isIntact`: that has all that the copy had to keep. */
+  | { readonly kind: 'reloaded'; readonly dataset: LoadedDataset | null; readonly isIntact: boolean }
   /** As `synchronised`, but with another replica, after the action `catch-up`. */
   | { readonly kind: 'caught-up' };
 

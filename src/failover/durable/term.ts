@@ -54,6 +54,11 @@ export function forcedTermAfter(owner: MemberId, terms: readonly Term[]): Term {
   return { number: termAfter(owner, terms).number + UNKNOWN_TERMS, owner };
 }
 
+/** Whether an operator has forced a master between these terms. */
+export function isForcedSince(earlier: Term, later: Term): boolean {
+  return later.number - earlier.number > UNKNOWN_TERMS;
+}
+
 export function formatTerm({ number, owner }: Term): string {
   return `${number}.${owner}`;
 }

@@ -212,9 +212,7 @@ export class VoterState {
       isOlderMaster ||
       (this.id === saved.id && isClaimTrue(claim, log, acknowledgedPart(dataset, record), history));
     this.#isRecovering = record !== null && !isWhole;
-    // A whole copy has acknowledged nothing after its mark. A recovering one may have, and so must outrank those that end there.
-    const hasUnmarkedWrites = dataset?.ending === 'cut' && dataset.isAhead && history !== NO_HISTORY;
-    this.#frozenHistory = !isWhole && hasUnmarkedWrites ? justAfter(history) : history;
+    this.#frozenHistory = loadedHistory(dataset, history, isWhole);
     if (isFileCopied) this.#promiseRevision = this.saves.noteChange();
   }
 
@@ -320,6 +318,14 @@ export class VoterState {
     this.#isRestored = false;
   }
 
+  /** The copy is as after a restart from its log. */
+  noteReloaded(dataset: LoadedDataset | null, isIntact: boolean): void {
+    this.#isDiscarded = false;
+    this.#isRestored = true;
+    this.#isRecovering ||= !isIntact && this.record !== null;
+    this.#frozenHistory = loadedHistory(dataset, lastMarkOf(dataset, this.persistent), this.isWhole);
+  }
+
   /** The dataset is a part of the master's history. A snapshot may be older than the dataset that it has replaced. */
   noteSynchronised(): void {
     this.#isRecovering ||= this.#isDiscarded && this.record !== null;
@@ -361,6 +367,16 @@ export class VoterState {
     );
     this.#inheritedIds = [id, ...this.#inheritedIds].filter((each) => this.formerIds.includes(each));
   }
+}
+
+/** A whole copy has acknowledged nothing after its mark. A recovering one may have, and so must outrank those that end there. */
+function loadedHistory(
+  dataset: LoadedDataset | null,
+  mark: HistoryPosition,
+  isWhole: boolean,
+): HistoryPosition {
+  const hasUnmarkedWrites = dataset?.ending === 'cut' && dataset.isAhead && mark !== NO_HISTORY;
+  return !isWhole && hasUnmarkedWrites ? justAfter(mark) : mark;
 }
 
 function lastMarkOf(dataset: LoadedDataset | null, { record, older }: PersistentState): HistoryPosition {

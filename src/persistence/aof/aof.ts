@@ -57,6 +57,8 @@ export class Aof implements RewrittenLog {
   private otherBytes = 0;
   private problem: string | null = null;
   private flushDelayMs = 0;
+  /** A write has stopped half-way, and only the next base has its effect. */
+  private lacksChanges = false;
   private readonly misconfigured: Gate = {
     rank: GateRank.Misconfiguration,
     refusal: (_client, command, _request, writes) =>
@@ -89,6 +91,7 @@ export class Aof implements RewrittenLog {
       else server.gates.remove(this.stalled);
     });
     server.divergenceListeners.push(() => {
+      this.lacksChanges = true;
       if (this.isEnabled) this.rewrites.schedule();
     });
     server.shutdown.addParticipant({ finish: (options, done) => this.finish(options, done) });
@@ -149,6 +152,11 @@ export class Aof implements RewrittenLog {
   /** A restart without a reboot would load each write after its turn. */
   get isSound(): boolean {
     return this.state === 'on' && this.problem === null && this.log?.hasFailedToSync === false;
+  }
+
+  /** A load of the log would give the present dataset. */
+  get hasDataset(): boolean {
+    return this.isSound && !this.lacksChanges;
   }
 
   /** A start after a power failure would load at least this position; null if that is not certain. */
@@ -261,6 +269,31 @@ export class Aof implements RewrittenLog {
     this.rewrites.schedule();
   }
 
+  /** Calls back when the files have all commands, and no change of the manifest is under way. */
+  settle(done: (problem: string | null) => void): void {
+    const then = (error: Error | null): void =>
+      this.directory.update(
+        () => null,
+        () => done(error && systemErrorText(error)),
+      );
+    if (this.log === null) then(null);
+    else this.log.flushAndSync(then);
+  }
+
+  /** Switches the log off, and calls back when its file is closed. {@link reopen} or {@link loadAtStart} continues it. */
+  close(done: (problem: string | null) => void): void {
+    this.closeLog(done);
+    this.turnOff();
+  }
+
+  /** Continues the closed log, which ends with a mark of the present dataset. After a failure it stays off. */
+  reopen(end: LogEnd, done: () => void): void {
+    this.openAtStart(end, (problem) => {
+      if (problem !== null) this.server.log.warning(problem);
+      done();
+    });
+  }
+
   /** Switches the log off, because the dataset is about to be replaced. */
   suspend(): void {
     if (this.state !== 'off' || this.rewrites.isRunning) this.turnOff();
@@ -306,6 +339,7 @@ export class Aof implements RewrittenLog {
       if (mode !== 'base only') this.log?.noteNewBase();
       if (mode === 'begin' && this.state === 'starting' && this.log !== null) this.state = 'on';
       this.baseBytes = this.sizeBytes;
+      this.lacksChanges &&= this.server.persistenceStatus.aofRewriteScheduled;
     }
     if (this.state === 'starting') {
       // A restart would not load this log. The next attempt begins another one.
@@ -391,15 +425,16 @@ export class Aof implements RewrittenLog {
     for (const listener of this.openListeners) listener();
   }
 
-  private closeLog(): void {
+  private closeLog(done?: (problem: string | null) => void): void {
     const { log, server } = this;
-    if (log === null) return;
+    if (log === null) return done?.(null);
     server.propagation.endUnit();
     server.propagation.removeSink(log);
     this.log = null;
     for (const listener of this.openListeners) listener();
     log.close((error) => {
       if (error !== null) server.log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}`);
+      done?.(error && systemErrorText(error));
     });
   }
 

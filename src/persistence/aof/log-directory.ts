@@ -176,6 +176,19 @@ export class LogDirectory {
     });
   }
 
+  /** Cuts a file that is not open, durably. */
+  truncate(path: string, sizeBytes: number, done: Done): void {
+    this.disk.open(path, 'append', (openError, handle) => {
+      if (handle === null) return done(openError);
+      let problem: Error | null = null;
+      handle.truncate(sizeBytes, (error) => (problem = error));
+      handle.sync((error) => {
+        problem ??= error;
+        handle.close(() => done(problem));
+      });
+    });
+  }
+
   /**
    * Makes files durable that an earlier process wrote. That process may have been killed before its fsync, and the
    * commands that are logged from now on are useless without these files.

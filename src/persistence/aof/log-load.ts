@@ -158,7 +158,7 @@ export class LogLoad {
     this.wasTruncated = true;
     log.warning(`!!! Warning: short read while loading the AOF file ${name}!!!`);
     log.warning(`!!! Truncating the AOF ${name} at offset ${torn.wholeBytes} !!!`);
-    this.truncate(directory.pathOf(name), torn.wholeBytes, (error) => {
+    directory.truncate(directory.pathOf(name), torn.wholeBytes, (error) => {
       if (error !== null) {
         log.warning(`Error truncating the AOF file ${name}: ${systemErrorText(error)}`);
       } else if (isLast) {
@@ -166,18 +166,6 @@ export class LogLoad {
         return next();
       }
       this.fail(NOT_LAST);
-    });
-  }
-
-  private truncate(path: string, sizeBytes: number, done: (error: Error | null) => void): void {
-    this.parts.server.platform.disk.open(path, 'append', (openError, handle) => {
-      if (handle === null) return done(openError);
-      let problem: Error | null = null;
-      handle.truncate(sizeBytes, (error) => (problem = error));
-      handle.sync((error) => {
-        problem ??= error;
-        handle.close(() => done(problem));
-      });
     });
   }
 

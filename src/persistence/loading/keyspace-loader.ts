@@ -17,7 +17,12 @@ import { parseSafeInteger } from '../../resp/numbers.js';
 import { markFor } from '../access-marks.js';
 import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
 import { KeyDelay } from '../snapshot/delay.js';
-import { MOVE_FIELDS, SESSIONS_FIELD } from '../snapshot/snapshot-frame.js';
+import {
+  MOVE_FIELDS,
+  positionInFields,
+  streamDatabaseInFields,
+  SESSIONS_FIELD,
+} from '../snapshot/snapshot-frame.js';
 
 export interface LoadOptions {
   /** `rdbchecksum`. */
@@ -88,15 +93,10 @@ export class KeyspaceLoader implements RdbSink {
 
   /** The facts of the snapshot. Valid when it is complete. */
   get facts(): SnapshotFacts {
-    const id = this.aux.get('repl-id');
-    const offset = parseSafeInteger(this.aux.get('repl-offset') ?? '');
-    const streamDatabase = parseSafeInteger(this.aux.get('repl-stream-db') ?? '');
+    const position = positionInFields(this.aux);
     return {
-      replication:
-        id === undefined || id.length !== 40 || !(offset >= 0)
-          ? null
-          : { id, offset, term: this.aux.get('repl-term') },
-      streamDatabase: streamDatabase >= 0 ? streamDatabase : 0,
+      replication: position && { id: position.replid, offset: position.offset, term: position.term },
+      streamDatabase: streamDatabaseInFields(this.aux),
       functions: this.functions,
       expiredKeys: this.expiredKeys,
     };

@@ -6,6 +6,7 @@
 import { Crc64 } from '../../rdb/crc64.js';
 import type { WritableRdbVersion } from '../../rdb/format.js';
 import { RdbOutput } from '../../rdb/output.js';
+import { parseSafeInteger } from '../../resp/numbers.js';
 import { VALKEY_IMPORT_FIELD } from '../rdb/reader.js';
 import { makeTrailer, writeAux, writeFunction, writeMagic } from '../rdb/writer.js';
 
@@ -78,6 +79,19 @@ export const SESSIONS_FIELD = 'sessions';
 export const REDIS_MOVE_FIELD = 'cluster-asm-task';
 /** The fields about slot moves. */
 export const MOVE_FIELDS: readonly string[] = [OPEN_IMPORTS_FIELD, REDIS_MOVE_FIELD, VALKEY_IMPORT_FIELD];
+
+/** The position that {@link auxFields} has stored; null without one. */
+export function positionInFields(fields: ReadonlyMap<string, string>): StreamPosition | null {
+  const replid = fields.get('repl-id');
+  const offset = parseSafeInteger(fields.get('repl-offset') ?? '');
+  if (replid?.length !== 40 || !(offset >= 0)) return null;
+  return { replid, offset, streamDatabase: streamDatabaseInFields(fields), term: fields.get('repl-term') };
+}
+
+export function streamDatabaseInFields(fields: ReadonlyMap<string, string>): number {
+  const index = parseSafeInteger(fields.get('repl-stream-db') ?? '');
+  return index >= 0 ? index : 0;
+}
 
 /** The aux fields in Redis's order. */
 export function auxFields(origin: Origin): [string, string][] {

@@ -19,6 +19,7 @@ import {
 } from '../master/replica-kind.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
+import { offerHistory } from '../rewind/master-offer.js';
 
 /** Begins a capability that is a record about a slot move. */
 export const SLOT_RECORD_PREFIX = 'slot-move ';
@@ -101,6 +102,10 @@ function takeOptions(replication: Replication, client: Client, request: Request)
     }
     if (option === 'group-member') {
       introduceMember(replication.group, client, options, args[i + 1]);
+      return;
+    }
+    if (option === 'history') {
+      offerHistory(replication, client, args[i + 1]);
       return;
     }
     if (option === 'dataset-origin') {

@@ -67,7 +67,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   /** Called after each event of the state machine, before its actions. */
   readonly stepListeners: (() => void)[] = [];
   private readonly driver: GroupDriver;
-  private readonly machine: GroupMachine;
+  readonly machine: GroupMachine;
   readonly shutdown: StopClaim;
   readonly silence: MasterSilence;
   private readonly files: CopyFiles;
@@ -480,6 +480,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   onDatasetGivenUp(): void {
     this.driver.send({ kind: 'dataset-discarded' });
+  }
+
+  onReloaded(dataset: LoadedDataset | null, isIntact: boolean): void {
+    this.driver.send({ kind: 'reloaded', dataset, isIntact });
   }
 
   onSynchronised(): void {

@@ -24,6 +24,7 @@ export interface HandshakeOptions {
   readonly group: GroupIntroduction | null;
   /** Asks about the master's dataset; null without a reason to refuse it. */
   readonly check: MasterCheck | null;
+  readonly history?: HistoryQuestion | null;
   /** In a cluster: judges the node id of the server that answers. */
   readonly judgeNode?: (id: string) => MasterIdentity;
   /** This node's own id. Behind NAT its master cannot recognise it by its address. */
@@ -56,6 +57,13 @@ export interface MasterCheck {
   readonly position: string;
   /** As in {@link GroupIntroduction}. */
   readonly refusal: (reply: string | null) => string | null;
+}
+
+/** How a member of a durable group finds out whether it must go back before PSYNC (rewind/). */
+export interface HistoryQuestion {
+  readonly memberId: string;
+  /** Takes the reply of a master that has passed all other checks. Returns true if this attempt is to end. */
+  readonly postponesSync: (reply: string) => boolean;
 }
 
 /** A message for the log. */
@@ -102,6 +110,7 @@ type Expected =
   | 'node'
   | 'stock-node'
   | 'group'
+  | 'history'
   | 'origin'
   | 'catch-up'
   | 'psync';
@@ -119,6 +128,7 @@ export class Handshake {
   private expected: Expected[] = ['pong'];
   /** `untold`: the master does not know REPLCONF NODE-ID. */
   private identity: MasterIdentity | 'untold' = 'master';
+  private historyReply = '';
 
   constructor(
     private readonly options: HandshakeOptions,
@@ -159,6 +169,9 @@ export class Handshake {
         return this.receiveMyId(line);
       case 'group':
         return this.judge(line, GROUP_REPLY, this.options.group);
+      case 'history':
+        this.historyReply = line.slice(1);
+        return this.proceed();
       case 'origin':
         return this.judge(line, ORIGIN_REPLY, this.options.check);
       case 'catch-up':
@@ -187,7 +200,7 @@ export class Handshake {
 
   /** AUTH and REPLCONF are sent together, without waiting for each reply. */
   private authenticateAndConfigure(): HandshakeStep {
-    const { password, user, listeningPort, announcedAddress, group, check, catchUp } = this.options;
+    const { password, user, listeningPort, announcedAddress, group, history, check, catchUp } = this.options;
     const commands: string[][] = [];
     this.expected = [];
     const add = (expected: Expected, command: string[]): void => {
@@ -204,6 +217,7 @@ export class Handshake {
     if (this.options.judgeNode !== undefined)
       add('node', ['REPLCONF', 'node-id', this.options.nodeId?.() ?? '?']);
     if (group !== null) add('group', ['REPLCONF', 'group-member', group.text]);
+    if (history) add('history', ['REPLCONF', 'history', history.memberId]);
     if (check !== null) add('origin', ['REPLCONF', 'dataset-origin', check.position]);
     if (catchUp !== undefined) add('catch-up', ['REPLCONF', 'catch-up', `${catchUp.term} ${catchUp.offset}`]);
     return { kind: 'send', commands };
@@ -240,6 +254,11 @@ export class Handshake {
       return { kind: 'send', commands: [['CLUSTER', 'MYID']] };
     }
     if (this.identity !== 'master') return this.giveUp(OTHER_NODE);
+    if (this.options.history?.postponesSync(this.historyReply) === true)
+      return this.giveUp(
+        "The master cannot continue from this server's position. Looking for an earlier one.",
+        'notice',
+      );
     this.expected = ['psync'];
     return { kind: 'send', commands: [this.psync()] };
   }

@@ -14,6 +14,7 @@ import { encodeCommands } from '../../resp/command-writer.js';
 import type { Server } from '../../server/server.js';
 import type { Offset, ReplicationId } from '../identity.js';
 import type { PayloadFrame } from '../../resp/payload-framing.js';
+import type { Rewind } from '../rewind/rewind.js';
 import { Acknowledger, type AcknowledgingMember } from './acknowledger.js';
 import { Attempts } from './attempts.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
@@ -37,6 +38,7 @@ const LEGACY_SYNC = Buffer.from('SYNC\r\n', 'latin1');
 export interface LinkOwner {
   readonly spoolDisk: SpoolDisk;
   readonly member: AcknowledgingMember;
+  readonly rewind: Pick<Rewind, 'holdsLink' | 'hidesDataset' | 'onAttemptFailed'>;
   /** The options for the next handshake. `localHost` is this server's address in the connection. */
   handshakeOptions(localHost: string): HandshakeOptions;
   /**
@@ -89,6 +91,7 @@ export class MasterLink {
 
   get stateName(): (typeof STATE_NAMES)[LinkState['kind']] {
     const { kind } = this.state;
+    if (this.owner.rewind.hidesDataset) return STATE_NAMES.transfer;
     return STATE_NAMES[this.isCatchingUp && kind !== 'transfer' ? 'waiting' : kind];
   }
 
@@ -161,7 +164,7 @@ export class MasterLink {
    * so it breaks no promise.
    */
   catchUp(source: CatchUpSource): void {
-    if (this.isCatchingUp || this.state.kind === 'transfer' || this.lastProblem !== null) return;
+    if (this.isCatchingUp || this.stateName === 'sync' || this.lastProblem !== null) return;
     const { host, port } = source.address;
     this.server.log.notice(
       `The replica ${host}:${port} has later writes, and has not taken over. Copying them.`,
@@ -243,7 +246,7 @@ export class MasterLink {
   everySecond(nowMs: number): void {
     const timedOut = nowMs - this.lastIoMs > this.server.config.values['repl-timeout'] * 1000;
     const { state } = this;
-    if (this.isCatchingUp && this.isDead) return this.disconnect(null);
+    if ((this.isCatchingUp || this.owner.rewind.hidesDataset) && this.isDead) return this.disconnect(null);
     switch (state.kind) {
       case 'waiting':
       case 'closed':
@@ -282,6 +285,8 @@ export class MasterLink {
 
   private connect(): void {
     const { server } = this;
+    // The end of that work calls `retryNow`.
+    if (this.owner.rewind.holdsLink) return;
     this.lastIoMs = server.steadyClock.nowMs();
     this.detour = this.nextDetour;
     this.nextDetour = null;
@@ -512,6 +517,7 @@ export class MasterLink {
     }
     this.leave(state);
     if (this.state.kind !== 'waiting') return;
+    this.owner.rewind.onAttemptFailed();
     // After a problem any transfer that fails counts as refused, because a master may end one that this replica could not load.
     const isRefusal = state.kind === 'transfer' && this.lastProblem !== null;
     const delayMs = state.kind === 'connected' ? 0 : this.attempts.noteFailure(isRefusal);

@@ -23,6 +23,7 @@ import {
 } from './handshake.js';
 import type { History } from '../history.js';
 import { START, type Offset, type ReplicationId } from '../identity.js';
+import type { Rewind } from '../rewind/rewind.js';
 import type { AcknowledgingMember } from './acknowledger.js';
 import { MasterLink, type LinkOwner } from './master-link.js';
 import type { AnnouncedPosition, TransferProgress } from './snapshot-transfer.js';
@@ -53,6 +54,7 @@ export interface ReplicaRoleContext {
   readonly replicas: Replicas;
   readonly beginLoad: BeginSnapshotLoad;
   readonly spoolDisk: SpoolDisk;
+  readonly rewind: Rewind;
   /** This server was the master until FAILOVER, and asks its new master to promote itself. */
   readonly isHandingOver: () => boolean;
   /** Called when the master has replied to PSYNC. Returns false when this server is a master again. */
@@ -94,6 +96,10 @@ export class ReplicaRole implements LinkOwner {
 
   get spoolDisk(): SpoolDisk {
     return this.context.spoolDisk;
+  }
+
+  get rewind(): Rewind {
+    return this.context.rewind;
   }
 
   /** From where the next role can resume the stream; null if it cannot. */
@@ -178,6 +184,7 @@ export class ReplicaRole implements LinkOwner {
       ...common,
       group: this.context.group(localHost),
       check: isHandingOver() ? null : this.context.check(),
+      history: isHandingOver() || this.needsSnapshot ? null : this.rewind.question(common.resumeFrom),
       judgeNode: this.context.judgeNode,
       nodeId: this.context.nodeId,
       failover: isHandingOver(),
@@ -205,9 +212,9 @@ export class ReplicaRole implements LinkOwner {
     return this.applierAt(history.offset, databaseIndex, connection);
   }
 
-  /** The present dataset is the beginning of a new history. */
-  beginResumePoint(): void {
-    this.resumePoint = { databaseIndex: 0 };
+  /** The present dataset is at the offset of the history. */
+  beginResumePoint(databaseIndex = 0): void {
+    this.resumePoint = { databaseIndex };
   }
 
   /**

@@ -50,6 +50,8 @@ export function checkCleanShutdown(scene: Scene): void {
     expected.set(name, { digest: digestOfLasting(keyspace.databases), isLogged: config.values.appendonly });
   });
   scene.on('files-lost', (name, which) => which === 'all' && expected.delete(name));
+  // The rules `returned-data` and `durable-writes` judge a server that gives up the end of its log.
+  scene.on('rewinding', ({ name }) => expected.delete(name));
   scene.on('started', ({ name, dataService }) => {
     const expectation = expected.get(name);
     expected.delete(name);

@@ -40,6 +40,7 @@ import { checkQuickCorrection } from './quick-correction.js';
 import { checkRecovery } from './recovery.js';
 import { checkRecoveryFromLog } from './recovery-from-log.js';
 import { checkRecoveryFromSnapshot } from './recovery-from-snapshot.js';
+import { checkReturnedData } from './returned-data.js';
 import { checkSeparateElections } from './separate-elections.js';
 import { checkShardData } from './shard-data.js';
 import { checkShortPauses } from './short-pauses.js';
@@ -89,6 +90,7 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkRecoveryFromSnapshot(scene);
   checkCleanShutdown(scene);
   checkLogPosition(scene);
+  checkReturnedData(scene);
   checkAcknowledgedWrites(scene, onLost);
   checkDurableWrites(scene);
   checkChosenGroup(scene);

@@ -19,7 +19,7 @@ export function checkLostReplica(scene: Scene): void {
     // With this setting a cluster prefers an empty replica to none. The rule `shard-data` covers it.
     if (kind === 'cluster' && server.config.values['cluster-replica-validity-factor'] === 0) return;
     replication.datasetListeners.push((event) => {
-      if (event === 'synchronised') lost.delete(name);
+      if (event !== 'given-up') lost.delete(name);
       else if (server.keyspace.size > 0) lost.add(name);
     });
   });

@@ -24,6 +24,8 @@ export function checkRecoveryFromLog(scene: Scene): void {
     }
   });
   scene.on('files-lost', (name) => expected.delete(name));
+  // The rules `returned-data` and `durable-writes` judge a server that gives up the end of its log.
+  scene.on('rewinding', ({ name }) => expected.delete(name));
   scene.on('started', ({ name, dataService }) => {
     const digest = expected.get(name)?.digest;
     // The log may have been switched on without CONFIG REWRITE.

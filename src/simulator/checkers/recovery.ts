@@ -21,6 +21,8 @@ export function checkRecovery(scene: Scene): void {
     expected.set(member.name, { writes, isSynced });
   });
   scene.on('files-lost', (name) => expected.delete(name));
+  // The rules `returned-data` and `durable-writes` judge a server that gives up the end of its log.
+  scene.on('rewinding', ({ name }) => expected.delete(name));
   scene.on('started', (member) => {
     const writes = expected.get(member.name)?.writes ?? [];
     expected.delete(member.name);

@@ -21,6 +21,8 @@ export const DECIDERS = '@deciders';
 export const ONE_DECIDER = '@one-decider';
 /** Stands for the server that has begun the latest snapshot. */
 export const SNAPSHOTTING = '@snapshotting';
+/** Stands for the server that has last begun to go back in its log. */
+export const REWINDING = '@rewinding';
 /** Stands for a replica whose link to its master is not up. */
 export const SYNCHRONISING = '@synchronising';
 
@@ -181,6 +183,8 @@ export type Fault = FaultDetail & {
   readonly forMs: number;
   /** If present, the fault waits from `atMs` on until any server begins a snapshot, and then for this time. */
   readonly afterSnapshotMs?: number;
+  /** The same until any server begins to go back in its log. */
+  readonly afterRewindMs?: number;
   /** If present, `atMs` counts from the start of the first process, so the fault hits a topology that is being built. */
   readonly isFromStart?: true;
 };

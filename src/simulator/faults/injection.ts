@@ -128,9 +128,10 @@ export class Injection {
   }
 
   private aim(fault: Fault): void {
-    const { afterSnapshotMs } = fault;
+    const { afterSnapshotMs, afterRewindMs } = fault;
     if (this.scene.isHealed) return;
-    if (afterSnapshotMs === undefined) this.begin(fault);
+    if (afterRewindMs !== undefined) this.scene.once('rewinding', () => this.postpone(fault, afterRewindMs));
+    else if (afterSnapshotMs === undefined) this.begin(fault);
     else this.scene.once('snapshot', () => this.postpone(fault, afterSnapshotMs));
   }
 

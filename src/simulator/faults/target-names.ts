@@ -10,6 +10,7 @@ import {
   ONE_DECIDER,
   ONE_REPLICA,
   REPLICAS,
+  REWINDING,
   SNAPSHOTTING,
   SYNCHRONISING,
 } from './fault.js';
@@ -17,6 +18,7 @@ import {
 export class TargetNames {
   private readonly random: SeededRandom;
   private snapshotting: string | null = null;
+  private rewinding: string | null = null;
 
   /** @param master returns the name of the present master; null: there is no master */
   constructor(
@@ -25,6 +27,7 @@ export class TargetNames {
   ) {
     this.random = scene.world.virtualWorld.randomFor('faults');
     scene.on('snapshot', ({ name }) => (this.snapshotting = name));
+    scene.on('rewinding', ({ name }) => (this.rewinding = name));
   }
 
   /** If no member has a role now, it stands for the master. Without a master, that is any server. */
@@ -40,6 +43,8 @@ export class TargetNames {
         return this.deciders().at(0) ?? this.nameOf(ACTIVE_MASTER);
       case SNAPSHOTTING:
         return this.snapshotting ?? this.nameOf(ACTIVE_MASTER);
+      case REWINDING:
+        return this.rewinding ?? this.nameOf(ACTIVE_MASTER);
       case SYNCHRONISING:
         return this.synchronising() ?? this.nameOf(ACTIVE_MASTER);
       default:

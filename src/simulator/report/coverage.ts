@@ -78,6 +78,7 @@ export function countCoverage(scene: Scene): Coverage {
     if (isLogged && dataService.replication.streamPosition !== null)
       count('starts from a log with a position');
   });
+  scene.on('rewinding', () => count('logs cut or left unloaded'));
   scene.on('acknowledged', () => count('writes acknowledged'));
   scene.on('waited', (_write, replicas) => count(replicas > 0 ? 'WAIT fulfilled' : 'WAIT timed out'));
   countSynchronisations(scene, count);

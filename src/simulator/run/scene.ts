@@ -59,6 +59,8 @@ export interface SceneEvents {
   turn: (member: SimulatedMember, service: DataService) => void;
   /** A data server begins a snapshot of its present dataset, for any purpose. */
   snapshot: (member: SimulatedMember, service: DataService) => void;
+  /** A server of a durable group is about to cut its log, or starts without loading it. */
+  rewinding: (member: SimulatedMember) => void;
   /** A client got the reply to a command on shared keys. */
   mixed: (command: readonly string[], reply: Reply) => void;
   /** A client of the proxy got the reply to a command or a transaction. */
@@ -154,6 +156,7 @@ export class Scene extends EventEmitter<SceneEvents> {
       service.server.beforeReplies.add(BeforeRepliesRank.Observation, () =>
         this.emit('turn', member, service),
       );
+      service.replication.rewind.listeners.push(() => this.emit('rewinding', member));
       // Snapshots have no event for their begin, so the method is wrapped.
       const { snapshots } = service.persistence;
       const begin = snapshots.begin.bind(snapshots);

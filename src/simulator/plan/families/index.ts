@@ -13,6 +13,7 @@ import { nameOutages } from './names.js';
 import { partialCuts, trials } from './partial-cuts.js';
 import { proxy } from './proxy.js';
 import { resharding } from './resharding.js';
+import { rewinds } from './rewinds.js';
 import { SERVED_FAMILIES } from './served.js';
 import { modeChanges, settings } from './settings.js';
 import { handOvers, shutdowns, snapshotRaces } from './shutdowns.js';
@@ -41,6 +42,7 @@ export const FAMILIES: readonly Family[] = [
   outages,
   hangingDisks,
   absences,
+  rewinds,
 ];
 
 export const FAMILY_NAMES: readonly string[] = [

@@ -1,0 +1,232 @@
+/**
+ * Takes a running replica of a durable group back to the last mark that its log shares with the master: it searches the log, cuts it, and
+ * loads it again if data have changed since that mark. The link to the master rests meanwhile, and then resumes from there.
+ *
+ * From the cut to the end of the load the server tells candidates that it is loading, so none takes it for a copy without their writes.
+ */
+import { HistoryOffer, type Mark } from '../../failover/durable/history-offer.js';
+import type { LoadedDataset } from '../../failover/durable/steps.js';
+import type { StreamPosition } from '../../persistence/snapshot/snapshot-frame.js';
+import type { DurableGroup } from '../group/durable-group.js';
+import { discardDataset, type SnapshotLoadContext } from '../replica/dataset-replacement.js';
+import type { HistoryQuestion } from '../replica/handshake.js';
+import { StartInquiry } from './start-inquiry.js';
+import { describeCut, findWayBack, type Cut, type WayBack } from './way-back.js';
+
+export interface RewindContext extends SnapshotLoadContext {
+  readonly group: () => DurableGroup;
+  /** The dataset stays, and is about to get another position. */
+  readonly leavePosition: () => void;
+  /** The dataset is that of the log. @param position null if the log does not end with one */
+  readonly takePosition: (position: StreamPosition | null) => void;
+  /** The link may connect again. */
+  readonly onIdle: () => void;
+}
+
+/** `unloaded`: the server has started without its log, and waits for a snapshot. */
+type Stage = 'idle' | 'searching' | 'cutting' | 'loading' | 'unloaded';
+
+export class Rewind {
+  stage: Stage = 'idle';
+  /** Called before the log is cut, and when a start leaves it unloaded. */
+  readonly listeners: (() => void)[] = [];
+  /** The last search, and the term of the master for which it was made. */
+  private last: { readonly term: string; readonly mustWait: boolean } | null = null;
+
+  constructor(private readonly context: RewindContext) {}
+
+  get holdsLink(): boolean {
+    return this.stage !== 'idle' && this.stage !== 'unloaded';
+  }
+
+  /** The files have more than the server can tell now. */
+  get hidesDataset(): boolean {
+    return this.stage !== 'idle' && this.stage !== 'searching';
+  }
+
+  /** @param done gets false if the log is not to be loaded */
+  beforeLoad(done: (loads: boolean) => void): void {
+    const { server, persistence } = this.context;
+    new StartInquiry(
+      server,
+      persistence,
+      () => this.announce(),
+      (loads) => {
+        if (!loads) this.stage = 'unloaded';
+        done(loads);
+      },
+    ).run();
+  }
+
+  onStarted(): void {
+    const { persistence, detachReplicas } = this.context;
+    if (this.stage !== 'unloaded') return;
+    this.announce();
+    detachReplicas();
+    persistence.datasetLoss.begin();
+    persistence.loading.begin(0, false);
+  }
+
+  /** The master may be gone, and the group may need the log after all. */
+  onAttemptFailed(): void {
+    if (this.stage !== 'unloaded') return;
+    this.context.server.log.notice('The snapshot of the master has not come. Loading the log.');
+    this.empty();
+    this.load(null);
+  }
+
+  onSynchronised(): void {
+    this.last = null;
+    if (this.stage !== 'unloaded') return;
+    this.stage = 'idle';
+    this.context.persistence.loading.end();
+  }
+
+  /** The question for a handshake; null if this server could not go back anyway. */
+  question(position: Mark | null): HistoryQuestion | null {
+    if (!this.isPossible) return null;
+    return {
+      memberId: this.context.group().memberId,
+      postponesSync: (reply) => {
+        const offer = HistoryOffer.parse(reply);
+        return offer !== null && (position === null || !offer.resumesFrom(position)) && this.begin(offer);
+      },
+    };
+  }
+
+  /** The log of a writable replica has writes that are in no history. */
+  private get isPossible(): boolean {
+    const { server, persistence } = this.context;
+    const group = this.context.group();
+    const isReadOnly = server.role === 'replica' && server.config.values['replica-read-only'];
+    return isReadOnly && group.record !== null && !group.hasDiskProblem && persistence.aof.hasDataset;
+  }
+
+  private isCalledFor(offer: HistoryOffer): boolean {
+    const { record, promised, history } = this.context.group();
+    return this.isPossible && offer.isValidFor(record?.group, promised) && offer.supersedes(history.term);
+  }
+
+  /** An earlier claim may still be on disk, and the cut could change its truth. */
+  private get isReady(): boolean {
+    const { suspension, shutdown } = this.context.server;
+    return (
+      this.context.group().machine.member.claims.isSettled && !suspension.isActive && !shutdown.isInProgress
+    );
+  }
+
+  /** Returns false if only a snapshot helps. */
+  private begin(offer: HistoryOffer): boolean {
+    const { server, persistence } = this.context;
+    const { aof, loading } = persistence;
+    const last = this.last?.term === offer.storedTerm ? this.last : null;
+    if (!this.isCalledFor(offer) || last?.mustWait === false) return false;
+    if (!this.isReady || (last !== null && offer.fields.isSettling)) return true;
+    // The new base would have the writes that must go.
+    aof.postponeRewrite();
+    if (aof.rewrites.isRunning) return true;
+    this.stage = 'searching';
+    // No rewrite begins in this state.
+    loading.begin(0, true);
+    aof.settle((problem) => {
+      const { increments } = aof.directory.manifest;
+      const { logPosition } = server;
+      const take = (way: WayBack): void => {
+        server.beginTurn();
+        const areFilesSame =
+          !aof.rewrites.isRunning &&
+          aof.directory.manifest.increments === increments &&
+          server.logPosition === logPosition;
+        if (areFilesSame && this.isCalledFor(offer) && this.isReady) this.take(offer, way);
+        else this.end();
+      };
+      if (problem === null) findWayBack(server, aof.directory, offer, take);
+      else take({ kind: 'barred', reason: problem });
+    });
+    return true;
+  }
+
+  private take(offer: HistoryOffer, way: WayBack): void {
+    this.last = { term: offer.storedTerm, mustWait: way.kind === 'wait' };
+    if (way.kind === 'cut') return this.cut(way);
+    if ('reason' in way) this.context.server.log.notice(`This server needs a full copy: ${way.reason}.`);
+    this.end();
+  }
+
+  private cut(cut: Cut): void {
+    const { server, persistence, leavePosition } = this.context;
+    const { aof } = persistence;
+    const { point, tail, changesData } = cut;
+    const resume = (problem: string | null): void => {
+      server.beginTurn();
+      if (problem !== null) server.log.warning(`The log cannot be cut: ${problem}`);
+      // The log that opens next takes this offset as written.
+      server.replicationOffset = 0;
+      if (changesData) return this.load(point.position, problem === null);
+      const finish = (): void => this.finish(point.position, datasetAt(point.position), true);
+      if (problem === null) aof.reopen(cut.end, finish);
+      else finish();
+    };
+    server.log.notice(describeCut(cut));
+    this.announce();
+    this.stage = 'cutting';
+    aof.close((problem) =>
+      server.platform.timers.endOfTurn(() => (problem === null ? tail.cutOff(resume) : resume(problem))),
+    );
+    if (changesData) this.empty();
+    else leavePosition();
+  }
+
+  private announce(): void {
+    for (const listener of this.listeners) listener();
+  }
+
+  private empty(): void {
+    const { persistence } = this.context;
+    discardDataset(this.context);
+    persistence.snapshots.takeFunctions([]);
+    persistence.loading.begin(0, false);
+  }
+
+  /** @param mark the position that the log must reach for this copy to stay whole */
+  private load(mark: Mark | null, isDurable = true): void {
+    const { server, persistence } = this.context;
+    const { aof } = persistence;
+    this.stage = 'loading';
+    aof.loadAtStart((problem, position) => {
+      if (problem !== null) server.log.warning(`The log cannot be used again: ${problem}`);
+      if (problem !== null && position === null) {
+        this.empty();
+        return this.end();
+      }
+      if (!isDurable) aof.rewrites.schedule();
+      const known = aof.lastLoadedPosition;
+      const dataset = known && datasetAt(known, aof.loadedEnding ?? 'mark', aof.isLoadedAhead);
+      this.finish(position, dataset, mark !== null && known !== null && known.offset >= mark.offset);
+    });
+  }
+
+  private finish(position: StreamPosition | null, dataset: LoadedDataset | null, isIntact: boolean): void {
+    const { server, persistence, takePosition, group } = this.context;
+    server.beginTurn();
+    takePosition(position);
+    // A log that could not be opened begins anew.
+    persistence.aof.resume();
+    group().onReloaded(dataset, isIntact);
+    this.end();
+  }
+
+  private end(): void {
+    this.stage = 'idle';
+    this.context.persistence.loading.end();
+    this.context.onIdle();
+  }
+}
+
+export function datasetAt(
+  { replid, offset, term }: StreamPosition,
+  ending: LoadedDataset['ending'] = 'mark',
+  isAhead = false,
+): LoadedDataset {
+  return { replicationId: replid, offset, term, ending, isAhead };
+}

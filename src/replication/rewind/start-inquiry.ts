@@ -1,0 +1,160 @@
+/**
+ * Before a member of a durable group loads its log, it asks the others for their master's history. It then cuts a dead end off the log,
+ * or leaves a log unloaded that a snapshot will replace. Without an answer, and with any doubt about its files, it loads them as they are.
+ */
+import { allMembers, formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
+import { HistoryOffer } from '../../failover/durable/history-offer.js';
+import { claimAfterCut } from '../../failover/durable/log-claim.js';
+import type { PersistentState } from '../../failover/durable/persistent-state.js';
+import { QUICK_POLL_MS, SKEW_MS, STALL_MS } from '../../failover/durable/times.js';
+import type { LogDirectory } from '../../persistence/aof/log-directory.js';
+import { ManifestError } from '../../persistence/aof/manifest.js';
+import type { Persistence } from '../../persistence/persistence.js';
+import { isSystemError } from '../../platform/system-errors.js';
+import type { Server } from '../../server/server.js';
+import { GroupFile, GroupFileError } from '../group/group-file.js';
+import { openPeerLink } from '../peer-link.js';
+import { NOT_LEADING } from './master-offer.js';
+import { describeCut, findWayBack, type Cut } from './way-back.js';
+
+/** The group may need this server, so it waits for a master only for about a tenth of the time that a second load would take. */
+const BYTES_PER_WAITED_MS = 200_000;
+
+export class StartInquiry {
+  private readonly directory: LogDirectory;
+  private readonly file: GroupFile;
+  private endMs = 0;
+  private awaitsSettling = false;
+
+  constructor(
+    private readonly server: Server,
+    private readonly persistence: Persistence,
+    private readonly beforeCut: () => void,
+    private readonly done: (loads: boolean) => void,
+  ) {
+    const { disk } = server.platform;
+    this.directory = persistence.aof.directory;
+    this.file = new GroupFile(disk, disk.absolutePath(server.config.values['durable-group-file']));
+  }
+
+  run(): void {
+    const { directory } = this;
+    const saved = this.readFiles();
+    if (saved === null || this.othersOf(saved).length === 0) return this.done(true);
+    this.endMs =
+      this.nowMs + Math.min(STALL_MS, directory.sizeBytes(directory.manifest) / BYTES_PER_WAITED_MS);
+    this.persistence.loading.begin(0, false);
+    this.ask(saved);
+  }
+
+  /** The claim must have the same truth after the cut, also if the process ends in between. */
+  saveClaim(
+    saved: PersistentState,
+    offer: HistoryOffer,
+    cut: Cut,
+    done: (problem: string | null) => void,
+  ): void {
+    const [mark, end] = [cut.point.position, cut.latest].map((each) => offer.placeOf(each));
+    const claim = claimAfterCut(saved.claim, mark, end, cut.isComplete);
+    if (claim === saved.claim) done(null);
+    else this.file.write({ ...saved, claim }, done);
+  }
+
+  private readFiles(): PersistentState | null {
+    const { values } = this.server.config;
+    if (!values.appendonly || values['min-replicas-to-acknowledge'] === 0) return null;
+    try {
+      const { saved, isFileCopied } = this.file.read();
+      this.directory.load();
+      // A copied folder names the servers of its original.
+      return isFileCopied || this.directory.manifest.increments.length === 0 ? null : saved;
+    } catch (error) {
+      // The start reads these files again, and reports the problem.
+      if (error instanceof GroupFileError || error instanceof ManifestError || isSystemError(error))
+        return null;
+      throw error;
+    }
+  }
+
+  private othersOf({ id, record }: PersistentState): MemberAddress[] {
+    if (record === null) return [];
+    const { replicaof } = this.server.config.values;
+    const copies = allMembers(record).filter(
+      (each) => each.id !== id && each.host !== '' && !record.witnesses.includes(each.id),
+    );
+    const addresses = replicaof === null ? copies : [replicaof, ...copies];
+    return [...new Map(addresses.map((each) => [formatAddress(each), each])).values()];
+  }
+
+  private ask(saved: PersistentState): void {
+    const { server } = this;
+    const open = new Set(this.othersOf(saved));
+    let isElectionLikely = false;
+    const end = (offer: HistoryOffer | null): void => {
+      open.clear();
+      timer.cancel();
+      for (const link of links) link.close();
+      if (offer !== null) this.takeOffer(saved, offer);
+      else if (isElectionLikely) this.askAgain(saved);
+      else this.finish();
+    };
+    const take = (address: MemberAddress, reply: unknown): void => {
+      if (!open.delete(address)) return;
+      const offer = typeof reply === 'string' ? HistoryOffer.parse(reply) : null;
+      isElectionLikely ||= reply === NOT_LEADING;
+      if (offer?.isValidFor(saved.record?.group, saved.promised) === true) end(offer);
+      else if (open.size === 0) end(null);
+    };
+    const waitMs = Math.max(QUICK_POLL_MS, Math.ceil(this.endMs - this.nowMs));
+    const timer = server.platform.timers.after(waitMs, () => end(null));
+    const links = [...open].map((address) => {
+      const link = openPeerLink(server, address, () => take(address, null));
+      link.send(['REPLCONF', 'HISTORY', saved.id], (reply) => take(address, reply));
+      return link;
+    });
+  }
+
+  private askAgain(saved: PersistentState): void {
+    if (this.nowMs + SKEW_MS > this.endMs) this.finish();
+    else this.server.platform.timers.after(SKEW_MS, () => this.ask(saved));
+  }
+
+  private takeOffer(saved: PersistentState, offer: HistoryOffer): void {
+    const { server } = this;
+    if (this.awaitsSettling && offer.fields.isSettling) return this.askAgain(saved);
+    findWayBack(server, this.directory, offer, (way) => {
+      if (way.kind === 'cut') return this.cut(saved, offer, way);
+      if (way.kind === 'wait') {
+        // After its load this server would wait just as long.
+        this.awaitsSettling = true;
+        this.endMs = this.nowMs + STALL_MS;
+        return this.askAgain(saved);
+      }
+      // An unloaded copy is recovering. That delays no election if the copy does not count.
+      const isUseless = way.kind === 'unshared' && offer.fields.isAway && server.role === 'replica';
+      if (isUseless) server.log.notice(`The log is not loaded, because ${way.reason}.`);
+      this.finish(!isUseless);
+    });
+  }
+
+  private cut(saved: PersistentState, offer: HistoryOffer, cut: Cut): void {
+    const { log } = this.server;
+    const end = (problem: string | null): void => {
+      if (problem !== null) log.warning(`The log cannot be cut: ${problem}`);
+      this.finish();
+    };
+    log.notice(describeCut(cut));
+    this.beforeCut();
+    this.saveClaim(saved, offer, cut, (problem) => (problem === null ? cut.tail.cutOff(end) : end(problem)));
+  }
+
+  private finish(loads = true): void {
+    this.server.beginTurn();
+    this.persistence.loading.end();
+    this.done(loads);
+  }
+
+  private get nowMs(): number {
+    return this.server.platform.clock.monotonicMs();
+  }
+}

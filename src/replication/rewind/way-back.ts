@@ -1,0 +1,72 @@
+/** Finds out how a log relates to a master's history, and prepares its cut. A starting server and a running one share this. */
+import type { HistoryOffer } from '../../failover/durable/history-offer.js';
+import type { LogDirectory } from '../../persistence/aof/log-directory.js';
+import { LogSearch, type LogPoint } from '../../persistence/aof/log-search.js';
+import { LogTail } from '../../persistence/aof/log-tail.js';
+import type { LogEnd } from '../../persistence/aof/position-marks.js';
+import type { StreamPosition } from '../../persistence/snapshot/snapshot-frame.js';
+import type { Server } from '../../server/server.js';
+
+export interface Cut {
+  readonly kind: 'cut';
+  readonly point: LogPoint;
+  readonly tail: LogTail;
+  readonly end: LogEnd;
+  readonly changesData: boolean;
+  /** The last position of the uncut log, and whether its last write is complete. */
+  readonly latest: StreamPosition;
+  readonly isComplete: boolean;
+}
+
+export type WayBack =
+  | Cut
+  /** The log has not left the master's history. */
+  | { readonly kind: 'needless' }
+  /** The master is about to allow the cut. */
+  | { readonly kind: 'wait' }
+  /** `unshared`: the master can continue from no position of the log. */
+  | { readonly kind: 'unshared' | 'barred'; readonly reason: string };
+
+export function findWayBack(
+  server: Server,
+  directory: LogDirectory,
+  offer: HistoryOffer,
+  done: (way: WayBack) => void,
+): void {
+  const search = new LogSearch(server, directory, {
+    accepts: (position) => position.term !== undefined && offer.resumesFrom(position),
+    endsAt: ({ term }) => term === offer.storedTerm,
+  });
+  const bar = (reason: string): void => done({ kind: 'barred', reason });
+  search.run((problem) => {
+    const { found: point, latest, hasLaterCommands: changesData, isComplete } = search;
+    if (problem !== null || latest === null) return bar(problem ?? 'the log names no position');
+    if (point === null)
+      return done({ kind: 'unshared', reason: 'the master can continue from no position of this log' });
+    const { position } = point;
+    if ((position === latest && !changesData) || !offer.supersedes(offer.placeOf(latest).term))
+      return done({ kind: 'needless' });
+    // The record of a later term may have committed earlier writes, so it counts like a write.
+    if ((changesData || position.term !== latest.term) && !offer.allowsCutAt(position))
+      return offer.fields.isSettling
+        ? done({ kind: 'wait' })
+        : bar('too few other copies have the writes after the last shared mark');
+    const tail = new LogTail(server, directory, point);
+    const cut: Cut = { kind: 'cut', point, tail, end: search.endAt(point), changesData, latest, isComplete };
+    if (!changesData || !offer.hasAcceptedLossSince(position)) return done(cut);
+    const name = `lost-writes-${offer.fields.term.number}-${position.offset}.aof`;
+    const path = directory.inDataDirectory(name);
+    tail.copyTo(path, (copyProblem) => {
+      if (copyProblem !== null) return bar(`its later writes cannot be kept aside in ${copyProblem}`);
+      server.log.warning(
+        `The group has accepted the loss of this server's last writes. They are kept in ${path}.`,
+      );
+      done(cut);
+    });
+  });
+}
+
+export function describeCut({ point, changesData }: Cut): string {
+  const rest = changesData ? 'The writes after it are dropped.' : 'No data have changed since.';
+  return `Going back to offset ${point.position.offset}, the last one that this log shares with the master. ${rest}`;
+}

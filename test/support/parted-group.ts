@@ -1,0 +1,84 @@
+/** A durable group whose first master, `a`, is replaced while its log goes on. */
+import { differenceOf } from '../../src/simulator/checkers/returned-data.js';
+import { BareGroup } from './bare-group.js';
+
+export type Words = readonly (string | number)[];
+
+export const DEAD_WRITE: Words = ['SET', 'dead', 1];
+
+export class PartedGroup extends BareGroup {
+  /** Since {@link watch}: how often `a` has loaded its log, and has begun to go back. */
+  loads = 0;
+  rewinds = 0;
+  /** The snapshots that `a` has loaded. */
+  copies = 0;
+
+  get successor(): string {
+    return this.masters.find((name) => name !== 'a') ?? '';
+  }
+
+  get stage(): string | undefined {
+    return this.member('a').dataService?.replication.rewind.stage;
+  }
+
+  watch(): this {
+    const observe = (): void => {
+      const { persistence, replication } = this.service('a');
+      const { aof } = persistence;
+      const { history, rewind } = replication;
+      const [load, adopt] = [aof.loadAtStart.bind(aof), history.adopt.bind(history)];
+      aof.loadAtStart = (...args) => (this.loads++, load(...args));
+      history.adopt = (...args) => (this.copies++, adopt(...args));
+      rewind.listeners.push(() => this.rewinds++);
+    };
+    observe();
+    this.onComposed.push(({ name }) => name === 'a' && observe());
+    return this;
+  }
+
+  /** Cuts `a` off from all servers. Returns the function that ends this. */
+  isolate(): () => void {
+    const others = this.runningNames.concat(this.names).filter((name) => name !== 'a');
+    return this.virtualWorld.network.partition(['a'], [...new Set(others)]);
+  }
+
+  /** `a` executes these commands alone, and another master acknowledges a write. Returns the function that ends the cut. */
+  part(...commands: readonly Words[]): () => void {
+    const heal = this.isolate();
+    for (const command of commands) this.tell(command);
+    this.untilHolds(() => this.successor !== '');
+    this.write();
+    return heal;
+  }
+
+  /** `a` starts as a replica with an unconfirmed write in its base, after its copy has stopped counting. */
+  startWithUselessLog(): void {
+    const heal = this.part(DEAD_WRITE, ['BGREWRITEAOF']);
+    this.untilHolds(() => this.stateOf(this.successor)?.committedRecord?.away.length === 1);
+    this.each('a', 'kill');
+    heal();
+    this.member('a').appendConfiguration([
+      `replicaof ${this.address(this.successor)} ${this.member('a').port}`,
+    ]);
+    this.each('a', 'start');
+    this.until(() => this.stage === 'unloaded', 1000);
+  }
+
+  /** Sends a command to `a`, without waiting for the reply. */
+  tell(command: Words): void {
+    this.send('a', command, () => undefined);
+    this.advance(40);
+  }
+
+  /** Waits until `a` counts again and has the master's offset. Returns how their states differ, or null. */
+  awaitReturn(): string | null {
+    const offsetOf = (name: string): number => this.service(name).replication.history.offset;
+    const isBack = (): boolean => this.stateOf('a')?.stateName === 'following' && this.stateOf('a')!.counts;
+    this.untilHolds(
+      () => isBack() && this.successor !== '' && offsetOf('a') === offsetOf(this.successor),
+      60_000,
+      () => this.describe(),
+    );
+    return differenceOf(this.service('a'), this.service(this.successor));
+  }
+}
