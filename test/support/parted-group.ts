@@ -47,7 +47,7 @@ export class PartedGroup extends BareGroup {
     const heal = this.isolate();
     for (const command of commands) this.tell(command);
     this.untilHolds(() => this.successor !== '');
-    this.write();
+    this.untilHolds(() => this.call(this.successor, 'SET', 'later', 1) === 'OK');
     return heal;
   }
 
