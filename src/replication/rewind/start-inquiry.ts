@@ -19,6 +19,8 @@ import { describeCut, findWayBack, type Cut } from './way-back.js';
 
 /** The group may need this server, so it waits for a master only for about a tenth of the time that a second load would take. */
 const BYTES_PER_WAITED_MS = 200_000;
+/** A log below this size is loaded twice in less time than a silent member would cost. Only a prompt answer counts then. */
+const SMALL_LOG_BYTES = 256 * 1024;
 
 export class StartInquiry {
   private readonly directory: LogDirectory;
@@ -38,11 +40,9 @@ export class StartInquiry {
   }
 
   run(): void {
-    const { directory } = this;
     const saved = this.readFiles();
     if (saved === null || this.othersOf(saved).length === 0) return this.done(true);
-    this.endMs =
-      this.nowMs + Math.min(STALL_MS, directory.sizeBytes(directory.manifest) / BYTES_PER_WAITED_MS);
+    this.endMs = this.nowMs + Math.min(STALL_MS, this.logBytes / BYTES_PER_WAITED_MS);
     this.persistence.loading.begin(0, false);
     this.ask(saved);
   }
@@ -105,7 +105,8 @@ export class StartInquiry {
       if (offer?.isValidFor(saved.record?.group, saved.promised) === true) end(offer);
       else if (open.size === 0) end(null);
     };
-    const waitMs = Math.max(QUICK_POLL_MS, Math.ceil(this.endMs - this.nowMs));
+    const leastMs = this.logBytes < SMALL_LOG_BYTES ? QUICK_POLL_MS / 5 : QUICK_POLL_MS;
+    const waitMs = Math.max(leastMs, Math.ceil(this.endMs - this.nowMs));
     const timer = server.platform.timers.after(waitMs, () => end(null));
     const links = [...open].map((address) => {
       const link = openPeerLink(server, address, () => take(address, null));
@@ -152,6 +153,10 @@ export class StartInquiry {
     this.server.beginTurn();
     this.persistence.loading.end();
     this.done(loads);
+  }
+
+  private get logBytes(): number {
+    return this.directory.sizeBytes(this.directory.manifest);
   }
 
   private get nowMs(): number {

@@ -29,6 +29,7 @@ function withUnconfirmedSuccessor(sharesMark: boolean): PartedGroup {
   heals.push(group.cut('a', 'b'));
   group.tell(DEAD_WRITE);
   mendDisk?.();
+  group.tell(['CONFIG', 'SET', 'rdb-key-save-delay', 0]);
   group.until(() => group.successor !== '');
   if (!isAcknowledged || group.successor !== 'b')
     throw new Error(`The story has gone another way. ${group.describe()}`);
