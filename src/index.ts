@@ -6,8 +6,8 @@ export {
   type ClusterProxyOptions,
   type MemberProxyOptions,
   type ProxyOptions,
-  type StartedProxy,
 } from './embedding/start-proxy.js';
+export type { StartedProxy } from './embedding/started-proxy.js';
 export type { ProxyCounters } from './proxy/counters.js';
 export { ProxyError, type ProxyErrorCode } from './proxy/errors.js';
 export type {

@@ -1,20 +1,14 @@
 /** The proxy of `vedette serve --proxy-only`, inside a program. */
 import type { Password } from '../client/credentials.js';
 import { ProxyError } from '../proxy/errors.js';
-import type { Proxy } from '../proxy/proxy.js';
 import { DEFAULTS, type ProxySettings } from '../proxy/settings.js';
 import { Front } from '../serve/front.js';
 import { ServeError } from '../serve/model/errors.js';
 import { checkedList, parseMemberName, type MemberList } from '../serve/model/member-list.js';
 import type { ProxyMachine } from '../serve/model/settings.js';
+import { presentPassword, type RunningProxy } from './started-proxy.js';
 
-/** @internal */
-export interface RunningProxy {
-  readonly proxy: Proxy;
-  stop(): Promise<void>;
-}
-
-/** @internal @throws TypeError */
+/** @throws TypeError */
 export function memberListOf(members: readonly string[], isCluster: boolean): MemberList {
   if (members.length === 0) throw new TypeError('startProxy needs at least one name in the option members');
   // The error for an invalid name repeats it, and a URL may have a password.
@@ -32,12 +26,7 @@ export function memberListOf(members: readonly string[], isCluster: boolean): Me
   }
 }
 
-/** @internal */
-export function presentPassword(password: Password | undefined): string | undefined {
-  return (typeof password === 'function' ? password() : password) || undefined;
-}
-
-/** @internal @throws ProxyError */
+/** @throws ProxyError */
 export async function startMemberProxy(
   machine: ProxyMachine,
   list: MemberList,

@@ -1,5 +1,5 @@
 /** Starts a proxy inside a program that imports this package. It installs no signal handler and writes no output by itself. */
-import { formatAddress, type HostAndPort } from '../client/address.js';
+import type { HostAndPort } from '../client/address.js';
 import { passwordOption, type Password } from '../client/credentials.js';
 import { DISCOVERY_OPTIONS } from '../client/discovery.js';
 import { addresses, readOptions, text, wholeNumber, yesOrNo, type OptionReaders } from '../client/options.js';
@@ -14,12 +14,11 @@ import {
 import { createLogger, type Logger } from '../log/logger.js';
 import { createNodePlatform } from '../platform/node/index.js';
 import type { Platform } from '../platform/platform.js';
-import type { ProxyCounters } from '../proxy/counters.js';
 import { Proxy } from '../proxy/proxy.js';
 import { LEAST_REPLICA_LAG_MS, type ProxyBasics, type ProxySettings } from '../proxy/settings.js';
 import { textFromBytes } from '../resp/ascii.js';
-import { localHostOf } from '../serve/addresses/listening.js';
-import { memberListOf, presentPassword, startMemberProxy, type RunningProxy } from './member-proxy.js';
+import { memberListOf, startMemberProxy } from './member-proxy.js';
+import { StartedProxy } from './started-proxy.js';
 
 interface AnyProxyOptions extends ProxyBasics {
   /** Use TLS for the connections to servers and sentinels. `true` is TLS with the authorities that Node knows. */
@@ -115,55 +114,6 @@ const MEMBER_OPTIONS: OptionReaders<MemberProxyOptions> = {
 };
 
 const GROUP_OPTIONS = ['sentinels', 'name', 'replicaPort', 'maxReplicaLagMs', 'sentinelTls'] as const;
-
-export class StartedProxy {
-  readonly host: string;
-  readonly port: number;
-  /** Null without the option `replicaPort`. */
-  readonly replicaPort: number | null;
-
-  readonly #running: RunningProxy;
-  readonly #scheme: string;
-  readonly #password: Password | undefined;
-
-  /** @internal */
-  constructor(running: RunningProxy, { listenTls }: ProxySettings, password?: Password) {
-    const { address, replicaAddress } = running.proxy;
-    this.host = address!.host;
-    this.port = address!.port;
-    this.replicaPort = replicaAddress?.port ?? null;
-    this.#running = running;
-    this.#scheme = listenTls === undefined ? 'redis' : 'rediss';
-    this.#password = password;
-  }
-
-  /** For any client library. It contains the option `password`. */
-  get url(): string {
-    const password = presentPassword(this.#password);
-    const login = password === undefined ? '' : `:${encodeURIComponent(password)}@`;
-    const host = localHostOf({ bindHost: this.host });
-    return `${this.#scheme}://${login}${formatAddress({ host, port: this.port })}`;
-  }
-
-  /** The master that clients use; null while there is none. In a cluster it is that of slot 0, and null while any shard has none. */
-  get master(): HostAndPort | null {
-    return this.#running.proxy.master;
-  }
-
-  get counters(): Readonly<ProxyCounters> {
-    return { ...this.#running.proxy.counters };
-  }
-
-  /** Closes the ports, lets the commands in flight finish within `shutdownTimeoutMs`, and closes all connections. */
-  stop(): Promise<void> {
-    return this.#running.stop();
-  }
-
-  /** For `JSON.stringify`, which cannot write connections and timers. */
-  toJSON(): { readonly host: string; readonly port: number; readonly replicaPort: number | null } {
-    return { host: this.host, port: this.port, replicaPort: this.replicaPort };
-  }
-}
 
 /**
  * Resolves when the ports are open. Commands that arrive before the master is known wait for it. With `members` it first

@@ -8,7 +8,7 @@ import type { ServeError } from './model/errors.js';
 import { majorityOf } from './model/member-list.js';
 import { failuresTo } from './parts/proxy.js';
 import type { Peers } from './peers/peers.js';
-import { ELECTION_MS, HEARTBEAT_MS, ROUND_MS } from './times.js';
+import { ELECTION_MS, HEARTBEAT_MS } from './times.js';
 
 export class CutOff {
   private readonly conditions: ConditionTimer<'minority' | 'apart'>;
@@ -17,6 +17,7 @@ export class CutOff {
   constructor(
     private readonly clock: Clock,
     private readonly peers: Pick<Peers, 'answeredAtMs'>,
+    private readonly downAfterMs: number,
     private readonly log: Logger,
     private readonly onFailure: (error: ServeError) => void,
   ) {
@@ -28,9 +29,14 @@ export class CutOff {
     const isInMinority = this.conditions.hasHeld(
       'minority',
       !works && !this.hearsMajority(outlook),
-      ROUND_MS,
+      ELECTION_MS,
     );
-    const isApart = this.conditions.hasHeld('apart', !works && outlook.isApartFromMaster, ELECTION_MS);
+    // The others may need the whole timeout to notice that they have lost the master too.
+    const isApart = this.conditions.hasHeld(
+      'apart',
+      !works && outlook.isApartFromMaster,
+      this.downAfterMs + ELECTION_MS,
+    );
     if ((isInMinority || isApart) === proxy.isRefusing) return;
     if (proxy.isRefusing) {
       this.log.notice('This member accepts clients again.');

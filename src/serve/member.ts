@@ -156,7 +156,9 @@ export class Member {
     this.masterWatch = settings.watchesMachines === true ? new MasterWatch(watching) : null;
     this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
-    this.cutOff = new CutOff(platform.clock, peers, this.log, (error) => this.stop(error));
+    this.cutOff = new CutOff(platform.clock, peers, settings.downAfterMs, this.log, (error) =>
+      this.stop(error),
+    );
     this.departure = new Departure(this.folder, this.log);
     this.fitness = new FitnessKeeper(this.keeperContext(), peers);
     this.forming = new Forming(

@@ -130,7 +130,7 @@ describe('a member that is cut off', () => {
     const host = role === 'master' ? world.masters[0] : othersThan(world.masters[0])[0];
     const [own, ...others] = [host, ...othersThan(host)].map((each) => clientOf(world, each));
     const heal = world.virtualWorld.network.partition([host], othersThan(host));
-    world.until(() => own.isClosed, 2500);
+    world.until(() => own.isClosed, 3000);
     expect(world.isReady(host)).toBe(false);
     world.advance(5000);
     expect(connect(world, host)('PING')).toMatch(/refused/i);
@@ -145,7 +145,7 @@ describe('a member that is cut off', () => {
     const [host] = othersThan(world.masters[0]);
     const client = clientOf(world, host);
     world.virtualWorld.network.partition([host], world.masters);
-    world.until(() => client.isClosed, 4000);
+    world.until(() => client.isClosed, 5000);
     expect(connect(world, host)('PING')).toMatch(/refused/i);
   });
 
