@@ -75,12 +75,21 @@ async function rolesOf(members) {
 /** Resolves to one result for each client. */
 async function trial(members, event, name) {
   const order = await rolesOf(members);
+  const logs = order
+    .slice(1)
+    .map((number) => members.members.get(number))
+    .map((member) => ({ member, start: member.log.length }));
   const ways = await OpenWays.open(members, order);
   const clients = await Clients.start(name, members.environment);
+  if ((await rolesOf(members))[0] !== order[0])
+    console.log(`${name}: the master has changed before the event.`);
   const end = await event.begin(members, order[0]);
   await sleep(1000 * options.seconds);
   const results = await clients.stop();
   await ways.close();
+  for (const { member, start } of logs)
+    for (const line of member.log.slice(start).match(/This member is (cut off|not ready).*/g) ?? [])
+      console.log(`${name}: a member that stays has logged: ${line}`);
   await withRedis(members, order[1], PORT, async (redis) => {
     for (const result of results) {
       const list = await redis.lrange(result.key, 0, -1);

@@ -22,6 +22,7 @@ const PROXY_NUMBER = 4;
 const PROGRAMS = [
   ['ioredis', 'first.js', 'node'],
   ['node-redis', 'second.js', 'node'],
+  ['own-proxy', 'third.js', 'node'],
   ['redis-py', 'visits.py', '/usr/bin/python3'],
   ['redigo', 'visits.go', `GO111MODULE=off GOPATH=${DEBIAN_GO_PATH} GOCACHE=$PWD/go-cache go run`],
   ['redis-rb', 'visits.rb', 'ruby'],
@@ -118,14 +119,14 @@ test(
     needs('redis-py', 'redigo', 'redis-rb');
     await startCommand(`env ${localized(blockOf(CONNECT, 'proxy'))}`, project.environment(), /\S/);
     await expect.poll(() => clientAt(members, PROXY_NUMBER).ping(), PATIENTLY).toBe('PONG');
-    for (const [example, file] of PROGRAMS) project.write(file, blockOf(CONNECT, example));
+    for (const [example, file] of PROGRAMS) project.write(file, localized(blockOf(CONNECT, example)));
     const commands = [
       blockOf(CONNECT, 'url'),
       ...PROGRAMS.map(([, file, runner]) => `${runner} ${file}`),
     ].join('\n');
 
-    expect(await shell(commands)).toBe('1\n2\n3\n4\n5\n');
+    expect(await shell(commands)).toBe('1\n2\n3\n4\n5\n6\n');
     await members.stop((await masterOf(members, 1)).number, 'SIGKILL');
-    expect(await shell(commands)).toBe('6\n7\n8\n9\n10\n');
+    expect(await shell(commands)).toBe('7\n8\n9\n10\n11\n12\n');
   },
 );

@@ -11,7 +11,11 @@ const ignore = () => undefined;
 /** Each resolves to the function that appends to a list. */
 const LIBRARIES = {
   ioredis(address, hasTimeouts) {
-    const client = new Redis({ ...address, password, ...(hasTimeouts && TIMEOUTS) }).on('error', ignore);
+    const client = new Redis({
+      ...address,
+      password,
+      ...(hasTimeouts && { ...TIMEOUTS, maxRetriesPerRequest: 0 }),
+    }).on('error', ignore);
     return (key, value) => client.rpush(key, value);
   },
   async 'node-redis'(address, hasTimeouts) {

@@ -7,8 +7,10 @@ import threading
 import time
 
 import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
-SETTINGS = {'defaults': {}, 'timeouts': {'socket_timeout': 2, 'socket_connect_timeout': 0.5}}
+SETTINGS = {'defaults': {}, 'timeouts': {'socket_timeout': 2, 'socket_connect_timeout': 0.5, 'retry': Retry(NoBackoff(), 0)}}
 
 
 def write(task):

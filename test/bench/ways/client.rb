@@ -2,7 +2,7 @@
 require 'json'
 require 'redis'
 
-SETTINGS = { 'defaults' => {}, 'timeouts' => { timeout: 2, connect_timeout: 0.5 } }.freeze
+SETTINGS = { 'defaults' => {}, 'timeouts' => { timeout: 2, connect_timeout: 0.5, reconnect_attempts: 0 } }.freeze
 
 def write(task)
   client = Redis.new(host: task['host'], port: task['port'], password: ENV.fetch('VEDETTE_PASSWORD'), **SETTINGS[task['settings']])

@@ -1,7 +1,7 @@
-/** The ways from an application to three members, with the settings that the manual gives. */
+/** The ways from an application to three members, with the samples in conf/. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run, until } from '../support/harness.mjs';
 
@@ -12,45 +12,13 @@ export const WAYS = {
   keepalived: { host: '10.0.7.100', port: 6379 },
 };
 
-const haproxyText = (hosts) => `
-global
-  maxconn 200
-listen redis
-  bind ${WAYS.HAProxy.host}:${WAYS.HAProxy.port}
-  mode tcp
-  balance first
-  timeout connect 500ms
-  timeout client 24h
-  timeout server 24h
-  option redispatch 1
-  option httpchk GET /ready
-  default-server check port 8379 inter 500ms fall 2 rise 2 on-marked-down shutdown-sessions
-${hosts.map((host) => `  server ${host} ${host}:6379\n`).join('')}`;
+const sampleOf = (name) => readFileSync(new URL(`../../../conf/${name}`, import.meta.url), 'utf8');
 
-const keepalivedText = (priority) => `
-global_defs {
-  vrrp_version 3
-  vrrp_garp_master_refresh 1
-}
-vrrp_script ready {
-  script "/usr/bin/curl -sf http://127.0.0.1:8379/ready"
-  user nobody
-  interval 1
-  fall 2
-}
-vrrp_instance redis {
-  interface eth0
-  virtual_router_id 79
-  priority ${priority}
-  advert_int 0.3
-  virtual_ipaddress {
-    ${WAYS.keepalived.host}/24
-  }
-  track_script {
-    ready
-  }
-}
-`;
+/** All clients get the first member that is ready. */
+const haproxyText = (hosts) =>
+  sampleOf('haproxy.cfg')
+    .replace('roundrobin', 'first')
+    .replaceAll(/(\w)\.example/g, (_, letter) => hosts['abc'.indexOf(letter)]);
 
 export class OpenWays {
   #running = [];
@@ -66,9 +34,9 @@ export class OpenWays {
     const names = hosts.map((host) => `${host} ${WAYS['three addresses'].host}\n`).join('');
     await run('mount', '--bind', ways.#write('hosts', `127.0.0.1 localhost\n${names}`), '/etc/hosts');
     ways.#start(process.execPath, members.program, 'serve', '--proxy-only', '--members', hosts.join());
-    ways.#start('haproxy', '-db', '-f', ways.#write('haproxy.cfg', haproxyText(hosts)));
-    for (const [index, number] of order.entries()) {
-      const path = ways.#write(`keepalived${number}`, keepalivedText(150 - 10 * index));
+    ways.#start('haproxy', '-db', '-n', '200', '-f', ways.#write('haproxy.cfg', haproxyText(hosts)));
+    for (const number of order) {
+      const path = ways.#write(`keepalived${number}`, sampleOf('keepalived.conf'));
       const files = ['--use-file', path, '--pid', `${path}.pid`, '--vrrp_pid', `${path}.vrrp.pid`];
       ways.#start(
         ...members.launcherOf(number),
@@ -79,10 +47,11 @@ export class OpenWays {
         '--no-syslog',
         ...files,
       );
+      // The first one keeps the address.
+      await until(async () =>
+        (await run(...members.launcherOf(order[0]), 'ip', 'address')).stdout.includes(WAYS.keepalived.host),
+      );
     }
-    await until(async () =>
-      (await run(...members.launcherOf(order[0]), 'ip', 'address')).stdout.includes(WAYS.keepalived.host),
-    );
     await until(async () => (await fetch(`http://${WAYS['own proxy'].host}:8379/ready`)).ok);
     return ways;
   }
