@@ -96,6 +96,7 @@ export class ScriptRun implements ScriptSlots {
         return;
       }
     }
+    client.server.dispatcher.timing.endScript(this.startedMonotonicMs);
   }
 
   /** redis.call: returns the reply, which may be an error. */
@@ -229,7 +230,16 @@ export class ScriptRun implements ScriptSlots {
     this.continueLater();
   }
 
+  /** The dispatcher does not time a command that has returned without its reply. */
+  private recordTime(): void {
+    const { dispatcher, commands } = this.client.server;
+    const request = requestOf(this.args);
+    dispatcher.timing.endScript(this.startedMonotonicMs);
+    dispatcher.timing.time(this.client, commands.findCalled(request)!, request);
+  }
+
   private continueLater(): void {
+    this.client.server.dispatcher.timing.endSlice(this.client);
     this.client.server.platform.timers.after(SLICE_PAUSE_MS, () => this.runSlice());
   }
 
@@ -241,6 +251,7 @@ export class ScriptRun implements ScriptSlots {
     const endMs = clock.monotonicMs() + SLICE_MS;
     for (let work = 0; work < SLICE_MS * WORK_PER_MS; work += WORK_PER_CLOCK_READ) {
       if (this.advanceSuspended()) {
+        this.recordTime();
         server.suspension.end(this.client);
         server.scheduleTurnEnd();
         return;

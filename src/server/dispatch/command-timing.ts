@@ -25,6 +25,8 @@ export class CommandTiming {
   private runCommand: Command | null = null;
   private runClient: Client | null = null;
   private runLength = 0;
+  /** The part of the present script's time that its commands have recorded. */
+  private calledMs = 0;
 
   constructor(private readonly server: Server) {}
 
@@ -41,12 +43,24 @@ export class CommandTiming {
   /** Records the duration of a command, also for the slow log and the latency events. */
   time(client: Client, command: Command, request: Request): void {
     const elapsedMs = this.elapsedMs();
+    const wholeMs = elapsedMs + this.calledMs;
     this.addTime(client, command, elapsedMs, 1);
-    if (elapsedMs >= this.server.slowCommandMs) this.server.recordSlow(client, command, request, elapsedMs);
+    if (wholeMs >= this.server.slowCommandMs) this.server.recordSlow(client, command, request, wholeMs);
+  }
+
+  /** As in Redis, the time of a script includes that of its commands. Called before the script is timed. */
+  endScript(startMs: number): void {
+    this.calledMs = Math.max(0, this.lastTimeMs - startMs);
+  }
+
+  /** Counts a slice of a suspended script for its client. */
+  endSlice(client: Client): void {
+    client.commandMs += this.elapsedMs();
   }
 
   /** Keeps the time of a hidden command from counting for the next one. */
   skip(): void {
+    this.calledMs = 0;
     this.endRun();
     this.elapsedMs();
   }
@@ -88,8 +102,10 @@ export class CommandTiming {
   /** @param count number of calls that took this time together */
   private addTime(client: Client, command: Command, elapsedMs: number, count: number): void {
     (client.caller ?? client).commandMs += elapsedMs;
-    command.microseconds += elapsedMs * 1000;
-    if (this.server.tracksLatency) command.recordLatency(elapsedMs / count, count);
+    const wholeMs = elapsedMs + this.calledMs;
+    this.calledMs = 0;
+    command.microseconds += wholeMs * 1000;
+    if (this.server.tracksLatency) command.recordLatency(wholeMs / count, count);
     this.server.statistics.commandMilliseconds += elapsedMs;
     if (elapsedMs > count * USUAL_WRITE_MS && command.isWrite)
       this.addDearWrite(elapsedMs - count * USUAL_WRITE_MS);

@@ -53,14 +53,15 @@ export class CommandLog {
 
   add(client: Client, command: Command, request: Request, amount: number): void {
     if (command.skipsSlowLog) return;
+    const origin = client.caller ?? client;
     this.entries.unshift({
       id: this.nextId++,
       atSeconds: Math.floor(client.server.nowMs / 1000),
       amount: Math.round(amount),
       args: this.shorten(request, client.secretArguments ?? []),
-      clientAddress: addressOf(client.connection, 'remote'),
-      clientName: client.name,
-      isReplayed: (client.caller ?? client).isTrusted,
+      clientAddress: addressOf(origin.connection, 'remote'),
+      clientName: origin.name,
+      isReplayed: origin.isTrusted,
     });
     this.trim();
   }

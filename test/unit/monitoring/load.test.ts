@@ -96,6 +96,19 @@ test('the slow log has each write once, outlives a failover and a rolling restar
   for (const host of THREE.members) expect(await slowLogAt(world, host)).toEqual([]);
 });
 
+test('a script of many quick commands is in the slow log, also one that was suspended', () => {
+  const world = formed({ members: ['a'], directives: ['busy-reply-threshold 100'] });
+  slowDown(world, ['a']);
+  const ask = client(world, 'a', 'shop');
+  const script = "for i = 1, ARGV[1] do redis.call('APPEND', 'slow:2', 'x') end for i = 1, 1e5 do end";
+  for (const calls of ['10', '100']) ask('EVAL', script, '0', calls);
+  const entries = world.serverOf('a')!.server.commandLogs.slow.latest(-1);
+  expect(entries.map(({ args, amount }) => [args[3], Math.floor(amount / 10_000)])).toEqual([
+    ['100', 20],
+    ['10', 2],
+  ]);
+});
+
 test('keys and arguments reach no wrong password, and no page that is not meant to show them', async () => {
   const world = formed();
   slowDown(world);
