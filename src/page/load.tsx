@@ -160,7 +160,6 @@ function KeyCard({ load: { largestKeys, showsKeys }, search }: { load: Load; sea
   const hint = largestKeys === null ? undefined : `of ${new Date(largestKeys.startMs).toLocaleString()}`;
   return (
     <Card title="Largest keys" hint={hint}>
-      {largestKeys !== null && largestKeys.keys.length > 0 && <Rows table={keyTable(largestKeys)} />}
       {showsKeys ? (
         <p class="quiet">
           <button onClick={search} disabled={largestKeys?.isRunning}>
@@ -176,6 +175,7 @@ function KeyCard({ load: { largestKeys, showsKeys }, search }: { load: Load; sea
           <code>vedette watch --show-keys</code>.
         </p>
       )}
+      {largestKeys !== null && largestKeys.keys.length > 0 && <Rows table={keyTable(largestKeys)} />}
     </Card>
   );
 }

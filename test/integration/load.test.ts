@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Load } from '../../src/monitoring/load/load.js';
 import { clientAt, formed } from '../support/counting-client.js';
 import { needs, pathOf } from '../support/programs.js';
+import { missingLines, outputOf } from '../support/shown-output.js';
 
 const KEY = '<img src=x>\x1b[2J';
 const SHOWN_KEY = '<img src=x>\\x1b[2J';
@@ -37,6 +38,8 @@ test(
     expect(printed.output.split('\n').filter((line) => line.length > 80 || line.includes('\x1b'))).toEqual(
       [],
     );
+    const headings = outputOf('docs/monitoring.md', 'load').match(/^(The load.*|[A-Z/ ]+)$/gm)!;
+    expect(missingLines(headings.join('\n'), printed.output)).toEqual([]);
     const { slowLog } = JSON.parse((await members.run('load', members.nameOf(3), '--json')).output) as Load;
     expect(slowLog.filter(({ words }) => words[1] === SHOWN_KEY)).toMatchObject([{ clientName: NAME }]);
     const backup = await members.run('backup', members.nameOf(2), '--to', join(members.directory, 'backups'));

@@ -116,7 +116,7 @@ export function waitText(waits: Waits): string {
       waits.buckets.findIndex(({ commands }) => (seen += commands) >= total * share),
     );
   });
-  return `Half ${half}, 99% ${most}, the longest ${all}.`;
+  return `Half ${half}, 99% ${most}, ${all.startsWith('over') ? 'some' : 'all'} ${all}.`;
 }
 
 export function bucketText({ buckets }: Waits, index: number): string {
