@@ -58,7 +58,8 @@ export class ClientSources {
   }
 
   private sourceOf(client: Client): string {
-    const host = this.addressOf(client).replace(/:\d+$/, '');
+    // A socket that was reset no longer knows its peer.
+    const host = this.addressOf(client).replace(/:\d+$/, '') || 'unknown';
     const source = `host=${host} name=${client.name.slice(0, LONGEST_NAME_BYTES)} user=${client.user.name}`;
     return this.sums.size < MOST_SOURCES || this.sums.has(source) ? source : FURTHER_SOURCES;
   }

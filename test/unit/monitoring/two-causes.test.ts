@@ -131,7 +131,9 @@ test('a setting that a command has changed is one cause, with the command that t
     expect(call(each, 'a', 'CONFIG', 'SET', 'maxmemory', '2mb')).toBe('OK');
   });
   const { causes } = await statusAt(world, 'b');
-  expect(causes.map(({ commands }) => commands[0])).toEqual(['vedette group changes --revert maxmemory b']);
+  expect(causes.map(({ commands }) => commands)).toEqual([
+    [expect.stringMatching(/CONFIG SET maxmemory \d+mb$/), 'vedette group changes --revert maxmemory b'],
+  ]);
 });
 
 test('a replica outside the list is no member, and changes no finding about the members', async () => {
