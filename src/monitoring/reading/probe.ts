@@ -62,16 +62,19 @@ export class Probe {
     return (this.underWay ??= this.attempt(isBrief).finally(() => (this.underWay = null)));
   }
 
-  readonly ask: Ask = (...args) =>
-    new Promise<Reply>((resolve, reject) => {
+  readonly ask: Ask = (...args) => this.send(args);
+
+  private send(args: readonly string[]): Promise<Reply> {
+    return new Promise<Reply>((resolve, reject) => {
       if (this.isClosed) throw new ClientError('CLOSED', 'the probe is closed');
       this.connection ??= this.connect();
       this.connection.ask(args, (error, reply) => (error === null ? resolve(reply) : reject(error)));
     });
+  }
 
   /** For a command that this program's user may lack. Resolves to the error if the connection fails. */
   askIfAllowed(args: readonly string[]): Promise<Reply | Error> {
-    return this.denials.ask(args, () => this.ask(...args).catch((error: Error) => error));
+    return this.denials.ask(args, () => this.send(args).catch((error: Error) => error));
   }
 
   /** Opens a further connection, which the caller closes. */
