@@ -252,3 +252,21 @@ it.each([false, true])(
     expect(textsOf(subscriber)).toEqual(closeSubscribers ? [] : ['message news 2']);
   },
 );
+
+it('a replica that has caught up from the log of its master keeps the later messages', () => {
+  const group = new Group([DURABLE, 'appendonly yes', 'repl-backlog-size 16kb']);
+  const { world } = group;
+  const subscriber = group.connect([['SUBSCRIBE', 'news']]);
+  world.call('server-3', 'CONFIG', 'SET', 'replica-priority', 0);
+  const heal = group.network.partition([MASTER], ['server-2']);
+  world.call(MASTER, 'CLIENT', 'KILL', 'TYPE', 'replica');
+  world.advance(500);
+  for (let count = 0; count < 3; count++) world.call(MASTER, 'PUBLISH', 'news', 'x'.repeat(20_000));
+  world.call(MASTER, 'SET', 'key', 1);
+  heal();
+  world.untilHolds(() => world.service(MASTER).replication.diskBacklog.resumeCount === 1);
+  world.advance(2000);
+  group.loseMasterAfter('PUBLISH news last');
+  world.untilHolds(() => subscriber.received.length === 4);
+  expect([textsOf(subscriber)[3], group.closings]).toEqual([expect.stringContaining('last'), '']);
+});
