@@ -9,6 +9,9 @@ test.each([
 ])('%s rewrites such a log while the group waits, with aof-use-rdb-preamble %s', (host, preamble) => {
   const group = new BareGroup({ directives: [`aof-use-rdb-preamble ${preamble}`] });
   const other = host === 'a' ? 'b' : 'a';
+  // A replica converts its first snapshot into a base of commands, which begins another increment.
+  const logFiles = () => group.filesOf(host).filter(([path]) => /\.(incr\.aof|base\.rdb)$/.test(path));
+  if (preamble === 'no') group.untilHolds(() => logFiles().length === 1);
   group.each('c', 'kill');
   for (const count of [1, 2]) expect(group.call('a', 'INCR', 'count')).toBe(count);
   const folder = group.service(host).persistence.aof.path;

@@ -99,6 +99,21 @@ describe('a replaced master that starts', () => {
     expectReturn(group, { loads: 1, copies: 0 });
   });
 
+  it.each([
+    ['whole', ''],
+    ['recovering', '*3\r\n$3\r\nSE'],
+  ])('is as %s after the cut as it would be without it', (state, tornEnd) => {
+    const group = partedGroup();
+    const heal = group.part(DEAD_WRITE);
+    group.each('a', 'kill');
+    const [path, text] = group.filesOf('a').find(([name]) => name.endsWith('.incr.aof'))!;
+    group.member('a').host.disk.put(path, text + tornEnd);
+    heal();
+    group.each('a', 'start');
+    group.until(() => group.stateOf('a')!.hasStarted);
+    expect([group.rewinds, group.stateOf('a')!.isRecovering]).toEqual([1, state === 'recovering']);
+  });
+
   it('loads all of its log if no member answers, and goes back later', () => {
     const group = partedGroup();
     const heal = group.part(DEAD_WRITE);
