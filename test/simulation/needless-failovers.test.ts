@@ -1,10 +1,11 @@
-/** A quarter of an hour of writes under conditions that are bad, but no failure. The time is virtual. */
+/** Writes under conditions that are bad, but no failure. The time is virtual. */
 import { expect, test } from 'vitest';
 import type { ServedWorld } from '../../src/simulator/serve/served-world.js';
 import { formed, THREE } from '../support/served-calls.js';
 import { Counter, DEFAULT_TIMES, termAt } from '../support/silent-machines.js';
 
-const RUN_MS = 15 * 60_000;
+/** A minute costs two seconds of CPU time. */
+const RUN_MS = 3 * 60_000;
 const RETRANSMISSION_MS = 200;
 
 /** Each lets at least the given time pass. */
@@ -47,21 +48,14 @@ const CONDITIONS: Record<string, (world: ServedWorld, ms: number) => void> = {
 };
 
 test.for(Object.keys(CONDITIONS))(
-  'with %s there is one failover at most, and no error',
+  'with %s there is no failover and no error',
   { timeout: 600_000 },
   (name) => {
     const world = formed({ ...DEFAULT_TIMES, ...THREE });
     const term = termAt(world, 'b');
     const counter = new Counter(world, 'b', 6379, 200);
     CONDITIONS[name]!(world, RUN_MS);
-    console.log(
-      name,
-      termAt(world, 'b') - term,
-      counter.longestWaitMs,
-      world.machine('b').member!.report.silenceLimitMs,
-      process.cpuUsage().user,
-    );
-    expect(termAt(world, 'b') - term).toBeLessThanOrEqual(1);
+    expect(termAt(world, 'b')).toBe(term);
     expect(counter.problem).toBeNull();
     expect(counter.longestWaitMs).toBeLessThan(2500);
   },
