@@ -41,6 +41,7 @@ const SERVE_LAYERS = [
   ['parts', 'peers'],
   ['access', 'copies', 'repair', 'sentinel-port'],
   ['keepers', 'fitness'],
+  ['silence'],
 ];
 
 /** Folders of pure decisions, which import no other folder and no package. */
