@@ -13,6 +13,7 @@ import type { Listener, Timer } from '../platform/platform.js';
 import { isSystemError, systemErrorText } from '../platform/system-errors.js';
 import type { Proxy } from '../proxy/proxy.js';
 import { Administrator } from './access/administrator.js';
+import { flagLinesOf } from './access/config-files.js';
 import { Ledger } from './access/ledger.js';
 import { Passwords } from './access/passwords.js';
 import { membersIn, SecretKeeper } from './access/secret-keeper.js';
@@ -138,6 +139,7 @@ export class Member {
       log: this.log,
       ledger: this.ledger,
       peers: this.peers,
+      flagLines: flagLinesOf(settings),
       askLeads: (name, callback) => this.exchange.askLeads(name, callback),
       onChange: owner.onChange,
     });

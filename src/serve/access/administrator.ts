@@ -37,6 +37,7 @@ export interface AdministratorContext {
   readonly log: Logger;
   readonly ledger: Ledger;
   readonly peers: Peers;
+  readonly flagLines: readonly Assignment[];
   /** Asks another member whether its server is the master at this moment. */
   askLeads(name: MemberName, callback: (leads: boolean) => void): void;
   onChange(): void;
@@ -97,7 +98,7 @@ export class Administrator {
   attach(server: ServerProcess | null): void {
     if (server !== (this.link?.server ?? null)) {
       this.link?.close();
-      this.link = server && new ServerLink(server, () => this.context.onChange());
+      this.link = server && new ServerLink(server, this.context.flagLines, () => this.context.onChange());
     }
     this.link?.refresh();
     const runId = this.link?.status?.runId ?? '';

@@ -18,6 +18,7 @@ import type { Hashing } from '../../platform/platform.js';
 import type { Outlook } from '../decisions/outlook.js';
 import { dataMembers, type MemberName } from '../model/member-list.js';
 import type { AccessReport } from '../model/report.js';
+import type { MemberSettings } from '../model/settings.js';
 import type { Ledger } from './ledger.js';
 
 type Fingerprints = NonNullable<AccessReport['files']>;
@@ -72,7 +73,7 @@ export class ConfigFiles {
       const isHarmful = harmful.includes(subject);
       if (isHarmful)
         log.warning(`The group keeps its ${subject}, because the value in --config would harm it.`);
-      else log.notice(`The file of --config has changed the ${subject} for the group.`);
+      else log.notice(`This member's configuration has changed the ${subject} for the group.`);
       return !isHarmful;
     });
     const overrides = [HEADING, ...file.map(([subject, fingerprint]) => `${fingerprint} ${subject}`)];
@@ -139,6 +140,17 @@ export class ConfigFiles {
       this.hash.sha256Hex([subject, ...words].join(' ')).slice(0, FINGERPRINT_LENGTH),
     ]);
   }
+}
+
+/** A flag that sets a directive counts as a line of the file, so that its edit replaces an earlier CONFIG SET too. */
+export function flagLinesOf({ isMaxMemoryGiven, maxMemoryBytes }: MemberSettings): Assignment[] {
+  return isMaxMemoryGiven === true ? [[subjectOf('setting', 'maxmemory'), [String(maxMemoryBytes)]]] : [];
+}
+
+/** The value that a command or this member's file has given a directive. */
+export function chosenValue({ changes, files }: Ledger, directive: string): string | undefined {
+  const subject = subjectOf('setting', directive);
+  return (changes.get(subject)?.words ?? files?.find(([each]) => each === subject)?.[1])?.[0];
 }
 
 /** The last file of a member that the ledger knows. It is the same object while that file stays. */

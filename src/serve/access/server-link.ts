@@ -27,6 +27,7 @@ export class ServerLink {
 
   constructor(
     readonly server: ServerProcess,
+    private readonly flagLines: readonly Assignment[],
     private readonly onChange: () => void,
   ) {
     this.connection = server.connect();
@@ -52,7 +53,7 @@ export class ServerLink {
         hasContent || this.state === 'telling-again' || JSON.stringify(answer) !== JSON.stringify(status);
       this.hasFailed = false;
       this.status = answer;
-      this.files = answer.files ?? this.files;
+      if (answer.files !== undefined) this.files = [...answer.files, ...this.flagLines];
       this.wait(answer.revision);
       onTold();
       if (isNews) this.onChange();

@@ -5,6 +5,7 @@
  */
 import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../../monitoring/model/only-copy.js';
 import type { Proxy } from '../../proxy/proxy.js';
+import { chosenValue } from '../access/config-files.js';
 import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
 import { outageNotes } from '../decisions/outage.js';
 import type { Outlook } from '../decisions/outlook.js';
@@ -117,6 +118,7 @@ export class GroupKeeper implements Keeper {
     this.keepFormerCopy(outlook, leader);
     this.saveProgress(outlook);
     this.port?.keepPasswords();
+    this.port?.keepVersion(chosenValue(this.context.ledger, 'reported-redis-version'));
     const hasLogins = this.server === null || keepLogins(this.server, 'server', this.context);
 
     // A new witness can get its vote only when the master and its record have the new list.

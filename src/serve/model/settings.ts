@@ -53,6 +53,8 @@ export interface MemberSettings extends AccessSettings {
   /** Without `--down-after` a master whose whole machine is silent is replaced sooner (silence/). */
   readonly watchesMachines?: boolean;
   readonly maxMemoryBytes: number;
+  /** By `--maxmemory`, and not derived from the machine. */
+  readonly isMaxMemoryGiven?: boolean;
   /** Absolute paths, for the server. */
   readonly tlsFiles: {
     readonly certificate: string;

@@ -3,6 +3,7 @@ import { isOwnPart, refusalOf } from '../../administration/guards.js';
 import { formatAddress } from '../../client/address.js';
 import { loadConfig } from '../../config/config-file.js';
 import { ServerConfig } from '../../config/server-config.js';
+import { REDIS_VERSION } from '../../config/version.js';
 import { toEpoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/identity.js';
 import { firstSpareDescriptor } from '../../launch/open-files.js';
@@ -128,6 +129,12 @@ export class SentinelPort {
       if (problem !== null)
         this.context.log.warning(`Sentinel clients keep their former passwords: ${problem}`);
     }
+  }
+
+  /** Clients that go by the version ask this port before a server. */
+  keepVersion(version: string = REDIS_VERSION): void {
+    const { config } = this.server;
+    if (config.values['reported-redis-version'] !== version) config.assign('reported-redis-version', version);
   }
 
   close(): void {

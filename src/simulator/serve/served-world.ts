@@ -48,6 +48,7 @@ export interface ServedOptions {
   readonly bindsOwnAddress?: boolean;
   readonly isOpenToClients?: boolean;
   readonly refusesWhenCutOff?: boolean;
+  readonly maxMemoryBytes?: number;
   readonly zone?: string;
   readonly shardLabel?: string;
   readonly clock?: ClockPlan;
@@ -309,7 +310,8 @@ export class ServedWorld {
       shardLabel: options.shardLabel ?? '',
       downAfterMs: options.downAfterMs ?? 1000,
       watchesMachines: options.watchesMachines,
-      maxMemoryBytes: 2 ** 30,
+      maxMemoryBytes: options.maxMemoryBytes ?? 2 ** 30,
+      isMaxMemoryGiven: options.maxMemoryBytes !== undefined,
       tlsFiles: null,
       config: {
         path: CONFIG_PATH,

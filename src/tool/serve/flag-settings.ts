@@ -177,6 +177,7 @@ export function memberSettings(
     maxMemoryBytes:
       flags.maxmemory ??
       Math.max(LEAST_MAX_MEMORY_BYTES, MIB * Math.floor((DATA_SHARE * (shareBytes - IDLE_BYTES)) / MIB)),
+    isMaxMemoryGiven: flags.maxmemory !== undefined,
     tlsFiles:
       cert === undefined || certKey === undefined || cacert === undefined
         ? null

@@ -326,6 +326,16 @@ describe('the file of --config', () => {
     expect(state('c')).toEqual(['300', 'WRONGPASS', 'OK']);
   });
 
+  test('includes --maxmemory, whose edit replaces an earlier command', () => {
+    const world = formed({ ...THREE, maxMemoryBytes: 1e9 });
+    call(world, 'a', 'CONFIG', 'SET', 'maxmemory', '1100000000');
+    restart(world, 'b');
+    expect(setting(world, 'b', 'maxmemory')).toBe('1100000000');
+    restart(world, 'b', { ...THREE, maxMemoryBytes: 1.2e9 });
+    world.advance(200);
+    for (const host of THREE.members) expect(setting(world, host, 'maxmemory')).toBe('1200000000');
+  });
+
   test('follows the model of its rule at whole members', () => {
     const optionsWith = (line?: string) => ({
       ...THREE,

@@ -61,6 +61,16 @@ test('SENTINEL FAILOVER at a witness hands over, and the former master sends its
   expect(call(world, 'a', 'INCR', 'n')).toBe(2);
 });
 
+test('the port reports the version that the group has chosen', () => {
+  const world = formed({ ...THREE, directives: ['reported-redis-version 7.2.6'] });
+  const send = connect(world, 'b', 26379);
+  send('AUTH', PASSWORD);
+  expect(send('INFO', 'server')).toContain('redis_version:7.2.6');
+  call(world, 'a', 'CONFIG', 'SET', 'reported-redis-version', '8.0.0');
+  world.advance(200);
+  expect(send('INFO', 'server')).toContain('redis_version:8.0.0');
+});
+
 test('SENTINEL FAILOVER obeys replica-priority', () => {
   const world = formed();
   const setPriority = (host: string, priority: string): void => {

@@ -11,12 +11,13 @@ export const differentFiles: Rule = function* ({ readings }) {
   );
   if (differing.length > 0) {
     const camps = campsOf(files, ({ lines }) => differing.map((subject) => lines.get(subject)).join());
+    const flag = differing.includes('setting maxmemory') ? ' --maxmemory counts as a line of the file.' : '';
     yield {
       code: 'settings-differ',
       severity: 'advice',
       title: 'The files of --config differ',
       members: [],
-      reason: `They disagree on ${listed(differing, 6)}, so a failover can change that. There is one file at ${camps.join('; another at ')}. Make the files equal, and restart the members whose file has changed.`,
+      reason: `They disagree on ${listed(differing, 6)}, so a failover can change that. There is one file at ${camps.join('; another at ')}. Make the files equal, and restart the members whose file has changed.${flag}`,
       commands: [],
     };
   }

@@ -17,7 +17,7 @@ import { MessageOrder, type Subject } from './message-order.js';
 interface Change {
   readonly adds: boolean;
   readonly then: () => void;
-  /** So many messages had been held when the shards had it. None of a channel may follow the end of its subscription. */
+  /** The number of held messages when the shards confirmed this change. They go out first, because no message may follow the end of its subscription. */
   heldCount?: number;
 }
 
