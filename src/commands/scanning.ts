@@ -1,6 +1,6 @@
 /** The options and the reply that SCAN, HSCAN, SSCAN and ZSCAN share. */
-import { rangeMatchesGlob } from '../resp/glob.js';
 import { parseUint64 } from '../resp/numbers.js';
+import { prepareGlob, type Glob } from '../resp/prepared-glob.js';
 import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { integerAt } from './arguments.js';
@@ -14,7 +14,7 @@ const MARK_COUNT = 11_000;
 export interface ScanOptions {
   count: number;
   /** Null when every name matches. */
-  pattern: string | null;
+  pattern: Glob | null;
   /** SCAN only: the type of the keys to return. */
   type: string | null;
   /** False after NOVALUES or NOSCORES. */
@@ -54,6 +54,7 @@ export function scanOptions(
   own: 'type' | 'novalues' | 'noscores' | null,
 ): ScanOptions | null {
   const options: ScanOptions = { count: DEFAULT_COUNT, pattern: null, type: null, withValues: true };
+  let patternAt = 0;
   for (let i = from; i < request.count; i++) {
     const hasValue = i + 1 < request.count;
     if (hasValue && request.isWord(i, 'count')) {
@@ -61,7 +62,7 @@ export function scanOptions(
       if (Number.isNaN(options.count)) return null;
       if (options.count >= 1) continue;
     } else if (hasValue && request.isWord(i, 'match')) {
-      options.pattern = request.is(++i, '*') ? null : request.text(i);
+      patternAt = ++i;
       continue;
     } else if (own !== null && request.isWord(i, own) && (hasValue || own !== 'type')) {
       if (own === 'type') options.type = request.text(++i);
@@ -74,11 +75,12 @@ export function scanOptions(
     client.reply.error(SYNTAX_ERROR);
     return null;
   }
+  if (patternAt > 0 && !request.is(patternAt, '*')) options.pattern = prepareGlob(request.text(patternAt));
   return options;
 }
 
 export function isMatch({ pattern }: ScanOptions, bytes: Buffer, start: number, end: number): boolean {
-  return pattern === null || rangeMatchesGlob(pattern, bytes, start, end);
+  return pattern === null || pattern.matches(bytes, start, end);
 }
 
 /** Writes the beginning of a reply. The caller then writes `count` elements. */

@@ -2,6 +2,7 @@
 import type { Randomness } from '../platform/platform.js';
 import { MOST_HASHED_ARGUMENTS, type Request } from '../resp/request.js';
 import { Entry } from './entry.js';
+import { KeyList } from './key-list.js';
 import type { Keyspace } from './keyspace.js';
 import { KeyTable } from './store/key-table.js';
 
@@ -82,22 +83,16 @@ export class Database {
     this.scan(0, Infinity, visit);
   }
 
-  /** Visits the keys whose bytes pass a test, in no order. It is faster than a scan, but `visit` must change no key. */
-  forEachWhere(
-    passes: (bytes: Buffer, start: number, end: number) => boolean,
-    visit: (entry: Entry) => void,
-  ): void {
-    const { table } = this;
-    const { records } = table;
-    const entry = new Entry(this);
-    table.index.forEachBatch((addresses, count) => {
-      for (let i = 0; i < count; i++) records.touch(addresses[i]);
-      for (let i = 0; i < count; i++) {
-        const address = addresses[i];
-        if (passes(records.bytesOf(address), records.keyStart(address), records.valueStart(address)))
-          visit(entry.locateRecord(table, address));
-      }
+  /** The keys whose bytes pass a test and that have not expired, in no order. It is faster than a scan. */
+  keysWhere(passes: (bytes: Buffer, start: number, end: number) => boolean): KeyList {
+    const { records } = this.table;
+    const { nowMs } = this.keyspace;
+    const found = new KeyList(this.table);
+    records.forEach((address, bytes, start, end) => {
+      if (passes(bytes, start, end) && !(records.hasExpiry(address) && records.expiresAtMs(address) <= nowMs))
+        found.add(address);
     });
+    return found;
   }
 
   /** A random key, or one of those with an expire time. */

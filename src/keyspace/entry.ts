@@ -12,6 +12,7 @@ import { copyBytes, NO_BYTES, writeLatin1, allocateBytes } from '../resp/byte-ra
 import { sliceBytes } from '../resp/short-bytes.js';
 import type { Database } from './database.js';
 import { DELETED, EXPIRED, KEY_MISS, NEW_KEY, type KeyEvent } from './key-events.js';
+import type { KeyList } from './key-list.js';
 import type { Keyspace } from './keyspace.js';
 import { freeValue } from './store/blocks.js';
 import type { KeyTable } from './store/key-table.js';
@@ -97,6 +98,11 @@ export class Entry extends Value {
   /** {@link keyBytes} has the key. */
   get hasKeyRange(): boolean {
     return this.keyText === null;
+  }
+
+  /** The key must exist. */
+  addTo(list: KeyList): void {
+    list.add(this.address);
   }
 
   keyStartsWith(prefix: string): boolean {

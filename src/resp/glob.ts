@@ -63,7 +63,13 @@ function plainByte(code: number): number {
 }
 
 /** Matches one byte against the pattern element at `p`, which begins with `code`. Returns the position after the element, or -1. */
-function matchOne(pattern: string, p: number, code: number, byte: number, ignoreCase: boolean): number {
+export function matchOne(
+  pattern: string,
+  p: number,
+  code: number,
+  byte: number,
+  ignoreCase: boolean,
+): number {
   if (code === 63) return p + 1;
   if (code === 91) return matchClass(pattern, p + 1, byte, ignoreCase);
   if (code === 92 && p + 1 < pattern.length) {

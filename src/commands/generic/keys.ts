@@ -4,6 +4,7 @@ import { DELETED, keyEvent, type KeyEvent } from '../../keyspace/key-events.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, keyRange } from '../../server/dispatch/command.js';
+import { prefetchAhead } from '../../server/dispatch/prefetch.js';
 import { typeOf } from '../../value-types/index.js';
 import { commandsWith } from '../declaration.js';
 import { NO_SUCH_KEY, SAME_OBJECT, SYNTAX_ERROR } from '../error-texts.js';
@@ -81,6 +82,7 @@ function deleteAll({ database, reply, server }: Client, request: Request, lazily
   let deleted = 0;
   for (let i = 1; i < request.count; i++) {
     server.keyspace.reuseEntries();
+    prefetchAhead(database.table, request, i);
     const entry = database.at(request, i).forWrite();
     if (!entry.exists) continue;
     if (lazily && typeOf(entry).freeEffort(entry) > LAZY_FREE_EFFORT) server.statistics.lazilyFreedObjects++;
@@ -103,6 +105,7 @@ function countExisting({ database, reply }: Client, request: Request, marksAcces
   let count = 0;
   for (let i = 1; i < request.count; i++) {
     database.keyspace.reuseEntries();
+    prefetchAhead(database.table, request, i);
     const entry = database.at(request, i);
     if ((marksAccess ? entry.forRead() : entry.forInspection()).exists) count++;
   }

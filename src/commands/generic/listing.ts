@@ -1,8 +1,9 @@
 /** Commands that find keys: KEYS, SCAN, RANDOMKEY. They leave out the keys of slots that are being imported. */
 import type { Entry } from '../../keyspace/entry.js';
+import { KeyList } from '../../keyspace/key-list.js';
 import { isWord } from '../../resp/ascii.js';
-import { equalBytes } from '../../resp/byte-ranges.js';
-import { rangeMatchesGlob } from '../../resp/glob.js';
+import { slotOfRange } from '../../resp/key-slot.js';
+import { prepareGlob, type Glob } from '../../resp/prepared-glob.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { SlotRules } from '../../server/dispatch/slot-rules.js';
@@ -41,29 +42,9 @@ export const listingCommands = [
   ),
 ];
 
-/** The keys of a reply, where they lie in their records. */
-class FoundKeys {
-  private readonly buffers: Buffer[] = [];
-  private readonly bounds: number[] = [];
-
-  get count(): number {
-    return this.buffers.length;
-  }
-
-  add({ keyBytes, keyStart, keyLength }: Entry): void {
-    this.buffers.push(keyBytes);
-    this.bounds.push(keyStart, keyStart + keyLength);
-  }
-
-  write({ reply }: Client): void {
-    const { buffers, bounds } = this;
-    for (let i = 0; i < buffers.length; i++) reply.bulkBuffer(buffers[i], bounds[2 * i], bounds[2 * i + 1]);
-  }
-}
-
-function isListed(entry: Entry, pattern: string | null): boolean {
+function isListed(entry: Entry, pattern: Glob | null): boolean {
   const { keyBytes, keyStart, keyLength } = entry;
-  if (pattern !== null && !rangeMatchesGlob(pattern, keyBytes, keyStart, keyStart + keyLength)) return false;
+  if (pattern !== null && !pattern.matches(keyBytes, keyStart, keyStart + keyLength)) return false;
   return entry.keyspace.hiddenSlots?.hasKey(entry.key) !== true;
 }
 
@@ -72,24 +53,14 @@ function isExpiryDeferred(entry: Entry): boolean {
 }
 
 function keys(client: Client, request: Request): void {
-  const pattern = request.text(1);
-  const { buffer } = request;
-  const patternStart = request.startOf(1);
-  // Most patterns begin with plain bytes, which are compared as words.
-  const plainBytes = pattern.search(/[*?[\\]|$/);
-  const rest = pattern.slice(plainBytes);
-  const found = new FoundKeys();
-  client.database.forEachWhere(
+  const pattern = prepareGlob(request.text(1));
+  const { hiddenSlots } = client.database.keyspace;
+  const found = client.database.keysWhere(
     (bytes, start, end) =>
-      end - start >= plainBytes &&
-      equalBytes(bytes, start, buffer, patternStart, plainBytes) &&
-      rangeMatchesGlob(rest, bytes, start + plainBytes, end),
-    (entry) => {
-      if (isListed(entry, null) && !entry.isExpired) found.add(entry);
-    },
+      pattern.matches(bytes, start, end) && hiddenSlots?.has(slotOfRange(bytes, start, end)) !== true,
   );
   client.reply.arrayHeader(found.count);
-  found.write(client);
+  found.write(client.reply);
 }
 
 function scan(client: Client, request: Request): void {
@@ -98,25 +69,25 @@ function scan(client: Client, request: Request): void {
   const cursor = cursorAt(client, request, 1);
   const options = Number.isNaN(cursor) ? null : scanOptions(client, request, 2, 'type');
   if (options === null) return;
-  const found = new FoundKeys();
+  const found = new KeyList(client.database.table);
   const next = client.database.scan(cursor, options.count, collector(options, found));
   writeScanHead(client, next, found.count);
-  found.write(client);
+  found.write(client.reply);
 }
 
 function scanForProxy(client: Client, request: Request, rules: SlotRules): void {
   const options = scanOptions(client, request, FIRST_OPTION, 'type');
-  const found = new FoundKeys();
+  const found = new KeyList(client.database.table);
   if (options === null || !scanSlots(client, request, rules, options.count, collector(options, found)))
     return;
   client.reply.arrayHeader(found.count);
-  found.write(client);
+  found.write(client.reply);
 }
 
-function collector({ pattern, type }: ScanOptions, found: FoundKeys): (entry: Entry) => void {
+function collector({ pattern, type }: ScanOptions, found: KeyList): (entry: Entry) => void {
   return (entry) => {
     if (!isListed(entry, pattern) || isExpiryDeferred(entry) || !entry.forPeek().exists) return;
-    if (type === null || isWord(type, typeOf(entry).name)) found.add(entry);
+    if (type === null || isWord(type, typeOf(entry).name)) entry.addTo(found);
   };
 }
 

@@ -8,6 +8,7 @@ import type { Request } from '../../resp/request.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt } from '../../server/dispatch/command.js';
+import { prefetchAhead } from '../../server/dispatch/prefetch.js';
 import type { Hash } from '../../value-types/hash/hash.js';
 import { HASH } from '../../value-types/hash/type.js';
 import { commandsWith } from '../declaration.js';
@@ -121,7 +122,10 @@ function hmget(client: Client, request: Request): void {
   const hash = readFields(client, request);
   if (hash === null) return;
   client.reply.arrayHeader(request.count - 2);
-  for (let i = 2; i < request.count; i++) writeValue(client, hash, request, i);
+  for (let i = 2; i < request.count; i++) {
+    prefetchAhead(hash.value.large?.members, request, i);
+    writeValue(client, hash, request, i);
+  }
 }
 
 function hexists(client: Client, request: Request): void {
@@ -139,7 +143,10 @@ function hdel(client: Client, request: Request): void {
   const hash = writeAs(client, entry, HASH);
   if (hash === null) return;
   let deleted = 0;
-  for (let i = 2; i < request.count; i++) if (removeField(hash, request, i)) deleted++;
+  for (let i = 2; i < request.count; i++) {
+    prefetchAhead(hash.value.large?.members, request, i);
+    if (removeField(hash, request, i)) deleted++;
+  }
   if (deleted > 0) entry.changed(HDEL, deleted);
   client.reply.integer(deleted);
 }

@@ -4,6 +4,7 @@ import { DELETED, keyEvent } from '../../keyspace/key-events.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt } from '../../server/dispatch/command.js';
+import { prefetchAhead } from '../../server/dispatch/prefetch.js';
 import { parseMember } from '../../value-types/set/intset.js';
 import type { MemberSet } from '../../value-types/set/member-set.js';
 import { SET } from '../../value-types/set/type.js';
@@ -115,8 +116,10 @@ function srem(client: Client, request: Request): void {
   const set = writeAs(client, entry, SET);
   if (set === null) return;
   let removed = 0;
-  for (let i = 2; i < request.count; i++)
+  for (let i = 2; i < request.count; i++) {
+    prefetchAhead(set.value.large?.members, request, i);
     if (set.remove(request.buffer, request.startOf(i), request.endOf(i))) removed++;
+  }
   if (removed > 0) entry.changed(SREM, removed);
   client.reply.integer(removed);
 }
@@ -145,7 +148,10 @@ function smismember(client: Client, request: Request): void {
   const set = readAs(client, request, 1, SET);
   if (set === null) return;
   client.reply.arrayHeader(request.count - 2);
-  for (let i = 2; i < request.count; i++) client.reply.integer(hasMember(set, request, i));
+  for (let i = 2; i < request.count; i++) {
+    prefetchAhead(set.value.large?.members, request, i);
+    client.reply.integer(hasMember(set, request, i));
+  }
 }
 
 function smembers(client: Client, request: Request): void {

@@ -4,6 +4,7 @@ import { ByteRange } from '../../resp/byte-range.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, type CommandHandler } from '../../server/dispatch/command.js';
+import { prefetchAhead } from '../../server/dispatch/prefetch.js';
 import { IS_SKIP_LIST, type SortedSet } from '../../value-types/sorted-set/sorted-set.js';
 import { SORTED_SET } from '../../value-types/sorted-set/type.js';
 import { doubleAt } from '../arguments.js';
@@ -112,7 +113,10 @@ function zrem(client: Client, request: Request): void {
   const set = writeAs(client, entry, SORTED_SET);
   if (set === null) return;
   const { size } = set;
-  for (let i = 2; i < request.count; i++) if (findMember(set, request, i)) set.removeFound();
+  for (let i = 2; i < request.count; i++) {
+    prefetchAhead(set.value.large?.members, request, i);
+    if (findMember(set, request, i)) set.removeFound();
+  }
   const removed = size - set.size;
   if (removed > 0) entry.changed(ZREM, removed);
   client.reply.integer(removed);
@@ -132,7 +136,10 @@ function zmscore(client: Client, request: Request): void {
   const set = readAs(client, request, 1, SORTED_SET);
   if (set === null) return;
   client.reply.arrayHeader(request.count - 2);
-  for (let i = 2; i < request.count; i++) writeScore(client, set, request, i);
+  for (let i = 2; i < request.count; i++) {
+    prefetchAhead(set.value.large?.members, request, i);
+    writeScore(client, set, request, i);
+  }
 }
 
 function ranking(isReversed: boolean): CommandHandler {

@@ -5,6 +5,7 @@ import { TypeCode } from '../../keyspace/value.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, keyRange } from '../../server/dispatch/command.js';
+import { prefetchAhead } from '../../server/dispatch/prefetch.js';
 import { writeString } from '../../value-types/string/string.js';
 import { STRING } from '../../value-types/string/type.js';
 import { integerAt } from '../arguments.js';
@@ -67,6 +68,7 @@ function mget({ database, reply }: Client, request: Request): void {
   reply.arrayHeader(request.count - 1);
   for (let i = 1; i < request.count; i++) {
     database.keyspace.reuseEntries();
+    prefetchAhead(database.table, request, i);
     const entry = database.at(request, i).forRead();
     if (entry.type === TypeCode.String) writeString(reply, entry);
     else reply.nullBulk();

@@ -6,6 +6,7 @@ import { copyBytes } from '../../resp/byte-ranges.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, keyRange, type CommandHandler, type KeySpecFlag } from '../../server/dispatch/command.js';
+import { prefetchAhead } from '../../server/dispatch/prefetch.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR, WRONG_TYPE, wrongArgumentCount } from '../error-texts.js';
 import {
@@ -230,6 +231,7 @@ function getset(client: Client, request: Request): void {
 /** The key in an argument, in a loop over many keys. */
 function nextKey({ database }: Client, request: Request, index: number): Entry {
   database.keyspace.reuseEntries();
+  prefetchAhead(database.table, request, index, 2);
   return database.at(request, index).forWrite();
 }
 

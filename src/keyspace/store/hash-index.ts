@@ -31,9 +31,6 @@ const LEAST_LOAD_FOR_TRIES = 1 / 16;
 /** An announced size may be untrue, so one step towards it doubles a full segment at most so many times, and a small one twice as often. */
 const MOST_DOUBLINGS = 3;
 
-const BATCH_SLOTS = 64;
-const batch = new Int32Array(BATCH_SLOTS);
-
 class Segment {
   /** Pairs of a hash and a reference; the reference 0 marks a free slot. */
   cells: Int32Array;
@@ -224,22 +221,6 @@ export class HashIndex {
     for (const { cells, slotMask } of this.segments) {
       for (let i = 0; i <= 2 * slotMask; i += 2)
         if (cells[i + 1] !== 0 && other.find(cells[i], -1) !== -1) visit(cells[i], cells[i + 1]);
-    }
-  }
-
-  /** Shows all references in the order of the slots. The index must not change meanwhile. */
-  forEachBatch(visit: (references: Int32Array, count: number) => void): void {
-    for (const { cells, slotMask } of this.segments) {
-      for (let first = 0; first <= slotMask; first += BATCH_SLOTS) {
-        const end = Math.min(first + BATCH_SLOTS, slotMask + 1);
-        let count = 0;
-        for (let slot = first; slot < end; slot++) {
-          const reference = (batch[count] = cells[2 * slot + 1]);
-          // The processor could not predict a branch on free slots.
-          count += (reference | ((0 - reference) | 0)) >>> 31;
-        }
-        visit(batch, count);
-      }
     }
   }
 

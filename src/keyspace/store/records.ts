@@ -16,7 +16,7 @@ import { copyBytes, equalBytes } from '../../resp/byte-ranges.js';
 import { slotOfRange } from '../../resp/key-slot.js';
 import { sliceBytes } from '../../resp/short-bytes.js';
 import { touchWords } from './prefetchable.js';
-import { CHUNK_BITS, CHUNK_MASK, SlabMemory } from './slab-memory.js';
+import { CHUNK_BITS, CHUNK_MASK, SlabMemory, type PageBlocks } from './slab-memory.js';
 
 export const enum Word {
   KeyLength,
@@ -51,6 +51,8 @@ const EXPIRY_BYTES = 12;
 const timeMs = new Float64Array(1);
 const timeWords = new Int32Array(timeMs.buffer);
 
+type RecordVisitor = (address: number, keyBytes: Buffer, keyStart: number, keyEnd: number) => void;
+
 export class Records {
   private readonly expiryAt: number;
 
@@ -77,6 +79,27 @@ export class Records {
   free(address: number): void {
     this.setWord(address, Word.Snapshot, -1);
     this.memory.free(address);
+  }
+
+  /** Visits all records in the order of their memory, which the processor reads much faster than any other. None may change meanwhile. */
+  forEach(visit: RecordVisitor): void {
+    const blocks: PageBlocks = { first: 0, step: 0, count: 0 };
+    for (let page = 0; page < this.memory.pageCount; page++) {
+      this.memory.blocksOf(page, blocks);
+      this.visitPage(blocks, visit);
+    }
+  }
+
+  private visitPage({ first, step, count }: PageBlocks, visit: RecordVisitor): void {
+    const words = this.memory.words[first >>> CHUNK_BITS];
+    const bytes = this.memory.bytes[first >>> CHUNK_BITS];
+    for (let i = 0; i < count; i++) {
+      const address = (first + step * i) | 0;
+      const at = wordAt(address);
+      if (words[at + Word.Snapshot] < 0) continue;
+      const start = (at << 2) + this.keyOffset(words[at + Word.Marks]);
+      visit(address, bytes, start, start + words[at + Word.KeyLength]);
+    }
   }
 
   /** The chunk of a record as words; see {@link wordAt}. */

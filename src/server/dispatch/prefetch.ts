@@ -4,6 +4,7 @@
  * asks for them right after each other.
  */
 import type { KeyTable } from '../../keyspace/store/key-table.js';
+import type { Prefetchable } from '../../keyspace/store/prefetchable.js';
 import { equalBytes } from '../../resp/byte-ranges.js';
 import { MOST_HASHED_ARGUMENTS, type Request } from '../../resp/request.js';
 import type { Command } from './command.js';
@@ -11,6 +12,7 @@ import type { Command } from './command.js';
 /** A smaller table stays in the cache by itself. */
 const FEWEST_KEYS = 4 * 1024;
 const MOST_KEYS = 128;
+const KEYS_AHEAD = 32;
 
 const hashes = new Int32Array(MOST_KEYS);
 
@@ -40,6 +42,20 @@ export function prefetchKeys(
     }
   }
   if (found > 1) table.prefetch(hashes, found);
+}
+
+/** For each round of a loop over the arguments of one long command, which are keys or members of this table. */
+export function prefetchAhead(
+  table: Prefetchable | null | undefined,
+  request: Request,
+  index: number,
+  step = 1,
+): void {
+  if (index < MOST_KEYS || index % KEYS_AHEAD >= step || !table || table.size < FEWEST_KEYS) return;
+  let found = 0;
+  for (let i = index; i < Math.min(index + KEYS_AHEAD, request.count); i += step)
+    hashes[found++] = table.hashOfBytes(request.buffer, request.startOf(i), request.endOf(i));
+  table.prefetch(hashes, found);
 }
 
 /** If the first two commands have the same large collection, the arguments after the key are taken for its members. */

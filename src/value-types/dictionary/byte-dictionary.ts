@@ -17,7 +17,7 @@ import { LargeValue } from '../../keyspace/store/large-value.js';
 import type { Prefetchable } from '../../keyspace/store/prefetchable.js';
 import type { TimeQueue } from '../../keyspace/store/time-queue.js';
 import { copyBytes } from '../../resp/byte-ranges.js';
-import { EntrySegments, isInSameSegment } from './entry-segments.js';
+import { EntrySegments, segmentOf } from './entry-segments.js';
 
 export const NO_ENTRY = -1;
 
@@ -25,6 +25,10 @@ export const NO_ENTRY = -1;
 const OWN_BYTES = 1024;
 /** V8 keeps a typed array of up to 64 bytes on its heap, where it is cheap. */
 const LOADED_AT_ONCE = 16;
+/** The share of the entries that may lie in their old place and in the new one at the same time. */
+const MOVED_SHARE = 1 / 8;
+
+let removedHashes = new Int32Array(0);
 
 export class ByteDictionary extends LargeValue implements Prefetchable {
   /** Its references are addresses plus one, because 0 is an address. */
@@ -34,8 +38,10 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   /** The hashes of the last entries of {@link load}, which the index lacks. */
   private loadedHashes: Int32Array | null = null;
   private unindexed = 0;
+  /** The segments that {@link endRemoval} has to vacate. */
+  private sparse: Set<number> | null = null;
 
-  /** @param onMoved gets the former addresses of the entries that have left a segment; these can still be read */
+  /** @param onMoved gets the former addresses of the entries that have left their segments; these can still be read */
   constructor(
     private readonly hashSeed: HashSeed,
     private readonly onMoved: ((addresses: readonly number[]) => void) | null = null,
@@ -153,15 +159,25 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     this.freeEntry(removed);
   }
 
-  /** No other entry moves before all of these are removed, so their addresses stay valid. */
+  /** No other entry moves before {@link endRemoval}, so addresses stay valid, and no entry moves only to be removed. */
   removeEntries(addresses: Int32Array, count: number): void {
-    let sparse: number[] | null = null;
+    const { entries } = this;
+    if (removedHashes.length < count) removedHashes = new Int32Array(addresses.length);
+    // The processor waits for all entries at once, and then for all slots.
+    for (let i = 0; i < count; i++) entries.touch(addresses[i]);
+    for (let i = 0; i < count; i++) removedHashes[i] = this.hashOf(addresses[i]);
+    this.index.touchAll(removedHashes, count);
     for (let i = 0; i < count; i++) {
       const address = addresses[i];
-      this.unlink(address, this.hashOf(address));
-      if (this.entries.free(address)) (sparse ??= []).push(address);
+      this.unlink(address, removedHashes[i]);
+      if (entries.free(address)) (this.sparse ??= new Set()).add(segmentOf(address));
     }
-    if (sparse !== null) this.vacateAll(sparse);
+  }
+
+  endRemoval(): void {
+    const { sparse } = this;
+    this.sparse = null;
+    if (sparse !== null) this.vacate([...sparse]);
   }
 
   /** The address of the entry at a position below `size`. A removal can change the positions of other entries. */
@@ -172,15 +188,11 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   copy(): ByteDictionary {
     const copy = new ByteDictionary(this.hashSeed);
     const { entries } = this;
+    copy.expect(this.size);
     for (let position = 0; position < this.size; position++) {
       const from = this.addresses.at(position);
       const bytes = entries.bytesOf(from);
-      const to = copy.place(
-        bytes,
-        entries.keyStart(from),
-        entries.keyLength(from),
-        entries.valueLength(from),
-      );
+      const to = copy.load(bytes, entries.keyStart(from), entries.keyLength(from), entries.valueLength(from));
       const target = copy.entries;
       copyBytes(
         bytes,
@@ -190,6 +202,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
         entries.valueLength(from),
       );
     }
+    copy.endLoad();
     copy.times = this.times?.copy() ?? null;
     return copy;
   }
@@ -268,26 +281,24 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
 
   /** Frees an entry. When half of its segment is free, the other entries leave the segment too. */
   private freeEntry(address: number): void {
-    if (this.entries.free(address)) this.vacate(address);
+    if (this.entries.free(address)) this.vacate([address]);
   }
 
-  /** As {@link vacate}, once for each segment. */
-  private vacateAll(addresses: number[]): void {
-    addresses.sort((a, b) => a - b);
-    for (let i = 0; i < addresses.length; i++)
-      if (i === 0 || !isInSameSegment(addresses[i - 1], addresses[i])) this.vacate(addresses[i]);
-  }
-
-  /** Moves all entries out of the segment of an address, and gives it back. */
-  private vacate(address: number): void {
+  /** Moves all entries out of the segments of these addresses, and gives the segments back. */
+  private vacate(segments: readonly number[]): void {
     const { entries } = this;
-    const moved = entries.entriesWith(address);
-    for (const from of moved) {
-      const to = entries.copyEntry(from);
-      this.replace(this.hashOf(from), from, to);
-      entries.forward(from, to);
+    for (let next = 0, released = 0; next < segments.length;) {
+      const moved: number[] = [];
+      while (next < segments.length && moved.length <= this.size * MOVED_SHARE) {
+        for (const from of entries.entriesWith(segments[next++])) {
+          const to = entries.copyEntry(from);
+          this.replace(this.hashOf(from), from, to);
+          entries.forward(from, to);
+          moved.push(from);
+        }
+      }
+      if (moved.length > 0) this.onMoved?.(moved);
+      while (released < next) entries.release(segments[released++]);
     }
-    if (moved.length > 0) this.onMoved?.(moved);
-    entries.release(address);
   }
 }

@@ -38,8 +38,9 @@ const END = -1;
 
 const NO_WORDS = new Int32Array(0);
 
-export function isInSameSegment(first: number, second: number): boolean {
-  return (first ^ second) >>> SEGMENT_BITS === 0;
+/** The first address of an entry's segment. */
+export function segmentOf(address: number): number {
+  return address & ~WORD_MASK;
 }
 
 export class EntrySegments {

@@ -16,7 +16,7 @@ import {
   relocateBlock,
 } from '../../keyspace/store/blocks.js';
 import { copyBytes, viewOf } from '../../resp/byte-ranges.js';
-import { isInSameSegment, type EntrySegments } from '../dictionary/entry-segments.js';
+import { segmentOf, type EntrySegments } from '../dictionary/entry-segments.js';
 import type { Boundary } from './boundary.js';
 
 /** A node with this many slots is split. */
@@ -235,12 +235,13 @@ export class RankedTree {
     node.put(rank, score, address);
   }
 
-  /** Visits all members after the entries of a segment have moved. @param moved the former address of one of them */
-  followMoves(entries: EntrySegments, moved: number, node = this.writableRoot()): void {
+  /** Visits all members after the entries of some segments have moved. */
+  followMoves(entries: EntrySegments, segments: ReadonlySet<number>, node = this.writableRoot()): void {
     for (let slot = 0; slot < node.count; slot++) {
       const address = node.addressAt(slot);
-      if (isInSameSegment(address, moved)) node.put(slot, node.scoreAt(slot), entries.addressOfCopy(address));
-      if (!node.isLeaf) this.followMoves(entries, moved, this.writableChild(node, slot));
+      if (segments.has(segmentOf(address)))
+        node.put(slot, node.scoreAt(slot), entries.addressOfCopy(address));
+      if (!node.isLeaf) this.followMoves(entries, segments, this.writableChild(node, slot));
     }
   }
 

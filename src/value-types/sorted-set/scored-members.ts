@@ -3,12 +3,13 @@ import type { HashSeed } from '../../keyspace/store/key-hash.js';
 import { LargeValue } from '../../keyspace/store/large-value.js';
 import { compareRanges, viewOf } from '../../resp/byte-ranges.js';
 import { ByteDictionary, NO_ENTRY } from '../dictionary/byte-dictionary.js';
+import { segmentOf } from '../dictionary/entry-segments.js';
 import { searched } from './boundary.js';
 import { LOADED_SLOTS, RankedTree, SLOTS } from './ranked-tree.js';
 
 const SCORE_BYTES = 8;
 /** A search for one member in the order takes about as long as a visit of so many. */
-const VISITS_PER_SEARCH = 64;
+const VISITS_PER_SEARCH = 32;
 
 const removed = new Int32Array(SLOTS);
 
@@ -128,22 +129,19 @@ export class ScoredMembers extends LargeValue {
       this.dictionary.removeEntries(removed, taken);
       left -= taken;
     }
+    this.dictionary.endRemoval();
   }
 
   copy(): ScoredMembers {
     const copy = new ScoredMembers(this.hashSeed);
     const { entries } = this.dictionary;
-    for (let rank = 0; rank < this.size; rank++) {
+    copy.expect(this.size);
+    for (let rank = this.size - 1; rank >= 0; rank--) {
       const address = this.order.addressAt(rank);
       const score = this.order.scoreAt(rank);
-      copy.insert(
-        entries.bytesOf(address),
-        entries.keyStart(address),
-        entries.valueStart(address),
-        score,
-        true,
-      );
+      copy.load(entries.bytesOf(address), entries.keyStart(address), entries.valueStart(address), score);
     }
+    copy.endLoad();
     return copy;
   }
 
@@ -186,7 +184,8 @@ export class ScoredMembers extends LargeValue {
   private followMoves(addresses: readonly number[]): void {
     const { order } = this;
     const { entries } = this.dictionary;
-    if (this.size <= addresses.length * VISITS_PER_SEARCH) return order.followMoves(entries, addresses[0]);
+    if (this.size <= addresses.length * VISITS_PER_SEARCH)
+      return order.followMoves(entries, new Set(addresses.map(segmentOf)));
     for (const address of addresses)
       order.replace(this.rankOf(address), this.scoreOf(address), entries.addressOfCopy(address));
   }

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { matchesGlob } from '../../../src/resp/glob.js';
+import { prepareGlob } from '../../../src/resp/prepared-glob.js';
 
 const HIGH = '\xe9';
 
@@ -135,4 +136,21 @@ describe('any pattern', () => {
       { numRuns: 5000 },
     );
   });
+});
+
+test('a prepared pattern matches the same texts', () => {
+  const pieces = [...'aab**?[]\\', '[ab]', '[^a]', '[a-', '[]', HIGH, '?'.repeat(14), '*'.repeat(130)];
+  const joined = (parts: string[]) =>
+    fc.array(fc.constantFrom(...parts), { maxLength: 6 }).map((chosen) => chosen.join(''));
+  const texts = fc.array(joined([...'aab]\\*', HIGH, 'ab'.repeat(7)]), { minLength: 10 });
+  fc.assert(
+    fc.property(joined(pieces), texts, (pattern, all) =>
+      all.every(
+        (text) =>
+          prepareGlob(pattern).matches(Buffer.from(`a${text}a`, 'latin1'), 1, 1 + text.length) ===
+          matchesGlob(pattern, text),
+      ),
+    ),
+    { seed: 1, numRuns: 3000 },
+  );
 });
