@@ -2,6 +2,7 @@
 import { CatchUp } from '../../../src/failover/durable/catch-up.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { SeededRandom } from '../../../src/platform/virtual/index.js';
+import { BareGroup } from '../../support/bare-group.js';
 import type { Burst } from '../bursts/plans.js';
 import { BurstRun } from '../bursts/run.js';
 import { testMutationsWith, type Runner } from './mutation.js';
@@ -36,6 +37,23 @@ testMutationsWith(runBurst, [
     timings: 30,
     rules: ['majority-serves'],
   },
+]);
+
+/** `a` executes a write while it campaigns, and restarts. With `b` gone, only a whole `a` can show that no write is missing. */
+const restartAfterCampaign: Runner<null> = () => {
+  const group = new BareGroup({ shape: 'directed', fsync: 'always' });
+  group.each('ac', 'kill');
+  group.each('b', 'freeze');
+  group.each('a', 'start');
+  group.until(() => group.stateOf('a')?.stateName === 'standing');
+  group.send('a', ['SET', 'unplaced', 1], () => undefined);
+  group.advance(100);
+  group.each('ab', 'kill');
+  group.each('ac', 'start');
+  return group.takesWrite(10_000) ? null : { rule: 'majority-serves', report: group.describe() };
+};
+
+testMutationsWith(restartAfterCampaign, [
   {
     name: 'a master that has written during its campaign is recovering after its next start',
     apply: () =>
@@ -48,24 +66,7 @@ testMutationsWith(runBurst, [
             original.call(this, start.dataset?.ending === 'unplaced' ? { ...start, saved } : start, facts);
           },
       ),
-    plan: onSlowDisks({
-      shape: 'sentinels',
-      fsync: 'always',
-      barred: null,
-      steps: [
-        { action: 'isolate', target: 4, until: 'victory' },
-        { action: 'start-all', target: 'candidate', until: 'change' },
-        { action: 'start-all', target: 'candidate', until: 12 },
-        { action: 'mend', target: 0, until: 600 },
-        { action: 'restart', target: 3, until: 0 },
-        { action: 'stop', target: 2, until: 0 },
-        { action: 'mend', target: 0, until: 'campaign' },
-        { action: 'stop', target: 1, until: 600 },
-        { action: 'blackout', target: 4, until: 600 },
-      ],
-      absent: 4,
-    }),
-    timings: 30,
+    plan: () => null,
     rules: ['majority-serves'],
   },
 ]);
