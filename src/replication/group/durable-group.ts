@@ -77,6 +77,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   private boundUntilMs = 0;
   private haveSessionsChanged = false;
   private isReportingProgress = false;
+  private lookedAtOffset = -1;
 
   constructor(private readonly context: DurableGroupContext) {
     this.silence = new MasterSilence(context);
@@ -504,7 +505,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** Called at the end of each turn of a replica. */
   onApplied(offset: number): void {
-    if (offset >= this.machine.follower.wholeAtOffset) this.lookWithinTurn();
+    // A step can cause another turn, so a copy that stays recovering must not take one in each.
+    if (offset < this.machine.follower.wholeAtOffset || offset === this.lookedAtOffset) return;
+    this.lookWithinTurn();
+    this.lookedAtOffset = offset;
   }
 
   /** A replica has connected or disconnected. {@link onProgress} follows in this turn. */
@@ -545,6 +549,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   private noteStep(): void {
+    this.lookedAtOffset = -1;
     if (!this.isReportingProgress && this.isEnabled) this.context.onChange();
     for (const listener of this.stepListeners) listener();
     this.shutdown.check();
