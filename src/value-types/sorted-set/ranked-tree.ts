@@ -170,6 +170,8 @@ export class RankedTree {
   /** The leaf that {@link addressAt} found last, and the rank of its first member. A change forgets it. */
   private leaf: Node | null = null;
   private leafRank = 0;
+  /** The number of times in a row that the wanted rank was just beyond that leaf. */
+  private walkedLeaves = 0;
 
   /** @param generation the number of frozen trees so far; older nodes are shared */
   constructor(
@@ -290,6 +292,11 @@ export class RankedTree {
       this.leafRank += node.rankOf(child);
       node = node.children[child];
     }
+    const isNeighbour = leaf !== null && (rank === leafRank - 1 || rank === leafRank + leaf.count);
+    this.walkedLeaves = isNeighbour ? this.walkedLeaves + 1 : 0;
+    // In a long range the processor waits for all members of a leaf at once.
+    if (this.walkedLeaves > 1)
+      for (let slot = 0; slot < node.count; slot++) this.entries.touch(node.addressAt(slot));
     return (this.leaf = node);
   }
 

@@ -147,11 +147,22 @@ export class SortedSet {
   /** Fills an empty set with so many members from a rank on. They must be distinct, and in the order of a sorted set. */
   fill(source: Ranked, rank: number, count: number, longestBytes: number): void {
     this.expect(count, longestBytes);
-    if (count > MOST_PACKED_MEMBERS) this.enlarge();
+    if (count > MOST_PACKED_MEMBERS) return this.fillLarge(source, rank, count);
     for (let i = rank; i < rank + count; i++) {
       source.seek(i);
       this.insert(source.bytes, source.start, source.end, source.score, true);
     }
+  }
+
+  /** It begins with the greatest member, as a snapshot does, which takes no search. */
+  private fillLarge(source: Ranked, rank: number, count: number): void {
+    const large = this.enlarge();
+    large.expect(count);
+    for (let i = rank + count - 1; i >= rank; i--) {
+      source.seek(i);
+      this.load(source.bytes, source.start, source.end, source.score);
+    }
+    large.endLoad();
   }
 
   /** Prepares an empty set for so many calls of {@link load}. */
@@ -257,7 +268,7 @@ export class SortedSet {
     writeScore(value.bytes, writeElement(value.bytes, at, member, start, end), score);
   }
 
-  private enlarge(): void {
+  private enlarge(): ScoredMembers {
     const large = new ScoredMembers(this.value.limits.hashSeed);
     this.rewind();
     for (let rank = 0; rank < this.size; rank++) {
@@ -265,6 +276,7 @@ export class SortedSet {
       large.insert(this.bytes, this.start, this.end, this.score, true);
     }
     this.value.setLarge(large);
+    return large;
   }
 
   private showEntry({ dictionary: { entries } }: ScoredMembers, address: number): void {
