@@ -9,6 +9,7 @@ import { waitUntil } from '../../src/topologies/wait.js';
 
 const platform = createNodePlatform();
 const ours = 'vedette';
+const WAIT_LIMIT_MS = Number(process.env.VEDETTE_WAIT_LIMIT_MS);
 let topology: SentinelTopology | null = null;
 
 afterEach(async () => {
@@ -66,20 +67,20 @@ test.each<[string, (master: Member) => unknown]>([
     const group = topology;
     const former = await group.master();
     const writer = new Writer(group);
-    await waitUntil(platform, 20_000, () =>
+    await waitUntil(platform, WAIT_LIMIT_MS, () =>
       Promise.resolve(writer.acknowledged.length > 50 ? null : 'few writes'),
     );
     await inflict(former);
-    await waitUntil(platform, 20_000, async () =>
+    await waitUntil(platform, WAIT_LIMIT_MS, async () =>
       (await group.master()) === former ? 'not replaced' : null,
     );
     const before = writer.acknowledged.length;
-    await waitUntil(platform, 20_000, () =>
+    await waitUntil(platform, WAIT_LIMIT_MS, () =>
       Promise.resolve(writer.acknowledged.length > before + 50 ? null : 'no writes on the new master'),
     );
     if (former.state === 'paused') {
       former.resume();
-      await waitUntil(platform, 20_000, async () =>
+      await waitUntil(platform, WAIT_LIMIT_MS, async () =>
         (await former.info('role', 'replication')) === 'slave' ? null : 'the old master does not follow',
       );
     }
