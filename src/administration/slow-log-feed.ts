@@ -1,6 +1,7 @@
 /** Gives the member of this server the new entries of the slow log, which it adds to that of the group. */
 import * as v from 'valibot';
 import { count, hex, type Shaped } from '../platform/json-shapes.js';
+import { OBSERVER_NAME } from '../resp/observers.js';
 import type { Server } from '../server/server.js';
 import { REACTION_MS } from './times.js';
 
@@ -52,6 +53,8 @@ export class SlowLogFeed {
     const entries = commandLogs.slow
       .latest(MOST_SLOW_COMMANDS)
       .filter(({ id, isReplayed }) => !isReplayed && (repeatsAll || id >= this.nextId))
+      // On a starved machine each look at the log would add its own questions.
+      .filter(({ clientName }) => clientName !== OBSERVER_NAME)
       .map(({ id, atSeconds, amount, args, clientAddress, clientName }) => ({
         id,
         atSeconds,

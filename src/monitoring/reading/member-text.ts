@@ -22,7 +22,8 @@ export function printable(bytes: string): string {
 
 /** For a key or an argument, which may be long and need not be UTF-8. */
 export function printableData(bytes: string): string {
-  const shown = bytes.length > LONGEST_DATA_BYTES ? `${bytes.slice(0, LONGEST_DATA_BYTES)}...` : bytes;
+  const cut = bytes.length > LONGEST_DATA_BYTES ? `${bytes.slice(0, LONGEST_DATA_BYTES)}...` : bytes;
+  const shown = cut.replaceAll('\\', '\\\\');
   if (bytesFromText(textFromBytes(shown)) === shown) return printable(shown);
   return printable(shown.replace(/[\x80-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`));
 }

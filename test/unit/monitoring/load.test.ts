@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { LoadReader } from '../../../src/monitoring/load/load-reader.js';
 import { assess } from '../../../src/monitoring/model/assess.js';
+import { printableData } from '../../../src/monitoring/reading/member-text.js';
 import { Survey } from '../../../src/monitoring/reading/survey.js';
 import { scrapeCommandInfo } from '../../../src/monitoring/web/command-metrics.js';
 import { Scrape } from '../../../src/monitoring/web/metrics.js';
@@ -94,6 +95,19 @@ test('the slow log has each write once, outlives a failover and a rolling restar
   call(world, 'a', 'SLOWLOG', 'RESET');
   world.advance(1500);
   for (const host of THREE.members) expect(await slowLogAt(world, host)).toEqual([]);
+});
+
+test('the questions of the tools push no command out of the slow log', async () => {
+  const world = formed();
+  slowDown(world);
+  call(world, 'a', 'APPEND', 'slow:20', 'x');
+  client(world, 'a', 'vedette-observer', 16379)('APPEND', 'slow:20', 'in place of a slow INFO');
+  world.advance(1500);
+  expect(await slowLogAt(world, 'b')).toEqual(['APPEND slow:20 x']);
+});
+
+test('a key that looks like an escape is shown differently from the bytes of that escape', () => {
+  expect(['\xff\0', '\\xff\\x00'].map(printableData)).toEqual(['\\xff\\x00', '\\\\xff\\\\x00']);
 });
 
 test('a script of many quick commands is in the slow log, also one that was suspended', () => {
