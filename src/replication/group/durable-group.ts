@@ -577,7 +577,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   private get facts(): ServerFacts {
     const boundForMs = Math.max(0, this.boundUntilMs - this.nowMs);
-    return readFacts(this.context, {
+    return readFacts(this.context, this.silence, {
       boundForMs,
       log: this.files.facts,
       stop: this.shutdown.stage,

@@ -1,6 +1,7 @@
 /** How this replica has lost its master. Its member of `vedette serve` reports a silent machine long before the timeout. */
 import { formatAddress } from '../../client/address.js';
-import { MISSED_HEARTBEAT_MS } from '../../failover/durable/times.js';
+import { MISSED_HEARTBEAT_MS, SKEW_MS } from '../../failover/durable/times.js';
+import type { ReplicaSession } from '../master/replica-session.js';
 import type { FactSources } from './server-facts.js';
 
 export class MasterSilence {
@@ -33,7 +34,14 @@ export class MasterSilence {
     return this.isMachineSilent || this.nowMs - link.lastStreamMs >= timeoutMs ? 'silent' : null;
   }
 
-  /** @param address of the master whose machine is silent; empty if there is none */
+  /** A master gets the same report about its only replica. It does not believe it if that replica was heard at about that time, or since. */
+  includes({ address: host, port, lastHeardMs }: ReplicaSession): boolean {
+    return (
+      lastHeardMs < this.reportedAtMs - SKEW_MS && formatAddress({ host, port }) === this.reportedAddress
+    );
+  }
+
+  /** @param address of the server whose machine is silent; empty if there is none */
   noteReport(address: string): void {
     this.reportedAddress = address;
     this.reportedAtMs = this.nowMs;

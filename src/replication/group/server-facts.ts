@@ -21,6 +21,7 @@ export interface FactSources {
 
 export function readFacts(
   sources: FactSources,
+  silentMachines: { includes(replica: ReplicaSession): boolean },
   own: Pick<
     ServerFacts,
     | 'boundForMs'
@@ -55,7 +56,9 @@ export function readFacts(
       port: announcedReplicationPort(values),
     },
     localAddress,
-    replicas: sessions.flatMap((session) => replicaLink(session, nowMs) ?? []),
+    replicas: sessions.flatMap(
+      (session) => replicaLink(session, nowMs, silentMachines.includes(session)) ?? [],
+    ),
     isClusterNode: server.mode === 'cluster',
     mayAppend: sources.mayAppend(),
     isLogStalled: server.logStall.isStalled,
@@ -80,7 +83,7 @@ function declarationOf({ config }: Server): ServerFacts['declaration'] {
 }
 
 /** Null for a replica that is not in durable mode. */
-function replicaLink(session: ReplicaSession, nowMs: number): ReplicaLink | null {
+function replicaLink(session: ReplicaSession, nowMs: number, isMachineSilent: boolean): ReplicaLink | null {
   const { introduction, memberId } = session.options;
   if (introduction === null) return null;
   const countedOffset = session.confirmedOffset(false);
@@ -95,7 +98,7 @@ function replicaLink(session: ReplicaSession, nowMs: number): ReplicaLink | null
     countedOffset,
     hasSavedRecords: session.hasSavedRecords,
     resumedOffset: session.resumedOffset,
-    silentMs: nowMs - session.lastHeardMs,
+    silentMs: isMachineSilent ? Infinity : nowMs - session.lastHeardMs,
   };
 }
 

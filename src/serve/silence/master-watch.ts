@@ -1,4 +1,7 @@
-/** Watches the machine of this member's master, and tells the member's server or witness while it is silent. */
+/**
+ * Watches the machine of this member's master, and tells the member's server or witness while it is silent.
+ * Beside a witness each write waits for the only replica, so the master's member watches that machine in the same way.
+ */
 import { MEMBER_COMMAND } from '../../administration/protocol.js';
 import { formatAddress } from '../../client/address.js';
 import { KeptConnection } from '../../client/kept-connection.js';
@@ -33,13 +36,13 @@ export class MasterWatch {
 
   look(outlook: Outlook, keeper: Keeper | null): void {
     const { watches } = this;
-    const master = keeper && masterOf(outlook, keeper);
+    const needed = keeper && (masterOf(outlook, keeper) ?? onlyReplicaOf(outlook, keeper));
     for (const [name, watch] of watches) {
-      if (name !== master && !watch.isSilent) watch.close();
+      if (name !== needed && !watch.isSilent) watch.close();
       if (watch.hasEnded) watches.delete(name);
     }
-    if (master !== null && outlook.reportOf(master)?.silenceLimitMs !== undefined) this.watch(master);
-    if (keeper !== null) this.tell(keeper, master !== null && watches.get(master)?.isSilent ? master : null);
+    if (needed !== null && outlook.reportOf(needed)?.silenceLimitMs !== undefined) this.watch(needed);
+    if (keeper !== null) this.tell(keeper, needed !== null && watches.get(needed)?.isSilent ? needed : null);
   }
 
   close(): void {
@@ -50,27 +53,27 @@ export class MasterWatch {
     return this.context.settings.list.isCluster ? 'clients' : 'server';
   }
 
-  private watch(master: MemberName): void {
+  private watch(needed: MemberName): void {
     const { context, limit } = this;
-    const roundTripMs = context.peers.roundTripMs(master);
+    const roundTripMs = context.peers.roundTripMs(needed);
     if (roundTripMs !== null) limit.noteRoundTrip(roundTripMs);
-    if (this.watches.has(master)) return;
+    if (this.watches.has(needed)) return;
     const { platform, network } = context.machine;
     const { downAfterMs } = context.settings;
     const server = new KeptConnection(
       { timers: platform.timers, network },
-      addressOf(master, this.serverPort),
+      addressOf(needed, this.serverPort),
       context.users.loginOf('proxy'),
       downAfterMs,
     );
-    this.watches.set(master, new MachineWatch({ limit, downAfterMs, ...context }, master, server));
+    this.watches.set(needed, new MachineWatch({ limit, downAfterMs, ...context }, needed, server));
   }
 
   private tell({ server, witness }: Keeper, silent: MemberName | null): void {
     if (witness !== null) witness.silentMember = silent;
     // A node may follow its master at another address than the member's name.
-    const followed = silent && server?.view?.shared.master;
-    const address = followed ? formatAddress(addressOf(followed, this.serverPort)) : '';
+    const known = silent && (server?.view?.shared.master ?? silent);
+    const address = known ? formatAddress(addressOf(known, this.serverPort)) : '';
     this.hasToldServer ||= address !== '';
     if (this.hasToldServer) server?.ensure('silence', [MEMBER_COMMAND, 'SILENT', address]);
   }
@@ -83,4 +86,12 @@ function masterOf({ own, list, others }: Outlook, { server, witness }: Keeper): 
   if (!list.isCluster) return own.server?.master ?? null;
   const masterId = server.view?.nodes.find(({ flags }) => flags.has('myself'))?.masterId ?? null;
   return others.find((other) => other.server?.node?.id === masterId)?.name ?? null;
+}
+
+/** Null unless a witness can let this member's server go on without that replica. */
+function onlyReplicaOf(outlook: Outlook, { server }: Keeper): MemberName | null {
+  const { list } = outlook;
+  if (!list.witnesses.some((name) => outlook.reportOf(name) !== undefined)) return null;
+  const replicas = server?.view?.replicas.filter((name) => list.names.includes(name)) ?? [];
+  return replicas.length === 1 ? replicas[0] : null;
 }

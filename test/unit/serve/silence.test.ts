@@ -84,6 +84,23 @@ test('a command that comes just after the silence has begun waits no longer at a
   expectServed([counter], 600);
 });
 
+test("beside a witness writes wait half a second when the replica's machine is silent, and its copy counts again after that", () => {
+  const { world, counters } = used(SHAPES.witness);
+  freeze(world, ['b'], 4000);
+  world.advance(3000);
+  expect(world.masters).toEqual(['a']);
+  world.freeze('a');
+  world.advance(2000);
+  expectServed(counters.slice(1), 600);
+});
+
+test('beside a witness a replica that is only busy for a second stays a copy', () => {
+  const { world } = used(SHAPES.witness);
+  world.virtualWorld.process('b/server')!.pause();
+  world.advance(1000);
+  expect(world.serverOf('a')!.replication.group.record!.away).toEqual([]);
+});
+
 test('a busy server has three seconds', () => {
   const { world } = used();
   world.virtualWorld.process('a/server')!.pause();
