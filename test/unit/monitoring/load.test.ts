@@ -209,3 +209,13 @@ test.each(['file', 'command'])(
     expect(ask('SET', 'key', 'value')).toBe('OK');
   },
 );
+
+test('status names full memory also when the servers take no more clients', async () => {
+  const world = formed();
+  const ask = client(world, 'a', 'shop');
+  ask('SETRANGE', 'large', '9000000', 'x');
+  ask('CONFIG', 'SET', 'maxmemory', '8mb', 'maxclients', '1');
+  const text = printed(await statusAt(world, 'a')).replace(/\s+/g, ' ');
+  expect(text).toMatch(/CONFIG SET maxmemory \d+mb/);
+  expect(text).toContain('It has reached maxclients');
+});

@@ -22,8 +22,8 @@ export function isOverloaded({ problem, answer }: Peer): boolean {
 /** The commands for a master that takes no writes because of its clients or its memory; null for any other cause. */
 export function relieve(master: Server, shell: Shell): Step[] | null {
   if (master.problem?.kind === 'busy') return endScript(master, shell);
-  if (isOverloaded(master)) return [shell.set(master, 'maxclients', MORE)];
-  if (master.answer?.write?.code !== 'OOM') return null;
+  if (master.answer?.write?.code !== 'OOM')
+    return isOverloaded(master) ? [shell.set(master, 'maxclients', MORE)] : null;
   const limitBytes = numberIn(master.info, 'maxmemory') ?? 0;
   switch (memoryHogOf(master)) {
     case 'backlog':

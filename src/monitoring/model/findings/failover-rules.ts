@@ -4,7 +4,7 @@ import { canLogIn, fileProblem, linkCheck } from '../election.js';
 import { isGettingData } from '../replica-facts.js';
 import type { Candidate, Group, Peer, Server } from '../topology.js';
 import { demandsTooManyReplicas, lacksReplicas } from '../writes.js';
-import { relieve } from './client-rules.js';
+import { isOverloaded, relieve } from './client-rules.js';
 import { mendOrders, refusingLogin } from './evidence-rules.js';
 import {
   allServers,
@@ -88,6 +88,8 @@ function blamesForOutage(group: Group, { groups, topology }: Scene): Blame[] {
       .map((each) => blame(each, 'broken-replication'));
   const refused = voters.filter((voter) => refusingLogin(voter, group).includes(master));
   if (refused.length > 0) return refused.map((voter) => blame(voter, 'passwords-differ'));
+  // Room for more clients would not end this outage.
+  if (master.answer?.write?.code === 'OOM' && isOverloaded(master)) return [];
   if (blameFaulty([master]).length > 0 || master.info.get('cluster_state') !== 'fail') return [blame(master)];
   return topology.uncovered.length > 0
     ? [{ address: null, codes: ['uncovered-slots'] }]
