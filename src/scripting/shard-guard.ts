@@ -2,12 +2,14 @@
  * Watches a script of a client that reaches a cluster through a proxy, and takes it for one server. A call that needs other shards ends
  * the script, also in `pcall`, and the script's writes are taken back.
  *
- * That needs a copy of each key before its first write. Large values are only frozen. Ordinary scripts must not pay for it, so if the
- * source shows that it makes no such call, copies begin with the first write outside the script's own slot.
+ * That needs a copy of each key before its first write. Large values are only frozen, and only at their first write that has no reversal.
+ * Ordinary scripts must not pay for it, so if the source shows that it makes no such call, copies begin with the first write outside the
+ * script's own slot.
  *
  * While the script's slot moves key by key, copies are always made. A call that may need the other node, or that could not be taken back,
  * postpones the script: its writes are taken back, and the proxy sends it again until the move is over.
  */
+import type { Entry } from '../keyspace/entry.js';
 import type { DetachedValue } from '../keyspace/value.js';
 import {
   ALL_SHARD_NAMES,
@@ -23,6 +25,7 @@ import { LONGEST_STRING_BYTES } from '../resp/string-limits.js';
 import type { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
 import type { SlotRules, SlotState } from '../server/dispatch/slot-rules.js';
+import { reversalOf, type Reversal } from './reversals.js';
 
 /** A whole line of comment, a call with the literal name of a command for one shard, and the members of the API that call nothing. */
 const HARMLESS = new RegExp(
@@ -33,6 +36,8 @@ const HARMLESS = new RegExp(
 const REACHES_API = /\b(?:redis|server|_G|getfenv|load|loadstring)\b/;
 /** RESTORE needs the value as a payload, as a text, in its request, and decoded. */
 const COPIES_IN_RESTORE = 4;
+/** Limits the memory of a script's reversals. For more writes than these, freezing is cheap in comparison. */
+const MOST_REVERSING_COMMANDS = 256;
 
 /** A script, or the library of a function. */
 export interface ScriptOrigin {
@@ -45,7 +50,7 @@ export interface Undoer {
   repair(words: readonly string[]): boolean;
 }
 
-/** A key before the script's first write to it. */
+/** A key before the script's first write to it that has no reversal. */
 interface Original {
   /** Null if the key did not exist. */
   readonly value: DetachedValue | null;
@@ -64,6 +69,9 @@ export class ShardGuard {
   isPostponed = false;
   /** Null while no copies are made. */
   private originals: BytesMap<Original> | null = null;
+  /** In the order of the writes. Those of a key precede its copy. */
+  private reversals: { readonly key: string; readonly reversal: Reversal }[] = [];
+  private reversingCommands = 0;
   private hasLastingEffects = false;
   private readonly slot: number;
   private readonly state: SlotState;
@@ -85,6 +93,7 @@ export class ShardGuard {
     if (this.originals === null) return;
     for (const { value } of this.originals.values()) value?.free();
     this.originals = null;
+    this.reversals = [];
   }
 
   /** Called before a command that nothing else refuses. Returns the error that ends the script, or null. */
@@ -139,8 +148,15 @@ export class ShardGuard {
   }
 
   private end(error: string): string {
+    const changed = new BytesMap<true>();
     for (const [key, original] of this.originals ?? [])
-      if (!this.restore(key, original)) this.hasLastingEffects = true;
+      if (!this.restore(key, original)) changed.set(key, true);
+    for (const { key, reversal } of this.reversals.toReversed()) {
+      // A reversal is right only for the state that its write has left.
+      for (const [name, ...args] of reversal)
+        if (!changed.has(key) && !this.undoer.repair([name, key, ...args])) changed.set(key, true);
+    }
+    if (changed.size > 0) this.hasLastingEffects = true;
     this.release();
     return `${error} ${this.hasLastingEffects ? 'Earlier calls of the script have taken effect.' : 'Nothing was changed.'}`;
   }
@@ -163,6 +179,13 @@ export class ShardGuard {
       if (originals.has(key)) continue;
       const entry = this.caller.database.get(key);
       const exists = entry !== undefined && !entry.isExpired;
+      const reversal =
+        exists && this.mayReverse(entry) ? reversalOf(command.fullName, request, positions[i], entry) : null;
+      if (reversal !== null) {
+        if (reversal.length > 0) this.reversals.push({ key, reversal });
+        this.reversingCommands += reversal.length;
+        continue;
+      }
       originals.set(
         key,
         exists
@@ -170,6 +193,14 @@ export class ShardGuard {
           : MISSING,
       );
     }
+  }
+
+  private mayReverse({ expiresAtMs }: Entry): boolean {
+    const { propagation, keyspace } = this.caller.server;
+    // The replicas and the log get the reversal, so they need the write.
+    if (propagation.audience !== 'all' || this.reversingCommands >= MOST_REVERSING_COMMANDS) return false;
+    // Restoring an expire time of this millisecond deletes the key, and a reversal would create it again.
+    return expiresAtMs === null || expiresAtMs > keyspace.nowMs;
   }
 
   /** Returns false if the key stays changed. */

@@ -54,13 +54,19 @@ export class RangeQuery {
     this.limit = -1;
     if (request.count > from + 2 && !this.readOptions(client, request, from + 2, kind === null, from === 2))
       return false;
+    const isValid = this.readBounds(request, from, this.kind);
+    if (!isValid) client.reply.error(BOUND_ERRORS[this.kind]);
+    return isValid;
+  }
+
+  /** Reads only the two bounds, and keeps the options. Returns whether both are valid. */
+  readBounds(request: Request, from: number, kind: RangeKind): boolean {
+    this.kind = kind;
     // A reversed range of scores or members starts with its upper bound.
     const isSwapped = this.isReversed && this.kind !== 'rank';
     this.low = this.boundAt(request, (this.lowIndex = isSwapped ? from + 1 : from));
     this.high = this.boundAt(request, (this.highIndex = isSwapped ? from : from + 1));
-    const isValid = !Number.isNaN(this.low) && !Number.isNaN(this.high);
-    if (!isValid) client.reply.error(BOUND_ERRORS[this.kind]);
-    return isValid;
+    return !Number.isNaN(this.low) && !Number.isNaN(this.high);
   }
 
   /** Sets {@link rank} and {@link count}, and prepares the set for `seek`. */

@@ -1,6 +1,7 @@
 /** The proxy of a cluster never answers for one shard as if for all. */
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hasFrozenValues } from '../../../../src/keyspace/store/blocks.js';
+import { Value } from '../../../../src/keyspace/value.js';
 import { ALL_SHARDS } from '../../../../src/proxy/cluster/commands/all-shards.js';
 import { CONNECTIONS } from '../../../../src/proxy/cluster/commands/connections.js';
 import { SPLIT_STEPS } from '../../../../src/proxy/cluster/commands/keys.js';
@@ -149,6 +150,48 @@ describe('a script', () => {
       ),
     ).toEqual(error(/Nothing was changed/));
     expect([digests(), hasFrozenValues()]).toEqual([before, false]);
+  });
+
+  describe('that changes a few elements of large keys', () => {
+    const FILL = `for i = 1, 1500 do local text = 'element' .. i
+      redis.call('RPUSH', '{b}l', text) redis.call('LPUSH', '{b}m', text) redis.call('SADD', '{b}s', text)
+      redis.call('HSET', '{b}h', text, i) redis.call('ZADD', '{b}z', i / 7, text) end redis.call('EXPIRE', '{b}z', 1000)`;
+    const CALLS =
+      'local call = redis.pcall for _, words in ipairs(cjson.decode(ARGV[1])) do call(unpack(words)) end';
+    const commands = (text: string): string[][] => text.split(/,\s+/).map((each) => each.split(' '));
+    const REVERSED = commands(
+      `LPUSH {b}l x y, RPUSH {b}l x, LPOP {b}l 5, RPOP {b}l 3, RPOP {b}l, LPOP {b}l 1 1, RPOPLPUSH {b}l {b}m, LMOVE {b}l {b}m LEFT RIGHT,
+       LMOVE {b}l {b}m UP LEFT, SADD {b}s x element1, SREM {b}s element2 y, HSET {b}h x 1 element1 2 x 3, HSET {b}h x 1 y,
+       HDEL {b}h element2 element3 y, HINCRBY {b}h element4 1, ZADD {b}z GT 9 element1 inf x, ZINCRBY {b}z 0.1 element9, ZREM {b}z element8,
+       ZPOPMIN {b}z, ZPOPMAX {b}z 3, ZREMRANGEBYRANK {b}z -9 -5, ZREMRANGEBYSCORE {b}z (3 5, EXPIRE {b}z 5, PEXPIRE {b}l 5000`,
+    );
+    const COPIED = commands(
+      `RPOPLPUSH {b}l {b}l, RPOPLPUSH {b}l {b}s, LPOP {b}m 1500, ZPOPMAX {b}z x, ZREMRANGEBYSCORE {b}z x 1, EXPIRE {b}z 0,
+       HEXPIRE {b}h 100 FIELDS 1 element1, RENAME {b}s {b}l`,
+    );
+    const state = (): unknown[] => [digests(), client.call(['PEXPIRETIME', '{b}z'])];
+
+    beforeEach(() => void run(FILL, '1', 'b'));
+
+    it('freezes none of them', () => {
+      const freeze = vi.spyOn(Value.prototype, 'freeze');
+      onTestFinished(() => freeze.mockRestore());
+      expect(run(CALLS, '1', 'b', JSON.stringify(REVERSED))).toBeNull();
+      expect(freeze.mock.calls.length).toBe(0);
+      run(CALLS, '1', 'b', JSON.stringify(COPIED));
+      expect(freeze.mock.calls.length).toBeGreaterThan(0);
+    });
+
+    it('is taken back, also if other writes follow', () => {
+      const before = state();
+      const mixed = COPIED.map((words) => [...REVERSED, words, ...REVERSED]);
+      const many = Array.from({ length: 8 }, () => REVERSED).flat();
+      for (const writes of [...REVERSED.map((words) => [words]), ...mixed, many]) {
+        const calls = JSON.stringify([...writes, ['GET', 'a']]);
+        expect(run(CALLS, '1', 'b', calls)).toEqual(error(/Nothing was changed/));
+        expect(state(), calls).toEqual(before);
+      }
+    });
   });
 
   it('is taken back at the replicas too, also as a function', () => {
