@@ -80,12 +80,22 @@ export class Request {
       if (at + 2 > limit || view.getUint16(at, true) !== CRLF) return false;
       at += 2;
     }
+    this.setCommand(buffer, start, at, count);
+    return true;
+  }
+
+  /** Saves {@link locate} for code that writes a command itself. It sets the arguments in their order, and then the command. */
+  setArgument(index: number, start: number, end: number): void {
+    this.bounds[2 * index] = start;
+    this.bounds[2 * index + 1] = end;
+  }
+
+  setCommand(buffer: Buffer, start: number, end: number, count: number): void {
     if (buffer !== this.buffer) this.buffer = buffer;
     this.count = count;
     this.start = start;
-    this.end = at;
+    this.end = end;
     this.hashedKeys = 0;
-    return true;
   }
 
   /** Empties the request, so that it keeps no large buffer in memory. */

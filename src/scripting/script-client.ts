@@ -3,6 +3,7 @@
  * user, the database and the permissions from the client that called the script.
  */
 import { ALL_SLOTS } from '../resp/all-shard-calls.js';
+import { integerLength } from '../resp/number-bytes.js';
 import { Request } from '../resp/request.js';
 import { CommandWriter, requestOf } from '../resp/command-writer.js';
 import type { ProtocolVersion } from '../resp/reply-sink.js';
@@ -14,6 +15,7 @@ import { DOES_NOT_FIT } from '../server/memory/process-memory.js';
 import type { Server } from '../server/server.js';
 import { LuaError } from './lua/error.js';
 import type { Heap } from './lua/heap.js';
+import { interned } from './lua/strings.js';
 import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
 import { ReplyCollector } from './reply-collector.js';
@@ -22,6 +24,9 @@ import type { ScriptRun } from './script-run.js';
 import { ShardGuard, type Undoer } from './shard-guard.js';
 
 const SHORT_REQUEST_BYTES = 64 * 1024;
+const LINE_END_BYTES = 2;
+/** A script can spell a name in many mixtures of upper and lower case. */
+const MOST_KNOWN_NAMES = 1024;
 
 const STALE = 'ERR Can not execute the command on a stale replica.';
 
@@ -30,6 +35,8 @@ export class ScriptClient implements Undoer {
   private readonly collector: ReplyCollector;
   private readonly writer = new CommandWriter();
   private readonly request = new Request();
+  /** Names are mostly constants, which V8 finds without reading their characters. Commands are renamed only at the start. */
+  private readonly commandsByName = new Map<LuaValue, Command>();
   private run: ScriptRun | null = null;
   /** Null unless the caller is a client of a cluster's proxy, and other shards have keys. */
   private guard: ShardGuard | null = null;
@@ -102,7 +109,7 @@ export class ScriptClient implements Undoer {
       return collector.takeValue();
     }
     const request = this.encode(values, from, count);
-    const command = server.commands.findCalled(request);
+    const command = this.findCommand(values[from], request);
     const refusal = this.refusal(run, command, request);
     if (refusal !== null || command === undefined) {
       if (command !== undefined) command.rejectedCalls++;
@@ -181,15 +188,37 @@ export class ScriptClient implements Undoer {
   }
 
   private encode(values: readonly LuaValue[], from: number, count: number): Request {
+    const { request } = this;
     const writer = this.writer.clear().begin(count);
-    for (let i = from; i < from + count; i++) {
-      const value = values[i];
-      if (typeof value === 'string') writer.text(value);
-      // The addition turns -0 into 0.
-      else if (typeof value === 'number' && Number.isSafeInteger(value)) writer.integer(value + 0);
-      else writer.text(argumentBytes(value) ?? '');
+    for (let i = 0; i < count; i++) {
+      const value = values[from + i];
+      let length: number;
+      if (typeof value === 'number' && Number.isSafeInteger(value)) {
+        // The addition turns -0 into 0.
+        writer.integer(value + 0);
+        length = integerLength(value + 0);
+      } else {
+        const text = typeof value === 'string' ? value : (argumentBytes(value) ?? '');
+        writer.text(text);
+        length = text.length;
+      }
+      const end = writer.length - LINE_END_BYTES;
+      request.setArgument(i, end - length, end);
     }
-    return writer.locate(this.request);
+    request.setCommand(writer.buffer, 0, writer.length, count);
+    return request;
+  }
+
+  private findCommand(name: LuaValue, request: Request): Command | undefined {
+    const { commandsByName } = this;
+    let command = commandsByName.get(name);
+    if (command === undefined) {
+      command = this.server.commands.findRequested(request);
+      if (command === undefined) return undefined;
+      if (commandsByName.size >= MOST_KNOWN_NAMES) commandsByName.clear();
+      commandsByName.set(typeof name === 'string' ? interned(name) : name, command);
+    }
+    return command.calledBy(request);
   }
 
   /** @throws CommandFailure if the handler has thrown */

@@ -101,7 +101,8 @@ export class ScriptRun implements ScriptSlots {
 
   /** redis.call: returns the reply, which may be an error. */
   call(values: readonly LuaValue[], from: number, count: number): LuaValue {
-    this.client.server.stalls.check();
+    const { stalls, dispatcher } = this.client.server;
+    stalls.checkAt(dispatcher.timing.lastTimeMs);
     this.noteRequest(0);
     return this.parts.engine.scriptClient.call(this, values, from, count);
   }

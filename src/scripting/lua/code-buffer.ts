@@ -1,8 +1,9 @@
 /** Collects the instructions of one function, with its constants, its registers and the operand names for errors. */
-import { hasWeakHash, safeKeyOf } from '../../resp/bytes-map.js';
+import { safeKeyOf } from '../../resp/bytes-map.js';
 import type { OperandName, Prototype, UpvalueSource } from './function.js';
 import type { Op } from './interpreter.js';
 import { INSTRUCTION_SIZE } from './interpreter.js';
+import { interned } from './strings.js';
 import type { LuaValue } from './value.js';
 
 const PROTOTYPE_BYTES = 1000;
@@ -99,9 +100,4 @@ export class CodeBuffer {
     for (const inner of this.prototypes) bytes += inner.memoryBytes;
     return bytes;
   }
-}
-
-/** V8 keeps one copy of each property name, and compares two such strings by their addresses. */
-function interned(text: string): string {
-  return hasWeakHash(text) ? text : Object.keys({ [text]: true })[0];
 }

@@ -155,19 +155,10 @@ class StatementCompiler {
   }
 
   private localFunction(variable: LocalVariable, body: FunctionBody, line: number): void {
-    const { code, expressions } = this;
+    const { code } = this;
     variable.register = code.reserve();
-    if (!variable.isCaptured) {
-      expressions.into({ kind: 'function', body, line }, variable.register);
-      return;
-    }
-    // The function may call itself, so its variable is created before the function.
-    code.emit(Op.LoadNil, variable.register, 1, 0, line);
-    this.makeCell(variable, line);
-    const temporary = code.reserve();
-    expressions.into({ kind: 'function', body, line }, temporary);
-    code.emit(Op.SetCell, variable.register, temporary, 0, line);
-    code.free = temporary;
+    const index = code.prototypes.push(compileFunction(body, this.chunkName)) - 1;
+    code.emit(variable.isCaptured ? Op.ClosureInCell : Op.Closure, variable.register, index, 0, line);
   }
 
   private assignment(targets: readonly Assignable[], values: readonly Expression[], line: number): void {

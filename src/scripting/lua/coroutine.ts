@@ -50,6 +50,7 @@ export interface ResultTarget {
 export const TO_CALLBACK: ResultTarget = { kind: 'callback', at: 0, count: -1 };
 
 const LARGEST_KEPT_STACK = 256;
+const EMPTY_STACK = Array.from({ length: LARGEST_KEPT_STACK }, (): LuaValue => undefined);
 /** A value in a list of arguments. */
 export const VALUE_BYTES = 8;
 const COROUTINE_BYTES = 600;
@@ -58,7 +59,7 @@ const STACK_PLACE_BYTES = 48;
 
 export class Coroutine {
   readonly typeName = 'thread';
-  readonly stack: LuaValue[] = [];
+  stack: LuaValue[] = [];
   readonly frames: Frame[] = [];
   status: 'suspended' | 'running' | 'normal' | 'dead' = 'suspended';
   /** The coroutine that resumed this one. */
@@ -88,11 +89,10 @@ export class Coroutine {
     }
   }
 
-  /** Drops all frames and values, so that the next script can use the stack. */
+  /** Drops all frames and values. The next script gets a new stack, because V8 must record each new object that is stored in an old one. */
   clear(): void {
     const { stack, frames } = this;
     if (frames.length > 0) frames.length = 0;
-    if (stack.length > LARGEST_KEPT_STACK) stack.length = 0;
-    for (let i = 0; i < stack.length; i++) stack[i] = undefined;
+    this.stack = EMPTY_STACK.slice(0, stack.length > LARGEST_KEPT_STACK ? 0 : stack.length);
   }
 }

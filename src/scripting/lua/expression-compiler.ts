@@ -138,11 +138,14 @@ export class ExpressionCompiler {
   /** Evaluates a list to consecutive new registers. Returns whether the last expression adds all of its values. */
   openList(values: readonly Expression[]): boolean {
     let isOpen = false;
-    values.forEach((value, i) => {
+    for (let i = 0; i < values.length; i++) {
+      const value = values[i];
       isOpen = i === values.length - 1 && isOpenEnded(value);
       if (isOpen) this.open(value, -1);
+      else if (i + 1 < values.length && isOperand(value) && isOperand(values[i + 1]))
+        this.code.emit(Op.MovePair, this.code.reserve(2), this.operand(value), this.operand(values[++i]), 0);
       else this.into(value, this.code.reserve());
-    });
+    }
     return isOpen;
   }
 
@@ -338,6 +341,11 @@ function chainOf<Link extends Extract<Expression, { left: Expression }>>(outermo
   const chain = [outermost];
   for (let link = outermost; link.left.kind === outermost.kind; chain.push(link)) link = link.left as Link;
   return chain.reverse();
+}
+
+/** Whether an instruction can read the value where it is. */
+function isOperand(expression: Expression): boolean {
+  return expression.kind === 'constant' || (expression.kind === 'local' && !expression.variable.isCaptured);
 }
 
 function isOpenEnded(expression: Expression): boolean {

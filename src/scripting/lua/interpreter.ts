@@ -29,6 +29,8 @@ import { numberToString } from './numbers.js';
 export const enum Op {
   /** R[a] = R|K[b] */
   Move,
+  /** R[a] = R|K[b]; R[a+1] = R|K[c] */
+  MovePair,
   /** R[a..a+b-1] = nil */
   LoadNil,
   /** R[a] = new cell with the value R[a] */
@@ -89,6 +91,8 @@ export const enum Op {
   Vararg,
   /** R[a] = closure of prototype b */
   Closure,
+  /** R[a] = new cell with a closure of prototype b, which may capture that cell */
+  ClosureInCell,
   /** check the start R[a], the limit R[a+1] and the step R[a+2]; R[a] -= step; go to c */
   ForPrepare,
   /** R[a] += step; if R[a] is within the limit, R[a+3] = R[a] and go to c */
@@ -114,423 +118,409 @@ export function execute(machine: Machine, thread: Coroutine): void {
   const { stack, frames } = thread;
   let frame = frames[frames.length - 1] as LuaFrame;
   let { pc } = frame;
-  try {
-    for (;;) {
-      const { prototype, cells } = frame.closure;
-      const { code, constants, slotHints } = prototype;
-      const { base } = frame;
-      // This loop runs until the frame changes.
-      within: for (;;) {
-        const op = code[pc];
-        const a = code[pc + 1];
-        const b = code[pc + 2];
-        const c = code[pc + 3];
-        pc += INSTRUCTION_SIZE;
-        switch (op) {
-          case Op.Move:
-            stack[base + a] = b >= 0 ? stack[base + b] : constants[~b];
+  slice: for (;;) {
+    const { prototype, cells } = frame.closure;
+    const { code, constants, slotHints } = prototype;
+    const { base } = frame;
+    // This loop runs until the frame changes.
+    within: for (;;) {
+      const op = code[pc];
+      const a = code[pc + 1];
+      const b = code[pc + 2];
+      const c = code[pc + 3];
+      // Errors and calls need the position. Storing it always is cheaper than a `finally` around the loop.
+      frame.pc = pc += INSTRUCTION_SIZE;
+      switch (op) {
+        case Op.Move:
+          stack[base + a] = b >= 0 ? stack[base + b] : constants[~b];
+          break;
+        case Op.MovePair:
+          stack[base + a] = b >= 0 ? stack[base + b] : constants[~b];
+          stack[base + a + 1] = c >= 0 ? stack[base + c] : constants[~c];
+          break;
+        case Op.LoadNil:
+          for (let i = 0; i < b; i++) stack[base + a + i] = undefined;
+          break;
+        case Op.NewCell:
+          stack[base + a] = new Cell(stack[base + a]) as unknown as LuaValue;
+          break;
+        case Op.GetCell:
+          stack[base + a] = (stack[base + b] as unknown as Cell).value;
+          break;
+        case Op.SetCell:
+          (stack[base + a] as unknown as Cell).value = b >= 0 ? stack[base + b] : constants[~b];
+          break;
+        case Op.GetUpvalue:
+          stack[base + a] = cells[b].value;
+          break;
+        case Op.SetUpvalue:
+          cells[a].value = b >= 0 ? stack[base + b] : constants[~b];
+          break;
+        case Op.GetGlobal: {
+          const key = constants[~b] as string;
+          const value = machine.globals.getWithHint(key, slotHints, pc / INSTRUCTION_SIZE - 1);
+          if (value !== undefined) {
+            stack[base + a] = value;
             break;
-          case Op.LoadNil:
-            for (let i = 0; i < b; i++) stack[base + a + i] = undefined;
-            break;
-          case Op.NewCell:
-            stack[base + a] = new Cell(stack[base + a]) as unknown as LuaValue;
-            break;
-          case Op.GetCell:
-            stack[base + a] = (stack[base + b] as unknown as Cell).value;
-            break;
-          case Op.SetCell:
-            (stack[base + a] as unknown as Cell).value = b >= 0 ? stack[base + b] : constants[~b];
-            break;
-          case Op.GetUpvalue:
-            stack[base + a] = cells[b].value;
-            break;
-          case Op.SetUpvalue:
-            cells[a].value = b >= 0 ? stack[base + b] : constants[~b];
-            break;
-          case Op.GetGlobal: {
-            const key = constants[~b] as string;
-            const value = machine.globals.getWithHint(key, slotHints, pc / INSTRUCTION_SIZE - 1);
-            if (value !== undefined) {
+          }
+          index(machine, machine.globals, key, base + a);
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.SetGlobal:
+          setIndex(
+            machine,
+            machine.globals,
+            constants[~a],
+            b >= 0 ? stack[base + b] : constants[~b],
+            base + prototype.registerCount,
+          );
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        case Op.GetTable: {
+          const object = b >= 0 ? stack[base + b] : constants[~b];
+          const key = c >= 0 ? stack[base + c] : constants[~c];
+          if (object instanceof LuaTable) {
+            const value =
+              typeof key === 'string'
+                ? object.getWithHint(key, slotHints, pc / INSTRUCTION_SIZE - 1)
+                : object.get(key);
+            if (value !== undefined || object.metatable === null) {
               stack[base + a] = value;
               break;
             }
-            frame.pc = pc;
-            index(machine, machine.globals, key, base + a);
-            if (machine.hasSwitchedFrom(frame)) return;
+          }
+          index(machine, object, key, base + a);
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.SetTable: {
+          const object = stack[base + a];
+          const key = b >= 0 ? stack[base + b] : constants[~b];
+          const value = c >= 0 ? stack[base + c] : constants[~c];
+          if (
+            object instanceof LuaTable &&
+            object.metatable === null &&
+            !object.isReadOnly &&
+            (typeof key === 'string' || (typeof key === 'number' && key === key))
+          ) {
+            object.set(key, value);
             break;
           }
-          case Op.SetGlobal:
-            frame.pc = pc;
-            setIndex(
-              machine,
-              machine.globals,
-              constants[~a],
-              b >= 0 ? stack[base + b] : constants[~b],
-              base + prototype.registerCount,
-            );
-            if (machine.hasSwitchedFrom(frame)) return;
-            break;
-          case Op.GetTable: {
-            const object = b >= 0 ? stack[base + b] : constants[~b];
-            const key = c >= 0 ? stack[base + c] : constants[~c];
-            if (object instanceof LuaTable) {
-              const value =
-                typeof key === 'string'
-                  ? object.getWithHint(key, slotHints, pc / INSTRUCTION_SIZE - 1)
-                  : object.get(key);
-              if (value !== undefined || object.metatable === null) {
-                stack[base + a] = value;
-                break;
-              }
-            }
-            frame.pc = pc;
-            index(machine, object, key, base + a);
-            if (machine.hasSwitchedFrom(frame)) return;
-            break;
-          }
-          case Op.SetTable: {
-            const object = stack[base + a];
-            const key = b >= 0 ? stack[base + b] : constants[~b];
-            const value = c >= 0 ? stack[base + c] : constants[~c];
-            if (
-              object instanceof LuaTable &&
-              object.metatable === null &&
-              !object.isReadOnly &&
-              (typeof key === 'string' || (typeof key === 'number' && key === key))
-            ) {
-              object.set(key, value);
-              break;
-            }
-            frame.pc = pc;
-            setIndex(machine, object, key, value, base + prototype.registerCount);
-            if (machine.hasSwitchedFrom(frame)) return;
+          setIndex(machine, object, key, value, base + prototype.registerCount);
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.Self: {
+          const object = stack[base + b];
+          stack[base + a + 1] = object;
+          index(machine, object, constants[~c], base + a);
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.NewTable:
+          stack[base + a] = new LuaTable(machine.heap);
+          break;
+        case Op.SetList: {
+          const from = base + a + 1;
+          const to = b >= 0 ? from + b : frame.top;
+          (stack[base + a] as LuaTable).setList(c, stack, from, to);
+          machine.noteAllocations();
+          break;
+        }
+        case Op.Add: {
+          const left = b >= 0 ? stack[base + b] : constants[~b];
+          const right = c >= 0 ? stack[base + c] : constants[~c];
+          if (typeof left === 'number' && typeof right === 'number') {
+            stack[base + a] = left + right;
             break;
           }
-          case Op.Self: {
-            const object = stack[base + b];
-            stack[base + a + 1] = object;
-            frame.pc = pc;
-            index(machine, object, constants[~c], base + a);
-            if (machine.hasSwitchedFrom(frame)) return;
+          arithmetic(machine, '__add', left, right, base + a);
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.Subtract: {
+          const left = b >= 0 ? stack[base + b] : constants[~b];
+          const right = c >= 0 ? stack[base + c] : constants[~c];
+          if (typeof left === 'number' && typeof right === 'number') {
+            stack[base + a] = left - right;
             break;
           }
-          case Op.NewTable:
-            stack[base + a] = new LuaTable(machine.heap);
-            break;
-          case Op.SetList: {
-            const from = base + a + 1;
-            const to = b >= 0 ? from + b : frame.top;
-            (stack[base + a] as LuaTable).setList(c, stack, from, to);
-            machine.noteAllocations();
-            break;
-          }
-          case Op.Add: {
-            const left = b >= 0 ? stack[base + b] : constants[~b];
-            const right = c >= 0 ? stack[base + c] : constants[~c];
-            if (typeof left === 'number' && typeof right === 'number') {
-              stack[base + a] = left + right;
-              break;
-            }
-            frame.pc = pc;
-            arithmetic(machine, '__add', left, right, base + a);
-            if (machine.hasSwitchedFrom(frame)) return;
+          arithmetic(machine, '__sub', left, right, base + a);
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.Multiply: {
+          const left = b >= 0 ? stack[base + b] : constants[~b];
+          const right = c >= 0 ? stack[base + c] : constants[~c];
+          if (typeof left === 'number' && typeof right === 'number') {
+            stack[base + a] = left * right;
             break;
           }
-          case Op.Subtract: {
-            const left = b >= 0 ? stack[base + b] : constants[~b];
-            const right = c >= 0 ? stack[base + c] : constants[~c];
-            if (typeof left === 'number' && typeof right === 'number') {
-              stack[base + a] = left - right;
-              break;
-            }
-            frame.pc = pc;
-            arithmetic(machine, '__sub', left, right, base + a);
-            if (machine.hasSwitchedFrom(frame)) return;
+          arithmetic(machine, '__mul', left, right, base + a);
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.Modulo: {
+          const left = b >= 0 ? stack[base + b] : constants[~b];
+          const right = c >= 0 ? stack[base + c] : constants[~c];
+          if (typeof left === 'number' && typeof right === 'number') {
+            stack[base + a] = left - Math.floor(left / right) * right;
             break;
           }
-          case Op.Multiply: {
-            const left = b >= 0 ? stack[base + b] : constants[~b];
-            const right = c >= 0 ? stack[base + c] : constants[~c];
-            if (typeof left === 'number' && typeof right === 'number') {
-              stack[base + a] = left * right;
-              break;
-            }
-            frame.pc = pc;
-            arithmetic(machine, '__mul', left, right, base + a);
-            if (machine.hasSwitchedFrom(frame)) return;
+          arithmetic(machine, '__mod', left, right, base + a);
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.Divide:
+        case Op.Power: {
+          arithmetic(
+            machine,
+            op === Op.Divide ? '__div' : '__pow',
+            b >= 0 ? stack[base + b] : constants[~b],
+            c >= 0 ? stack[base + c] : constants[~c],
+            base + a,
+          );
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.Concat: {
+          const left = b >= 0 ? stack[base + b] : constants[~b];
+          const right = c >= 0 ? stack[base + c] : constants[~c];
+          if (typeof left === 'string' && (typeof right === 'string' || typeof right === 'number')) {
+            const tail = typeof right === 'string' ? right : numberToString(right);
+            machine.account(left.length + tail.length);
+            stack[base + a] = left + tail;
             break;
           }
-          case Op.Modulo: {
-            const left = b >= 0 ? stack[base + b] : constants[~b];
-            const right = c >= 0 ? stack[base + c] : constants[~c];
-            if (typeof left === 'number' && typeof right === 'number') {
-              stack[base + a] = left - Math.floor(left / right) * right;
-              break;
-            }
-            frame.pc = pc;
-            arithmetic(machine, '__mod', left, right, base + a);
-            if (machine.hasSwitchedFrom(frame)) return;
+          concatenate(machine, left, right, base + a);
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.Negate: {
+          negate(machine, b >= 0 ? stack[base + b] : constants[~b], base + a);
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.Not: {
+          const value = b >= 0 ? stack[base + b] : constants[~b];
+          stack[base + a] = value === undefined || value === false;
+          break;
+        }
+        case Op.Length: {
+          const value = b >= 0 ? stack[base + b] : constants[~b];
+          if (value instanceof LuaTable) {
+            stack[base + a] = value.length;
             break;
           }
-          case Op.Divide:
-          case Op.Power: {
-            frame.pc = pc;
-            arithmetic(
-              machine,
-              op === Op.Divide ? '__div' : '__pow',
-              b >= 0 ? stack[base + b] : constants[~b],
-              c >= 0 ? stack[base + c] : constants[~c],
-              base + a,
-            );
-            if (machine.hasSwitchedFrom(frame)) return;
-            break;
+          lengthOf(machine, value, base + a);
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
+        }
+        case Op.Jump:
+          if (c < pc && machine.spend()) {
+            frame.pc = c;
+            return;
           }
-          case Op.Concat: {
-            const left = b >= 0 ? stack[base + b] : constants[~b];
-            const right = c >= 0 ? stack[base + c] : constants[~c];
-            if (typeof left === 'string' && (typeof right === 'string' || typeof right === 'number')) {
-              const tail = typeof right === 'string' ? right : numberToString(right);
-              machine.account(left.length + tail.length);
-              stack[base + a] = left + tail;
-              break;
-            }
-            frame.pc = pc;
-            concatenate(machine, left, right, base + a);
-            if (machine.hasSwitchedFrom(frame)) return;
-            break;
-          }
-          case Op.Negate: {
-            frame.pc = pc;
-            negate(machine, b >= 0 ? stack[base + b] : constants[~b], base + a);
-            if (machine.hasSwitchedFrom(frame)) return;
-            break;
-          }
-          case Op.Not: {
-            const value = b >= 0 ? stack[base + b] : constants[~b];
-            stack[base + a] = value === undefined || value === false;
-            break;
-          }
-          case Op.Length: {
-            const value = b >= 0 ? stack[base + b] : constants[~b];
-            if (value instanceof LuaTable) {
-              stack[base + a] = value.length;
-              break;
-            }
-            frame.pc = pc;
-            lengthOf(machine, value, base + a);
-            if (machine.hasSwitchedFrom(frame)) return;
-            break;
-          }
-          case Op.Jump:
+          pc = c;
+          break;
+        case Op.JumpIfTrue: {
+          const value = a >= 0 ? stack[base + a] : constants[~a];
+          if (value !== undefined && value !== false) pc = c;
+          break;
+        }
+        case Op.JumpIfFalse: {
+          const value = a >= 0 ? stack[base + a] : constants[~a];
+          if (value === undefined || value === false) {
+            // A jump back is the end of `repeat ... until`.
             if (c < pc && machine.spend()) {
               frame.pc = c;
-              pc = c;
               return;
             }
             pc = c;
-            break;
-          case Op.JumpIfTrue: {
-            const value = a >= 0 ? stack[base + a] : constants[~a];
-            if (value !== undefined && value !== false) pc = c;
-            break;
           }
-          case Op.JumpIfFalse: {
-            const value = a >= 0 ? stack[base + a] : constants[~a];
-            if (value === undefined || value === false) {
-              // A jump back is the end of `repeat ... until`.
-              if (c < pc && machine.spend()) {
-                pc = c;
-                return;
-              }
-              pc = c;
-            }
-            break;
-          }
-          case Op.JumpIfEqual:
-          case Op.JumpIfNotEqual: {
-            const left = a >= 0 ? stack[base + a] : constants[~a];
-            const right = b >= 0 ? stack[base + b] : constants[~b];
-            const wanted = op === Op.JumpIfEqual;
-            if (left === right || typeof left !== 'object' || typeof right !== 'object') {
-              if ((left === right) === wanted) pc = c;
-            } else {
-              frame.pc = pc;
-              equalsSlowly(machine, left, right, c, wanted);
-              if (machine.hasSwitchedFrom(frame)) return;
-              pc = frame.pc;
-            }
-            if (pc === c && machine.spend()) return;
-            break;
-          }
-          case Op.JumpIfLess:
-          case Op.JumpIfNotLess: {
-            const left = a >= 0 ? stack[base + a] : constants[~a];
-            const right = b >= 0 ? stack[base + b] : constants[~b];
-            const wanted = op === Op.JumpIfLess;
-            if (typeof left === 'number' && typeof right === 'number') {
-              if (left < right === wanted) pc = c;
-            } else {
-              frame.pc = pc;
-              compareSlowly(machine, '__lt', left, right, c, wanted);
-              if (machine.hasSwitchedFrom(frame)) return;
-              pc = frame.pc;
-            }
-            if (pc === c && machine.spend()) return;
-            break;
-          }
-          case Op.JumpIfLessEqual:
-          case Op.JumpIfNotLessEqual: {
-            const left = a >= 0 ? stack[base + a] : constants[~a];
-            const right = b >= 0 ? stack[base + b] : constants[~b];
-            const wanted = op === Op.JumpIfLessEqual;
-            if (typeof left === 'number' && typeof right === 'number') {
-              if (left <= right === wanted) pc = c;
-            } else {
-              frame.pc = pc;
-              compareSlowly(machine, '__le', left, right, c, wanted);
-              if (machine.hasSwitchedFrom(frame)) return;
-              pc = frame.pc;
-            }
-            if (pc === c && machine.spend()) return;
-            break;
-          }
-          case Op.Call: {
-            const at = base + a;
-            const argumentCount = b >= 0 ? b : frame.top - at - 1;
-            const target = stack[at];
-            frame.pc = pc;
-            if (target instanceof Closure) {
-              frame = enter(thread, target, at + 1, argumentCount, { kind: 'registers', at, count: c });
-              pc = 0;
-              if (machine.spend()) return;
-              break within;
-            }
-            callOther(machine, frame, at, argumentCount, c);
+          break;
+        }
+        case Op.JumpIfEqual:
+        case Op.JumpIfNotEqual: {
+          const left = a >= 0 ? stack[base + a] : constants[~a];
+          const right = b >= 0 ? stack[base + b] : constants[~b];
+          const wanted = op === Op.JumpIfEqual;
+          if (left === right || typeof left !== 'object' || typeof right !== 'object') {
+            if ((left === right) === wanted) pc = c;
+          } else {
+            equalsSlowly(machine, left, right, c, wanted);
             if (machine.hasSwitchedFrom(frame)) return;
-            if (machine.spend()) return;
-            break;
+            pc = frame.pc;
           }
-          case Op.TailCall: {
-            const at = base + a;
-            const argumentCount = b >= 0 ? b : frame.top - at - 1;
-            const target = stack[at];
-            frame.pc = pc;
-            if (!(target instanceof Closure)) {
-              // The frame stays until the results arrive, because errors show its position. A Return follows.
-              callOther(machine, frame, at, argumentCount, -1);
-              if (machine.hasSwitchedFrom(frame)) return;
-              break;
-            }
-            frames.pop();
-            for (let i = 0; i < argumentCount; i++) stack[base + i] = stack[at + 1 + i];
-            frame = enter(thread, target, base, argumentCount, frame.results);
+          if (pc === c && machine.spend()) break slice;
+          break;
+        }
+        case Op.JumpIfLess:
+        case Op.JumpIfNotLess: {
+          const left = a >= 0 ? stack[base + a] : constants[~a];
+          const right = b >= 0 ? stack[base + b] : constants[~b];
+          const wanted = op === Op.JumpIfLess;
+          if (typeof left === 'number' && typeof right === 'number') {
+            if (left < right === wanted) pc = c;
+          } else {
+            compareSlowly(machine, '__lt', left, right, c, wanted);
+            if (machine.hasSwitchedFrom(frame)) return;
+            pc = frame.pc;
+          }
+          if (pc === c && machine.spend()) break slice;
+          break;
+        }
+        case Op.JumpIfLessEqual:
+        case Op.JumpIfNotLessEqual: {
+          const left = a >= 0 ? stack[base + a] : constants[~a];
+          const right = b >= 0 ? stack[base + b] : constants[~b];
+          const wanted = op === Op.JumpIfLessEqual;
+          if (typeof left === 'number' && typeof right === 'number') {
+            if (left <= right === wanted) pc = c;
+          } else {
+            compareSlowly(machine, '__le', left, right, c, wanted);
+            if (machine.hasSwitchedFrom(frame)) return;
+            pc = frame.pc;
+          }
+          if (pc === c && machine.spend()) break slice;
+          break;
+        }
+        case Op.Call: {
+          const at = base + a;
+          const argumentCount = b >= 0 ? b : frame.top - at - 1;
+          const target = stack[at];
+          if (target instanceof Closure) {
+            frame = enter(thread, target, at + 1, argumentCount, { kind: 'registers', at, count: c });
             pc = 0;
             if (machine.spend()) return;
             break within;
           }
-          case Op.Return: {
-            const from = base + a;
-            const count = b >= 0 ? b : frame.top - from;
-            const { results } = frame;
-            frames.pop();
-            if (results.kind !== 'registers') {
-              frame.pc = pc;
-              machine.deliver(results, stack.slice(from, from + count));
-              return;
-            }
-            const wanted = results.count;
-            const caller = frames[frames.length - 1] as LuaFrame;
-            if (wanted >= 0) {
-              for (let i = 0; i < wanted; i++)
-                stack[results.at + i] = i < count ? stack[from + i] : undefined;
-            } else {
-              for (let i = 0; i < count; i++) stack[results.at + i] = stack[from + i];
-              caller.top = results.at + count;
-            }
-            frame = caller;
-            pc = caller.pc;
-            break within;
-          }
-          case Op.Vararg: {
-            const { varargs } = frame;
-            const count = b >= 0 ? b : varargs.length;
-            for (let i = 0; i < count; i++) stack[base + a + i] = varargs[i];
-            if (b < 0) {
-              frame.top = base + a + count;
-              machine.account(count * VALUE_BYTES);
-            }
-            break;
-          }
-          case Op.Closure: {
-            machine.account(CLOSURE_BYTES);
-            stack[base + a] = closureOf(prototype.prototypes[b], stack, base, cells);
-            break;
-          }
-          case Op.ForPrepare: {
-            const at = base + a;
-            frame.pc = pc;
-            machine.prepareLoop(stack, at);
-            stack[at] = (stack[at] as number) - (stack[at + 2] as number);
-            pc = c;
-            break;
-          }
-          case Op.ForLoop: {
-            const at = base + a;
-            const step = stack[at + 2] as number;
-            const value = (stack[at] as number) + step;
-            const limit = stack[at + 1] as number;
-            if (step > 0 ? value <= limit : value >= limit) {
-              stack[at] = value;
-              stack[at + 3] = value;
-              pc = c;
-              if (machine.spend()) return;
-            }
-            break;
-          }
-          case Op.ForCall: {
-            const at = base + a;
-            const target = stack[at];
-            const state = stack[at + 1];
-            frame.pc = pc;
-            if (target === machine.nextFunction && state instanceof LuaTable) {
-              const position = state.positionAfter(stack[at + 2]);
-              if (position < 0) machine.failWithoutPosition("invalid key to 'next'");
-              const occupied = state.nextOccupied(position);
-              for (let i = 1; i < b; i++) stack[at + 3 + i] = undefined;
-              stack[at + 3] = occupied < 0 ? undefined : state.keyAt(occupied);
-              if (occupied >= 0 && b > 1) stack[at + 4] = state.valueAt(occupied);
-              break;
-            }
-            const control = stack[at + 2];
-            if (target === machine.ipairsStep && state instanceof LuaTable && typeof control === 'number') {
-              const value = state.get(control + 1);
-              for (let i = 2; i < b; i++) stack[at + 3 + i] = undefined;
-              stack[at + 3] = value === undefined ? undefined : control + 1;
-              if (b > 1) stack[at + 4] = value;
-              break;
-            }
-            machine.invoke(target, [state, control], { kind: 'registers', at: at + 3, count: b });
+          callOther(machine, frame, at, argumentCount, c);
+          if (machine.hasSwitchedFrom(frame)) return;
+          if (machine.spend()) return;
+          break;
+        }
+        case Op.TailCall: {
+          const at = base + a;
+          const argumentCount = b >= 0 ? b : frame.top - at - 1;
+          const target = stack[at];
+          if (!(target instanceof Closure)) {
+            // The frame stays until the results arrive, because errors show its position. A Return follows.
+            callOther(machine, frame, at, argumentCount, -1);
             if (machine.hasSwitchedFrom(frame)) return;
             break;
           }
-          case Op.ForNext: {
-            const at = base + a;
-            if (stack[at + 3] !== undefined) {
-              stack[at + 2] = stack[at + 3];
-              pc = c;
-              if (machine.spend()) return;
-            }
+          frames.pop();
+          for (let i = 0; i < argumentCount; i++) stack[base + i] = stack[at + 1 + i];
+          frame = enter(thread, target, base, argumentCount, frame.results);
+          pc = 0;
+          if (machine.spend()) return;
+          break within;
+        }
+        case Op.Return: {
+          const from = base + a;
+          const count = b >= 0 ? b : frame.top - from;
+          const { results } = frame;
+          frames.pop();
+          if (results.kind !== 'registers') {
+            machine.deliver(results, stack.slice(from, from + count));
+            return;
+          }
+          const wanted = results.count;
+          const caller = frames[frames.length - 1] as LuaFrame;
+          if (wanted >= 0) {
+            for (let i = 0; i < wanted; i++) stack[results.at + i] = i < count ? stack[from + i] : undefined;
+          } else {
+            for (let i = 0; i < count; i++) stack[results.at + i] = stack[from + i];
+            caller.top = results.at + count;
+          }
+          frame = caller;
+          pc = caller.pc;
+          break within;
+        }
+        case Op.Vararg: {
+          const { varargs } = frame;
+          const count = b >= 0 ? b : varargs.length;
+          for (let i = 0; i < count; i++) stack[base + a + i] = varargs[i];
+          if (b < 0) {
+            frame.top = base + a + count;
+            machine.account(count * VALUE_BYTES);
+          }
+          break;
+        }
+        case Op.Closure: {
+          machine.account(CLOSURE_BYTES);
+          stack[base + a] = closureOf(prototype.prototypes[b], stack, base, cells);
+          break;
+        }
+        case Op.ClosureInCell: {
+          machine.account(CLOSURE_BYTES);
+          const cell = new Cell(undefined);
+          stack[base + a] = cell as unknown as LuaValue;
+          cell.value = closureOf(prototype.prototypes[b], stack, base, cells);
+          break;
+        }
+        case Op.ForPrepare: {
+          const at = base + a;
+          machine.prepareLoop(stack, at);
+          stack[at] = (stack[at] as number) - (stack[at + 2] as number);
+          pc = c;
+          break;
+        }
+        case Op.ForLoop: {
+          const at = base + a;
+          const step = stack[at + 2] as number;
+          const value = (stack[at] as number) + step;
+          const limit = stack[at + 1] as number;
+          if (step > 0 ? value <= limit : value >= limit) {
+            stack[at] = value;
+            stack[at + 3] = value;
+            pc = c;
+            if (machine.spend()) break slice;
+          }
+          break;
+        }
+        case Op.ForCall: {
+          const at = base + a;
+          const target = stack[at];
+          const state = stack[at + 1];
+          if (target === machine.nextFunction && state instanceof LuaTable) {
+            const position = state.positionAfter(stack[at + 2]);
+            if (position < 0) machine.failWithoutPosition("invalid key to 'next'");
+            const occupied = state.nextOccupied(position);
+            for (let i = 1; i < b; i++) stack[at + 3 + i] = undefined;
+            stack[at + 3] = occupied < 0 ? undefined : state.keyAt(occupied);
+            if (occupied >= 0 && b > 1) stack[at + 4] = state.valueAt(occupied);
             break;
           }
-          default:
-            throw new Error(`no such instruction: ${String(op)}`);
+          const control = stack[at + 2];
+          if (target === machine.ipairsStep && state instanceof LuaTable && typeof control === 'number') {
+            const value = state.get(control + 1);
+            for (let i = 2; i < b; i++) stack[at + 3 + i] = undefined;
+            stack[at + 3] = value === undefined ? undefined : control + 1;
+            if (b > 1) stack[at + 4] = value;
+            break;
+          }
+          machine.invoke(target, [state, control], { kind: 'registers', at: at + 3, count: b });
+          if (machine.hasSwitchedFrom(frame)) return;
+          break;
         }
+        case Op.ForNext: {
+          const at = base + a;
+          if (stack[at + 3] !== undefined) {
+            stack[at + 2] = stack[at + 3];
+            pc = c;
+            if (machine.spend()) break slice;
+          }
+          break;
+        }
+        default:
+          throw new Error(`no such instruction: ${String(op)}`);
       }
     }
-  } finally {
-    frame.pc = pc;
   }
+  frame.pc = pc;
 }
 
 /**

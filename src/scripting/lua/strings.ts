@@ -1,4 +1,5 @@
 /** Makes the strings of scripts so that they hold no more memory than the script is charged for. */
+import { hasWeakHash } from '../../resp/bytes-map.js';
 import { StringBuilder } from '../../resp/string-builder.js';
 import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
 import type { Machine } from './machine.js';
@@ -33,4 +34,9 @@ export function substring(machine: Machine, text: string, start: number, end: nu
 /** Makes V8 replace the tree of a concatenation, with 32 bytes for each piece, by its characters. */
 export function flatten(text: string): void {
   if (text.length >= SHORTEST_VIEW) /^/.test(text);
+}
+
+/** V8 keeps one copy of each property name, and compares two such strings by their addresses. */
+export function interned(text: string): string {
+  return hasWeakHash(text) ? text : Object.keys({ [text]: true })[0];
 }

@@ -21,7 +21,7 @@ export class CommandTiming {
   dearWriteMs = 0;
   private dirtyAtDearWrite = 0;
   /** The end time of the last command, which is the start time of the next one. Valid within one turn. */
-  private lastTimeMs = 0;
+  lastTimeMs = 0;
   private runCommand: Command | null = null;
   private runClient: Client | null = null;
   private runLength = 0;

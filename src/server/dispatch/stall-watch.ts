@@ -89,6 +89,11 @@ export class StallWatch {
       this.noteSlow();
   }
 
+  /** As {@link check}, with a time that has been read anyway. */
+  checkAt(monotonicMs: number): void {
+    if (monotonicMs >= this.slowAtMs) this.noteSlow();
+  }
+
   noteSlow(): void {
     if (this.client !== null && this.slowAtMs !== Infinity) this.announce(this.client, true);
     this.slowAtMs = Infinity;
