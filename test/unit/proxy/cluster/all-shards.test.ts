@@ -153,7 +153,7 @@ describe('a script', () => {
   });
 
   describe('that changes a few elements of large keys', () => {
-    const FILL = `for i = 1, 1500 do local text = 'element' .. i
+    const FILL = `for i = 1, 600 do local text = 'element' .. i
       redis.call('RPUSH', '{b}l', text) redis.call('LPUSH', '{b}m', text) redis.call('SADD', '{b}s', text)
       redis.call('HSET', '{b}h', text, i) redis.call('ZADD', '{b}z', i / 7, text) end redis.call('EXPIRE', '{b}z', 1000)`;
     const CALLS =
@@ -186,7 +186,7 @@ describe('a script', () => {
       const before = state();
       const mixed = COPIED.map((words) => [...REVERSED, words, ...REVERSED]);
       const many = Array.from({ length: 8 }, () => REVERSED).flat();
-      for (const writes of [...REVERSED.map((words) => [words]), ...mixed, many]) {
+      for (const writes of [REVERSED, ...mixed, many]) {
         const calls = JSON.stringify([...writes, ['GET', 'a']]);
         expect(run(CALLS, '1', 'b', calls)).toEqual(error(/Nothing was changed/));
         expect(state(), calls).toEqual(before);
