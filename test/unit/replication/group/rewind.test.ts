@@ -125,6 +125,25 @@ describe('a replaced master that starts', () => {
     expectReturn(group, { loads: 2, copies: 0 });
   });
 
+  it('takes no step in each turn while it is recovering and ahead of its master', () => {
+    const group = partedGroup({ directives: ['rdb-key-save-delay 200000'] });
+    const heal = group.part(['SET', 'dead', 'x'.repeat(50_000)], ['BGREWRITEAOF']);
+    group.each('a', 'lose power');
+    group.each('a', 'start');
+    group.untilHolds(() => group.stateOf('a')!.hasStarted);
+    heal();
+    const { server, replication } = group.service('a');
+    group.until(() => replication.history.offset > replication.group.machine.follower.wholeAtOffset);
+    let steps = 0;
+    // The answer to a member's waiting question makes such a turn.
+    replication.group.stepListeners.push(() => {
+      if (++steps < 100) server.platform.timers.endOfTurn(() => server.scheduleTurnEnd());
+    });
+    group.call('a', 'PING');
+    group.advance(50);
+    expect(steps).toBeLessThan(20);
+  });
+
   it('does not load a log that a snapshot replaces, and shows no empty dataset meanwhile', () => {
     const group = partedGroup({ directives: ['rdb-key-save-delay 50000'] });
     group.startWithUselessLog();
