@@ -18,6 +18,8 @@ import { StreamRecorder } from './stream-recorder.js';
 
 /** A member that has failed is `away` in the record well within this time. */
 const UNNOTICED_SECONDS = Math.ceil((2 * (SILENCE_MS + SHORT_ABSENCE_MS)) / 1000);
+/** Slow writes cause many rewrites with small increments. Each is looked at every second, and is in the index of all later ones. */
+const MOST_KEPT_INCREMENTS = 64;
 /** The name of the replicas for which an earlier process has kept increments. */
 const EARLIER_REPLICAS = '';
 
@@ -152,7 +154,8 @@ export class DiskBacklog {
       const keptBytes = this.keptBytes + (directory.sizeOf(this.nameOf(span)) ?? 0);
       const endOffset = recorder.spans.at(place + 1)?.offset ?? recorder.writtenOffset;
       // An increment grows to the size of the base, and stays whole for its last byte.
-      if (file === undefined || endOffset <= unneededOffset || keptBytes > 2 * reachBytes) {
+      const isTooMuch = keptBytes > 2 * reachBytes || kept.length === MOST_KEPT_INCREMENTS;
+      if (file === undefined || endOffset <= unneededOffset || isTooMuch) {
         recorder.drop(place + 1);
         break;
       }

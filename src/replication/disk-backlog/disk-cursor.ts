@@ -1,6 +1,6 @@
 /**
  * The position of a replica that is behind the backlog in memory. It reads the log, one block a turn and only as fast as the
- * replica takes it, until the backlog has the next byte.
+ * replica takes it, until the newer half of the backlog has the next byte.
  */
 import type { Span } from '../../persistence/aof/backlog-index.js';
 import type { FileHandle, Platform } from '../../platform/platform.js';
@@ -57,7 +57,7 @@ export class DiskCursor implements StreamCursor {
       return bytes;
     }
     // Only here, between two commands, because a filler differs from the message in memory.
-    if (this.offset + 1 >= backlog.first) {
+    if (this.continuesInMemory) {
       this.closeFile();
       this.decoder = new SpanDecoder();
       this.decoded = NO_BYTES;
@@ -73,6 +73,15 @@ export class DiskCursor implements StreamCursor {
     this.isClosed = true;
     this.closeFile();
     this.inMemory?.close();
+  }
+
+  /** Bytes in memory count for the replica's output limit, which may be no larger than the backlog. */
+  private get continuesInMemory(): boolean {
+    const { offset } = this;
+    const { backlog, recorder } = this.context;
+    if (offset + 1 < backlog.first) return false;
+    const isInLog = offset < recorder.writtenOffset && recorder.placeOf(offset) !== -1;
+    return !isInLog || backlog.offset - offset <= backlog.sizeBytes / 2;
   }
 
   private readonly fetchSoon = (): void => {

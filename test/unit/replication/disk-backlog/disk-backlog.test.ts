@@ -81,6 +81,27 @@ describe('in a plain group', () => {
     expect(comeBack()).toBe(0);
   });
 
+  it('a replica goes on from memory only where its output limit leaves room for new writes', () => {
+    master.configure('repl-backlog-size', '4mb');
+    master.configure('client-output-buffer-limit', 'replica 4mb 0 0');
+    for (let turn = 0; turn < 40; turn++) write(PAGE.repeat(3));
+    replica.call('REPLICAOF', master.host, PORT);
+    world.world.network.setLatency('master', 'replica', 50);
+    world.until(() => master.replication.replicas.list[0]?.readsDisk === false);
+    replica.process.pause();
+    for (let turn = 0; turn < 10; turn++) write(PAGE.repeat(3));
+    replica.process.resume();
+    expect([comeBack(), master.server.statistics.syncPartialOk]).toEqual([0, 1]);
+  });
+
+  it('the number of kept increments has a limit, however small they are', () => {
+    for (let turn = 0; turn < 70; turn++) {
+      master.call('INCR', 'count');
+      rewrite();
+    }
+    expect(increments().length).toBeLessThanOrEqual(65);
+  });
+
   it('a chained replica has the same offset', () => {
     comeBack();
     const chained = world.start('chained');
