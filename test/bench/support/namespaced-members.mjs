@@ -5,6 +5,8 @@ import { networkInterfaces } from 'node:os';
 import { ServedMembers } from '../../support/served-members.mjs';
 
 const BRIDGE = 'members';
+/** Otherwise the bridge takes the address of a link, whose packets then still arrive after it is cut off. */
+const BRIDGE_MAC = '02:00:00:00:07:fe';
 
 const run = (command) => execFileSync('sh', ['-ec', command]);
 
@@ -16,7 +18,7 @@ export class NamespacedMembers extends ServedMembers {
     if (Object.keys(networkInterfaces()).some((name) => name !== 'lo'))
       throw new Error('this changes the network, so run it with `unshare --net`');
     run(
-      `ip link set lo up; ip link add ${BRIDGE} up type bridge; ip address add 10.0.7.254/24 dev ${BRIDGE}`,
+      `ip link set lo up; ip link add ${BRIDGE} up address ${BRIDGE_MAC} type bridge; ip address add 10.0.7.254/24 dev ${BRIDGE}`,
     );
     const members = new NamespacedMembers(port);
     for (const number of numbers) await members.#addMachine(number);
