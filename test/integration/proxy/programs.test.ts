@@ -144,7 +144,8 @@ describe('in front of Redis', () => {
     expect(await client.pipeline('SET a 1', 'WAIT 1 0')).toEqual(['OK', 1]);
     await master.call('CLIENT', 'PAUSE', '100000', 'WRITE');
     client.send('INCR b', 'GET a', 'MULTI', 'INCR b', 'EXEC', 'GET a');
-    await expect.poll(() => master.call('INFO', 'clients'), PATIENTLY).toContain('blocked_clients:1');
+    // The sentinels' hellos are blocked too.
+    await expect.poll(() => master.call('CLIENT', 'LIST'), PATIENTLY).toMatch(/flags=b .* cmd=incr /);
     await master.kill();
     const unknown = { text: expect.stringMatching(/^UNCONFIRMED The outcome is unknown/) };
     expect(await client.take(6)).toEqual([unknown, '1', 'OK', 'QUEUED', unknown, '1']);

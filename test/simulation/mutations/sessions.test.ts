@@ -106,6 +106,6 @@ testMutations([
       ),
     plan: (seed) => proxyPlan(seed, REPLIES_JUST_LOST),
     timings: 6,
-    rules: ['each-command-once'],
+    rules: ['each-command-once', 'returned-data'],
   },
 ]);
