@@ -501,10 +501,11 @@ export class Member {
         },
       ]);
     // The group may have ended durable mode while this member had left. Then it joins as a new one does.
-    const size = outlook.others.at(0)?.group?.size;
-    const hasShrunk =
-      size?.acknowledgements === 0 && outlook.group.size.acknowledgements > 0 && outlook.others.length === 1;
-    if (hasShrunk && !folder.state.wasListed)
+    const size = outlook.others.find(({ group }) => group?.size.acknowledgements === 0)?.group?.size;
+    // Other members that have left may still answer, with the size of their time.
+    const isOutsider =
+      !folder.state.wasListed && (folder.state.hasLeft === true || outlook.others.length === 1);
+    if (size !== undefined && outlook.group.size.acknowledgements > 0 && isOutsider)
       return folder.save({ group: { ...outlook.group, size } }, () => this.lookSoon());
     if (folder.state.hasLeft === true) return folder.save({ hasLeft: false }, () => this.lookSoon());
     this.passwords.learn(outlook);

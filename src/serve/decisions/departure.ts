@@ -23,7 +23,10 @@ export function decideDeparture(outlook: Outlook, successors: readonly Report[])
     copies.some(({ server }) => server?.counts !== true)
   )
     return 'stay';
-  if (!mayHaveVote(outlook, list, own.name)) return 'leave';
+  // A single copy cannot elect itself, so a master whose hand-over has failed starts again and repeats it.
+  const mayLead = own.hasData && (own.server?.master ?? null) === null && group.size.acknowledgements > 0;
+  const lacksSuccessor = mayLead && copies.length === 1 && copies[0].server?.isLeading !== true;
+  if (!lacksSuccessor && !mayHaveVote(outlook, list, own.name)) return 'leave';
   return (list.isCluster ? isOwner(own) : own.server?.isLeading === true) ? 'hand-over' : 'stay';
 }
 

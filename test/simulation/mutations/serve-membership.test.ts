@@ -1,4 +1,5 @@
 /** Deliberate faults in the way that members of `vedette serve` form a group, join it and leave it. */
+import { expect, test } from 'vitest';
 import type { MembershipFacts, Voters } from '../../../src/failover/durable/membership-change.js';
 import { VOTER_POLICY } from '../../../src/failover/durable/policies/voters.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
@@ -14,7 +15,7 @@ import {
   slowReplacementInCluster,
   witnessChange,
 } from '../../../src/simulator/scenarios/served-scenarios.js';
-import { testMutations } from './mutation.js';
+import { simulate, testMutations } from './mutation.js';
 import { all, patch, wrapGetter, type Patch } from './patch.js';
 import { withProcedure } from './served-plans.js';
 
@@ -209,3 +210,8 @@ testMutations([
     rules: ['durable-writes', 'accept-loss', 'liveness'],
   },
 ]);
+
+// In about one timing of four the last hand-over fails, or a member that has left still answers when the other one returns.
+test.each([2, 3, 4, 5, 6, 7, 8])('a group shrinks to one member and grows again, in timing %i', (timing) => {
+  expect(simulate(withProcedure('one member and back')(`mutation-${timing}`))?.report).toBeUndefined();
+});
