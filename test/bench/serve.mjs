@@ -107,6 +107,8 @@ async function trial(members, event) {
   isOver = true;
   await counting;
   client.disconnect();
+  // A machine that is back sooner was suspected in vain, and the group would then wait longer for the next one.
+  if (event === 'cut' || event === 'freeze') await sleep(REST_MS);
   repair?.();
   await sleep(REST_MS);
   await members.untilReady(...THREE);
