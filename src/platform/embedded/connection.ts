@@ -230,14 +230,14 @@ export class EmbeddedConnection implements Connection {
   private get appliesFaults(): boolean {
     if (this.target !== null || this.peer === null) return this.peer !== null;
     const { inner } = this;
-    if (inner !== null && this.links.wasOpenedInside(inner.remotePort)) this.peer = null;
+    if (inner !== null && this.links.wasOpenedInside(inner)) this.peer = null;
     return this.peer !== null;
   }
 
   /** Handles the events of the real connection. */
   private readonly innerHandler: ConnectionHandler = {
     onConnect: () => {
-      this.links.opened(this.localPort, this);
+      this.links.opened(this);
       this.incoming.push({ kind: 'connect' });
     },
     onData: (chunk) => {

@@ -8,8 +8,8 @@ export class EmbeddedLinks {
   private readonly connections = new Set<EmbeddedConnection>();
   /** The process that listens on a port, or did last: an address still belongs to its process while that is down. */
   private readonly listeners = new Map<number, Party>();
-  /** Open connections that were opened within this process, by local port. */
-  private readonly openedInside = new Map<number, Connection>();
+  /** Open connections that were opened within this process, by both ports: the system gives one local port to connections with different targets. */
+  private readonly openedInside = new Map<string, Connection>();
 
   constructor(readonly machine: Pick<Platform, 'clock' | 'timers'>) {}
 
@@ -57,15 +57,15 @@ export class EmbeddedLinks {
     this.closed(connection);
   }
 
-  opened(localPort: number, connection: Connection): void {
-    this.openedInside.set(localPort, connection);
+  opened(connection: Connection): void {
+    this.openedInside.set(`${connection.localPort} ${connection.remotePort}`, connection);
   }
 
   closed(connection: Connection): void {
-    for (const [port, known] of this.openedInside) if (known === connection) this.openedInside.delete(port);
+    for (const [ports, known] of this.openedInside) if (known === connection) this.openedInside.delete(ports);
   }
 
-  wasOpenedInside(remotePort: number): boolean {
-    return this.openedInside.has(remotePort);
+  wasOpenedInside(accepted: Connection): boolean {
+    return this.openedInside.has(`${accepted.remotePort} ${accepted.localPort}`);
   }
 }

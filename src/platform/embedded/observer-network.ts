@@ -34,7 +34,7 @@ export class ObserverNetwork implements Network {
     const connection: Connection = this.machine.connect(address, options, {
       onConnect: () => {
         // The accepting side learns from this that the connection does not come from an outside program.
-        links.opened(connection.localPort, connection);
+        links.opened(connection);
         handler.onConnect();
       },
       onData: (chunk) => handler.onData(chunk),

@@ -9,7 +9,7 @@ import {
   type EmbeddedExit,
   type LinkRule,
 } from '../../../src/platform/embedded/index.js';
-import type { Network } from '../../../src/platform/platform.js';
+import type { Connection, Network } from '../../../src/platform/platform.js';
 import { VirtualWorld, type VirtualProcess } from '../../../src/platform/virtual/index.js';
 import { RecordingHandler } from './recording-handler.js';
 import { closeCode, send } from './virtual-fixture.js';
@@ -189,6 +189,17 @@ describe('an embedded process', () => {
 });
 
 describe('a cut link', () => {
+  it('stops an outside client whose local port a connection inside has too, for another target', () => {
+    const client = opened(machine.network);
+    links.opened({ localPort: client.connection.localPort, remotePort: PORT + 1 } as Connection);
+    links.apply(CUT);
+    send(client, 'a');
+    settle();
+    expect(client.received).toBe('');
+    links.heal();
+    until(() => client.received === '<a>');
+  });
+
   it('data sent in both directions during a cut is delivered in order when the link heals', () => {
     const client = opened(peer.network);
     links.apply(CUT);
