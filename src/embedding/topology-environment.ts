@@ -113,7 +113,7 @@ export class TopologyEnvironment {
     this.exported = null;
     // The system closes a socket at the end of the turn in which it is asked to.
     for (let turn = 0; turn < TURNS_TO_CLOSE; turn++) {
-      await new Promise<void>((resolve) => this.platform.timers.endOfTurn(resolve));
+      await new Promise<void>((resolve) => this.platform.timers.endOfTurn(() => resolve()));
     }
   }
 

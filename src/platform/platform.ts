@@ -28,6 +28,8 @@ export interface Timer {
   cancel(): void;
 }
 
+export type TurnEnd = (isEarly?: boolean) => void;
+
 export interface Timers {
   /** Calls back once after at least `delayMs`. */
   after(delayMs: number, callback: () => void): Timer;
@@ -36,8 +38,10 @@ export interface Timers {
   /**
    * Calls back once at the end of this turn of the event loop, when the events that are ready have been handled. A
    * server writes its output at this point.
+   * @param mayBeEarly the callback only waits to save writes, so it may follow the present read if no other event is expected.
+   * Callbacks keep their order in any case.
    */
-  endOfTurn(callback: () => void): void;
+  endOfTurn(callback: TurnEnd, mayBeEarly?: boolean): void;
 }
 
 export interface Randomness {

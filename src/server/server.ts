@@ -391,22 +391,7 @@ export class Server {
   scheduleTurnEnd(): void {
     if (this.turnEndScheduled) return;
     this.turnEndScheduled = true;
-    this.platform.timers.endOfTurn(this.endTurn);
-  }
-
-  /**
-   * Lets the present event decide when its turn ends. Returns false if the end is scheduled already. Otherwise {@link releaseTurnEnd}
-   * must follow.
-   */
-  holdTurnEnd(): boolean {
-    if (this.turnEndScheduled) return false;
-    return (this.turnEndScheduled = true);
-  }
-
-  /** @param isAlone no other event is expected in this turn, so it ends at once */
-  releaseTurnEnd(isAlone: boolean): void {
-    if (isAlone) this.endTurn();
-    else this.platform.timers.endOfTurn(this.endTurn);
+    this.platform.timers.endOfTurn(this.endTurn, true);
   }
 
   /** Discards MULTI and WATCH state. */

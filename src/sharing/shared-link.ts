@@ -9,7 +9,6 @@ import type { MemoryAccount } from './inbox.js';
 import { Subflow, SUBFLOW_COUNT } from './subflow.js';
 import { VirtualConnection } from './virtual-connection.js';
 
-const LONE_FRAMES = 4;
 /** The windows of a link together grow by this much at most. That limits the input which paused connections can collect. */
 const WINDOW_GROWTH_BYTES = 32 * 1024 * 1024;
 /** Frames without data are never refused. So many of them wait only for a peer that sends and does not read. */
@@ -47,10 +46,6 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   private ending: Timer | null = null;
   private readonly connections = new Map<number, VirtualConnection>();
   private lastNumber = 0;
-  private lastWriter = 0;
-  private lastReader = 0;
-  /** How many frames of data in a row were for that connection, up to {@link LONE_FRAMES}. */
-  private repeatedFrames = 0;
   private isFlushScheduled = false;
   private readonly deferred: VirtualConnection[] = [];
   private readonly unestablished: VirtualConnection[] = [];
@@ -93,11 +88,6 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
 
   get isExhausted(): boolean {
     return this.lastNumber === LAST_NUMBER;
-  }
-
-  /** A connection that is heard several times in a row is probably the only busy one. */
-  get hasLoneReader(): boolean {
-    return this.repeatedFrames === LONE_FRAMES;
   }
 
   get ends(): Ends {
@@ -206,14 +196,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     onOpened(this.add(number, ADDRESS.test(address) ? address : undefined));
   }
 
-  /** Another link has had input since this one. */
-  noteOtherReader(): void {
-    this.repeatedFrames = 0;
-  }
-
   onDataFrame(number: number, bytes: Buffer, start: number, end: number): void {
-    this.repeatedFrames = number === this.lastReader ? Math.min(this.repeatedFrames + 1, LONE_FRAMES) : 0;
-    this.lastReader = number;
     const problem = this.find(number)?.onDataFrame(this.readIndex, bytes, start, end) ?? null;
     if (problem !== null) this.onInvalidFrame(`connection ${number} ${problem}`);
   }
@@ -246,13 +229,6 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     if (this.isFlushScheduled) return;
     this.isFlushScheduled = true;
     this.owner.onOutput();
-  }
-
-  /** A connection that writes twice in a row is probably the only busy one, and does not wait unless a batch has begun. */
-  onWritten({ number }: VirtualConnection): void {
-    if (number === this.lastWriter && !this.isFlushScheduled) this.first.writer.flush();
-    else this.scheduleFlush();
-    this.lastWriter = number;
   }
 
   awaitTurn(connection: VirtualConnection): void {

@@ -129,8 +129,7 @@ export class VirtualConnection implements Connection {
     if (this.bufferedBytes > 0) return 0;
     let at = 0;
     for (let sent; at < length && (sent = this.sendFrame(bytes, at, length)) > 0;) at += sent;
-    if (at > 0 && this.burstBytes === 0) this.link.onWritten(this);
-    else if (at > 0) this.link.scheduleFlush();
+    if (at > 0) this.link.scheduleFlush();
     return at;
   }
 

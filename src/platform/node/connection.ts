@@ -15,6 +15,7 @@ import type { ReadBuffer } from './read-buffer.js';
 import { readToTheEnd } from './read-to-the-end-socket.js';
 import type { SocketLookUp } from './socket-look-up.js';
 import { socketName } from './socket-path.js';
+import { turnEnds } from './turn-ends.js';
 
 /** Other runtimes imitate Node's handles, and their descriptors need not be those of the system. */
 const HAS_SYSTEM_DESCRIPTORS = process.versions.bun === undefined && process.versions.deno === undefined;
@@ -126,7 +127,15 @@ export class NodeConnection implements Connection {
     const onread: OnReadOpts = {
       buffer: readBuffer.bytes,
       callback: (length) => {
-        if (!this.finished) this.handler.onData(this.readBuffer.filled(length));
+        if (this.finished) return true;
+        turnEnds.beginRead(length);
+        try {
+          this.handler.onData(this.readBuffer.filled(length));
+        } catch (error) {
+          turnEnds.endLate();
+          throw error;
+        }
+        turnEnds.endRead();
         return true;
       },
     };

@@ -2,8 +2,9 @@
  * Timers on Node's event loop. A timer never fires early, because a peer must not be suspected too soon. Node itself
  * counts from the truncated time at which the turn of the event loop began, which may be milliseconds ago.
  */
-import type { Timer, Timers } from '../platform.js';
+import type { Timer, Timers, TurnEnd } from '../platform.js';
 import { eventLoop, uptimeMs } from './event-loop.js';
+import { turnEnds } from './turn-ends.js';
 
 /** Node turns longer delays into 1 ms, so longer waits consist of several steps. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
@@ -55,7 +56,7 @@ export class NodeTimers implements Timers {
     return eventLoop.interval(Math.min(intervalMs, LONGEST_DELAY_MS), callback, this.isBackground);
   }
 
-  endOfTurn(callback: () => void): void {
-    eventLoop.immediate(callback);
+  endOfTurn(callback: TurnEnd, mayBeEarly = false): void {
+    turnEnds.add(callback, mayBeEarly);
   }
 }

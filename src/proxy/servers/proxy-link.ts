@@ -40,9 +40,9 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   private waitedTurns = 0;
   private batchBytes = 0;
   /** A batch that grows waits for the commands that have arrived meanwhile. The loop does not sleep for that. */
-  private readonly endTurn = (): void => {
+  private readonly endTurn = (isEarly = false): void => {
     const { length } = this.link.first.writer;
-    if (length > this.batchBytes && length < FULL_BATCH_BYTES && ++this.waitedTurns < MOST_BATCH_TURNS) {
+    if (!isEarly && length > this.batchBytes && length < FULL_BATCH_BYTES && ++this.waitedTurns < MOST_BATCH_TURNS) {
       this.batchBytes = length;
       return this.onOutput();
     }
@@ -119,7 +119,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   }
 
   onOutput(): void {
-    this.context.platform.timers.endOfTurn(this.endTurn);
+    this.context.platform.timers.endOfTurn(this.endTurn, true);
   }
 
   onLinkClosed(problem: string | null): void {

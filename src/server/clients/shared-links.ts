@@ -34,7 +34,6 @@ export class SharedLinks {
   private probing: Timer | null = null;
   private readonly unflushed: SharedLink[] = [];
   private isEndingTurn = false;
-  private lastRead: SharedLink | null = null;
   /** The input of paused clients. Their windows limit it, as the kernel does for sockets. */
   private readonly memory = { usedBytes: 0 };
 
@@ -124,17 +123,11 @@ export class SharedLinks {
     }
   }
 
-  /** No other commands would join the turn of a lone client. */
   private read(link: SharedLink, subflow: Subflow, chunk: Buffer): void {
-    const { server } = this;
-    const holdsTurnEnd = server.holdTurnEnd();
-    if (link !== this.lastRead) link.noteOtherReader();
-    this.lastRead = link;
     this.isReading = true;
     link.onData(chunk, subflow);
     this.isReading = false;
-    server.propagation.endSharedUnit();
-    if (holdsTurnEnd) server.releaseTurnEnd(link.hasLoneReader);
+    this.server.propagation.endSharedUnit();
   }
 
   private permits(user: User): boolean {
@@ -161,7 +154,6 @@ export class SharedLinks {
       onLinkClosed: (problem) => {
         this.links.delete(link);
         this.silent.delete(link);
-        this.lastRead = null;
         onClosed();
         if (problem !== null) server.log.warning(`Closing the shared link of ${peer}: ${problem}`);
       },
