@@ -28,6 +28,8 @@ export class OutgoingStream implements PropagationSink {
   readonly barriers = new StreamBarriers();
   /** Called when the backlog was created, emptied or dropped. */
   onNewBacklog: () => void = () => undefined;
+  /** The offset after the last PING, request for acknowledgements or record of the group. */
+  lastControlOffset: Offset = START;
   private currentBacklog: Backlog | null = null;
   private offsetWithoutBacklog: Offset = START;
   private lastWrite: Offset = START;
@@ -89,7 +91,7 @@ export class OutgoingStream implements PropagationSink {
   restartAt(offset: Offset): void {
     const sizeBytes = this.currentBacklog?.sizeBytes;
     this.offsetWithoutBacklog = offset;
-    this.lastWrite = offset;
+    this.lastWrite = this.lastControlOffset = offset;
     this.currentBacklog = sizeBytes === undefined ? null : new Backlog(sizeBytes, offset);
     this.barriers.clear();
     this.forgetSelection();
@@ -146,6 +148,7 @@ export class OutgoingStream implements PropagationSink {
 
   private appendControlCommand(bytes: Buffer): void {
     this.currentBacklog?.append(bytes);
+    this.lastControlOffset = this.offset;
     this.onAppend();
   }
 

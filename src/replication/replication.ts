@@ -46,6 +46,7 @@ import type { ReplconfOptions } from './master/replica-session.js';
 import { Replicas } from './master/replicas.js';
 import { datasetAt, type Rewind } from './rewind/rewind.js';
 import { ServerRole, type ClusterNode, type DatasetDefect, type DatasetEvent } from './server-role.js';
+import { StreamBatches } from './master/stream-batches.js';
 import { SyncService } from './master/sync-service.js';
 import { PeriodicWork } from './periodic-work.js';
 import { TranslatedHistory } from './translated-history.js';
@@ -65,6 +66,7 @@ export class Replication {
   readonly history: History;
   readonly translated: TranslatedHistory;
   readonly replicas: Replicas;
+  readonly batches: StreamBatches;
   readonly diskBacklog: DiskBacklog;
   readonly fullSync: FullSync;
   readonly waiters: AckWaiters;
@@ -104,6 +106,8 @@ export class Replication {
     );
     this.replicas = new Replicas(server, () => turnEnd.noteProgress());
     this.replicas.guard(this.history);
+    this.batches = new StreamBatches(server, this.history.stream, this.replicas);
+    server.closeListeners.push(() => this.batches.close());
     this.diskBacklog = new DiskBacklog(server, this.aof, this.history, this.replicas, () => this.group);
     this.translated = new TranslatedHistory(server, this.replicas, turnEnd.onStreamAppended);
     const record = new DatasetRecord(server);

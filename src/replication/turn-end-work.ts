@@ -63,7 +63,7 @@ export class TurnEndWork {
     replicas.disconnectAnswered();
     if (this.hasNewStreamBytes) {
       this.hasNewStreamBytes = false;
-      replicas.feed();
+      replication.batches.feed();
     }
     // The clients of a durable group's master wait for this.
     if (role === null || !acknowledged.group.isEnabled) return;

@@ -177,7 +177,11 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     if (group.isLeading) {
       this.leadingSinceMs = Math.min(this.leadingSinceMs, this.nowMs);
       const reachedOffset = Math.min(members.reachedOffset, stream.offset, group.limitOffset);
-      this.reachedOffset = Math.max(this.reachedOffset, reachedOffset);
+      if (reachedOffset > this.reachedOffset) {
+        this.reachedOffset = reachedOffset;
+        // The times of fsyncs vary, so there all replicas compete for each write.
+        this.replicas.chooseSpares(this.countsDisks ? -1 : reachedOffset);
+      }
       lease.noteReached(this.reachedOffset, this.nowMs);
     } else {
       lease.end();
@@ -307,6 +311,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     this.isStillMaster = false;
     this.reachedOffset = 0;
     this.knownOffset = 0;
+    this.replicas.chooseSpares(-1);
     this.lease.end();
     this.setGate(null);
     this.hasDisconnectedClients = false;

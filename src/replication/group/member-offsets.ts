@@ -61,7 +61,8 @@ export class MemberOffsets {
     onDisk: boolean,
   ): void {
     let connected = 0;
-    greatest.fill(-1);
+    // `fill` would be a call into C++.
+    for (let i = 0; i < needed; i++) greatest[i] = -1;
     for (let i = 0; i < sessions.length; i++) {
       const session = sessions[i];
       if (session.memberId === null || !replicas.has(session.memberId)) continue;

@@ -1,4 +1,4 @@
-/** The times of a master's lease, whose length is `durable-lease`. failover/durable/times.ts has all others. */
+/** The times of a master's batches and of its lease, whose length is `durable-lease`. failover/durable/times.ts has all others. */
 
 /** Two samples of the stream are at least so far apart, so that a busy master keeps few of them. */
 export const SAMPLE_INTERVAL_MS = 10;
@@ -6,3 +6,7 @@ export const SAMPLE_INTERVAL_MS = 10;
 export const RENEWAL_MARGIN_MS = 3;
 /** The time between two requests for acknowledgements while none is answered, because each one grows the stream. */
 export const REQUEST_INTERVAL_MS = 50;
+/** A spare replica gets the stream this often. A lone client waits as long when it is needed in the place of another one. */
+export const BATCH_MS = 20;
+/** When a reply has waited this long, the next write goes to all replicas. */
+export const LATE_REPLY_MS = BATCH_MS / 10;

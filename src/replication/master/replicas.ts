@@ -3,7 +3,8 @@
  * are silent or send invalid commands.
  *
  * The stream is written to the replicas' sockets before the clients' replies of the same turn (see `Server.beforeReplies`).
- * A write that a client saw acknowledged has therefore been handed to the kernel for every online replica.
+ * A write that a client saw acknowledged has therefore been handed to the kernel for every online replica, except for the spare ones
+ * of a durable group.
  */
 import { toLowerAscii } from '../../resp/ascii.js';
 import type { Client } from '../../server/clients/client.js';
@@ -95,13 +96,30 @@ export class Replicas {
     };
   }
 
-  /** Sends new bytes of the stream to every online replica. */
-  feed(): void {
-    for (const session of this.sessions.values()) {
+  /** Whether some replica is spare, and no member of the group objects to batches (stream-batches.ts). */
+  get acceptBatches(): boolean {
+    let hasSpare = false;
+    for (const session of this.list) {
+      if (session.memberId !== null && !session.acceptsBatches) return false;
+      hasSpare ||= session.isSpare;
+    }
+    return hasSpare;
+  }
+
+  /** Enough members have confirmed this offset, so those that have not are spare. With -1 none is. */
+  chooseSpares(reachedOffset: number): void {
+    for (const session of this.list)
+      session.isSpare = session.memberId !== null && session.confirmedOffset(false) < reachedOffset;
+  }
+
+  /** Sends new bytes of the stream to every online replica, and to a spare one only if there are so many. */
+  feed(batchBytes: number): void {
+    for (const session of this.receivers) {
       if (session.isStopped) {
         session.client.close();
         continue;
       }
+      if (session.isSpare && session.pendingBytes < batchBytes) continue;
       session.pump();
       if (session.pendingBytes > 0) this.server.clients.checkOutputLimit(session.client);
     }
@@ -112,7 +130,7 @@ export class Replicas {
    * REPLCONF ACK gets no reply.
    */
   disconnectAnswered(): void {
-    for (const session of this.sessions.values()) {
+    for (const session of this.receivers) {
       if (session.client.reply.pendingBytes > 0) this.disconnectForReply(session.client);
     }
   }

@@ -49,6 +49,8 @@ export class Dispatcher {
   private isErrorCounted = false;
 
   readonly timing: CommandTiming;
+  /** When an application has last read or written data of a durable group on this server, by the steady clock. */
+  dataUsedAtMs = -Infinity;
 
   constructor(private readonly server: Server) {
     this.timing = new CommandTiming(server);
@@ -284,6 +286,7 @@ export class Dispatcher {
     this.execute(client, command, request);
     if (isPlain) client.plainReplyBytes += client.reply.pendingBytes - before;
     else client.usesData = true;
+    if (!isPlain && !client.isTrusted && !client.isHidden) this.dataUsedAtMs = this.server.steadyNowMs;
   }
 
   /** Counts a command whose wait ended without another execution. */

@@ -1,0 +1,78 @@
+/**
+ * Sends the stream in batches to the replicas of a durable group that no reply waits for. To wake a replica for one write costs
+ * ten times as much as the write.
+ *
+ * The replicas that have confirmed the latest write get the next one at once, and the others are *spare*. A spare replica that
+ * confirms a write first takes the place of a slower one. So a replica that stalls or dies delays replies by one batch at most.
+ * What is acknowledged does not depend on any of this.
+ */
+import type { Timer } from '../../platform/platform.js';
+import type { Server } from '../../server/server.js';
+import { BATCH_MS, LATE_REPLY_MS } from '../group/times.js';
+import type { OutgoingStream } from '../outgoing-stream.js';
+import type { Replicas } from './replicas.js';
+
+/** With fewer turns in a batch its timer costs as much as it saves. */
+const FEWEST_TURNS = 4;
+/** A larger batch saves nothing more. */
+const FULL_BATCH_BYTES = 32 * 1024;
+
+export class StreamBatches {
+  /** Runs while the master is busy enough for batches. */
+  private timer: Timer | null = null;
+  /** The turns that have added to the stream in this interval. */
+  private turns = 0;
+  private intervalBeganMs = 0;
+  /** The end of the stream at the last {@link feed}. */
+  private fedOffset = 0;
+  private isDue = false;
+
+  constructor(
+    private readonly server: Server,
+    private readonly stream: OutgoingStream,
+    private readonly replicas: Replicas,
+  ) {}
+
+  /** Sends the new bytes of this turn to the replicas that need them now. */
+  feed(): void {
+    const { stream } = this;
+    // WAIT, a lease and a change of the group need the answers to control commands.
+    const isUrgent = this.isDue || stream.lastControlOffset > this.fedOffset;
+    this.fedOffset = stream.offset;
+    this.isDue = false;
+    const mayWait = !isUrgent && this.replicas.acceptBatches;
+    if (mayWait) this.countTurn();
+    this.replicas.feed(mayWait && this.timer !== null && !this.isReplyLate ? FULL_BATCH_BYTES : 0);
+  }
+
+  close(): void {
+    this.timer?.cancel();
+    this.timer = null;
+  }
+
+  private get isReplyLate(): boolean {
+    const { heldReplies, steadyClock, steadyNowMs } = this.server;
+    return steadyClock.toMonotonic(steadyNowMs) - heldReplies.oldestMs > LATE_REPLY_MS;
+  }
+
+  private countTurn(): void {
+    this.turns++;
+    if (this.timer !== null) return;
+    const { steadyNowMs, platform } = this.server;
+    if (steadyNowMs - this.intervalBeganMs >= BATCH_MS) {
+      this.intervalBeganMs = steadyNowMs;
+      this.turns = 1;
+    } else if (this.turns > FEWEST_TURNS) {
+      this.turns = 0;
+      this.timer = platform.timers.every(BATCH_MS, this.endInterval);
+    }
+  }
+
+  private readonly endInterval = (): void => {
+    if (this.turns < FEWEST_TURNS) this.close();
+    this.turns = 0;
+    // Bytes of an unfinished turn must reach the log first.
+    if (this.stream.offset === this.fedOffset) this.replicas.feed(0);
+    else this.isDue = true;
+  };
+}
