@@ -103,10 +103,10 @@ export interface Connection {
    */
   write(bytes: Buffer): void;
   /**
-   * A cheaper way to send the first `length` bytes of a buffer. Returns how many of them the kernel has accepted, which
+   * A cheaper way to send `length` bytes of a buffer. Returns how many of them the kernel has accepted, which
    * may be none. The caller gives the others to `write`.
    */
-  tryWrite?(bytes: Buffer, length: number): number;
+  tryWrite?(bytes: Buffer, length: number, start?: number): number;
   /** A virtual connection collects its output until the end of the turn. This sends it at once. */
   sendNow?(): void;
   /** Chunks may be longer than 64 KiB from now on. A value that two chunks divide has to be copied, and this makes that rarer. */
@@ -250,11 +250,11 @@ export interface FileHandle {
    */
   write(bytes: Buffer, callback: (error: NodeJS.ErrnoException | null) => void): void;
   /**
-   * Writes the whole buffer to the operating system before it returns; the bytes are not yet durable. For a log that
+   * Writes the buffer, or its first bytes, to the operating system before it returns; the bytes are not yet durable. For a log that
    * must have each write before the client gets the reply. May be called during a sync, but not during a {@link write}.
    * @throws the system's error; part of the buffer may then be in the file
    */
-  writeSync(bytes: Buffer): void;
+  writeSync(bytes: Buffer, length?: number): void;
   /** Reads up to `maxBytes` from the current position. An empty buffer means the end. The bytes may lie in `room`, which has at least that size. */
   read(
     maxBytes: number,

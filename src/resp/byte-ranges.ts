@@ -3,9 +3,12 @@
  * too. So these functions take four bytes at a time, through a DataView that each buffer gets once and keeps.
  */
 
-/** Up to these lengths a loop is faster than a call into C++. */
-const SHORT_COPY_BYTES = 160;
-const SHORT_COMPARISON_BYTES = 256;
+/**
+ * Up to these lengths a loop is better than a call into C++. Under full load the call wins from half of them on, by some
+ * nanoseconds. But after each sleep of the process its code has left the caches, and it takes a microsecond.
+ */
+const SHORT_COPY_BYTES = 384;
+const SHORT_COMPARISON_BYTES = 512;
 const SHORT_TEXT_LENGTH = 24;
 const SCRATCH_BYTES = 8 * 1024;
 
@@ -19,6 +22,10 @@ interface ViewedBuffer extends Buffer {
 /** A view of the same bytes that reads and writes words at any position. */
 export function viewOf(bytes: ViewedBuffer): DataView {
   return bytes[VIEW] ?? addView(bytes);
+}
+
+export function hasView(bytes: ViewedBuffer): boolean {
+  return bytes[VIEW] !== undefined;
 }
 
 function addView(bytes: ViewedBuffer): DataView {

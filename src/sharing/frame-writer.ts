@@ -1,6 +1,6 @@
 /** Collects the frames of a shared link, and writes them together. */
 import type { Connection } from '../platform/platform.js';
-import { allocateBytes, copyBytes, NO_BYTES, withView, writeLatin1 } from '../resp/byte-ranges.js';
+import { allocateBytes, copyBytes, hasView, NO_BYTES, withView, writeLatin1 } from '../resp/byte-ranges.js';
 import { Frame, HEADER_BYTES, LONGEST_DATA_BYTES, SHORT_DATA_BYTES, writeHeader } from './frames.js';
 
 /** More than this is written without waiting for the end of the turn. */
@@ -35,7 +35,8 @@ export class FrameWriter {
 
   data(number: number, bytes: Buffer, start: number, end: number): void {
     const at = this.begin(number, Frame.Data, end - start, end - start);
-    if (start === 0 && end === bytes.length) this.buffer.set(bytes, at);
+    if (start === 0 && (end > SHORT_DATA_BYTES || !hasView(bytes)) && end === bytes.length)
+      this.buffer.set(bytes, at);
     else copyBytes(bytes, start, this.buffer, at, end - start);
   }
 

@@ -123,12 +123,12 @@ export class VirtualConnection implements Connection {
     if (this.creditBytes > 0) this.link.awaitTurn(this);
   }
 
-  tryWrite(bytes: Buffer, length: number): number {
+  tryWrite(bytes: Buffer, length: number, start = 0): number {
     if (this.phase !== Phase.Open) return length;
     if (length > SHORT_DATA_BYTES || this.burstBytes > 0) this.measure(length);
     if (this.bufferedBytes > 0) return 0;
     let at = 0;
-    for (let sent; at < length && (sent = this.sendFrame(bytes, at, length)) > 0;) at += sent;
+    for (let sent; at < length && (sent = this.sendFrame(bytes, start + at, start + length)) > 0;) at += sent;
     if (at > 0) this.link.scheduleFlush();
     return at;
   }

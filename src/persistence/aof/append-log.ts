@@ -282,7 +282,7 @@ export class AppendLog implements PropagationSink {
     this.mark();
     if (this.flushDelayMs > 0) server.platform.processes.blockingSleep(this.flushDelayMs);
     try {
-      this.handle.writeSync(buffer.content);
+      this.handle.writeSync(buffer.bytes, buffer.length);
     } catch (error) {
       this.writeFailed(error);
       return false;
@@ -361,10 +361,9 @@ export class AppendLog implements PropagationSink {
   private syncIfDue(): void {
     const { policy, server } = this;
     if (this.syncsRunning > 0) return;
-    const nowMs = server.platform.clock.nowMs();
     const isPeriodic = policy === 'everysec' || this.isHeldBack;
     const isDue =
-      policy === 'always' || (isPeriodic && Math.abs(nowMs - this.lastSyncMs) >= SYNC_INTERVAL_MS);
+      policy === 'always' || (isPeriodic && Math.abs(server.nowMs - this.lastSyncMs) >= SYNC_INTERVAL_MS);
     const isWanted = server.heldReplies.awaitsLog || (isDue && !this.owner.maySkipSync());
     if (isWanted) this.startSync(() => undefined);
   }

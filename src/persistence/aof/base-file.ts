@@ -14,7 +14,7 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from '../snapshot/snapshot-walk.js';
 import { timestampLine } from './command-buffer.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
-import { positionMark, termLine } from './position-marks.js';
+import { LONGEST_MARK_BYTES, termLine, writeMark } from './position-marks.js';
 import { typeOf } from '../../value-types/index.js';
 
 /** Bytes that are written to the file at a time, and produced between two events. */
@@ -57,7 +57,8 @@ export class CommandFrame implements FileFrame {
     if (position === null) return NOTHING;
     const term = termLine(position, null);
     const checksum = extendChecksum(this.checksum, Buffer.from(term, 'latin1'));
-    return Buffer.from(`${term}${positionMark(position, null, checksum)}\r\n`, 'latin1');
+    const lines = Buffer.alloc(term.length + LONGEST_MARK_BYTES);
+    return lines.subarray(0, writeMark(lines, lines.write(term, 'latin1'), position, null, checksum));
   }
 }
 

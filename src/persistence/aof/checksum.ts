@@ -6,12 +6,15 @@ import { STAGE_BYTES, Word } from '../../kernels/code/areas.js';
 import { SHORTEST_FOLDED_BYTES } from '../../kernels/code/folding.js';
 import { kernels, setWordOf, staged, wordOf, workspace } from '../../kernels/workspace.js';
 import { crc32 } from '../../platform/node/crc32.js';
-import { viewOf } from '../../resp/byte-ranges.js';
+import { allocateBytes, viewOf } from '../../resp/byte-ranges.js';
 
 const POLYNOMIAL = 0xedb88320;
 /** Eight tables of 256 entries, for eight bytes at a time. */
 const TABLES = makeTables();
 const SHORTEST_FOR_ZLIB_BYTES = 512;
+const HEXADECIMAL = '0123456789abcdef';
+const DIGITS = 8;
+const formatted = allocateBytes(DIGITS);
 
 export const EMPTY_CHECKSUM = 0;
 
@@ -52,9 +55,15 @@ function extendByTables(checksum: number, bytes: Buffer, start: number, end: num
   return ~crc;
 }
 
+/** Writes eight hexadecimal digits. Returns the position after them. */
+export function writeChecksum(target: Buffer, start: number, checksum: number): number {
+  for (let i = 0; i < DIGITS; i++)
+    target[start + i] = HEXADECIMAL.charCodeAt((checksum >>> (28 - 4 * i)) & 15);
+  return start + DIGITS;
+}
+
 export function formatChecksum(checksum: number): string {
-  // V8 formats small integers much faster than one of 32 bits.
-  return (checksum >>> 16).toString(16).padStart(4, '0') + (checksum & 0xffff).toString(16).padStart(4, '0');
+  return formatted.latin1Slice(0, writeChecksum(formatted, 0, checksum));
 }
 
 function makeTables(): Int32Array {

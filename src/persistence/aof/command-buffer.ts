@@ -9,7 +9,7 @@ import { NO_DATABASE } from '../../server/dispatch/propagation.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
 import type { LogSection } from './log-backlog.js';
-import { positionMark, termLine, type LogEnd } from './position-marks.js';
+import { LONGEST_MARK_BYTES, termLine, writeMark, type LogEnd } from './position-marks.js';
 
 const INITIAL_BYTES = 64 * 1024;
 const LARGEST_KEPT_BYTES = 1024 * 1024;
@@ -48,11 +48,6 @@ export class CommandBuffer implements LogSection {
     return extendChecksum(this.checksum, this.bytes, this.checkedBytes, this.sectionStart);
   }
 
-  /** The bytes added since {@link clear}. Valid until more are added. */
-  get content(): Buffer {
-    return this.bytes.subarray(0, this.used);
-  }
-
   /** @param databaseIndex -1 for MULTI and EXEC, which need no SELECT */
   add(databaseIndex: number, bytes: Buffer, start = 0, end = bytes.length): void {
     if (databaseIndex >= 0 && databaseIndex !== this.selected) this.select(databaseIndex);
@@ -84,7 +79,8 @@ export class CommandBuffer implements LogSection {
     const lines = annotations + termLine(position, this.lastMark);
     if (lines !== '') this.addLine(lines);
     this.updateChecksum();
-    this.addLine(`${positionMark(position, this.lastMark, this.checksum)}\r\n`);
+    this.reserve(LONGEST_MARK_BYTES);
+    this.used = writeMark(this.bytes, this.used, position, this.lastMark, this.checksum);
     this.sectionStart = this.used;
     this.lastMark = position;
     this.namesPosition = position !== null;

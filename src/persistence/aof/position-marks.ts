@@ -15,11 +15,16 @@
  * dataset is not the one at that position. A server that has loaded the edited file goes on with the checksum of the file as
  * it is, so its own marks are valid again. The marks of older releases have no checksum.
  */
+import { writeLatin1 } from '../../resp/byte-ranges.js';
+import { integerLength, writeInteger, writeLineEnd } from '../../resp/number-bytes.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { LoadedIndex, type BacklogIndex } from './backlog-index.js';
-import { EMPTY_CHECKSUM, formatChecksum } from './checksum.js';
+import { EMPTY_CHECKSUM, formatChecksum, writeChecksum } from './checksum.js';
 
+export const LONGEST_MARK_BYTES = 128;
+const PLUS = 43;
+const COLON = 58;
 const PREFIX = '#REPL:';
 const TERM_PREFIX = '#TERM:';
 const WHOLE = /^([0-9a-zA-Z]{40}):(\d+):(\d+)(?::([0-9a-f]{8}))?$/;
@@ -40,7 +45,7 @@ export const EMPTY_LOG: LogEnd = { isMarked: false, checksum: EMPTY_CHECKSUM, in
 /** Where another program has changed a log. */
 export type LogEdit = 'last file' | 'earlier file';
 
-/** The line that goes before {@link positionMark}, with its line end; empty if there is none. */
+/** The line that goes before {@link writeMark}, with its line end; empty if there is none. */
 export function termLine(position: StreamPosition | null, last: StreamPosition | null): string {
   return position?.term === undefined || continues(position, last)
     ? ''
@@ -52,18 +57,30 @@ export function continues({ replid, offset, term }: StreamPosition, last: Stream
   return last !== null && last.replid === replid && offset >= last.offset && last.term === term;
 }
 
-/** The mark for a position, without its line end. `last` is the position of the mark before it in the same file. */
-export function positionMark(
+/** Writes the line that marks a position, and returns its end. `last` is the position of the mark before it in the same file. */
+export function writeMark(
+  target: Buffer,
+  start: number,
   position: StreamPosition | null,
   last: StreamPosition | null,
   checksum: number,
-): string {
-  if (position === null) return `${PREFIX}none`;
-  const { replid, offset, streamDatabase } = position;
-  const end = `${streamDatabase}:${formatChecksum(checksum)}`;
-  return last !== null && continues(position, last)
-    ? `${PREFIX}+${offset - last.offset}:${end}`
-    : `${PREFIX}${replid}:${offset}:${end}`;
+): number {
+  let at = writeLatin1(target, start, PREFIX);
+  if (position === null) return writeLatin1(target, at, 'none\r\n');
+  if (last !== null && continues(position, last)) {
+    target[at] = PLUS;
+    at = writeField(target, at + 1, position.offset - last.offset);
+  } else {
+    at = writeField(target, writeLatin1(target, at, `${position.replid}:`), position.offset);
+  }
+  at = writeField(target, at, position.streamDatabase);
+  return writeLineEnd(target, writeChecksum(target, at, checksum));
+}
+
+function writeField(target: Buffer, start: number, value: number): number {
+  const end = writeInteger(target, start, value, integerLength(value));
+  target[end] = COLON;
+  return end + 1;
 }
 
 export function isMark(annotation: string): boolean {

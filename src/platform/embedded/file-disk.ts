@@ -133,7 +133,7 @@ export class FileDisk implements Disk {
   private own(file: FileHandle): FileHandle {
     return {
       write: (bytes, callback) => file.write(bytes, this.told(callback)),
-      writeSync: (bytes) => file.writeSync(bytes),
+      writeSync: (bytes, length) => file.writeSync(bytes, length),
       read: (maxBytes, callback) =>
         file.read(maxBytes, (error, bytes) => this.owner.run(() => callback(error, bytes))),
       seek: (position) => file.seek(position),

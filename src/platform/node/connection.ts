@@ -144,6 +144,13 @@ export class NodeConnection implements Connection {
       .on('end', () => this.ended())
       .on('error', (error) => (this.error = this.describe(error)))
       .on('close', () => this.handler.onClose(this.error));
+    const { socket } = this;
+    const destroy = socket._destroy;
+    // The descriptor may belong to another connection before `close` is emitted. To ask the socket at each write is slow.
+    socket._destroy = (error, callback) => {
+      this.directDescriptor = -1;
+      destroy.call(socket, error, callback);
+    };
   }
 
   connect(target: TcpSocketConnectOpts | { path: string }): void {
@@ -205,11 +212,10 @@ export class NodeConnection implements Connection {
     if (this.socket.writableLength !== 0) this.awaitingDrain = true;
   }
 
-  tryWrite(bytes: Buffer, length: number): number {
-    // The descriptor of a destroyed socket may belong to another connection already.
-    if (this.directDescriptor < 0 || this.awaitingDrain || this.finished || this.socket.destroyed) return 0;
+  tryWrite(bytes: Buffer, length: number, start = 0): number {
+    if (this.directDescriptor < 0 || this.awaitingDrain || this.finished) return 0;
     try {
-      return writeSync(this.directDescriptor, bytes, 0, length);
+      return writeSync(this.directDescriptor, bytes, start, length);
     } catch (error) {
       // The socket gets these bytes next. If the connection is broken, the socket reports that to the owner.
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') this.directDescriptor = -1;

@@ -53,10 +53,10 @@ export class NodeFileHandle implements FileHandle {
     if (waits) this.gathered = writes;
   }
 
-  writeSync(bytes: Buffer): void {
-    for (let written = 0; written < bytes.length;) {
+  writeSync(bytes: Buffer, length = bytes.length): void {
+    for (let written = 0; written < length;) {
       const position = this.appends ? null : this.position;
-      const count = Math.min(bytes.length - written, MOST_BYTES_PER_CALL);
+      const count = Math.min(length - written, MOST_BYTES_PER_CALL);
       const byteCount = writeSync(this.descriptor, bytes, written, count, position);
       written += byteCount;
       this.position += byteCount;

@@ -64,7 +64,7 @@ export class Output {
 
   private write(bytes: Buffer, start: number, end: number): void {
     const { connection } = this;
-    const written = connection.tryWrite?.(start === 0 ? bytes : bytes.subarray(start, end), end - start) ?? 0;
+    const written = connection.tryWrite?.(bytes, end - start, start) ?? 0;
     // The connection keeps the buffer that it gets, so it gets a copy.
     if (start + written < end) connection.write(Buffer.from(bytes.subarray(start + written, end)));
   }

@@ -6,6 +6,7 @@
  * When that would not hold any more, or the user changes, the proxy waits for the outstanding replies and ends the session.
  */
 import { encodeCommand } from '../../resp/command-writer.js';
+import { integerLength, writeHeader, writeInteger, writeLineEnd } from '../../resp/number-bytes.js';
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
 import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
@@ -19,7 +20,10 @@ import { isSecondVersion, parseOpening, parseOutcome } from './answers.js';
 const RETRY_MS = 1000;
 /** Replies of this size in all are not worth a command that confirms them. */
 const FEW_REPLY_BYTES = 192;
+/** The same before a read, which puts no reply into the stream. */
+const FEW_READ_BYTES = 1024;
 const NOT_SUPPORTED = /^(?:ERR unknown command|NOPERM )/;
+const DOLLAR = 36;
 const ZERO = 48;
 const CR = 13;
 
@@ -228,19 +232,23 @@ export class ProxySession {
   /** The mark of a write would carry the unconfirmed replies of earlier reads into the stream. */
   private isConfirmationDue(link: ServerLink): boolean {
     const { queue } = this.conversation;
-    if (link.receivedBytes > FEW_REPLY_BYTES) return true;
     const isLoneRead = queue.tail === queue.sent + 1 && queue.kindOf(queue.sent) === Kind.Read;
-    return this.confirmedEnd < this.readsEnd && !isLoneRead;
+    if (isLoneRead) return link.receivedBytes > FEW_READ_BYTES;
+    return link.receivedBytes > FEW_REPLY_BYTES || this.confirmedEnd < this.readsEnd;
   }
 
   private confirm(link: ServerLink): void {
     const { confirmation } = this;
     link.receivedBytes = 0;
     this.confirmedEnd = Math.min(this.conversation.queue.head, this.sentEnd);
-    const number = String(this.confirmedEnd - 1 - this.base);
-    const tail = `$${number.length}\r\n${number}\r\n`;
-    for (let i = 0; i < tail.length; i++) confirmation[CONFIRM_HEAD.length + i] = tail.charCodeAt(i);
-    link.output.add(confirmation, 0, CONFIRM_HEAD.length + tail.length);
+    const number = this.confirmedEnd - 1 - this.base;
+    const digits = integerLength(number);
+    const at = writeHeader(confirmation, CONFIRM_HEAD.length, DOLLAR, digits);
+    link.output.add(
+      confirmation,
+      0,
+      writeLineEnd(confirmation, writeInteger(confirmation, at, number, digits)),
+    );
   }
 
   private reportLoss({ server }: ServerLink, count: number): void {

@@ -208,6 +208,7 @@ export class Clients {
     if (this.measuresMemory) this.remeasure(client);
     const bytes = client.pendingOutputBytes;
     if (bytes === 0) {
+      this.slowReaders.delete(client);
       this.outputShrank(client);
       return;
     }
@@ -227,10 +228,7 @@ export class Clients {
   }
 
   outputShrank(client: Client): void {
-    if (client.pendingOutputBytes === 0) {
-      this.slowReaders.delete(client);
-      client.softLimitReachedAtMs = 0;
-    }
+    if (client.pendingOutputBytes === 0) client.softLimitReachedAtMs = 0;
   }
 
   /** Measures the memory of all clients. Replicas have no output of their own, because the backlog serves them. */

@@ -11,6 +11,8 @@ import type { Command } from './command.js';
 
 /** A smaller table stays in the cache by itself. */
 const FEWEST_KEYS = 4 * 1024;
+/** A shorter batch has so few keys that to find them costs more than to wait for them. */
+const FEWEST_ARGUMENTS = 11;
 const MOST_KEYS = 128;
 const KEYS_AHEAD = 32;
 
@@ -23,6 +25,9 @@ export function prefetchKeys(
   commands: readonly (Command | undefined)[],
   count: number,
 ): void {
+  let argumentCount = 0;
+  for (let i = 0; i < count; i++) argumentCount += requests[i].count;
+  if (argumentCount < FEWEST_ARGUMENTS) return;
   if (count > 1 && prefetchMembers(table, requests, count)) return;
   if (table.size < FEWEST_KEYS) return;
   let found = 0;

@@ -28,8 +28,8 @@ export class VirtualFileHandle implements FileHandle {
     this.enqueue('write', () => this.writeNow(bytes), callback);
   }
 
-  writeSync(bytes: Buffer): void {
-    this.disk.block('write', () => this.writeNow(bytes));
+  writeSync(bytes: Buffer, length?: number): void {
+    this.disk.block('write', () => this.writeNow(bytes.subarray(0, length)));
   }
 
   read(maxBytes: number, callback: (error: NodeJS.ErrnoException | null, bytes: Buffer) => void): void {
