@@ -22,8 +22,12 @@ export class MeasuredGroup extends MeasuredServer {
     this.administrator = await this.connect();
   }
 
+  get host() {
+    return this.#members.hostOf(1);
+  }
+
   connect() {
-    return Connection.open(this.port, this.login, this.#members.hostOf(1));
+    return Connection.open(this.port, this.login, this.host);
   }
 
   /** The members with their proxies, servers and sentinels. */

@@ -30,7 +30,9 @@ export function readOptions(defaults) {
 
 /** The engine for `vedette`, `stock`, or the name or path of a server program. */
 export const engineOf = (name) =>
-  ['vedette', 'stock'].includes(name) ? name : { server: name, sentinel: name };
+  ['vedette', 'stock'].includes(name)
+    ? name
+    : { server: name, sentinel: name.replace(/server$/, 'sentinel') };
 
 /** Calls `use` with a topology or a pool of members, and closes that afterwards. */
 export async function using(starting, use) {
