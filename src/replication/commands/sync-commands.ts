@@ -163,9 +163,9 @@ function slotRecordIn(option: string, value: string): string | null {
 }
 
 /**
- * REPLCONF ACK offset [FACK offset] [LIMIT|UNSAVED offset] [RECEIVED offset] [BATCHES YES|NO] [COUNT MEMORY]: gets no reply, and is ignored if the client
+ * REPLCONF ACK offset [FACK offset] [LIMIT|UNSAVED offset] [RECEIVED offset] [RANK rank] [COUNT MEMORY]: gets no reply, and is ignored if the client
  * is no replica. A durable group counts on the replica only up to the limit. UNSAVED also says that its last record is not on disk yet.
- * RECEIVED shows progress within a command that takes seconds to arrive, so that the replica is not taken for lost. BATCHES holds until it is said again.
+ * RECEIVED shows progress within a command that takes seconds to arrive, so that the replica is not taken for lost. RANK (batch-rank.ts) holds until it is said again.
  */
 function acknowledge(replication: Replication, client: Client, request: Request, at: number): void {
   const session = replication.replicas.of(client);
@@ -181,9 +181,11 @@ function acknowledge(replication: Replication, client: Client, request: Request,
   const receivedAt = limitAt + (hasLimit ? 2 : 0);
   const hasReceived = request.count > receivedAt && request.isWord(receivedAt, 'received');
   session.receivedOffset = hasReceived ? request.safeInteger(receivedAt + 1) || 0 : 0;
-  const batchesAt = receivedAt + (hasReceived ? 2 : 0);
-  if (request.count > batchesAt && request.isWord(batchesAt, 'batches'))
-    session.acceptsBatches = request.isWord(batchesAt + 1, 'yes');
+  const rankAt = receivedAt + (hasReceived ? 2 : 0);
+  if (request.count > rankAt && request.isWord(rankAt, 'rank')) {
+    const rank = request.safeInteger(rankAt + 1);
+    session.batchRank = rank >= 0 ? rank : null;
+  }
   session.countsInMemory = request.isWord(request.count - 1, 'memory');
   replication.replicas.acknowledge(
     session,

@@ -106,9 +106,8 @@ export class ReplicaSession implements ConnectionHandler {
   hasSavedRecords = true;
   /** The last acknowledgement named this offset within an incomplete command; 0 if it named none. */
   receivedOffset = 0;
-  /** The replica has said that batches would do it no harm (stream-batches.ts). */
-  acceptsBatches = false;
-  /** The latest write was confirmed without this replica. */
+  /** Lower is a better successor. Null if the replica takes no part in batches (stream-batches.ts). */
+  batchRank: number | null = null;
   isSpare = false;
   /** The stream is being sent beside the snapshot (interleaving.ts). */
   isInterleaving = false;

@@ -22,6 +22,8 @@ export class Replicas {
   receivers: readonly ReplicaSession[] = [];
   /** The replicas alone. A follower is never listed, counted or waited for. */
   list: readonly ReplicaSession[] = [];
+  /** Some replica may get its stream in batches (stream-batches.ts). */
+  hasSpare = false;
   /** Since when no replica has been connected, for `repl-backlog-ttl`. */
   private emptySinceMs: number;
 
@@ -96,20 +98,20 @@ export class Replicas {
     };
   }
 
-  /** Whether some replica is spare, and no member of the group objects to batches (stream-batches.ts). */
-  get acceptBatches(): boolean {
-    let hasSpare = false;
-    for (const session of this.list) {
-      if (session.memberId !== null && !session.acceptsBatches) return false;
-      hasSpare ||= session.isSpare;
-    }
-    return hasSpare;
-  }
-
-  /** Enough members have confirmed this offset, so those that have not are spare. With -1 none is. */
+  /** Enough members have confirmed this offset. The others are spare, unless they are better successors. With -1 none is. */
   chooseSpares(reachedOffset: number): void {
-    for (const session of this.list)
-      session.isSpare = session.memberId !== null && session.confirmedOffset(false) < reachedOffset;
+    let bestRank = Infinity;
+    for (const session of this.list) {
+      if (session.memberId !== null && session.confirmedOffset(false) >= reachedOffset)
+        bestRank = Math.min(bestRank, session.batchRank ?? Infinity);
+    }
+    this.hasSpare = false;
+    for (const session of this.list) {
+      const { memberId, batchRank } = session;
+      const mayWait = memberId !== null && batchRank !== null && batchRank >= bestRank;
+      session.isSpare = mayWait && session.confirmedOffset(false) < reachedOffset;
+      this.hasSpare ||= session.isSpare;
+    }
   }
 
   /** Sends new bytes of the stream to every online replica, and to a spare one only if there are so many. */

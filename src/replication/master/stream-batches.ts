@@ -1,6 +1,6 @@
 /**
  * Sends the stream in batches to the replicas of a durable group that no reply waits for. To wake a replica for one write costs
- * ten times as much as the write.
+ * several times as much as the write.
  *
  * The replicas that have confirmed the latest write get the next one at once, and the others are *spare*. A spare replica that
  * confirms a write first takes the place of a slower one. So a replica that stalls or dies delays replies by one batch at most.
@@ -40,7 +40,7 @@ export class StreamBatches {
     const isUrgent = this.isDue || stream.lastControlOffset > this.fedOffset;
     this.fedOffset = stream.offset;
     this.isDue = false;
-    const mayWait = !isUrgent && this.replicas.acceptBatches;
+    const mayWait = !isUrgent && this.replicas.hasSpare;
     if (mayWait) this.countTurn();
     this.replicas.feed(mayWait && this.timer !== null && !this.isReplyLate ? FULL_BATCH_BYTES : 0);
   }

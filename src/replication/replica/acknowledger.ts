@@ -1,12 +1,9 @@
 /** Writes a replica's REPLCONF ACK, and remembers what it has said. commands/sync-commands.ts explains the words. */
-import { LONG_ABSENCE_MS } from '../../failover/durable/times.js';
 import type { Connection } from '../../platform/platform.js';
 import { CommandWriter } from '../../resp/command-writer.js';
-import type { Server } from '../../server/server.js';
 import type { Offset } from '../identity.js';
+import { batchRank, NO_RANK } from './batch-rank.js';
 import type { StreamApplier } from './stream-applier.js';
-
-const DEFAULT_PRIORITY = 100;
 
 /** This replica as a member of a durable group. Without durable mode nothing is limited. */
 export interface AcknowledgingMember {
@@ -28,8 +25,9 @@ export class Acknowledger {
   private saidDurable: Offset | null = null;
   /** The last acknowledgement did not count in full, so another one has to follow. */
   private hasSaidLimit = false;
-  /** The connection on which this replica has accepted batches. */
-  private batchedConnection: Connection | null = null;
+  /** The rank for batches holds until the end of its connection. */
+  private saidRank = NO_RANK;
+  private rankedConnection: Connection | null = null;
 
   lags(applier: StreamApplier): boolean {
     return applier.offsetToAcknowledge !== this.saidApplied;
@@ -54,15 +52,16 @@ export class Acknowledger {
     this.hasSaidLimit = limitOffset < appliedOffset || !hasSavedRecord;
     const saysLimit = this.hasSaidLimit;
     const saysReceived = applier.awaitsRest && member.hasDurableMaster;
-    const acceptsBatches = member.hasDurableMaster && !needsEqualCopies(applier.client.server, member);
-    const saysBatches = acceptsBatches !== (this.batchedConnection === connection);
-    if (saysBatches) this.batchedConnection = acceptsBatches ? connection : null;
+    const rank = member.hasDurableMaster && !member.isDiskSlow ? batchRank(applier.client.server) : NO_RANK;
+    const saysRank = rank !== (this.rankedConnection === connection ? this.saidRank : NO_RANK);
+    this.saidRank = rank;
+    this.rankedConnection = connection;
     const words =
       3 +
       (diskOffset === null ? 0 : 2) +
       (saysLimit ? 2 : 0) +
       (saysReceived ? 2 : 0) +
-      (saysBatches ? 2 : 0) +
+      (saysRank ? 2 : 0) +
       (countsInMemory ? 2 : 0);
     const writer = this.writer.clear().begin(words).text('REPLCONF').text('ACK');
     writer.integer(appliedOffset);
@@ -71,26 +70,10 @@ export class Acknowledger {
       writer.text(hasSavedRecord ? 'LIMIT' : 'UNSAVED').integer(Math.min(limitOffset, appliedOffset));
     if (saysReceived) writer.text('RECEIVED').integer(applier.receivedOffset);
     // Redis and earlier releases ignore further words.
-    if (saysBatches) writer.text('BATCHES').text(acceptsBatches ? 'YES' : 'NO');
+    if (saysRank) writer.text('RANK').integer(rank);
     if (countsInMemory) writer.text('COUNT').text('MEMORY');
     const written = connection.tryWrite?.(writer.buffer, writer.length) ?? 0;
     if (written < writer.length)
       connection.write(Buffer.from(writer.buffer.subarray(written, writer.length)));
   }
-}
-
-/**
- * Batches would let clients of this replica read older data. And the longest copy wins an election, so they would undo whatever makes
- * this replica a better or a worse successor than the others.
- */
-function needsEqualCopies({ config, dispatcher, steadyNowMs }: Server, member: AcknowledgingMember): boolean {
-  return (
-    steadyNowMs - dispatcher.dataUsedAtMs < LONG_ABSENCE_MS ||
-    config.values['replica-priority'] !== DEFAULT_PRIORITY ||
-    config.values['durable-handicap'] > 0 ||
-    config.values['durable-preferred-zone'] !== '' ||
-    config.values['cluster-preferred-zone'] !== '' ||
-    config.values['cluster-replica-no-failover'] ||
-    member.isDiskSlow
-  );
 }

@@ -70,6 +70,13 @@ describe('a spare replica', () => {
     expect(Math.max(...group.waitsMs)).toBeLessThan(1);
   });
 
+  it('may be a worse successor than the one that confirms', () => {
+    const group = new BusyGroup();
+    group.call('b', 'CONFIG', 'SET', 'durable-handicap', '1');
+    group.call('c', 'CONFIG', 'SET', 'durable-handicap', '2');
+    expect(group.write(200)).toEqual(['c']);
+  });
+
   it('gets rare writes at once', () => {
     expect(new BusyGroup().write(50, BATCH_MS / 2)).toEqual([]);
   });
@@ -126,7 +133,8 @@ describe('there are no batches', () => {
     ['c', 'CONFIG SET replica-priority 1'],
     ['b', 'CONFIG SET replica-priority 0'],
     ['b', 'CONFIG SET durable-handicap 1'],
-    ['c', 'CONFIG SET durable-preferred-zone east'],
+    ['c', 'CONFIG SET availability-zone east'],
+    ['c', 'CONFIG SET durable-election-timeout 60000 durable-preferred-zone east availability-zone east'],
   ])('after %s has got %s', (name, command) => {
     const group = new BusyGroup();
     group.call(name, ...command.split(' '));
