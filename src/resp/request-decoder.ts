@@ -81,6 +81,7 @@ export class RequestDecoder {
   private inlineWriter: CommandWriter | null = null;
 
   // The state of a command that has arrived in part.
+  private argumentCount = 0;
   /** Its missing arguments; 0 between commands. */
   private remaining = 0;
   /** Its bytes that have been checked. */
@@ -187,6 +188,13 @@ export class RequestDecoder {
     return this.remaining === 0 || this.bulkLength < 0 ? 0 : this.checkedBytes + this.bulkLength + 2;
   }
 
+  /** The length of the current command if its missing arguments are a little longer than the others; 0 between commands. */
+  private get estimatedBytes(): number {
+    const { argumentCount, remaining, checkedBytes } = this;
+    if (remaining === 0 || remaining === argumentCount) return 0;
+    return checkedBytes * (1 + (1.125 * remaining) / (argumentCount - remaining));
+  }
+
   /**
    * The next size on the way to the announced length. The steps double, and the last one fits the command and one more read.
    * So equal commands take equal memory, however their bytes arrive.
@@ -207,7 +215,8 @@ export class RequestDecoder {
       return;
     }
     // A command of many large arguments must not be copied for each of them.
-    const grownBytes = 1.25 * (neededBytes > this.announcedBytes ? neededBytes : this.checkedBytes);
+    const baseBytes = neededBytes > this.announcedBytes ? neededBytes : this.checkedBytes;
+    const grownBytes = Math.max(1.25 * baseBytes, Math.min(2 * baseBytes, this.estimatedBytes));
     const sizeBytes = Math.max(this.reserveFor(neededBytes), Math.ceil(grownBytes));
     this.moveTo(this.memory.allocate(Math.min(sizeBytes, LONGEST_BUFFER_BYTES)), 'decoder');
   }
@@ -265,7 +274,7 @@ export class RequestDecoder {
       this.consume(end + 2 - position);
       return Decoded.Empty;
     }
-    this.remaining = count;
+    this.argumentCount = this.remaining = count;
     this.checkedBytes = this.correctLineEnd(end) - position;
     this.bulkLength = -1;
     return Decoded.Command;

@@ -11,6 +11,7 @@ import { sliceBytes } from './short-bytes.js';
 import { LONGEST_STRING_BYTES } from './string-limits.js';
 
 const SHORTEST_COMMAND_BYTES = '*1\r\n$0\r\n\r\n'.length;
+const SHORTEST_ARGUMENT_BYTES = '$0\r\n\r\n'.length;
 const ASTERISK = 42;
 const DOLLAR = 36;
 const ZERO = 48;
@@ -31,6 +32,23 @@ const LONGEST_PAGED_BYTES = 256;
 let page = NO_BYTES;
 let pageUsedBytes = PAGE_BYTES;
 
+/** Their bounds share pages too. */
+const PAGE_WORDS = 512;
+const MOST_PAGED_WORDS = 128;
+const NO_BOUNDS: Uint32Array = new Uint32Array(0);
+let boundsPage = new ArrayBuffer(0);
+let pageUsedWords = PAGE_WORDS;
+
+function allocateBounds(words: number): Uint32Array {
+  if (words > MOST_PAGED_WORDS) return new Uint32Array(words);
+  if (pageUsedWords + words > PAGE_WORDS) {
+    boundsPage = new ArrayBuffer(4 * PAGE_WORDS);
+    pageUsedWords = 0;
+  }
+  pageUsedWords += words;
+  return new Uint32Array(boundsPage, 4 * (pageUsedWords - words), words);
+}
+
 export class Request {
   buffer = NO_BYTES;
   /** The number of arguments, including the name of the command. */
@@ -43,8 +61,8 @@ export class Request {
   /** Bit `i` is set if `keyHashes[i]` has the hash of argument `i` as a key. Prefetching computes them. */
   hashedKeys = 0;
   keyHashes: Int32Array | null = null;
-  /** The start and the end of each argument. */
-  private bounds: number[] = [];
+  /** The start and the end of each argument. They lie outside of V8's heap, where a long array would start a collection. */
+  private bounds = NO_BOUNDS;
 
   /**
    * Finds the arguments of the command that begins at `start`. Returns false if the command does not end before `limit`, or if
@@ -53,7 +71,6 @@ export class Request {
   locate(buffer: Buffer, start: number, limit: number, longestBytes = LONGEST_STRING_BYTES): boolean {
     if (limit - start < SHORTEST_COMMAND_BYTES) return false;
     const view = viewOf(buffer);
-    const { bounds } = this;
     let count = view.getUint8(start + 1) - ZERO;
     if (view.getUint8(start) !== ASTERISK || count < 1 || count > 9) return false;
     let at = start + 2;
@@ -63,8 +80,14 @@ export class Request {
       if (digit < 0 || digit > 9 || count > MOST_ARGUMENTS || ++at + 2 > limit) return false;
     }
     at += 2;
+    if (2 * count > this.bounds.length) {
+      // An announced count takes no memory before its bytes arrive.
+      if (at + count * SHORTEST_ARGUMENT_BYTES > limit) return false;
+      this.bounds = allocateBounds(2 * count);
+    }
+    const { bounds } = this;
     for (let i = 0; i < 2 * count; i += 2) {
-      if (at + 6 > limit) return false;
+      if (at + SHORTEST_ARGUMENT_BYTES > limit) return false;
       const head = view.getInt32(at, true);
       let length = ((head >> 8) & 0xff) - ZERO;
       if ((head & 0xff) !== DOLLAR || length < 0 || length > 9) return false;
@@ -86,6 +109,8 @@ export class Request {
 
   /** Saves {@link locate} for code that writes a command itself. It sets the arguments in their order, and then the command. */
   setArgument(index: number, start: number, end: number): void {
+    const { bounds } = this;
+    if (2 * index >= bounds.length) (this.bounds = allocateBounds(4 * (index + 1))).set(bounds);
     this.bounds[2 * index] = start;
     this.bounds[2 * index + 1] = end;
   }
@@ -102,7 +127,7 @@ export class Request {
   clear(): void {
     this.buffer = NO_BYTES;
     this.count = this.start = this.end = 0;
-    if (this.bounds.length > 2 * MOST_KEPT_ARGUMENTS) this.bounds = [];
+    if (this.bounds.length > 2 * MOST_KEPT_ARGUMENTS) this.bounds = NO_BOUNDS;
   }
 
   /** A request with the same arguments that stays valid. */

@@ -417,3 +417,37 @@ test('the beginning of a TLS connection is an error at once, although no line ha
   );
   expect(decode('\x16\n').errorText).toBeNull();
 });
+
+test('a command of many arguments moves to few buffers, each at most twice as long as the bytes received', () => {
+  const words = Array.from({ length: 100_000 }, (_, i) => `member:${i}`);
+  const bytes = Buffer.from(encode(words));
+  const sizes: number[] = [];
+  let receivedBytes = 0;
+  const decoder = new RequestDecoder({
+    allocate(sizeBytes) {
+      expect(sizeBytes).toBeLessThanOrEqual(2 * receivedBytes);
+      sizes.push(sizeBytes);
+      return Buffer.alloc(sizeBytes);
+    },
+    free() {},
+  });
+  do {
+    decoder.retain();
+    decoder.feed(bytes.subarray(receivedBytes, (receivedBytes += 65_536)));
+  } while (decoder.next(request) === Decoded.Incomplete);
+  expect(request.texts().join()).toBe(words.join());
+  expect(sizes.length).toBeLessThanOrEqual(7);
+  expect(sizes.at(-1)).toBeLessThan(1.25 * bytes.length);
+});
+
+test('kept requests of any length do not overwrite the arguments of each other', () => {
+  const commands = Array.from({ length: 150 }, (_, n) =>
+    Array.from({ length: 1 + (n % 75) }, (_, i) => String(n * i)),
+  );
+  const kept = commands.map((words) => {
+    const bytes = Buffer.from(encode(words));
+    request.locate(bytes, 0, bytes.length);
+    return request.keep();
+  });
+  expect(kept.map((each) => each.texts())).toEqual(commands);
+});
