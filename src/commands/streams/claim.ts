@@ -112,7 +112,7 @@ function xclaim(client: Client, request: Request): void {
   for (let i = 5; i < idsEnd; i++) {
     parseId(request, i, id);
     const isPending = pending.find(id);
-    if (!cursor.find(id)) {
+    if (!cursor.find(id, claimed.length > 0)) {
       if (isPending) drop(client, entry, group, consumer);
     } else if (
       isPending ? minIdleMs <= 0 || pending.current.isIdle(keyspace.nowMs, minIdleMs) : options.isForced
@@ -194,7 +194,7 @@ function xautoclaim(client: Client, request: Request): void {
     has && count > 0 && examinations > 0;
     examinations--
   ) {
-    if (!stream.cursor.find(current.id)) {
+    if (!stream.cursor.find(current.id, claimed.length > 0)) {
       drop(client, entry, group, consumer);
       deleted.push(new StreamId().set(current.id));
       count--;

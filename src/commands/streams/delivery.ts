@@ -85,7 +85,7 @@ function idleEntries({ cursor }: Stream, { pending }: Group, latestMs: number, m
   const marks: number[] = [];
   const { current } = pending;
   for (let has = pending.oldest(); has && current.deliveredAtMs <= latestMs; has = pending.nextOldest()) {
-    if (cursor.find(current.id)) cursor.mark(marks);
+    if (cursor.find(current.id, marks.length > 0)) cursor.mark(marks);
     if (marks.length === most * MARK_LENGTH) break;
   }
   return marks;
@@ -105,8 +105,10 @@ export function writeHistory(
   let count = 0;
   for (let has = pending.seek(start, consumer); has && count < most; has = pending.next(consumer)) count++;
   reply.arrayHeader(count);
+  let exists = false;
   for (pending.seek(start, consumer); count-- > 0; pending.next(consumer)) {
-    if (cursor.find(current.id)) {
+    exists = cursor.find(current.id, exists);
+    if (exists) {
       writeEntry(reply, cursor);
       pending.put(current.id, consumer, server.keyspace.nowMs, current.deliveryCount + 1);
     } else {

@@ -21,6 +21,9 @@ import {
 /** The numbers that {@link EntryCursor.mark} stores. */
 export const MARK_LENGTH = 3;
 
+/** A search takes several times as long as so many steps. */
+const NEAR_ENTRIES = 8;
+
 const probed = new StreamId();
 
 export class EntryCursor {
@@ -125,7 +128,14 @@ export class EntryCursor {
     return this.id.compare(id) === 0 || this.previous();
   }
 
-  find(id: StreamId): boolean {
+  /** @param hasPosition the position is valid, and the id probably follows it closely */
+  find(id: StreamId, hasPosition = false): boolean {
+    for (
+      let steps = 0;
+      hasPosition && steps < NEAR_ENTRIES && this.id.compare(id) < 0 && this.next();
+      steps++
+    )
+      if (this.id.compare(id) === 0) return true;
     return this.seek(id) && this.id.compare(id) === 0;
   }
 

@@ -1,7 +1,7 @@
 /** A consumer group of a stream: its position, its consumers and its pending entries. */
 import { ByName, NAMED_ITEM_BYTES } from '../by-name.js';
 import type { Totals } from '../large-stream.js';
-import { MIN_ID, StreamId } from '../stream-id.js';
+import { StreamId } from '../stream-id.js';
 import { PendingEntries } from './pending-entries.js';
 
 /** The objects of a group on V8's heap. */
@@ -45,8 +45,7 @@ export class Group {
 
   /** Removes a consumer and its pending entries. */
   removeConsumer(consumer: Consumer): void {
-    const { pending } = this;
-    while (consumer.pendingCount > 0 && pending.seek(MIN_ID, consumer)) pending.remove(pending.current.id);
+    this.pending.removeAllOf(consumer);
     this.consumers.remove(consumer);
     this.byNumber[consumer.number] = null;
     if (consumer.number === this.byNumber.length - 1) this.byNumber.pop();

@@ -5,7 +5,7 @@
  * The methods that return true choose the current entry.
  */
 import type { Totals } from '../large-stream.js';
-import { StreamId, WORD } from '../stream-id.js';
+import { MIN_ID, StreamId, WORD } from '../stream-id.js';
 import type { Consumer } from './group.js';
 import { SortedRows } from './sorted-rows.js';
 
@@ -147,6 +147,16 @@ export class PendingEntries {
     this.count(byId.words[byId.at + Column.Owner], -1);
     byId.remove(idKey);
     return true;
+  }
+
+  removeAllOf(consumer: Consumer): void {
+    const { byOwner } = this;
+    while (consumer.pendingCount > 0) {
+      // After a removal the index is at the start of that page, which is mostly the consumer's next entry.
+      if (byOwner.hasRow && byOwner.words[byOwner.at] === consumer.number) this.showIndexed(byOwner, 1);
+      else this.seek(MIN_ID, consumer);
+      this.remove(current.id);
+    }
   }
 
   /** Fills this empty list with the entries of another one. */

@@ -55,8 +55,16 @@ export class SortedRows {
   /** Goes to the first row that is not below a key. Returns whether that row has the key. */
   seek(key: Int32Array): boolean {
     if (this.size === 0) return false;
-    if (this.hasRow && this.compare(this.words, this.at, key) === 0) return true;
     const { pages, rowWords } = this;
+    if (this.hasRow) {
+      // Commands mostly go through the rows in their order, so the current row and the next one are tried first.
+      const order = this.compare(this.words, this.at, key);
+      if (order === 0) return true;
+      if (order < 0) {
+        const nextOrder = this.next() ? this.compare(this.words, this.at, key) : 1;
+        if (nextOrder >= 0) return nextOrder === 0;
+      }
+    }
     let pageIndex = 0;
     for (let high = pages.length - 1; pageIndex < high;) {
       const middle = (pageIndex + high) >>> 1;
