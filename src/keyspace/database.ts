@@ -89,8 +89,7 @@ export class Database {
     const { nowMs } = this.keyspace;
     const found = new KeyList(this.table);
     records.forEach((address, bytes, start, end) => {
-      if (passes(bytes, start, end) && !(records.hasExpiry(address) && records.expiresAtMs(address) <= nowMs))
-        found.add(address);
+      if (passes(bytes, start, end) && !records.isExpired(address, nowMs)) found.add(address);
     });
     return found;
   }

@@ -123,7 +123,7 @@ export class Entry extends Value {
   }
 
   get isExpired(): boolean {
-    return this.expires && this.table.records.expiresAtMs(this.address) <= this.keyspace.nowMs;
+    return this.expires && this.table.records.isExpired(this.address, this.keyspace.nowMs);
   }
 
   /** The time of the last access in seconds (LRU), or a counter with its time (LFU); used for eviction. */

@@ -1,6 +1,7 @@
 /** Commands that find keys: KEYS, SCAN, RANDOMKEY. They leave out the keys of slots that are being imported. */
 import type { Entry } from '../../keyspace/entry.js';
 import { KeyList } from '../../keyspace/key-list.js';
+import type { Keyspace } from '../../keyspace/keyspace.js';
 import { isWord } from '../../resp/ascii.js';
 import { slotOfRange } from '../../resp/key-slot.js';
 import { prepareGlob, type Glob } from '../../resp/prepared-glob.js';
@@ -42,10 +43,19 @@ export const listingCommands = [
   ),
 ];
 
-function isListed(entry: Entry, pattern: Glob | null): boolean {
-  const { keyBytes, keyStart, keyLength } = entry;
-  if (pattern !== null && !pattern.matches(keyBytes, keyStart, keyStart + keyLength)) return false;
-  return entry.keyspace.hiddenSlots?.hasKey(entry.key) !== true;
+function isListed(
+  { hiddenSlots }: Keyspace,
+  pattern: Glob | null,
+  bytes: Buffer,
+  start: number,
+  end: number,
+): boolean {
+  if (pattern !== null && !pattern.matches(bytes, start, end)) return false;
+  return hiddenSlots?.has(slotOfRange(bytes, start, end)) !== true;
+}
+
+function isEntryListed({ keyspace, keyBytes, keyStart, keyLength }: Entry, pattern: Glob | null): boolean {
+  return isListed(keyspace, pattern, keyBytes, keyStart, keyStart + keyLength);
 }
 
 function isExpiryDeferred(entry: Entry): boolean {
@@ -54,10 +64,9 @@ function isExpiryDeferred(entry: Entry): boolean {
 
 function keys(client: Client, request: Request): void {
   const pattern = prepareGlob(request.text(1));
-  const { hiddenSlots } = client.database.keyspace;
-  const found = client.database.keysWhere(
-    (bytes, start, end) =>
-      pattern.matches(bytes, start, end) && hiddenSlots?.has(slotOfRange(bytes, start, end)) !== true,
+  const { keyspace } = client.database;
+  const found = client.database.keysWhere((bytes, start, end) =>
+    isListed(keyspace, pattern, bytes, start, end),
   );
   client.reply.arrayHeader(found.count);
   found.write(client.reply);
@@ -86,7 +95,7 @@ function scanForProxy(client: Client, request: Request, rules: SlotRules): void 
 
 function collector({ pattern, type }: ScanOptions, found: KeyList): (entry: Entry) => void {
   return (entry) => {
-    if (!isListed(entry, pattern) || isExpiryDeferred(entry) || !entry.forPeek().exists) return;
+    if (!isEntryListed(entry, pattern) || isExpiryDeferred(entry) || !entry.forPeek().exists) return;
     if (type === null || isWord(type, typeOf(entry).name)) entry.addTo(found);
   };
 }
@@ -96,7 +105,7 @@ function randomkey({ database, reply, server }: Client): void {
   for (let tries = 1; ; tries++) {
     const entry = keyspace.visibleSize(database) === 0 ? undefined : database.random(server.platform.random);
     if (entry === undefined) return reply.nullBulk();
-    if (keyspace.hiddenSlots?.hasKey(entry.key) === true) continue;
+    if (!isEntryListed(entry, null)) continue;
     // A replica or a paused master deletes no expired keys. When all keys may have expired, the search must end.
     const isDeferred = isExpiryDeferred(entry);
     const deletes = !isDeferred && keyspace.expiryMode === 'delete' && !keyspace.expiryPaused;

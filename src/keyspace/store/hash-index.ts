@@ -128,11 +128,16 @@ class Segment {
     return this.block === NO_BYTES ? new Int32Array(2 << slotBits) : wordsOf(this.block).fill(0);
   }
 
-  /** Adds the references with this home to a list. They are all in the run that begins there. */
-  collect(home: number, found: number[]): void {
-    const cells = this.cells;
-    for (let slot = home; cells[2 * slot + 1] !== 0; slot = (slot + 1) & this.slotMask) {
-      if (this.home(cells[2 * slot]) === home) found.push(cells[2 * slot + 1]);
+  /** Adds the references whose homes lie from one slot up to but not including another one. The last run may end later. */
+  collect(from: number, to: number, found: number[]): void {
+    const { cells, slotMask } = this;
+    for (let at = from; ; at++) {
+      const reference = cells[2 * (at & slotMask) + 1];
+      if (reference !== 0) {
+        // A run can wrap around the end, so the home is counted back from here.
+        const home = at - ((at - this.home(cells[2 * (at & slotMask)])) & slotMask);
+        if (home >= from && home < to) found.push(reference);
+      } else if (at + 1 >= to) return;
     }
   }
 }
@@ -269,7 +274,7 @@ export class HashIndex {
   }
 
   /**
-   * Finds the next references in the order of their hashes.
+   * Finds the references with the next hashes.
    * @param cursor 0 to begin, otherwise the result of the last call. A reference that is in the index all the time is
    * found at least once, however the index changes between the calls.
    * @param found is empty, and receives at least `count` references unless there are no more
@@ -282,11 +287,13 @@ export class HashIndex {
       const segmentHashes = HASHES / (1 << segment.depth);
       const firstHash = from - (from % segmentHashes);
       const slots = segment.slotMask + 1;
-      for (let home = segment.home(from); home < slots; home++) {
-        if (segment.cells[2 * home + 1] === 0) continue;
-        segment.collect(home, found);
+      for (let home = segment.home(from); home < slots;) {
+        // A home has less than one reference on average, so these homes seldom have more than are missing.
+        const end = Math.min(slots, home + Math.ceil((count - found.length) / 2)) | 0;
+        segment.collect(home, end, found);
+        home = end;
         if (found.length < count) continue;
-        const next = Math.ceil(firstHash + ((home + 1) * segmentHashes) / slots);
+        const next = Math.ceil(firstHash + (home * segmentHashes) / slots);
         return next < HASHES ? next : 0;
       }
       from = firstHash + segmentHashes;

@@ -81,7 +81,10 @@ export class Records {
     this.memory.free(address);
   }
 
-  /** Visits all records in the order of their memory, which the processor reads much faster than any other. None may change meanwhile. */
+  /**
+   * Visits all records in the order of their memory, which the processor reads much faster than any other. The visitor must not
+   * change a record. A walk that can pause, as in unsaved-records.ts, takes longer for each record.
+   */
   forEach(visit: RecordVisitor): void {
     const blocks: PageBlocks = { first: 0, step: 0, count: 0 };
     for (let page = 0; page < this.memory.pageCount; page++) {
@@ -166,6 +169,10 @@ export class Records {
     timeWords[0] = words[at];
     timeWords[1] = words[at + 1];
     return timeMs[0];
+  }
+
+  isExpired(address: number, nowMs: number): boolean {
+    return this.hasExpiry(address) && this.expiresAtMs(address) <= nowMs;
   }
 
   setExpiresAtMs(address: number, atMs: number): void {
