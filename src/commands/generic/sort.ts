@@ -31,6 +31,8 @@ const SORTSTORE = keyEvent('List', 'sortstore');
 
 /** The memory of an element of a list without its bytes. */
 const LIST_ELEMENT_BYTES = 4;
+/** A double holds so many bytes exactly. */
+const PREFIX_BYTES = 6;
 
 const READ_KEYS: KeySpec[] = [
   keyAt(1, 'RO', 'access'),
@@ -144,7 +146,7 @@ function collectElements(client: Client, entry: Entry, options: SortOptions): bo
   if (!mayTake(client, count * ELEMENT_OVERHEAD_BYTES * (options.alpha && options.by !== null ? 2 : 1)))
     return false;
   if (isRange) options.offset = 0;
-  collected.clear();
+  collected.clear().expect(count);
   if (type === TypeCode.SortedSet) {
     const set = handleOf(entry, SORTED_SET).rewind();
     for (let i = 0; i < count; i++) {
@@ -171,23 +173,31 @@ function countOf(size: number, { offset, count }: SortOptions): number {
 }
 
 /** Sorts the elements. Returns false when a weight is not a number. */
-function order(client: Client, { by, alpha, direction }: SortOptions): boolean {
+function order(client: Client, { by, alpha, direction, offset, count }: SortOptions): boolean {
   const { size, scores } = collected;
-  auxiliary.clear();
+  auxiliary.clear().expect(size);
   for (let item = 0; item < size; item++) {
     const exists = show(client, item, by);
-    scores[item] = alpha || !exists ? 0 : weightOf(current);
+    scores[item] = !exists ? 0 : alpha ? prefixOf(current) : weightOf(current);
     if (Number.isNaN(scores[item])) return false;
     // An element without a text sorts before all others.
-    if (alpha && by !== null) auxiliary.add(current.bytes, current.start, current.end, exists ? 1 : 0);
+    if (alpha && by !== null)
+      auxiliary.add(current.bytes, current.start, current.end, exists ? scores[item] : -1);
   }
   auxiliary.sort(direction);
   for (let rank = 0; rank < auxiliary.size; rank++) {
     auxiliary.seek(rank);
     scores[auxiliary.item] = rank;
   }
-  collected.sort(auxiliary.size > 0 ? 1 : direction);
+  collected.sort(auxiliary.size > 0 ? 1 : direction, true, count < 0 ? size : offset + count);
   return true;
+}
+
+/** The first bytes of a text as a number in the same order, which saves most comparisons of texts. */
+function prefixOf({ bytes, start, end }: ByteRange): number {
+  let prefix = 0;
+  for (let at = start; at < start + PREFIX_BYTES; at++) prefix = prefix * 256 + (at < end ? bytes[at] : 0);
+  return prefix;
 }
 
 /** The weight of a text. As in C, the text ends at the first zero byte. */

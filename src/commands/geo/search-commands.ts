@@ -120,11 +120,12 @@ function searching(form: SearchForm): CommandHandler {
     if (!query.read()) return;
     const { area, any, count, storeIndex } = query;
     const found = collected.clear();
-    const hashes = area === null ? [] : search(set, area, any ? count : Infinity, found);
+    const hashes: number[] = [];
+    const needsHashes = query.withHash || query.withPosition || storeIndex !== 0;
+    if (area !== null) search(set, area, any ? count : Infinity, found, needsHashes ? hashes : null);
     // COUNT without ANY returns the nearest members.
     const direction = query.direction ?? (count < Infinity && !any ? 1 : null);
-    if (direction !== null && (storeIndex === 0 || count < found.size)) found.sort(direction, false);
-    if (count < found.size) found.size = count;
+    if (direction !== null && (storeIndex === 0 || count < found.size)) found.sort(direction, false, count);
     if (storeIndex === 0) writeFound(client.reply, query, hashes);
     else {
       const result = resultOf(client, query, hashes);

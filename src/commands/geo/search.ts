@@ -25,17 +25,24 @@ const EVERYWHERE: Bounds = { west: -Infinity, east: Infinity, south: -Infinity, 
 const candidate = { longitude: NaN, latitude: NaN };
 
 /**
- * Adds the members in an area to a list, with their distances as scores. Returns their own scores by item.
+ * Adds the members in an area to a list, with their distances as scores.
  * @param limit the greatest number of results
+ * @param scores receives their own scores by item
  */
-export function search(set: SortedSet, area: Area, limit: number, found: ScoredList): number[] {
+export function search(
+  set: SortedSet,
+  area: Area,
+  limit: number,
+  found: ScoredList,
+  scores: number[] | null,
+): void {
   const { bounds } = area;
   const { west, east, south, north } = outerBoundsOf(bounds);
   const cell = centerCellOf(area);
   const own = boundsOf(cell);
   const side = 1 << (MAX_STEP - cell.step);
   const visited: number[] = [];
-  const scores: number[] = [];
+  found.expect(set.size);
   set.rewind();
   for (let i = 0; i < EAST.length && found.size < limit; i++) {
     if (cell.step >= 2 && isOutOfReach(own, bounds, EAST[i], NORTH[i])) continue;
@@ -55,10 +62,9 @@ export function search(set: SortedSet, area: Area, limit: number, found: ScoredL
       if (distance < 0) continue;
       set.seek(rank);
       found.add(set.bytes, set.start, set.end, distance);
-      scores.push(score);
+      scores?.push(score);
     }
   }
-  return scores;
 }
 
 /**

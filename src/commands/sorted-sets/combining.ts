@@ -96,8 +96,10 @@ export function operandAt(client: Client, request: Request, index: number): Oper
 }
 
 export function unite({ operands, aggregate, hashSeed, mayList }: Combination, result: ScoredList): boolean {
+  result.expect(countMembers(operands));
   for (const operand of bySize(operands)) {
     if (!mayList(result.size + operand.size)) return false;
+    result.reserveSlots(result.size + operand.size);
     while (operand.next()) {
       const score = orZero(operand.weighted(aggregate));
       const item = result.findOrAdd(operand, score, hashSeed);
@@ -134,6 +136,7 @@ export function countCommon(combination: Combination): number {
 /** Returns the number of common members. */
 function findCommon({ operands, aggregate, limit }: Combination, result: ScoredList | null): number {
   const smallest = bySize(operands)[0];
+  result?.expect(smallest.size);
   let count = 0;
   while (smallest.next()) {
     let score = orZero(smallest.weighted(aggregate));
@@ -152,9 +155,8 @@ export function subtract(combination: Combination, result: ScoredList): boolean 
   const { operands, hashSeed, mayList } = combination;
   const first = operands[0];
   if (!mayList(first.size)) return false;
-  let otherMembers = 0;
-  for (let i = 1; i < operands.length; i++) otherMembers += operands[i].size;
-  const usesUnion = 2 * (first.size + otherMembers) < first.size * (operands.length - 1);
+  result.expect(first.size);
+  const usesUnion = 2 * countMembers(operands) < first.size * (operands.length - 1);
   if (usesUnion && !unite({ ...combination, operands: operands.slice(1) }, auxiliary.clear())) {
     auxiliary.clear();
     return false;
@@ -166,6 +168,12 @@ export function subtract(combination: Combination, result: ScoredList): boolean 
   }
   auxiliary.clear();
   return true;
+}
+
+function countMembers(operands: readonly Operand[]): number {
+  let count = 0;
+  for (const { size } of operands) count += size;
+  return count;
 }
 
 /** Sorts the operands by size, as Redis does, because the sum of doubles depends on the order. */

@@ -12,8 +12,10 @@ const CHUNK_BYTES = 32 * 1024;
 /** After so many changes of the buffer, short members are copied, because the list of buffers is on V8's heap. */
 const MOST_SOURCES = 1024;
 const FEWEST_SLOTS = 128;
-/** The merge sort begins with runs of this length, which it sorts by insertion. */
-const RUN_LENGTH = 8;
+/** The merge sort leaves runs of up to this length to insertion. */
+const RUN_LENGTH = 10;
+/** The system provides only the pages that are used, so large steps save copies and cost no memory. */
+const GROWTH_FACTOR = 8;
 
 interface Member {
   readonly bytes: Buffer;
@@ -38,7 +40,7 @@ export class ScoredList {
   private sources: Buffer[] = [];
   /** The items by rank, and room for merging. */
   private order = new Int32Array(KEPT_ITEMS);
-  private merged = new Int32Array(KEPT_ITEMS);
+  private merged = new Int32Array(KEPT_ITEMS / 2);
   /** The copies of short members. */
   private chunk = allocateBytes(CHUNK_BYTES);
   private chunkUsed = 0;
@@ -47,22 +49,29 @@ export class ScoredList {
   private slotCount = 0;
   private direction: 1 | -1 = 1;
   private comparesMembers = true;
+  private mostItems = 0;
 
   /** Empties the list, and lets go of all large buffers. */
   clear(): this {
     if (this.scores.length > KEPT_ITEMS) this.resize(KEPT_ITEMS, 0);
-    this.size = this.slotCount = this.longestBytes = this.chunkUsed = 0;
+    this.size = this.slotCount = this.longestBytes = this.chunkUsed = this.mostItems = 0;
     if (this.sources.length > 0) this.sources = [];
     this.bytes = NO_BYTES;
     if (this.slots.length > 4 * KEPT_ITEMS) this.slots = new Int32Array(4 * KEPT_ITEMS);
     return this;
   }
 
+  /** Announces the greatest size that the list can reach, so that it gets there in few steps. */
+  expect(mostItems: number): void {
+    this.mostItems = mostItems;
+  }
+
   /** @param mayBeDigits the member is of a set, whose handle may show an integer in a buffer that it reuses */
   add(bytes: Buffer, start: number, end: number, score: number, mayBeDigits = false): void {
     const item = this.size++;
     const length = end - start;
-    if (item === this.scores.length) this.resize(2 * item, item);
+    if (item === this.scores.length)
+      this.resize(this.mostItems > item ? Math.min(GROWTH_FACTOR * item, this.mostItems) : 2 * item, item);
     if (length <= LONGEST_INTEGER && (mayBeDigits || this.sources.length > MOST_SOURCES)) {
       if (this.chunkUsed + length > CHUNK_BYTES) {
         this.chunk = allocateBytes(CHUNK_BYTES);
@@ -85,7 +94,8 @@ export class ScoredList {
 
   /** Returns the item of a member that this method has added before. Otherwise it adds the member and returns -1. */
   findOrAdd({ bytes, start, end, isSet }: Member, score: number, seed: HashSeed): number {
-    if (2 * this.size >= this.slotCount) this.growSlots();
+    if (2 * this.size >= this.slotCount)
+      this.reserveSlots(this.size < KEPT_ITEMS / 2 ? 4 * this.size : 2 * this.size);
     const { ranges, slots } = this;
     const mask = this.slotCount - 1;
     const hash = hashBytes(bytes, start, end, seed);
@@ -102,15 +112,16 @@ export class ScoredList {
     return -1;
   }
 
-  /** Sorts by score and, if asked, then by member. Items that compare equal keep their order in both directions. */
-  sort(direction: 1 | -1 = 1, comparesMembers = true): this {
+  /**
+   * Sorts by score and, if asked, then by member. Items that compare equal keep their order in both directions.
+   * @param keptItems the list loses the ranks from this one on, which saves sorting them
+   */
+  sort(direction: 1 | -1 = 1, comparesMembers = true, keptItems = this.size): this {
     const { size } = this;
     this.direction = direction;
     this.comparesMembers = comparesMembers;
-    for (let from = 0; from < size; from += RUN_LENGTH) this.sortRun(from, Math.min(size, from + RUN_LENGTH));
-    for (let length = RUN_LENGTH; length < size; length *= 2)
-      for (let from = 0; from + length < size; from += 2 * length)
-        this.merge(from, from + length, Math.min(size, from + 2 * length));
+    this.size = Math.min(size, keptItems) | 0;
+    if (this.size > 0) this.sortRange(0, size);
     return this;
   }
 
@@ -124,12 +135,13 @@ export class ScoredList {
     this.score = this.scores[item];
   }
 
-  private growSlots(): void {
+  /** Prepares {@link findOrAdd} for a list of so many items. */
+  reserveSlots(items: number): void {
+    let count = FEWEST_SLOTS;
+    while (count < 2 * items) count *= 2;
+    if (count <= this.slotCount) return;
     const old = this.slotCount === 0 ? null : this.slots.slice(0, 2 * this.slotCount);
-    const count = (this.slotCount = Math.max(
-      FEWEST_SLOTS,
-      (this.slotCount < KEPT_ITEMS ? 4 : 2) * this.slotCount,
-    ));
+    this.slotCount = count;
     if (2 * count > this.slots.length) this.slots = new Int32Array(2 * count);
     else this.slots.fill(0, 0, 2 * count);
     const { slots } = this;
@@ -140,6 +152,15 @@ export class ScoredList {
       slots[2 * slot] = old[i];
       slots[2 * slot + 1] = old[i + 1];
     }
+  }
+
+  /** Puts the first {@link size} items of a range at its start. Each half is finished while it is in the processor's cache. */
+  private sortRange(from: number, to: number): void {
+    if (to - from <= RUN_LENGTH) return this.sortRun(from, to);
+    const middle = (from + to) >>> 1;
+    this.sortRange(from, middle);
+    this.sortRange(middle, to);
+    this.merge(from, middle, to);
   }
 
   private sortRun(from: number, to: number): void {
@@ -153,10 +174,12 @@ export class ScoredList {
   }
 
   private merge(from: number, middle: number, to: number): void {
-    const { order, merged } = this;
-    if (!this.isAfter(order[middle - 1], order[middle])) return;
-    for (let i = from; i < middle; i++) merged[i] = order[i];
-    for (let left = from, right = middle, at = from; left < middle; at++)
+    const { order, merged, size } = this;
+    const leftCount = Math.min(middle - from, size);
+    const end = Math.min(to, from + size);
+    if (!this.isAfter(order[from + leftCount - 1], order[middle])) return;
+    for (let i = 0; i < leftCount; i++) merged[i] = order[from + i];
+    for (let left = 0, right = middle, at = from; left < leftCount && at < end; at++)
       order[at] = right < to && this.isAfter(merged[left], order[right]) ? order[right++] : merged[left++];
   }
 
@@ -182,7 +205,7 @@ export class ScoredList {
     (this.scores = new Float64Array(capacity)).set(scores.subarray(0, keptItems));
     (this.ranges = new Uint32Array(3 * capacity)).set(ranges.subarray(0, 3 * keptItems));
     (this.order = new Int32Array(capacity)).set(order.subarray(0, keptItems));
-    this.merged = new Int32Array(capacity);
+    this.merged = new Int32Array(capacity >>> 1);
   }
 }
 
