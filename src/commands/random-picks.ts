@@ -84,8 +84,8 @@ function pickCount({ reply }: Client, request: Request, doubled: boolean): numbe
 /** `count` different positions below `size`, in ascending order; `count` is at most `size`. */
 export function distinctPositions(random: Randomness, size: number, count: number): number[] {
   if (count <= SHORT_LIST && count < size) return fewPositions(random, size, count);
-  const positions: number[] = [];
   if (count * DRAWN_SHARE <= size) {
+    const positions: number[] = [];
     while (positions.length < count) {
       for (let i = positions.length; i < count; i++) positions.push(random.integer(size));
       positions.sort((a, b) => a - b);
@@ -96,10 +96,10 @@ export function distinctPositions(random: Randomness, size: number, count: numbe
     }
     return positions;
   }
-  for (let position = 0; positions.length < count; position++) {
-    const wanted = count - positions.length;
+  const positions = new Array<number>(count);
+  for (let position = 0, wanted = count; wanted > 0; position++) {
     const left = size - position;
-    if (wanted === left || random.integer(left) < wanted) positions.push(position);
+    if (wanted === left || random.integer(left) < wanted) positions[count - wanted--] = position;
   }
   return positions;
 }

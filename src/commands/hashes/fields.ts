@@ -123,7 +123,7 @@ function hmget(client: Client, request: Request): void {
   if (hash === null) return;
   client.reply.arrayHeader(request.count - 2);
   for (let i = 2; i < request.count; i++) {
-    prefetchAhead(hash.value.large?.members, request, i);
+    prefetchAhead(hash.dictionary, request, i);
     writeValue(client, hash, request, i);
   }
 }
@@ -143,10 +143,13 @@ function hdel(client: Client, request: Request): void {
   const hash = writeAs(client, entry, HASH);
   if (hash === null) return;
   let deleted = 0;
+  const { dictionary } = hash;
+  dictionary?.beginRemoval();
   for (let i = 2; i < request.count; i++) {
-    prefetchAhead(hash.value.large?.members, request, i);
+    prefetchAhead(dictionary, request, i);
     if (removeField(hash, request, i)) deleted++;
   }
+  dictionary?.endRemoval();
   if (deleted > 0) entry.changed(HDEL, deleted);
   client.reply.integer(deleted);
 }

@@ -116,10 +116,13 @@ function srem(client: Client, request: Request): void {
   const set = writeAs(client, entry, SET);
   if (set === null) return;
   let removed = 0;
+  const { dictionary } = set;
+  dictionary?.beginRemoval();
   for (let i = 2; i < request.count; i++) {
-    prefetchAhead(set.value.large?.members, request, i);
+    prefetchAhead(dictionary, request, i);
     if (set.remove(request.buffer, request.startOf(i), request.endOf(i))) removed++;
   }
+  dictionary?.endRemoval();
   if (removed > 0) entry.changed(SREM, removed);
   client.reply.integer(removed);
 }
@@ -149,7 +152,7 @@ function smismember(client: Client, request: Request): void {
   if (set === null) return;
   client.reply.arrayHeader(request.count - 2);
   for (let i = 2; i < request.count; i++) {
-    prefetchAhead(set.value.large?.members, request, i);
+    prefetchAhead(set.dictionary, request, i);
     client.reply.integer(hasMember(set, request, i));
   }
 }
@@ -205,12 +208,13 @@ function popSome(client: Client, request: Request, entry: Entry, set: MemberSet,
       .propagateAs(client, 2 + grouped)
       ?.text('SREM')
       .copy(request, 1);
+    if (writer === undefined) break;
     for (let i = 0; i < grouped; i++) {
       set.rewind().seek(positions[--left]);
-      writer?.bytes(set.bytes, set.start, set.end);
-      set.remove(set.bytes, set.start, set.end);
+      writer.bytes(set.bytes, set.start, set.end);
     }
   }
+  set.removeAt(positions);
   entry.changed(SPOP, count);
 }
 

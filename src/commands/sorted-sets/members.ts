@@ -113,10 +113,13 @@ function zrem(client: Client, request: Request): void {
   const set = writeAs(client, entry, SORTED_SET);
   if (set === null) return;
   const { size } = set;
+  const { dictionary } = set;
+  dictionary?.beginRemoval();
   for (let i = 2; i < request.count; i++) {
-    prefetchAhead(set.value.large?.members, request, i);
+    prefetchAhead(dictionary, request, i);
     if (findMember(set, request, i)) set.removeFound();
   }
+  dictionary?.endRemoval();
   const removed = size - set.size;
   if (removed > 0) entry.changed(ZREM, removed);
   client.reply.integer(removed);
@@ -137,7 +140,7 @@ function zmscore(client: Client, request: Request): void {
   if (set === null) return;
   client.reply.arrayHeader(request.count - 2);
   for (let i = 2; i < request.count; i++) {
-    prefetchAhead(set.value.large?.members, request, i);
+    prefetchAhead(set.dictionary, request, i);
     writeScore(client, set, request, i);
   }
 }

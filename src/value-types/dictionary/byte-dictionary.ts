@@ -27,6 +27,13 @@ const OWN_BYTES = 1024;
 const LOADED_AT_ONCE = 16;
 /** The share of the entries that may lie in their old place and in the new one at the same time. */
 const MOVED_SHARE = 1 / 8;
+/** A new dictionary takes about as long as so many removals. */
+const FEWEST_REMOVED_FOR_COPY = 128;
+
+/** Whether a copy of the entries that a removal leaves is cheaper than the removal. The copy must keep their order, for SCAN. */
+export function leavesFew(size: number, removedCount: number): boolean {
+  return removedCount >= FEWEST_REMOVED_FOR_COPY && size - removedCount <= size * MOVED_SHARE;
+}
 
 let removedHashes = new Int32Array(0);
 
@@ -38,6 +45,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   /** The hashes of the last entries of {@link load}, which the index lacks. */
   private loadedHashes: Int32Array | null = null;
   private unindexed = 0;
+  private isRemoving = false;
   /** The segments that {@link endRemoval} has to vacate. */
   private sparse: Set<number> | null = null;
 
@@ -155,11 +163,19 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   }
 
   removeEntry(removed: number, hash = this.hashOf(removed)): void {
-    this.unlink(removed, hash);
+    this.index.remove(hash, removed + 1);
+    const last = this.addresses.pop();
+    this.times?.remove(this.entries.positionOf(removed), this.size);
+    if (last !== removed) this.putAt(this.entries.positionOf(removed), last);
     this.freeEntry(removed);
   }
 
-  /** No other entry moves before {@link endRemoval}, so addresses stay valid, and no entry moves only to be removed. */
+  /** No entry moves before {@link endRemoval}, so addresses stay valid, and no entry moves only to be removed. */
+  beginRemoval(): void {
+    this.isRemoving = true;
+  }
+
+  /** Only after {@link beginRemoval}. */
   removeEntries(addresses: Int32Array, count: number): void {
     const { entries } = this;
     if (removedHashes.length < count) removedHashes = new Int32Array(addresses.length);
@@ -167,15 +183,12 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     for (let i = 0; i < count; i++) entries.touch(addresses[i]);
     for (let i = 0; i < count; i++) removedHashes[i] = this.hashOf(addresses[i]);
     this.index.touchAll(removedHashes, count);
-    for (let i = 0; i < count; i++) {
-      const address = addresses[i];
-      this.unlink(address, removedHashes[i]);
-      if (entries.free(address)) (this.sparse ??= new Set()).add(segmentOf(address));
-    }
+    for (let i = 0; i < count; i++) this.removeEntry(addresses[i], removedHashes[i]);
   }
 
   endRemoval(): void {
     const { sparse } = this;
+    this.isRemoving = false;
     this.sparse = null;
     if (sparse !== null) this.vacate([...sparse]);
   }
@@ -255,13 +268,6 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     return NO_ENTRY;
   }
 
-  private unlink(removed: number, hash: number): void {
-    this.index.remove(hash, removed + 1);
-    const last = this.addresses.pop();
-    this.times?.remove(this.entries.positionOf(removed), this.size);
-    if (last !== removed) this.putAt(this.entries.positionOf(removed), last);
-  }
-
   private putAt(position: number, address: number): void {
     this.addresses.set(position, address);
     this.entries.setPosition(address, position);
@@ -281,7 +287,9 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
 
   /** Frees an entry. When half of its segment is free, the other entries leave the segment too. */
   private freeEntry(address: number): void {
-    if (this.entries.free(address)) this.vacate([address]);
+    if (!this.entries.free(address)) return;
+    if (this.isRemoving) (this.sparse ??= new Set()).add(segmentOf(address));
+    else this.vacate([address]);
   }
 
   /** Moves all entries out of the segments of these addresses, and gives the segments back. */

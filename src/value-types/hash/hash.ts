@@ -260,7 +260,8 @@ export class Hash {
     return true;
   }
 
-  private get dictionary(): ByteDictionary | null {
+  /** Null in the packed form. */
+  get dictionary(): ByteDictionary | null {
     return this.value.large as ByteDictionary | null;
   }
 

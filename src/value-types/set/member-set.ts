@@ -7,7 +7,7 @@
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { NO_BYTES, withView, writeLatin1 } from '../../resp/byte-ranges.js';
 import { integerLength, LONGEST_INTEGER, writeInteger } from '../../resp/number-bytes.js';
-import { ByteDictionary, NO_ENTRY } from '../dictionary/byte-dictionary.js';
+import { ByteDictionary, leavesFew, NO_ENTRY } from '../dictionary/byte-dictionary.js';
 import { elementEnd, elementStart, isElement, packedElementBytes, writeElement } from '../packed-elements.js';
 import { findInteger, insertInteger, integerAt, parseMember, removeInteger, type Integer } from './intset.js';
 
@@ -114,7 +114,7 @@ export class MemberSet {
         writeElement(value.bytes, at, member, start, end);
         return true;
       }
-      this.enlarge();
+      this.copyToDictionary([]);
     }
     const dictionary = value.large as ByteDictionary;
     dictionary.place(member, start, end - start, 0);
@@ -138,6 +138,18 @@ export class MemberSet {
     if (value.variant === IS_INTSET) removeInteger(value, at);
     else value.splice(at - value.start, packedElementBytes(end - start), 0, -1);
     return true;
+  }
+
+  /** Removes the members at ascending positions. */
+  removeAt(positions: readonly number[]): void {
+    if (this.dictionary !== null && leavesFew(this.size, positions.length))
+      return this.copyToDictionary(positions);
+    this.dictionary?.beginRemoval();
+    for (let i = positions.length - 1; i >= 0; i--) {
+      this.rewind().seek(positions[i]);
+      this.remove(this.bytes, this.start, this.end);
+    }
+    this.dictionary?.endRemoval();
   }
 
   get dictionary(): ByteDictionary | null {
@@ -191,9 +203,17 @@ export class MemberSet {
     return value.count < MOST_LONG_MEMBERS && value.length + memberBytes <= MOST_LONG_BYTES;
   }
 
-  private enlarge(): void {
+  /** @param dropped the ascending positions of the members to leave out */
+  private copyToDictionary(dropped: readonly number[]): void {
     const dictionary = new ByteDictionary(this.value.limits.hashSeed);
-    for (this.rewind(); this.next();) dictionary.place(this.bytes, this.start, this.end - this.start, 0);
+    this.rewind();
+    for (let position = 0, next = 0, { size } = this; position < size; position++) {
+      if (next < dropped.length && dropped[next] === position) next++;
+      else {
+        this.seek(position);
+        dictionary.place(this.bytes, this.start, this.end - this.start, 0);
+      }
+    }
     this.value.setLarge(dictionary);
   }
 

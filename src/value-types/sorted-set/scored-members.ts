@@ -122,14 +122,42 @@ export class ScoredMembers extends LargeValue {
     order.insert(to > from ? to - 1 : to, score, address);
   }
 
+  removeEntry(address: number): void {
+    this.order.remove(this.rankOf(address), 1, removed);
+    this.dictionary.removeEntry(address);
+  }
+
   /** Removes so many members from a rank on. They must exist. */
   remove(rank: number, count: number): void {
+    this.dictionary.beginRemoval();
     for (let left = count; left > 0;) {
       const taken = this.order.remove(rank, left, removed);
       this.dictionary.removeEntries(removed, taken);
       left -= taken;
     }
     this.dictionary.endRemoval();
+  }
+
+  /** A copy without so many members from a rank on. The others keep their order in the dictionary. */
+  without(rank: number, count: number): ScoredMembers {
+    const { dictionary, order } = this;
+    const { entries } = dictionary;
+    const positions = new Int32Array(this.size - count);
+    for (let i = 0; i < positions.length; i++)
+      positions[i] = entries.positionOf(order.addressAt(i < rank ? i : i + count));
+    const rest = new ScoredMembers(this.hashSeed);
+    for (const position of positions.sort()) {
+      const address = dictionary.at(position);
+      const score = this.scoreOf(address);
+      rest.insert(
+        entries.bytesOf(address),
+        entries.keyStart(address),
+        entries.valueStart(address),
+        score,
+        false,
+      );
+    }
+    return rest;
   }
 
   copy(): ScoredMembers {

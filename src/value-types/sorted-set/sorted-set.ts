@@ -7,7 +7,7 @@
  */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { NO_BYTES } from '../../resp/byte-ranges.js';
-import { NO_ENTRY, type ByteDictionary } from '../dictionary/byte-dictionary.js';
+import { leavesFew, NO_ENTRY, type ByteDictionary } from '../dictionary/byte-dictionary.js';
 import { elementEnd, elementStart, findPair, packedElementBytes, writeElement } from '../packed-elements.js';
 import { searched, type Boundary } from './boundary.js';
 import { packedScoreBytes, scoreAt, writeScore } from './packed-scores.js';
@@ -94,13 +94,6 @@ export class SortedSet {
     this.start = elementStart(bytes, at);
     this.end = elementEnd(bytes, at);
     this.score = scoreAt(bytes, this.end);
-  }
-
-  /** Brings the members between two ranks into the processor's cache, which then waits for all of them at once. */
-  prefetch(from: number, to: number): void {
-    const { large } = this;
-    for (let rank = from; large !== null && rank < to; rank++)
-      large.dictionary.entries.touch(large.order.addressAt(rank));
   }
 
   /** The score at a rank, without reading the member. */
@@ -204,7 +197,7 @@ export class SortedSet {
   /** Removes the member that {@link find} has found. */
   removeFound(): void {
     const { value, large, found } = this;
-    if (large !== null) large.remove(large.rankOf(found), 1);
+    if (large !== null) large.removeEntry(found);
     else value.splice(found - value.start, pairEnd(value.bytes, found) - found, 0, -1);
   }
 
@@ -215,6 +208,7 @@ export class SortedSet {
       const from = this.rewind().positionOf(rank);
       value.splice(from - value.start, this.positionOf(rank + count) - from, 0, -count);
     } else if (count === large.size) value.reset(TypeCode.SortedSet, value.variant, 0, 0);
+    else if (leavesFew(large.size, count)) value.setLarge(large.without(rank, count));
     else large.remove(rank, count);
   }
 

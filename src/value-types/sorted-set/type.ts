@@ -18,7 +18,6 @@ import { IS_SKIP_LIST, MOST_PACKED_BYTES, MOST_PACKED_MEMBERS, SortedSet } from 
 /** In the oldest form a score is text, and these lengths stand for other values. */
 const SCORES_BY_LENGTH: Partial<Record<number, number>> = { 253: NaN, 254: Infinity, 255: -Infinity };
 
-const PREFETCHED_MEMBERS = 32;
 const NAN_SCORE = 'Zset with NAN score detected';
 
 const loadedMember = new ByteRange();
@@ -99,7 +98,6 @@ function* encodePairs(set: SortedSet, output: RdbOutput): Steps {
   output.lengthOf(size);
   // Redis writes the greatest score first, because its skip list loads fastest in that order.
   for (let rank = size - 1; rank >= 0; rank--) {
-    if (rank % PREFETCHED_MEMBERS === 0) set.prefetch(Math.max(0, rank - PREFETCHED_MEMBERS), rank);
     set.seek(rank);
     output.range(set.bytes, set.start, set.end);
     output.double(set.score);
