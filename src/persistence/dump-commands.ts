@@ -105,10 +105,10 @@ function dump(
     compression: client.server.config.values.rdbcompression,
   };
   if (needsSteps(entry)) {
-    // The payload is copied into the reply. A shared encoder would keep its buffer.
-    if (mayTake(client, 2 * entry.sizeBytes))
-      client.reply.bulkBuffer(new DumpEncoder(options).whole(entry, dialect));
-    return;
+    // The payload may be copied once. A shared encoder would keep its buffer.
+    if (!mayTake(client, 2 * entry.sizeBytes)) return;
+    const payload = DumpEncoder.encodeLarge(options, entry, dialect);
+    return client.reply.bulkBuffer(payload, 0, payload.length, true);
   }
   const id = 4 * options.version + (options.backLengths === 'long' ? 2 : 0) + (options.compression ? 1 : 0);
   let encoder = encoders.get(id);

@@ -245,7 +245,8 @@ export class RdbOutput {
     this.used += length;
   }
 
-  private reserve(count: number): void {
+  /** Makes room for so many more bytes. */
+  reserve(count: number): void {
     if (this.used + count > this.bytes.length) this.grow(this.used + count);
   }
 

@@ -130,12 +130,14 @@ export class OutputBuffer implements ReplySink {
     this.lineEnd();
   }
 
-  bulkBuffer(bytes: Buffer, start = 0, end = bytes.length): void {
+  /** @param mayKeep nobody changes the bytes afterwards, so long ones need no copy */
+  bulkBuffer(bytes: Buffer, start = 0, end = bytes.length, mayKeep = false): void {
     const length = end - start;
     const { chunk, used } = this;
     if (used + length + FRAME_BYTES > this.chunkBytes || this.isMuted) {
       this.header(DOLLAR, length);
-      this.rawRange(bytes, start, end);
+      if (mayKeep && length > OWN_BUFFER_LENGTH) this.append(bytes.subarray(start, end));
+      else this.rawRange(bytes, start, end);
       this.lineEnd();
       return;
     }

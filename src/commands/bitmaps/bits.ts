@@ -26,6 +26,8 @@ const scans = commandsWith({
 const UNIT = '[unit<BYTE|BIT>^7.0.0]';
 /** BITPOS compares longer stretches with this many zeros or ones in one call. */
 const STRETCH_BYTES = 1024;
+/** When it has skipped so many bytes, it compares the following ones with these. */
+const LONG_STRETCH_BYTES = 128 * STRETCH_BYTES;
 const STRETCHES = [allocateBytes(STRETCH_BYTES).fill(0xff), allocateBytes(STRETCH_BYTES).fill(0)];
 
 export const bitCommands = [
@@ -168,8 +170,12 @@ function skipEqual(bytes: Buffer, start: number, end: number, bit: number): numb
   const skipped = bit - 1;
   let at = start;
   if (at + 8 > end || view.getInt32(at, true) !== skipped) return at;
-  while (at + STRETCH_BYTES <= end && equalBytes(bytes, at, STRETCHES[bit], 0, STRETCH_BYTES))
+  while (at + STRETCH_BYTES <= end && equalBytes(bytes, at, STRETCHES[bit], 0, STRETCH_BYTES)) {
     at += STRETCH_BYTES;
+    if (at - start !== LONG_STRETCH_BYTES) continue;
+    while (at + LONG_STRETCH_BYTES <= end && equalBytes(bytes, at, bytes, start, LONG_STRETCH_BYTES))
+      at += LONG_STRETCH_BYTES;
+  }
   while (at + 8 <= end && view.getInt32(at, true) === skipped && view.getInt32(at + 4, true) === skipped)
     at += 8;
   return at;

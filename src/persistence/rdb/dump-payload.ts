@@ -20,8 +20,9 @@ import { DEFAULT_RDB_VERSION, FOOTER_BYTES, Opcode, type WritableRdbVersion } fr
 import { RdbInput, UNDERFLOW } from '../../rdb/input.js';
 import type { BackLengthForm } from '../../rdb/listpack-size.js';
 import { RdbOutput } from '../../rdb/output.js';
-import { copyBytes, viewOf } from '../../resp/byte-ranges.js';
+import { copyBytes, viewOf, withView } from '../../resp/byte-ranges.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { LONGEST_BUFFER_BYTES } from '../../resp/string-limits.js';
 import { extensionOf, loadWhole } from '../../value-types/index.js';
 import type { Steps } from '../../value-types/value-type.js';
 import { beginSupportedLoad } from './unsupported-types.js';
@@ -77,6 +78,14 @@ export class DumpEncoder {
       isForReplies ? payloadRoom : undefined,
     );
     this.classicVersion = version;
+  }
+
+  /** Encodes one large value. A payload is seldom larger than its value, and the system provides only the pages that are used. */
+  static encodeLarge(options: DumpOptions, value: Value, dialect: Dialect): Buffer {
+    const encoder = new DumpEncoder(options);
+    encoder.output.reserve(Math.min(value.sizeBytes, LONGEST_BUFFER_BYTES));
+    const sizeBytes = encoder.prepare(value, dialect);
+    return withView(encoder.output.collected.subarray(0, sizeBytes));
   }
 
   whole(value: Value, dialect: Dialect = 'redis'): Buffer {

@@ -58,6 +58,7 @@ test.each([
   ['', 20, 5],
   ['m', 20, 19],
   ['m', 3000, 2500],
+  ['m', 3000, 2900],
 ])(
   'SPOP removes and propagates the members of its reply: prefix "%s", %i members, count %i',
   (prefix, size, count) => {
