@@ -1,6 +1,7 @@
 /** `redis.*`: the functions through which scripts use the server. Each function works for the script that is running. */
 import { withoutLineBreaks } from '../resp/ascii.js';
 import type { Audience } from '../server/dispatch/propagation.js';
+import { mostCallBytes } from './call-encoder.js';
 import type { ScriptEngine } from './script-engine.js';
 import { LuaError } from './lua/error.js';
 import { InPlaceFunction } from './lua/function.js';
@@ -104,7 +105,12 @@ function errorTable(machine: Machine, text: string): LuaTable {
 function callFunction(host: ScriptHost, raises: boolean): InPlaceFunction {
   return new InPlaceFunction((values, from, count, machine) => {
     const reply = callForReply(host, machine, values, from, count);
-    if (raises && reply instanceof LuaTable && reply.getString('err') !== undefined) {
+    if (
+      raises &&
+      typeof reply === 'object' &&
+      reply instanceof LuaTable &&
+      reply.getString('err') !== undefined
+    ) {
       throw new LuaError(reply, machine.position());
     }
     return reply;
@@ -123,13 +129,11 @@ function callForReply(
   if (count === 0) {
     return errorTable(machine, 'ERR Please specify at least one argument for this redis lib call');
   }
-  for (let i = from; i < from + count; i++) {
-    if (typeof values[i] !== 'string' && typeof values[i] !== 'number') {
-      return errorTable(machine, 'ERR Lua redis lib command arguments must be strings or integers');
-    }
-  }
+  const mostBytes = mostCallBytes(values, from, count);
+  if (mostBytes < 0)
+    return errorTable(machine, 'ERR Lua redis lib command arguments must be strings or integers');
   machine.checkAllocations();
-  const reply = running.call(values, from, count);
+  const reply = running.call(values, from, count, mostBytes);
   machine.checkAllocations();
   return reply;
 }

@@ -3,9 +3,8 @@
  * user, the database and the permissions from the client that called the script.
  */
 import { ALL_SLOTS } from '../resp/all-shard-calls.js';
-import { integerLength } from '../resp/number-bytes.js';
-import { Request } from '../resp/request.js';
-import { CommandWriter, requestOf } from '../resp/command-writer.js';
+import type { Request } from '../resp/request.js';
+import { requestOf } from '../resp/command-writer.js';
 import type { ProtocolVersion } from '../resp/reply-sink.js';
 import { Client } from '../server/clients/client.js';
 import { CommandFailure } from '../server/dispatch/command-failure.js';
@@ -13,30 +12,23 @@ import type { Command } from '../server/dispatch/command.js';
 import { GateRank } from '../server/dispatch/gates.js';
 import { DOES_NOT_FIT } from '../server/memory/process-memory.js';
 import type { Server } from '../server/server.js';
+import { CallEncoder } from './call-encoder.js';
 import { LuaError } from './lua/error.js';
 import type { Heap } from './lua/heap.js';
-import { interned } from './lua/strings.js';
 import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
 import { ReplyCollector } from './reply-collector.js';
-import { argumentBytes } from './result-writer.js';
 import type { ScriptRun } from './script-run.js';
 import { ShardGuard, type Undoer } from './shard-guard.js';
 
 const SHORT_REQUEST_BYTES = 64 * 1024;
-const LINE_END_BYTES = 2;
-/** A script can spell a name in many mixtures of upper and lower case. */
-const MOST_KNOWN_NAMES = 1024;
 
 const STALE = 'ERR Can not execute the command on a stale replica.';
 
 export class ScriptClient implements Undoer {
   private readonly client: Client;
   private readonly collector: ReplyCollector;
-  private readonly writer = new CommandWriter();
-  private readonly request = new Request();
-  /** Names are mostly constants, which V8 finds without reading their characters. Commands are renamed only at the start. */
-  private readonly commandsByName = new Map<LuaValue, Command>();
+  private readonly encoder: CallEncoder;
   private run: ScriptRun | null = null;
   /** Null unless the caller is a client of a cluster's proxy, and other shards have keys. */
   private guard: ShardGuard | null = null;
@@ -49,6 +41,7 @@ export class ScriptClient implements Undoer {
     private readonly allowsDeniedCommands: () => boolean,
     heap: Heap,
   ) {
+    this.encoder = new CallEncoder(server.commands);
     this.collector = new ReplyCollector(server.chunkPool, heap);
     this.client = new Client(server, 0, null, 0, this.collector);
     this.client.isScript = true;
@@ -90,8 +83,7 @@ export class ScriptClient implements Undoer {
     this.guard?.release();
     this.run = this.guard = null;
     this.collector.clear();
-    this.writer.clear();
-    this.request.clear();
+    this.encoder.clear();
     this.client.transaction = null;
     this.client.caller = null;
     this.client.tracking = null;
@@ -99,17 +91,23 @@ export class ScriptClient implements Undoer {
 
   /**
    * Runs a command of a script and returns its reply, which may be an error. The words of the command are `count` values
-   * from `values[from]` on.
+   * from `values[from]` on, and its request takes `mostBytes` at most.
    */
-  call(run: ScriptRun, values: readonly LuaValue[], from: number, count: number): LuaValue {
+  call(
+    run: ScriptRun,
+    values: readonly LuaValue[],
+    from: number,
+    count: number,
+    mostBytes: number,
+  ): LuaValue {
     const { client, collector, server } = this;
-    if (!this.hasRoomFor(values, from, count)) {
+    if (!this.hasRoomFor(mostBytes)) {
       server.statistics.countError(DOES_NOT_FIT);
       collector.error(DOES_NOT_FIT);
       return collector.takeValue();
     }
-    const request = this.encode(values, from, count);
-    const command = this.findCommand(values[from], request);
+    const { request, named } = this.encoder.encode(values, from, count, mostBytes);
+    const command = named?.calledBy(request);
     const refusal = this.refusal(run, command, request);
     if (refusal !== null || command === undefined) {
       if (command !== undefined) command.rejectedCalls++;
@@ -175,50 +173,11 @@ export class ScriptClient implements Undoer {
     throw new LuaError(value, guard.isPostponed ? null : machine.position(), true);
   }
 
-  /** A script can name one long string thousands of times. The buffer of the request doubles as it grows. */
-  private hasRoomFor(values: readonly LuaValue[], from: number, count: number): boolean {
-    let bytes = 0;
-    for (let i = from; i < from + count; i++) {
-      const value = values[i];
-      if (typeof value === 'string') bytes += value.length;
-    }
+  /** A script can name one long string thousands of times. The value and the propagation copy the request. */
+  private hasRoomFor(bytes: number): boolean {
     return (
       bytes <= SHORT_REQUEST_BYTES || this.server.memory.process.take(3 * bytes) || this.client.isTrusted
     );
-  }
-
-  private encode(values: readonly LuaValue[], from: number, count: number): Request {
-    const { request } = this;
-    const writer = this.writer.clear().begin(count);
-    for (let i = 0; i < count; i++) {
-      const value = values[from + i];
-      let length: number;
-      if (typeof value === 'number' && Number.isSafeInteger(value)) {
-        // The addition turns -0 into 0.
-        writer.integer(value + 0);
-        length = integerLength(value + 0);
-      } else {
-        const text = typeof value === 'string' ? value : (argumentBytes(value) ?? '');
-        writer.text(text);
-        length = text.length;
-      }
-      const end = writer.length - LINE_END_BYTES;
-      request.setArgument(i, end - length, end);
-    }
-    request.setCommand(writer.buffer, 0, writer.length, count);
-    return request;
-  }
-
-  private findCommand(name: LuaValue, request: Request): Command | undefined {
-    const { commandsByName } = this;
-    let command = commandsByName.get(name);
-    if (command === undefined) {
-      command = this.server.commands.findRequested(request);
-      if (command === undefined) return undefined;
-      if (commandsByName.size >= MOST_KNOWN_NAMES) commandsByName.clear();
-      commandsByName.set(typeof name === 'string' ? interned(name) : name, command);
-    }
-    return command.calledBy(request);
   }
 
   /** @throws CommandFailure if the handler has thrown */

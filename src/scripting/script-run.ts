@@ -100,11 +100,11 @@ export class ScriptRun implements ScriptSlots {
   }
 
   /** redis.call: returns the reply, which may be an error. */
-  call(values: readonly LuaValue[], from: number, count: number): LuaValue {
+  call(values: readonly LuaValue[], from: number, count: number, mostBytes: number): LuaValue {
     const { stalls, dispatcher } = this.client.server;
     stalls.checkAt(dispatcher.timing.lastTimeMs);
     this.noteRequest(0);
-    return this.parts.engine.scriptClient.call(this, values, from, count);
+    return this.parts.engine.scriptClient.call(this, values, from, count, mostBytes);
   }
 
   /** The system may end a process that grows, and then nobody could tell which script was the reason. */

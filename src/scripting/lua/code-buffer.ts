@@ -13,6 +13,7 @@ const CONSTANT_BYTES = 32;
 
 export class CodeBuffer {
   readonly prototypes: Prototype[] = [];
+  readonly chunkValues: LuaValue[] = [];
   /** The next free register. */
   free = 0;
   private readonly code: number[] = [];
@@ -37,7 +38,7 @@ export class CodeBuffer {
     names?: readonly (OperandName | null)[],
   ): number {
     const position = this.code.length;
-    this.code.push(op, a, b, c);
+    this.code.push(op, a, b, c, 0);
     this.lines.push(line);
     if (names?.some((name) => name !== null) === true) this.names.set(position / INSTRUCTION_SIZE, names);
     return position;
@@ -82,9 +83,9 @@ export class CodeBuffer {
       isVararg: description.isVararg,
       upvalues: description.upvalues,
       code: Int32Array.from(this.code),
-      slotHints: new Int32Array(this.lines.length),
       lines: Int32Array.from(this.lines),
       constants: this.constants,
+      chunkValues: this.chunkValues,
       prototypes: this.prototypes,
       registerCount: this.registerCount,
       operandNames: this.names,

@@ -2,7 +2,7 @@
 import { CodeBuffer } from './code-buffer.js';
 import { LuaSyntaxError } from './error.js';
 import { ExpressionCompiler, nameOf } from './expression-compiler.js';
-import type { Prototype } from './function.js';
+import { Closure, type Prototype } from './function.js';
 import { Op } from './interpreter.js';
 import { shownChunk } from './lexer.js';
 import { parse } from './parser.js';
@@ -22,7 +22,7 @@ const MOST_TOKENS = 2 ** 23;
 export function compile(source: string, chunkName: string, limitBytes = Infinity): Prototype {
   const mostTokens = Math.min(MOST_TOKENS, limitBytes / TOKEN_BYTES);
   try {
-    return compileFunction(parse(source, chunkName, mostTokens), chunkName);
+    return new StatementCompiler(parse(source, chunkName, mostTokens), chunkName).compile([]);
   } catch (error) {
     // The parser limits brackets, but not chains such as `a.b.c` and `f()()`.
     if (isStackOverflow(error))
@@ -31,14 +31,9 @@ export function compile(source: string, chunkName: string, limitBytes = Infinity
   }
 }
 
-function compileFunction(body: FunctionBody, chunkName: string): Prototype {
-  return new StatementCompiler(body, chunkName).compile();
-}
-
 /** The target of an assignment after its object and key have been evaluated to registers. */
 type EvaluatedTarget =
-  | { readonly kind: 'local'; readonly variable: LocalVariable }
-  | { readonly kind: 'upvalue'; readonly index: number }
+  | { readonly kind: 'local' | 'upvalue'; readonly variable: LocalVariable }
   | { readonly kind: 'global'; readonly name: string }
   | {
       readonly kind: 'element';
@@ -50,6 +45,8 @@ type EvaluatedTarget =
 class StatementCompiler {
   private readonly code = new CodeBuffer();
   private readonly expressions: ExpressionCompiler;
+  /** The variables whose cells a closure of this function holds. */
+  private readonly upvalues: readonly LocalVariable[];
   /** The `break` jumps of each loop around the current statement. The innermost loop is the last. */
   private readonly breaks: number[][] = [];
 
@@ -57,15 +54,16 @@ class StatementCompiler {
     private readonly body: FunctionBody,
     private readonly chunkName: string,
   ) {
-    this.expressions = new ExpressionCompiler(this.code, (inner) => compileFunction(inner, chunkName));
+    this.upvalues = body.upvalues.filter(({ storage }) => storage === 'cell');
+    this.expressions = new ExpressionCompiler(this.code, this.upvalues, (inner) => this.innerFunction(inner));
   }
 
-  compile(): Prototype {
+  compile(outerUpvalues: readonly LocalVariable[]): Prototype {
     const { code, body } = this;
     for (const parameter of body.parameters) {
-      parameter.register = code.reserve();
+      parameter.position = code.reserve();
     }
-    for (const parameter of body.parameters) this.makeCell(parameter, body.line);
+    for (const parameter of body.parameters) this.shareIfCaptured(parameter, body.line);
     if (body.argVariable !== null) this.makeArgTable(body.argVariable);
     this.block(body.body);
     code.emit(Op.Return, 0, 0, 0, body.endLine);
@@ -73,12 +71,17 @@ class StatementCompiler {
       chunkName: this.chunkName,
       parameterCount: body.parameters.length,
       isVararg: body.isVararg,
-      upvalues: body.upvalues.map(({ source }) =>
-        'variable' in source
-          ? { fromRegister: true, index: source.variable.register }
-          : { fromRegister: false, index: source.upvalue },
-      ),
+      upvalues: this.upvalues.map((variable) => {
+        const index = outerUpvalues.indexOf(variable);
+        return index === -1
+          ? { fromRegister: true, index: variable.position }
+          : { fromRegister: false, index };
+      }),
     });
+  }
+
+  private innerFunction(body: FunctionBody): Prototype {
+    return new StatementCompiler(body, this.chunkName).compile(this.upvalues);
   }
 
   private block(statements: Block): void {
@@ -148,17 +151,28 @@ class StatementCompiler {
   ): void {
     const first = this.expressions.list(values, variables.length, line);
     variables.forEach((variable, i) => {
-      variable.register = first + i;
-      this.makeCell(variable, line);
+      variable.position = first + i;
+      this.shareIfCaptured(variable, line);
     });
     this.code.free = first + variables.length;
   }
 
   private localFunction(variable: LocalVariable, body: FunctionBody, line: number): void {
     const { code } = this;
-    variable.register = code.reserve();
-    const index = code.prototypes.push(compileFunction(body, this.chunkName)) - 1;
-    code.emit(variable.isCaptured ? Op.ClosureInCell : Op.Closure, variable.register, index, 0, line);
+    if (variable.isOutermost && variable.usesBesidesCalls === 0) {
+      // The function needs no cell, and the script cannot compare or keep it. So one closure serves all runs of the chunk.
+      this.moveToChunk(variable, line);
+      const prototype = this.innerFunction(body);
+      code.prototypes.push(prototype);
+      code.chunkValues[variable.position] = new Closure(prototype, []);
+      return;
+    }
+    const value = { kind: 'function', body, line } as const;
+    if (variable.isCaptured) {
+      // The function may capture its own variable.
+      this.localStatement([variable], [], line);
+      this.assignment([{ kind: 'local', variable }], [value], line);
+    } else this.localStatement([variable], [value], line);
   }
 
   private assignment(targets: readonly Assignable[], values: readonly Expression[], line: number): void {
@@ -167,8 +181,8 @@ class StatementCompiler {
     if (targets.length === 1 && values.length === 1) {
       const [target] = targets;
       const [value] = values;
-      if (target.kind === 'local' && !target.variable.isCaptured && isWrittenLast(value)) {
-        expressions.into(value, target.variable.register);
+      if (target.kind === 'local' && target.variable.storage === 'register' && isWrittenLast(value)) {
+        expressions.into(value, target.variable.position);
       } else {
         const evaluated = this.evaluateTarget(target, false);
         this.store(evaluated, expressions.operand(value), line);
@@ -197,12 +211,15 @@ class StatementCompiler {
     const { code } = this;
     switch (target.kind) {
       case 'local':
-        if (target.variable.isCaptured) code.emit(Op.SetCell, target.variable.register, value, 0, line);
-        else code.emit(Op.Move, target.variable.register, value, 0, line);
+      case 'upvalue': {
+        const { kind, variable } = target;
+        const { storage, position } = variable;
+        if (storage === 'chunk') code.emit(Op.SetChunkValue, position, value, 0, line);
+        else if (kind === 'upvalue')
+          code.emit(Op.SetUpvalue, this.upvalues.indexOf(variable), value, 0, line);
+        else code.emit(storage === 'cell' ? Op.SetCell : Op.Move, position, value, 0, line);
         return;
-      case 'upvalue':
-        code.emit(Op.SetUpvalue, target.index, value, 0, line);
-        return;
+      }
       case 'global':
         code.emit(Op.SetGlobal, code.constant(target.name), value, 0, line);
         return;
@@ -254,10 +271,10 @@ class StatementCompiler {
     const { variable, start, limit, step, body, line } = statement;
     const { free } = code;
     const base = expressions.list([start, limit, step ?? { kind: 'constant', value: 1 }], 3, line);
-    variable.register = code.reserve();
+    variable.position = code.reserve();
     const prepare = code.emit(Op.ForPrepare, base, 0, 0, line);
     const bodyStart = code.nextPosition;
-    this.makeCell(variable, line);
+    this.shareIfCaptured(variable, line);
     this.loop(body);
     code.patch([prepare]);
     code.emit(Op.ForLoop, base, 0, bodyStart, line);
@@ -271,11 +288,11 @@ class StatementCompiler {
     const { free } = code;
     const base = expressions.list(values, 3, line);
     const first = code.reserve(Math.max(variables.length, 3));
-    variables.forEach((variable, i) => (variable.register = first + i));
+    variables.forEach((variable, i) => (variable.position = first + i));
     code.free = first + variables.length;
     const entry = code.emit(Op.Jump, 0, 0, 0, line);
     const bodyStart = code.nextPosition;
-    for (const variable of variables) this.makeCell(variable, line);
+    for (const variable of variables) this.shareIfCaptured(variable, line);
     this.loop(body);
     code.patch([entry]);
     code.emit(Op.ForCall, base, variables.length, 0, line);
@@ -299,27 +316,45 @@ class StatementCompiler {
     code.free = free;
   }
 
-  private makeCell(variable: LocalVariable, line: number): void {
-    if (variable.isCaptured) this.code.emit(Op.NewCell, variable.register, 0, 0, line);
+  /** Moves the first value of a variable from its register to a place that inner functions can reach. */
+  private shareIfCaptured(variable: LocalVariable, line: number): void {
+    if (!variable.isCaptured) return;
+    const register = variable.position;
+    if (variable.isOutermost) {
+      this.moveToChunk(variable, line);
+      this.code.emit(Op.SetChunkValue, variable.position, register, 0, line);
+      // The register would keep the first value in memory.
+      this.code.emit(Op.LoadNil, register, 1, 0, line);
+    } else {
+      variable.storage = 'cell';
+      this.code.emit(Op.NewCell, register, 0, 0, line);
+    }
+  }
+
+  private moveToChunk(variable: LocalVariable, line: number): void {
+    const { code } = this;
+    if (code.chunkValues.length === 0) code.emit(Op.NewChunkValues, 0, 0, 0, line);
+    variable.storage = 'chunk';
+    variable.position = code.chunkValues.push(undefined) - 1;
   }
 
   /** Creates the variable `arg` of Lua 5.0, which vararg functions of Lua 5.1 still have. */
   private makeArgTable(variable: LocalVariable): void {
     const { code, body } = this;
-    variable.register = code.reserve();
+    variable.position = code.reserve();
     if (!body.fillsArg) {
-      code.emit(Op.LoadNil, variable.register, 1, 0, body.line);
-      this.makeCell(variable, body.line);
+      code.emit(Op.LoadNil, variable.position, 1, 0, body.line);
+      this.shareIfCaptured(variable, body.line);
       return;
     }
     const count = code.reserve();
-    code.emit(Op.NewTable, variable.register, 0, 0, body.line);
+    code.emit(Op.NewTable, variable.position, 0, 0, body.line);
     code.emit(Op.Vararg, count, -1, 0, body.line);
-    code.emit(Op.SetList, variable.register, -1, 1, body.line);
-    code.emit(Op.Length, count, variable.register, 0, body.line);
-    code.emit(Op.SetTable, variable.register, code.constant('n'), count, body.line);
+    code.emit(Op.SetList, variable.position, -1, 1, body.line);
+    code.emit(Op.Length, count, variable.position, 0, body.line);
+    code.emit(Op.SetTable, variable.position, code.constant('n'), count, body.line);
     code.free = count;
-    this.makeCell(variable, body.line);
+    this.shareIfCaptured(variable, body.line);
   }
 }
 

@@ -16,6 +16,7 @@ export class LuaFrame {
     readonly base: number,
     readonly varargs: readonly LuaValue[],
     readonly results: ResultTarget,
+    public chunkValues: LuaValue[],
   ) {}
 }
 

@@ -5,7 +5,14 @@
 import type { CodeBuffer } from './code-buffer.js';
 import type { OperandName, Prototype } from './function.js';
 import { Op } from './interpreter.js';
-import type { BinaryOperator, CallExpression, Expression, FunctionBody, TableItem } from './syntax.js';
+import type {
+  BinaryOperator,
+  CallExpression,
+  Expression,
+  FunctionBody,
+  LocalVariable,
+  TableItem,
+} from './syntax.js';
 
 /** The number of elements of a table constructor that one instruction stores. */
 const LIST_BATCH = 50;
@@ -23,6 +30,8 @@ const BINARY_OPERATION: Readonly<Record<BinaryOperator, Op>> = {
 export class ExpressionCompiler {
   constructor(
     private readonly code: CodeBuffer,
+    /** The variables whose cells a closure of this function holds. */
+    private readonly upvalues: readonly LocalVariable[],
     private readonly compileFunction: (body: FunctionBody) => Prototype,
   ) {}
 
@@ -33,15 +42,16 @@ export class ExpressionCompiler {
       case 'constant':
         code.emit(Op.Move, at, code.constant(expression.value), 0, 0);
         return;
-      case 'local': {
-        const { isCaptured, register } = expression.variable;
-        if (isCaptured) code.emit(Op.GetCell, at, register, 0, 0);
-        else if (register !== at) code.emit(Op.Move, at, register, 0, 0);
+      case 'local':
+      case 'upvalue': {
+        const { kind, variable } = expression;
+        const { storage, position } = variable;
+        if (storage === 'chunk') code.emit(Op.GetChunkValue, at, position, 0, 0);
+        else if (kind === 'upvalue') code.emit(Op.GetUpvalue, at, this.upvalues.indexOf(variable), 0, 0);
+        else if (storage === 'cell') code.emit(Op.GetCell, at, position, 0, 0);
+        else if (position !== at) code.emit(Op.Move, at, position, 0, 0);
         return;
       }
-      case 'upvalue':
-        code.emit(Op.GetUpvalue, at, expression.index, 0, 0);
-        return;
       case 'global':
         code.emit(Op.GetGlobal, at, code.constant(expression.name), 0, expression.line);
         return;
@@ -105,8 +115,8 @@ export class ExpressionCompiler {
 
   /** Evaluates an expression to a register: that of a variable, unless `copies` is true, or a new one. */
   register(expression: Expression, copies: boolean): number {
-    if (!copies && expression.kind === 'local' && !expression.variable.isCaptured) {
-      return expression.variable.register;
+    if (!copies && expression.kind === 'local' && expression.variable.storage === 'register') {
+      return expression.variable.position;
     }
     const at = this.code.reserve();
     this.into(expression, at);
@@ -161,7 +171,7 @@ export class ExpressionCompiler {
     const { code } = this;
     const at = code.reserve();
     const argumentCount = this.prepareCall(expression, at);
-    code.emit(Op.TailCall, at, argumentCount, 0, expression.line, [calledName(expression)]);
+    code.emit(Op.TailCall, at, argumentCount, -1, expression.line, [calledName(expression)]);
     // Only a Lua function replaces this one. Other functions leave their results here, and they are returned.
     code.emit(Op.Return, at, -1, 0, expression.line);
   }
@@ -345,7 +355,10 @@ function chainOf<Link extends Extract<Expression, { left: Expression }>>(outermo
 
 /** Whether an instruction can read the value where it is. */
 function isOperand(expression: Expression): boolean {
-  return expression.kind === 'constant' || (expression.kind === 'local' && !expression.variable.isCaptured);
+  return (
+    expression.kind === 'constant' ||
+    (expression.kind === 'local' && expression.variable.storage === 'register')
+  );
 }
 
 function isOpenEnded(expression: Expression): boolean {
@@ -356,9 +369,8 @@ function isOpenEnded(expression: Expression): boolean {
 export function nameOf(expression: Expression): OperandName | null {
   switch (expression.kind) {
     case 'local':
-      return { kind: 'local', name: expression.variable.name };
     case 'upvalue':
-      return { kind: 'upvalue', name: expression.name };
+      return { kind: expression.kind, name: expression.variable.name };
     case 'global':
       return { kind: 'global', name: expression.name };
     case 'index': {

@@ -19,11 +19,11 @@ export interface OperandName {
 /** A compiled function. */
 export interface Prototype {
   readonly chunkName: string;
-  /** Four numbers for each instruction: operation, a, b, c (see `Op` in interpreter.ts). */
+  /** The instructions (see `Op` in interpreter.ts). */
   readonly code: Int32Array;
-  /** For each instruction that reads a field: the slot in which its last table had the key. */
-  readonly slotHints: Int32Array;
   readonly constants: readonly LuaValue[];
+  /** Of a chunk: the {@link Closure.chunkValues} with which each run begins. */
+  readonly chunkValues: readonly LuaValue[];
   readonly prototypes: readonly Prototype[];
   readonly upvalues: readonly UpvalueSource[];
   readonly parameterCount: number;
@@ -48,6 +48,11 @@ export class Closure {
   constructor(
     readonly prototype: Prototype,
     readonly cells: readonly Cell[],
+    /**
+     * The variables of the chunk's outermost block that its functions share. Null if the closure belongs to no single run
+     * of the chunk; it then uses those of its caller.
+     */
+    readonly chunkValues: LuaValue[] | null = null,
   ) {}
 }
 

@@ -4,8 +4,9 @@
  *
  * The instruction set is declared in this file because the switch is only fast if the cases are literals.
  */
-import { LuaFrame, VALUE_BYTES, type Coroutine, type ResultTarget } from './coroutine.js';
-import { Cell, Closure, InPlaceFunction, type Prototype } from './function.js';
+import { callWithList, closureOf, enter } from './calls.js';
+import { VALUE_BYTES, type Coroutine, type LuaFrame } from './coroutine.js';
+import { Cell, Closure, InPlaceFunction } from './function.js';
 import type { Machine } from './machine.js';
 import {
   arithmetic,
@@ -22,9 +23,9 @@ import type { LuaValue } from './value.js';
 import { numberToString } from './numbers.js';
 
 /**
- * Each instruction is four numbers: the operation, `a`, `b` and `c`. R is a register and K a constant. An operand R|K may
- * be either: a negative number means the constant with the index `~operand`. The register of a local variable that a
- * closure captures holds a cell with the value.
+ * Each instruction is five numbers: the operation, `a`, `b`, `c`, and the slot in which it last found a key of a table. R is
+ * a register and K a constant. An operand R|K may be either: a negative number means the constant with the index `~operand`.
+ * The register of a local variable that a closure captures holds a cell with the value, unless it is a value of the chunk.
  */
 export const enum Op {
   /** R[a] = R|K[b] */
@@ -43,6 +44,12 @@ export const enum Op {
   GetUpvalue,
   /** upvalue a = R|K[b] */
   SetUpvalue,
+  /** give this run of the chunk its own values */
+  NewChunkValues,
+  /** R[a] = value b of the chunk */
+  GetChunkValue,
+  /** value a of the chunk = R|K[b] */
+  SetChunkValue,
   /** R[a] = global K[b] */
   GetGlobal,
   /** global K[a] = R|K[b] */
@@ -83,7 +90,7 @@ export const enum Op {
   JumpIfNotLessEqual,
   /** R[a..] = R[a](R[a+1..a+b]); b = -1: arguments up to the top; c: number of results, -1: all, and set the top */
   Call,
-  /** return R[a](R[a+1..a+b]) */
+  /** return R[a](R[a+1..a+b]); c = -1 */
   TailCall,
   /** return R[a..a+b-1]; b = -1: up to the top */
   Return,
@@ -91,8 +98,6 @@ export const enum Op {
   Vararg,
   /** R[a] = closure of prototype b */
   Closure,
-  /** R[a] = new cell with a closure of prototype b, which may capture that cell */
-  ClosureInCell,
   /** check the start R[a], the limit R[a+1] and the step R[a+2]; R[a] -= step; go to c */
   ForPrepare,
   /** R[a] += step; if R[a] is within the limit, R[a+3] = R[a] and go to c */
@@ -103,12 +108,9 @@ export const enum Op {
   ForNext,
 }
 
-export const INSTRUCTION_SIZE = 4;
+export const INSTRUCTION_SIZE = 5;
 
 const CLOSURE_BYTES = 64;
-
-/** The maximum depth of nested calls. */
-const MAX_FRAMES = 20_000;
 
 /**
  * Runs the Lua function in the top frame of a coroutine. Returns when the top frame is one of a TypeScript function, when
@@ -120,7 +122,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
   let { pc } = frame;
   slice: for (;;) {
     const { prototype, cells } = frame.closure;
-    const { code, constants, slotHints } = prototype;
+    const { code, constants } = prototype;
     const { base } = frame;
     // This loop runs until the frame changes.
     within: for (;;) {
@@ -156,9 +158,19 @@ export function execute(machine: Machine, thread: Coroutine): void {
         case Op.SetUpvalue:
           cells[a].value = b >= 0 ? stack[base + b] : constants[~b];
           break;
+        case Op.NewChunkValues:
+          machine.account(prototype.chunkValues.length * VALUE_BYTES);
+          frame.chunkValues = prototype.chunkValues.slice();
+          break;
+        case Op.GetChunkValue:
+          stack[base + a] = frame.chunkValues[b];
+          break;
+        case Op.SetChunkValue:
+          frame.chunkValues[a] = b >= 0 ? stack[base + b] : constants[~b];
+          break;
         case Op.GetGlobal: {
           const key = constants[~b] as string;
-          const value = machine.globals.getWithHint(key, slotHints, pc / INSTRUCTION_SIZE - 1);
+          const value = machine.globals.getWithHint(key, code, pc - 1);
           if (value !== undefined) {
             stack[base + a] = value;
             break;
@@ -181,10 +193,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
           const object = b >= 0 ? stack[base + b] : constants[~b];
           const key = c >= 0 ? stack[base + c] : constants[~c];
           if (object instanceof LuaTable) {
-            const value =
-              typeof key === 'string'
-                ? object.getWithHint(key, slotHints, pc / INSTRUCTION_SIZE - 1)
-                : object.get(key);
+            const value = typeof key === 'string' ? object.getWithHint(key, code, pc - 1) : object.get(key);
             if (value !== undefined || object.metatable === null) {
               stack[base + a] = value;
               break;
@@ -309,7 +318,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
         }
         case Op.Length: {
           const value = b >= 0 ? stack[base + b] : constants[~b];
-          if (value instanceof LuaTable) {
+          if (typeof value === 'string' || value instanceof LuaTable) {
             stack[base + a] = value.length;
             break;
           }
@@ -386,37 +395,44 @@ export function execute(machine: Machine, thread: Coroutine): void {
           if (pc === c && machine.spend()) break slice;
           break;
         }
-        case Op.Call: {
-          const at = base + a;
-          const argumentCount = b >= 0 ? b : frame.top - at - 1;
-          const target = stack[at];
-          if (target instanceof Closure) {
-            frame = enter(thread, target, at + 1, argumentCount, { kind: 'registers', at, count: c });
-            pc = 0;
-            if (machine.spend()) return;
-            break within;
-          }
-          callOther(machine, frame, at, argumentCount, c);
-          if (machine.hasSwitchedFrom(frame)) return;
-          if (machine.spend()) return;
-          break;
-        }
+        case Op.Call:
         case Op.TailCall: {
           const at = base + a;
           const argumentCount = b >= 0 ? b : frame.top - at - 1;
           const target = stack[at];
-          if (!(target instanceof Closure)) {
-            // The frame stays until the results arrive, because errors show its position. A Return follows.
-            callOther(machine, frame, at, argumentCount, -1);
-            if (machine.hasSwitchedFrom(frame)) return;
-            break;
+          // `instanceof` walks the whole chain of prototypes when it fails.
+          const type = target?.constructor;
+          if (type === Closure) {
+            const isTail = op === Op.TailCall;
+            if (isTail) {
+              frames.pop();
+              for (let i = 0; i < argumentCount; i++) stack[base + i] = stack[at + 1 + i];
+            }
+            const results = isTail ? frame.results : ({ kind: 'registers', at, count: c } as const);
+            frame = enter(
+              thread,
+              target as Closure,
+              isTail ? base : at + 1,
+              argumentCount,
+              results,
+              frame.chunkValues,
+            );
+            pc = 0;
+            if (machine.spend()) return;
+            break within;
           }
-          frames.pop();
-          for (let i = 0; i < argumentCount; i++) stack[base + i] = stack[at + 1 + i];
-          frame = enter(thread, target, base, argumentCount, frame.results);
-          pc = 0;
-          if (machine.spend()) return;
-          break within;
+          // In a tail call the frame stays until the results arrive, because errors show its position. A Return follows.
+          if (type === InPlaceFunction) {
+            stack[at] = (target as InPlaceFunction).run(stack, at + 1, argumentCount, machine);
+            for (let i = 1; i < c; i++) stack[at + i] = undefined;
+            if (c < 0) frame.top = at + 1;
+            machine.noteAllocations();
+          } else {
+            callWithList(machine, at, argumentCount, c);
+            if (machine.hasSwitchedFrom(frame)) return;
+          }
+          if (op === Op.Call && machine.spend()) return;
+          break;
         }
         case Op.Return: {
           const from = base + a;
@@ -451,14 +467,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
         }
         case Op.Closure: {
           machine.account(CLOSURE_BYTES);
-          stack[base + a] = closureOf(prototype.prototypes[b], stack, base, cells);
-          break;
-        }
-        case Op.ClosureInCell: {
-          machine.account(CLOSURE_BYTES);
-          const cell = new Cell(undefined);
-          stack[base + a] = cell as unknown as LuaValue;
-          cell.value = closureOf(prototype.prototypes[b], stack, base, cells);
+          stack[base + a] = closureOf(prototype.prototypes[b], stack, frame);
           break;
         }
         case Op.ForPrepare: {
@@ -522,69 +531,3 @@ export function execute(machine: Machine, thread: Coroutine): void {
   }
   frame.pc = pc;
 }
-
-/**
- * Creates a closure. It is not written inside {@link execute}, because a callback there would move the variables of that
- * loop from registers to the heap.
- */
-function closureOf(prototype: Prototype, stack: LuaValue[], base: number, cells: readonly Cell[]): Closure {
-  const { upvalues } = prototype;
-  if (upvalues.length === 0) return new Closure(prototype, NO_CELLS);
-  const captured = new Array<Cell>(upvalues.length);
-  for (let i = 0; i < upvalues.length; i++) {
-    const { fromRegister, index: position } = upvalues[i];
-    captured[i] = fromRegister ? (stack[base + position] as unknown as Cell) : cells[position];
-  }
-  return new Closure(prototype, captured);
-}
-
-/** Calls a function that is not written in Lua. `wanted` is the number of results, or -1 for all. */
-function callOther(
-  machine: Machine,
-  frame: LuaFrame,
-  at: number,
-  argumentCount: number,
-  wanted: number,
-): void {
-  const { stack } = machine.current;
-  const target = stack[at];
-  if (target instanceof InPlaceFunction) {
-    stack[at] = target.run(stack, at + 1, argumentCount, machine);
-    for (let i = 1; i < wanted; i++) stack[at + i] = undefined;
-    if (wanted < 0) frame.top = at + 1;
-    machine.noteAllocations();
-    return;
-  }
-  const args = new Array<LuaValue>(argumentCount);
-  for (let i = 0; i < argumentCount; i++) args[i] = stack[at + 1 + i];
-  machine.invoke(target, args, { kind: 'registers', at, count: wanted });
-  machine.noteAllocations();
-}
-
-/** Adds a frame for a Lua function whose arguments are on the stack from `base` on. */
-export function enter(
-  thread: Coroutine,
-  closure: Closure,
-  base: number,
-  argumentCount: number,
-  results: ResultTarget,
-): LuaFrame {
-  const { stack, frames } = thread;
-  const { parameterCount, isVararg, registerCount } = closure.prototype;
-  if (frames.length >= MAX_FRAMES) throw new StackOverflow();
-  const varargs =
-    isVararg && argumentCount > parameterCount
-      ? stack.slice(base + parameterCount, base + argumentCount)
-      : NO_VALUES;
-  thread.reserve(base + registerCount);
-  for (let i = argumentCount; i < parameterCount; i++) stack[base + i] = undefined;
-  const frame = new LuaFrame(closure, base, varargs, results);
-  frames.push(frame);
-  return frame;
-}
-
-const NO_VALUES: readonly LuaValue[] = [];
-const NO_CELLS: readonly Cell[] = [];
-
-/** The calls of a script are nested too deeply. */
-export class StackOverflow extends Error {}

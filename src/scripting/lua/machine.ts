@@ -5,6 +5,7 @@
  * A call inside a script must never become a nested call in TypeScript, because the machine could not stop inside it.
  */
 import { isError } from '../../platform/is-error.js';
+import { enter, StackOverflow } from './calls.js';
 import type { LuaFrame } from './coroutine.js';
 import { CallbackFrame, Coroutine, TO_CALLBACK, type ResultTarget } from './coroutine.js';
 import { measureReachableBytes } from './reachable-memory.js';
@@ -19,7 +20,7 @@ import {
   type OperandName,
 } from './function.js';
 import type { Heap } from './heap.js';
-import { enter, execute, INSTRUCTION_SIZE, StackOverflow } from './interpreter.js';
+import { execute, INSTRUCTION_SIZE } from './interpreter.js';
 import { shownChunk } from './lexer.js';
 import { metamethod, toNumber } from './operations.js';
 import { LuaTable } from './table.js';
@@ -128,7 +129,7 @@ export class Machine {
   /** Whether the machine has to go on with another frame than this one. */
   hasSwitchedFrom(frame: LuaFrame): boolean {
     const { frames } = this.current;
-    return frames[frames.length - 1] !== frame || this.finished;
+    return this.finished || frames[frames.length - 1] !== frame;
   }
 
   metatableOf(value: LuaValue): LuaTable | null {
@@ -369,8 +370,9 @@ export class Machine {
   /** The first free position of the stack. */
   private stackEnd(): number {
     const { frames } = this.current;
+    // V8 looks the index -1 up as a name, which is slow.
+    if (frames.length === 0) return 0;
     const top = frames[frames.length - 1];
-    if (top === undefined) return 0;
     if (!top.isLua) return top.stackFrom;
     return Math.max(top.base + top.closure.prototype.registerCount, top.top);
   }

@@ -7,6 +7,11 @@ export function formatGeneral(value: number, precision: number): string {
   if (value === -Infinity) return '-inf';
   if (value === 0) return Object.is(value, -0) ? '-0' : '0';
   const digits = Math.max(1, precision);
+  if (digits <= EXACT_DIGITS && Math.abs(value) >= 1e-4) {
+    // `toPrecision` and C agree on when a large number gets an exponent, but write it differently.
+    const text = value.toPrecision(digits);
+    if (!text.includes('e')) return withoutTrailingZeros(text);
+  }
   const [mantissa, exponentText] = exponential(value, digits - 1).split('e');
   const exponent = Number(exponentText);
   if (exponent < -4 || exponent >= digits) {
@@ -61,6 +66,7 @@ export function numberToString(value: number): string {
 
 const NUMERAL =
   /^[ \t-\r]*(?:([-+]?)(?:(0[xX])([0-9a-fA-F]+)|((?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)|(inf(?:inity)?|nan)))[ \t-\r]*$/;
+const DECIMAL = /^-?[0-9]+(?:\.[0-9]+)?$/;
 const SPECIAL_WORD = /^[ \t-\r]*[-+]?(?:inf|nan)/i;
 
 /** A double holds every integer of this many digits exactly. */
@@ -82,6 +88,7 @@ export function digitsValue(text: string, start: number, end: number): number {
 export function stringToNumber(text: string): number | undefined {
   const plain = digitsValue(text, 0, text.length);
   if (plain >= 0) return plain;
+  if (DECIMAL.test(text)) return Number(text);
   const match = NUMERAL.exec(SPECIAL_WORD.test(text) ? text.toLowerCase() : text);
   if (match === null) return undefined;
   const [, sign, hexPrefix, hexDigits, decimal, word] = match;

@@ -148,15 +148,6 @@ export function negate(machine: Machine, value: LuaValue, at: number): void {
 }
 
 export function lengthOf(machine: Machine, value: LuaValue, at: number): void {
-  const { stack } = machine.current;
-  if (value instanceof LuaTable) {
-    stack[at] = value.length;
-    return;
-  }
-  if (typeof value === 'string') {
-    stack[at] = value.length;
-    return;
-  }
   const handler = metamethod(machine, value, '__len');
   if (handler === undefined) machine.failOnOperand('get length of', value, 1);
   machine.invoke(handler, [value], { kind: 'registers', at, count: 1 });

@@ -393,6 +393,7 @@ class Parser {
       args = this.isAt(')') ? [] : this.expressionList();
       this.expectMatch(')', '(', line);
     } else this.lexer.fail('function arguments expected');
+    if (method === null) this.scope.noteCall(target);
     return { kind: 'call', target, method, args, line };
   }
 

@@ -1,5 +1,5 @@
 /** Measures the memory of a script. JavaScript does not report it, so the values that can be reached are counted. */
-import { Coroutine } from './coroutine.js';
+import { Coroutine, VALUE_BYTES } from './coroutine.js';
 import { CallbackFunction, Cell, Closure, NativeFunction } from './function.js';
 import { STRING_BYTES, flatten } from './strings.js';
 import { LuaTable } from './table.js';
@@ -40,6 +40,10 @@ export function measureReachableBytes(roots: readonly (LuaValue | Coroutine)[], 
       if (!seen.has(object.prototype)) bytes += object.prototype.memoryBytes;
       seen.add(object.prototype);
       for (const cell of object.cells) visit(cell);
+      visit(object.chunkValues);
+    } else if (Array.isArray(object)) {
+      bytes += object.length * VALUE_BYTES;
+      for (const value of object) visit(value);
     } else if (object instanceof NativeFunction || object instanceof CallbackFunction) {
       bytes += FUNCTION_BYTES;
       for (const value of object.held) visit(value);
@@ -61,6 +65,7 @@ function visitCoroutine(coroutine: Coroutine, visit: (value: unknown) => void): 
       continue;
     }
     visit(frame.closure);
+    visit(frame.chunkValues);
     for (const value of frame.varargs) visit(value);
     const end = Math.max(frame.base + frame.closure.prototype.registerCount, frame.top);
     for (let i = frame.base; i < end; i++) visit(coroutine.stack[i]);

@@ -1,13 +1,13 @@
 /** Resolves names to variables while a function is parsed. */
 import type { Lexer } from './lexer.js';
-import type { Expression, LocalVariable, UpvalueReference } from './syntax.js';
+import type { Expression, LocalVariable } from './syntax.js';
 
 /** Lua's own limits. */
 const MAX_LOCALS = 200;
 const MAX_UPVALUES = 60;
 
 export class FunctionScope {
-  readonly upvalues: UpvalueReference[] = [];
+  readonly upvalues: LocalVariable[] = [];
   isVararg = false;
   usesVarargs = false;
   private readonly active: LocalVariable[] = [];
@@ -30,7 +30,8 @@ export class FunctionScope {
 
   /** Creates a variable that is not in scope before {@link activate}: in `local x = x` the second `x` is the outer one. */
   variable(name: string): LocalVariable {
-    return { name, isCaptured: false, register: -1 };
+    const isOutermost = this.parent === null && this.blockStarts.length === 1;
+    return { name, isOutermost, isCaptured: false, usesBesidesCalls: 0, storage: 'register', position: -1 };
   }
 
   activate(variables: readonly LocalVariable[]): void {
@@ -39,10 +40,16 @@ export class FunctionScope {
   }
 
   resolve(name: string, line: number): Expression & { kind: 'local' | 'upvalue' | 'global' } {
-    const variable = this.findLocal(name);
-    if (variable !== null) return { kind: 'local', variable };
-    const index = this.findUpvalue(name);
-    return index === -1 ? { kind: 'global', name, line } : { kind: 'upvalue', index, name };
+    const local = this.findLocal(name);
+    const variable = local ?? this.findUpvalue(name);
+    if (variable === null) return { kind: 'global', name, line };
+    variable.usesBesidesCalls++;
+    return { kind: local === null ? 'upvalue' : 'local', variable };
+  }
+
+  /** Takes back the use that {@link resolve} has counted, because the expression is only called. */
+  noteCall(target: Expression): void {
+    if (target.kind === 'local' || target.kind === 'upvalue') target.variable.usesBesidesCalls--;
   }
 
   private findLocal(name: string): LocalVariable | null {
@@ -52,27 +59,14 @@ export class FunctionScope {
     return null;
   }
 
-  private findUpvalue(name: string): number {
-    const { parent } = this;
-    if (parent === null) return -1;
-    const variable = parent.findLocal(name);
-    if (variable !== null) {
-      variable.isCaptured = true;
-      const known = this.upvalues.findIndex(
-        ({ source }) => 'variable' in source && source.variable === variable,
-      );
-      return known === -1 ? this.addUpvalue({ name, source: { variable } }) : known;
-    }
-    const outer = parent.findUpvalue(name);
-    if (outer === -1) return -1;
-    const known = this.upvalues.findIndex(({ source }) => 'upvalue' in source && source.upvalue === outer);
-    return known === -1 ? this.addUpvalue({ name, source: { upvalue: outer } }) : known;
-  }
-
-  private addUpvalue(reference: UpvalueReference): number {
-    this.upvalues.push(reference);
-    if (this.upvalues.length > MAX_UPVALUES) this.failAtLimit(MAX_UPVALUES, 'upvalues');
-    return this.upvalues.length - 1;
+  private findUpvalue(name: string): LocalVariable | null {
+    const { parent, upvalues } = this;
+    if (parent === null) return null;
+    const variable = parent.findLocal(name) ?? parent.findUpvalue(name);
+    if (variable === null || upvalues.includes(variable)) return variable;
+    variable.isCaptured = true;
+    if (upvalues.push(variable) > MAX_UPVALUES) this.failAtLimit(MAX_UPVALUES, 'upvalues');
+    return variable;
   }
 
   private failAtLimit(limit: number, what: string): never {

@@ -2,10 +2,16 @@
 
 export interface LocalVariable {
   readonly name: string;
-  /** Whether an inner function uses the variable, so that it needs a cell. Known after its scope has been parsed. */
+  /** Declared in the outermost block of the chunk, so it exists once in each run of the chunk. */
+  readonly isOutermost: boolean;
+  /** Whether an inner function uses the variable. Known after its scope has been parsed. */
   isCaptured: boolean;
-  /** Set by the compiler. */
-  register: number;
+  /** The assignments to the variable and its readings, except those that only call it. */
+  usesBesidesCalls: number;
+  /** Set by the compiler: the value is in a register, in the cell that a register holds, or among the chunk's values. */
+  storage: 'register' | 'cell' | 'chunk';
+  /** Set by the compiler: the number of the register, or the index among the chunk's values. */
+  position: number;
 }
 
 export type BinaryOperator = '+' | '-' | '*' | '/' | '%' | '^' | '..';
@@ -15,7 +21,7 @@ export type Expression =
   | { readonly kind: 'constant'; readonly value: undefined | boolean | number | string }
   | { readonly kind: 'vararg'; readonly line: number }
   | { readonly kind: 'local'; readonly variable: LocalVariable }
-  | { readonly kind: 'upvalue'; readonly index: number; readonly name: string }
+  | { readonly kind: 'upvalue'; readonly variable: LocalVariable }
   | { readonly kind: 'global'; readonly name: string; readonly line: number }
   | { readonly kind: 'index'; readonly object: Expression; readonly key: Expression; readonly line: number }
   | CallExpression
@@ -115,12 +121,6 @@ export interface Branch {
 
 export type Block = readonly Statement[];
 
-export interface UpvalueReference {
-  readonly name: string;
-  /** A local variable of the enclosing function, or the index of one of its upvalues. */
-  readonly source: { readonly variable: LocalVariable } | { readonly upvalue: number };
-}
-
 export interface FunctionBody {
   readonly parameters: readonly LocalVariable[];
   readonly isVararg: boolean;
@@ -129,7 +129,8 @@ export interface FunctionBody {
   /** Whether `arg` holds the extra arguments. It is nil in a function that uses `...`. */
   readonly fillsArg: boolean;
   readonly body: Block;
-  readonly upvalues: readonly UpvalueReference[];
+  /** The variables of enclosing functions that this function or its inner ones use. */
+  readonly upvalues: readonly LocalVariable[];
   readonly line: number;
   readonly endLine: number;
 }

@@ -17,7 +17,7 @@ const MOST_ELEMENTS = 2 ** 26;
 /** A hash with fewer empty slots is not compacted. */
 const COMPACT_MINIMUM = 16;
 /** Up to this number of keys are searched one by one, which costs less than making a Map. */
-const MOST_UNINDEXED_KEYS = 8;
+const MOST_UNINDEXED_KEYS = 16;
 /** The keys and values of all tables that have none. It is never changed. */
 const NOTHING: LuaValue[] = [];
 
@@ -198,7 +198,12 @@ export class LuaTable {
   private slotOf(key: LuaValue): number | undefined {
     const { slots, keys } = this;
     if (slots !== null) return slots.get(slotKeyOf(key));
-    for (let slot = 0; slot < keys.length; slot++) if (keys[slot] === key) return slot;
+    for (let slot = 0; slot < keys.length; slot++) {
+      const other = keys[slot];
+      // A comparison of two strings is a call in V8, even if their lengths differ.
+      if (typeof key === 'string' && (typeof other !== 'string' || other.length !== key.length)) continue;
+      if (other === key) return slot;
+    }
     return undefined;
   }
 

@@ -27,6 +27,49 @@ testPrograms('expressions', [
   ['return {(function() return 1, 2 end)(), (function() return 1, 2 end)()}', '{1=1 2=1 3=2}'],
 ]);
 
+testPrograms('variables that the functions of a chunk share', [
+  ['local n = 1 local function add() n = n + 1 end add() n = n * 10 add() return n', '21'],
+  [
+    'local n = 1 local function f() return n end local n = 2 local function g() return n end return f(), g()',
+    '1 2',
+  ],
+  [
+    'local function f() return 1 end local function g() return f() end function f() return 2 end return g()',
+    '2',
+  ],
+  ['local n = 7 local function f(i) if i == 0 then return n end return f(i - 1) end return f(30000)', '7'],
+  [
+    'local n = 1 local function f(a) return function(b) return function() a = a + 1 return n .. a .. b end end end return f(1)(3)()',
+    '123',
+  ],
+  ['local n = 5 local function f() coroutine.yield(n) end return coroutine.wrap(function() f() end)()', '5'],
+  ['local n = 5 local function f() return n end return pcall(f)', 'true 5'],
+  [
+    'local make = loadstring("local n = ... local function add() n = n + 1 return n end return function() return add() end") local a, b = make(10), make(20) return a(), b(), a()',
+    '11 21 12',
+  ],
+  ['local make = loadstring("local function f() end return f") return make() == make()', 'false'],
+  [
+    'local n = 1 local function f() return n end local inner = loadstring("local n = 2 local function f() return n end return f()") return f(), inner(), f()',
+    '1 2 1',
+  ],
+  [
+    'local t = {} for i = 1, 2 do local function f(n) return n == 0 and i or f(n - 1) end t[i] = function() return f(1) end end return t[1](), t[2]()',
+    '1 2',
+  ],
+]);
+
+testPrograms('numbers with fractions', [
+  [
+    'return 1 / 3, -0.0001, 0.00001, 99999999999999.9, 9.999999999999999, 1700000000.125',
+    '0.33333333333333 -0.0001 1e-05 1e+14 10 1700000000.125',
+  ],
+  ['return tonumber("-1.50"), tonumber("-0"), tonumber("1.2.3"), tonumber("-")', '-1.5 -0 nil nil'],
+  ['return math.floor("2.5"), math.max(1, "3.5", 2), math.min(2, 0.5)', '2 3.5 0.5'],
+  ['return pcall(math.max, 1, {})', "false bad argument #2 to '?' (number expected, got table)"],
+  ['return pcall(math.floor)', "false bad argument #1 to '?' (number expected, got no value)"],
+]);
+
 testPrograms('statements', [
   ['local a, b, c = 1, 2 return a, b, c', '1 2 nil'],
   ['local a, b = 1, 2 a, b = b, a return a, b', '2 1'],

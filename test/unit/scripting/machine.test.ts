@@ -80,6 +80,14 @@ describe('the memory limit', () => {
     ['a list of strings', 'local t = {} while true do t[#t + 1] = ("x"):rep(1000) end'],
     ['a string that grows', 'local s = "x" while true do s = s .. s end'],
     ['one huge string', 'return ("x"):rep(1e9)'],
+    [
+      'a list that functions share',
+      'local t = {} local function add() t[#t + 1] = {} end for i = 1, 1e5 do add() end',
+    ],
+    [
+      'the variables of chunks that have ended',
+      'local make, t = loadstring("local s = string.rep(1, 1e5) return function() return s end"), {} for i = 1, 200 do t[i] = make() end',
+    ],
     ['nested closures', 'local f while true do local g = f f = function() return g end end'],
   ])('a script beyond the memory limit ends with an error: %s', (_name, source) => {
     expect(limited().run(source)).toMatch(/not enough memory$/);

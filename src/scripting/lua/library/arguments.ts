@@ -23,6 +23,12 @@ export function checkNumber(args: Args, position: number): number {
   return toNumber(value) ?? wrongType(args, position, 'number');
 }
 
+/** As {@link checkNumber}, for the arguments of an `InPlaceFunction`. */
+export function checkNumberInPlace(values: Args, from: number, count: number, position: number): number {
+  const number = position < count ? toNumber(values[from + position]) : undefined;
+  return number ?? wrongType(values.slice(from, from + count), position, 'number');
+}
+
 /** A number without its fraction, as in C. */
 export function checkInteger(args: Args, position: number): number {
   const value = Math.trunc(checkNumber(args, position));

@@ -1,11 +1,11 @@
 /** `math`, with a random generator that gives the same numbers as Redis for the same seed. */
 import { BadArgument } from '../error.js';
-import { NativeFunction } from '../function.js';
+import { InPlaceFunction, NativeFunction } from '../function.js';
 import type { Machine } from '../machine.js';
 import { power } from '../operations.js';
 import { LuaTable } from '../table.js';
 import type { LuaValue } from '../value.js';
-import { addFunctions, checkInteger, checkNumber } from './arguments.js';
+import { addFunctions, checkInteger, checkNumber, checkNumberInPlace } from './arguments.js';
 
 const MULTIPLIER = 0x5deece66dn;
 const ADDEND = 0xbn;
@@ -54,18 +54,21 @@ export function openMath(machine: Machine, random: ScriptRandom): void {
     tanh: Math.tanh,
   };
   for (const [name, compute] of Object.entries(unary)) {
-    library.set(name, new NativeFunction((args) => [compute(checkNumber(args, 0))]));
+    library.set(
+      name,
+      new InPlaceFunction((values, from, count) => compute(checkNumberInPlace(values, from, count, 0))),
+    );
   }
   const remainder = new NativeFunction((args) => [checkNumber(args, 0) % checkNumber(args, 1)]);
   library.set('fmod', remainder);
   library.set('mod', remainder);
+  library.set('max', extreme(true));
+  library.set('min', extreme(false));
   library.set('pi', Math.PI);
   library.set('huge', Infinity);
   addFunctions(library, {
     atan2: (args) => [Math.atan2(checkNumber(args, 0), checkNumber(args, 1))],
     pow: (args) => [power(checkNumber(args, 0), checkNumber(args, 1))],
-    max: (args) => [extreme(args, (a, b) => a > b)],
-    min: (args) => [extreme(args, (a, b) => a < b)],
     modf: (args) => {
       const value = checkNumber(args, 0);
       const whole = Math.trunc(value);
@@ -82,13 +85,15 @@ export function openMath(machine: Machine, random: ScriptRandom): void {
   machine.globals.set('math', library);
 }
 
-function extreme(args: readonly LuaValue[], isBetter: (a: number, b: number) => boolean): number {
-  let best = checkNumber(args, 0);
-  for (let i = 1; i < args.length; i++) {
-    const value = checkNumber(args, i);
-    if (isBetter(value, best)) best = value;
-  }
-  return best;
+function extreme(isMaximum: boolean): InPlaceFunction {
+  return new InPlaceFunction((values, from, count) => {
+    let best = checkNumberInPlace(values, from, count, 0);
+    for (let i = 1; i < count; i++) {
+      const value = checkNumberInPlace(values, from, count, i);
+      if (isMaximum ? value > best : value < best) best = value;
+    }
+    return best;
+  });
 }
 
 function splitExponent(value: number): LuaValue[] {

@@ -192,6 +192,29 @@ describe('a script', () => {
         expect(state(), calls).toEqual(before);
       }
     });
+
+    it('leaves a replica equal to its master', () => {
+      const { world } = (cluster = new ProxiedCluster({ replicas: 1 }));
+      client = cluster.connect();
+      run(FILL, '1', 'b');
+      const stateOf = (name: string): unknown[] => [
+        world.call(name, 'DEBUG', 'DIGEST'),
+        world.service(name).server.keyspace.databases[0].get('{b}z')?.expiresAtMs,
+      ];
+      const offsetOf = (name: string): number => world.service(name).server.replicationOffset;
+      const before = stateOf('m1');
+      const mixed = COPIED.map((words) => [...REVERSED, words, ...REVERSED]);
+      for (const source of [CALLS, `redis.set_repl(redis.REPL_NONE) ${CALLS}`]) {
+        for (const writes of [...REVERSED.map((words) => [words]), REVERSED, ...mixed]) {
+          const calls = JSON.stringify([...writes, ['GET', 'a']]);
+          expect(run(source, '1', 'b', calls)).toEqual(error(/Nothing was changed/));
+          const offset = offsetOf('m1');
+          world.advance(20);
+          expect(offsetOf('r1-1')).toBeGreaterThanOrEqual(offset);
+          expect([stateOf('m1'), stateOf('r1-1')], calls).toEqual([before, before]);
+        }
+      }
+    });
   });
 
   it('is taken back at the replicas too, also as a function', () => {
