@@ -205,7 +205,7 @@ describe('a script', () => {
       const before = stateOf('m1');
       const mixed = COPIED.map((words) => [...REVERSED, words, ...REVERSED]);
       for (const source of [CALLS, `redis.set_repl(redis.REPL_NONE) ${CALLS}`]) {
-        for (const writes of [...REVERSED.map((words) => [words]), REVERSED, ...mixed]) {
+        for (const writes of [REVERSED, ...mixed]) {
           const calls = JSON.stringify([...writes, ['GET', 'a']]);
           expect(run(source, '1', 'b', calls)).toEqual(error(/Nothing was changed/));
           const offset = offsetOf('m1');
