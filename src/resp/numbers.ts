@@ -139,8 +139,10 @@ export function formatDouble(value: number): string {
   if (value === Infinity) return 'inf';
   if (value === -Infinity) return '-inf';
   if (Number.isNaN(value)) return 'nan';
-  // In this range JavaScript has the same form.
-  return Math.abs(value) >= 0.001 && Math.abs(value) < 10_000 ? String(value) : formatShortest(value);
+  if (Math.abs(value) < 0.001 || Number.isInteger(value)) return formatShortest(value);
+  // JavaScript has the same form, except for a large number with more than six decimals.
+  const text = String(value);
+  return Math.abs(value) < 10_000 || text.length - text.indexOf('.') <= 7 ? text : formatShortest(value);
 }
 
 /** Places the decimal point and chooses the exponent form like fpconv, the library that Redis uses. */

@@ -84,9 +84,26 @@ export function digitsValue(text: string, start: number, end: number): number {
   return value;
 }
 
+/** As {@link digitsValue}, with a point after any digit. The quotient of two exact numbers is correctly rounded. */
+function shortDecimalValue(text: string): number {
+  if (text.length === 0 || text.length > EXACT_DIGITS) return -1;
+  let value = 0;
+  /** It stays 0 up to the point. */
+  let divisor = 0;
+  for (let at = 0; at < text.length; at++) {
+    const digit = text.charCodeAt(at) - 48;
+    if (digit >= 0 && digit <= 9) {
+      value = value * 10 + digit;
+      divisor *= 10;
+    } else if (text[at] === '.' && at > 0 && divisor === 0) divisor = 1;
+    else return -1;
+  }
+  return divisor === 0 ? value : value / divisor;
+}
+
 /** The number that a string represents, or undefined. */
 export function stringToNumber(text: string): number | undefined {
-  const plain = digitsValue(text, 0, text.length);
+  const plain = shortDecimalValue(text);
   if (plain >= 0) return plain;
   if (DECIMAL.test(text)) return Number(text);
   const match = NUMERAL.exec(SPECIAL_WORD.test(text) ? text.toLowerCase() : text);

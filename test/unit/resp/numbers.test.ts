@@ -178,3 +178,11 @@ describe('doubles', () => {
     );
   });
 });
+
+test('a large double gets an exponent only with more than six decimals', () => {
+  expect([1700000000.125, -10000.123456, 10000.1234567].map(formatDouble)).toEqual([
+    '1700000000.125',
+    '-10000.123456',
+    '1.00001234567e+4',
+  ]);
+});

@@ -61,6 +61,10 @@ testPrograms('variables that the functions of a chunk share', [
 
 testPrograms('numbers with fractions', [
   [
+    'return tonumber("1700000000.123") == 1700000000.123, tonumber("5."), tonumber(".5"), tonumber(".")',
+    'true 5 0.5 nil',
+  ],
+  [
     'return 1 / 3, -0.0001, 0.00001, 99999999999999.9, 9.999999999999999, 1700000000.125',
     '0.33333333333333 -0.0001 1e-05 1e+14 10 1700000000.125',
   ],
