@@ -13,6 +13,8 @@ import type { Command } from './command.js';
 const FEWEST_KEYS = 4 * 1024;
 /** A shorter batch has so few keys that to find them costs more than to wait for them. */
 const FEWEST_ARGUMENTS = 11;
+/** To find all keys of a longer one costs more than its first keys gain. Its handler calls {@link prefetchAhead}. */
+const MOST_ARGUMENTS = 16 * 1024;
 const MOST_KEYS = 128;
 const KEYS_AHEAD = 32;
 
@@ -27,7 +29,7 @@ export function prefetchKeys(
 ): void {
   let argumentCount = 0;
   for (let i = 0; i < count; i++) argumentCount += requests[i].count;
-  if (argumentCount < FEWEST_ARGUMENTS) return;
+  if (argumentCount < FEWEST_ARGUMENTS || argumentCount > MOST_ARGUMENTS) return;
   if (count > 1 && prefetchMembers(table, requests, count)) return;
   if (table.size < FEWEST_KEYS) return;
   let found = 0;
