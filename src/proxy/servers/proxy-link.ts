@@ -42,7 +42,12 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   /** A batch that grows waits for the commands that have arrived meanwhile. The loop does not sleep for that. */
   private readonly endTurn = (isEarly = false): void => {
     const { length } = this.link.first.writer;
-    if (!isEarly && length > this.batchBytes && length < FULL_BATCH_BYTES && ++this.waitedTurns < MOST_BATCH_TURNS) {
+    if (
+      !isEarly &&
+      length > this.batchBytes &&
+      length < FULL_BATCH_BYTES &&
+      ++this.waitedTurns < MOST_BATCH_TURNS
+    ) {
       this.batchBytes = length;
       return this.onOutput();
     }

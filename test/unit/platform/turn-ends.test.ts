@@ -57,7 +57,7 @@ it('a long read does not end its turn', () => {
 });
 
 it('each callback runs once, and in the order of the calls', () => {
-  const random = new SeededRandom(1);
+  const random = new SeededRandom('1');
   const ran: number[] = [];
   let [added, early] = [0, 0];
   const add = () => {
