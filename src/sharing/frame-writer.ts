@@ -35,6 +35,7 @@ export class FrameWriter {
 
   data(number: number, bytes: Buffer, start: number, end: number): void {
     const at = this.begin(number, Frame.Data, end - start, end - start);
+    // A long buffer, or one that would first need a view, is cheaper to copy as a whole.
     if (start === 0 && (end > SHORT_DATA_BYTES || !hasView(bytes)) && end === bytes.length)
       this.buffer.set(bytes, at);
     else copyBytes(bytes, start, this.buffer, at, end - start);

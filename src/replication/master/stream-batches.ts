@@ -4,7 +4,7 @@
  *
  * The replicas that have confirmed the latest write get the next one at once, and the others are *spare*. A spare replica that
  * confirms a write first takes the place of a slower one. So a replica that stalls or dies delays replies by one batch at most.
- * What is acknowledged does not depend on any of this.
+ * The master still replies only when enough replicas have confirmed the write.
  */
 import type { Timer } from '../../platform/platform.js';
 import type { Server } from '../../server/server.js';
