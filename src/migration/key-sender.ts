@@ -23,12 +23,6 @@ import type { MigrateRequest } from './request.js';
 import { deletionOf, tailOf, type RestoreMessages } from './restore-messages.js';
 import type { TargetLink } from './target-link.js';
 
-/** The limits of one slice; between two slices the server serves its clients. */
-const SLICE_BYTES = 64 * 1024;
-const SLICE_KEYS = 256;
-/** The limit of unacknowledged bytes. A greater limit would only make writers of the held keys wait longer. */
-const WINDOW_BYTES = 1024 * 1024;
-
 /** Shared by all MIGRATE commands of a server. */
 export interface MigrationContext {
   readonly server: Server;
@@ -136,13 +130,14 @@ export class KeySender {
    * @returns false when there is nothing more to serialise at the moment
    */
   serialiseSlice(mayBegin: boolean): boolean {
+    const { knobs } = this.context.server;
     let bytes = 0;
-    for (let keys = 0; keys < SLICE_KEYS && bytes < SLICE_BYTES; keys++) {
+    for (let keys = 0; keys < knobs.migrationSliceKeys && bytes < knobs.migrationSliceBytes; keys++) {
       if (this.large?.payload) {
         bytes += this.serialiseMore(this.large, this.large.payload);
         continue;
       }
-      const added = mayBegin && this.unansweredBytes < WINDOW_BYTES ? this.addNext() : null;
+      const added = mayBegin && this.unansweredBytes < knobs.migrationWindowBytes ? this.addNext() : null;
       if (added === null) {
         this.closeBatch();
         return false;

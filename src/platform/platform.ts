@@ -9,6 +9,7 @@
  * queue would decide the order.
  */
 
+import type { Knobs } from './knobs.js';
 import type { TlsChecks, TlsClientSettings, TlsError, TlsServerSettings } from './tls.js';
 
 /** The clocks. During a simulated event both stand still. */
@@ -509,4 +510,6 @@ export interface Platform {
   readonly logs: LogSinks;
   readonly hash: Hashing;
   readonly tls: TlsChecks;
+  /** Only the simulator sets this. Not part of the public interface. */
+  readonly knobs?: Knobs;
 }

@@ -1,6 +1,7 @@
 /** The objects that the parts of one proxy share. */
 import type { Credentials } from '../client/credentials.js';
 import type { Logger } from '../log/logger.js';
+import type { Knobs } from '../platform/knobs.js';
 import type { Platform } from '../platform/platform.js';
 import type { ProxyCounters } from './counters.js';
 import type { MemoryAccount } from './framing/byte-queue.js';
@@ -12,12 +13,13 @@ import type { CompleteSettings } from './settings.js';
 import type { TrackingPeer } from './state/tracking.js';
 import type { WaitHistogram } from './waits.js';
 
-export type ProxyPlatform = Pick<Platform, 'clock' | 'timers' | 'random' | 'network' | 'hash'>;
+export type ProxyPlatform = Pick<Platform, 'clock' | 'timers' | 'random' | 'network' | 'hash' | 'knobs'>;
 
 export interface ProxyContext {
   /** Its network makes the connections to servers, with TLS if they need it. */
   readonly platform: ProxyPlatform;
   readonly settings: CompleteSettings;
+  readonly knobs: Knobs;
   /** The proxy's own login at the servers. */
   readonly credentials: Credentials;
   readonly log: Logger;
@@ -34,12 +36,10 @@ export interface ProxyContext {
   readonly termsWithoutSessions: WeakSet<Term>;
 }
 
-/** A client can always have this much in the proxy, whatever the limits are. It is the size of one read. */
-export const SMALL_BYTES = 64 * 1024;
-
 /** Whether this many bytes are more than the proxy keeps for a client in one place. */
-export function exceedsLimits({ settings, memory }: ProxyContext, bytes: number): boolean {
+export function exceedsLimits({ settings, knobs, memory }: ProxyContext, bytes: number): boolean {
   return (
-    bytes > SMALL_BYTES && (bytes > settings.maxClientBytes || memory.usedBytes > settings.maxTotalBytes)
+    bytes > knobs.proxyGuaranteedBytes &&
+    (bytes > settings.maxClientBytes || memory.usedBytes > settings.maxTotalBytes)
   );
 }

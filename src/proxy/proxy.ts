@@ -3,6 +3,7 @@ import type { HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
 import type { StalledCommand } from '../failover/stalled-command.js';
 import type { Logger } from '../log/logger.js';
+import { knobsOf } from '../platform/knobs.js';
 import type { Connection, Network, Timer } from '../platform/platform.js';
 import type { AcceptedClient } from './clients/accepted-client.js';
 import { ProxyClient } from './clients/proxy-client.js';
@@ -60,10 +61,12 @@ export class Proxy {
     log: Logger,
     sentinelNetwork: Network = platform.network,
   ) {
-    const complete = withDefaults(settings);
+    const knobs = knobsOf(platform);
+    const complete = withDefaults(settings, knobs);
     this.context = {
       platform,
       settings: complete,
+      knobs,
       credentials: credentialsFromText(
         settings.masterUsername,
         settings.masterPassword,

@@ -1,6 +1,7 @@
 /** The settings of a proxy. */
 import type { AddressMap, HostAndPort } from '../client/address.js';
 import type { Password } from '../client/credentials.js';
+import { DEFAULT_KNOBS, type Knobs } from '../platform/knobs.js';
 import type { TlsServerSettings } from '../platform/tls.js';
 
 /** Names and passwords are text, and are sent as UTF-8. */
@@ -77,8 +78,8 @@ export const DEFAULTS = {
   maxReplicaLagMs: 2000,
   // Twice the default of `down-after-milliseconds`.
   maxWaitMs: 60_000,
-  maxClientBytes: 32 * 1024 * 1024,
-  maxTotalBytes: 512 * 1024 * 1024,
+  maxClientBytes: DEFAULT_KNOBS.proxyClientBytes,
+  maxTotalBytes: DEFAULT_KNOBS.proxyTotalBytes,
   maxClients: 10_000,
   shutdownTimeoutMs: 10_000,
   protectedMode: true as boolean,
@@ -87,7 +88,8 @@ export const DEFAULTS = {
 
 export type CompleteSettings = ProxySettings & typeof DEFAULTS;
 
-export function withDefaults(settings: ProxySettings): CompleteSettings {
+export function withDefaults(settings: ProxySettings, knobs: Knobs): CompleteSettings {
   const given = Object.entries(settings).filter(([, value]) => value !== undefined);
-  return { ...DEFAULTS, ...(Object.fromEntries(given) as ProxySettings) };
+  const limits = { maxClientBytes: knobs.proxyClientBytes, maxTotalBytes: knobs.proxyTotalBytes };
+  return { ...DEFAULTS, ...limits, ...(Object.fromEntries(given) as ProxySettings) };
 }

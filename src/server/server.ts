@@ -12,6 +12,7 @@ import { AccessFrequency } from '../keyspace/access-frequency.js';
 import { Keyspace, type KeyspaceHooks } from '../keyspace/keyspace.js';
 import type { Value } from '../keyspace/value.js';
 import type { Logger } from '../log/logger.js';
+import { knobsOf, type Knobs } from '../platform/knobs.js';
 import type { Request } from '../resp/request.js';
 import type { Listener, Platform, Timer } from '../platform/platform.js';
 import { SteadyClock } from '../platform/steady-clock.js';
@@ -109,6 +110,7 @@ const COMMAND_LIMITS = [
 
 export class Server {
   readonly platform: Platform;
+  readonly knobs: Knobs;
   readonly config: ServerConfig;
   readonly configWriter: ConfigWriter;
   readonly log: Logger;
@@ -240,6 +242,7 @@ export class Server {
 
   constructor(parts: ServerParts) {
     this.platform = parts.platform;
+    this.knobs = knobsOf(parts.platform);
     this.steadyClock = new SteadyClock(parts.platform.clock);
     this.config = parts.config;
     this.configWriter = new ConfigWriter(parts.config, parts.platform.disk);

@@ -1,10 +1,11 @@
 /** The input of a virtual connection that has passed earlier input on another subflow. The connection's window limits the amount. */
-import { LARGEST_WINDOW_BYTES, SHORT_DATA_BYTES } from './frames.js';
+import { DEFAULT_KNOBS } from '../platform/knobs.js';
+import { LARGEST_WINDOW_BYTES } from './frames.js';
 import { Inbox, type MemoryAccount } from './inbox.js';
 import { SUBFLOW_COUNT } from './subflow.js';
 
 /** At least each second change of the subflow comes with long output, so no window holds so many runs. */
-const MOST_RUNS = (4 * LARGEST_WINDOW_BYTES) / SHORT_DATA_BYTES;
+const MOST_RUNS = (4 * LARGEST_WINDOW_BYTES) / DEFAULT_KNOBS.linkShortDataBytes;
 const BLOCK_BYTES = 256;
 
 /** The frames that follow a `Position` frame on its subflow. */

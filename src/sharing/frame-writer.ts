@@ -1,12 +1,9 @@
 /** Collects the frames of a shared link, and writes them together. */
+import type { Knobs } from '../platform/knobs.js';
 import type { Connection } from '../platform/platform.js';
 import { allocateBytes, copyBytes, hasView, NO_BYTES, withView, writeLatin1 } from '../resp/byte-ranges.js';
-import { Frame, HEADER_BYTES, LONGEST_DATA_BYTES, SHORT_DATA_BYTES, writeHeader } from './frames.js';
+import { Frame, HEADER_BYTES, writeHeader } from './frames.js';
 
-/** More than this is written without waiting for the end of the turn. */
-const BATCH_BYTES = 2 * (HEADER_BYTES + LONGEST_DATA_BYTES);
-/** While the peer takes nothing, short frames have room of their own, so that they pass the large values which wait. */
-const CONGESTED_BATCH_BYTES = 2 * BATCH_BYTES;
 const FIRST_CAPACITY_BYTES = 4096;
 /**
  * On AMD's Zen 3 a long copy takes 17 times as long if its target is 1 to 31 bytes further into a page than its source. Large
@@ -23,20 +20,30 @@ export class FrameWriter {
   private capacity = 0;
   /** The connection has this buffer until its output has drained. */
   private lent = NO_BYTES;
+  /** More than this is written without waiting for the end of the turn. */
+  private readonly batchBytes: number;
+  private readonly shortDataBytes: number;
 
-  constructor(private readonly connection: Connection) {}
+  constructor(
+    private readonly connection: Connection,
+    knobs: Knobs,
+  ) {
+    this.batchBytes = 2 * (HEADER_BYTES + knobs.linkFrameBytes);
+    this.shortDataBytes = knobs.linkShortDataBytes;
+  }
 
   /** Whether a frame with this much data may be added. Otherwise the connection is congested, and will tell when it has drained. */
   makeRoom(sizeBytes: number): boolean {
-    if (this.length + sizeBytes <= BATCH_BYTES) return true;
+    if (this.length + sizeBytes <= this.batchBytes) return true;
     this.flush();
-    return this.length === 0 || (sizeBytes <= SHORT_DATA_BYTES && this.length < CONGESTED_BATCH_BYTES);
+    // While the peer takes nothing, short frames have room of their own, so that they pass the large values which wait.
+    return this.length === 0 || (sizeBytes <= this.shortDataBytes && this.length < 2 * this.batchBytes);
   }
 
   data(number: number, bytes: Buffer, start: number, end: number): void {
     const at = this.begin(number, Frame.Data, end - start, end - start);
     // A long buffer, or one that would first need a view, is cheaper to copy as a whole.
-    if (start === 0 && (end > SHORT_DATA_BYTES || !hasView(bytes)) && end === bytes.length)
+    if (start === 0 && (end > this.shortDataBytes || !hasView(bytes)) && end === bytes.length)
       this.buffer.set(bytes, at);
     else copyBytes(bytes, start, this.buffer, at, end - start);
   }

@@ -2,6 +2,7 @@
  * The frames of a shared link. A frame begins with eight bytes: the number of its virtual connection (four), its kind (one) and a
  * size (three), in network order. Only `Open` and `Data` have a payload, of that size.
  */
+import { DEFAULT_KNOBS } from '../platform/knobs.js';
 import { allocateBytes, copyBytes, viewOf } from '../resp/byte-ranges.js';
 
 export const enum Frame {
@@ -19,16 +20,12 @@ export const enum Frame {
 }
 
 export const HEADER_BYTES = 8;
-/** A large value is cut into frames of this size, so that other connections get their turn. */
-export const LONGEST_DATA_BYTES = 64 * 1024;
-/** Output up to this size passes longer output of other connections. */
-export const SHORT_DATA_BYTES = 4096;
+const LONGEST_DATA_BYTES = DEFAULT_KNOBS.linkFrameBytes;
 export const POSITION_MASK = 0xffffff;
 export const LONGEST_ADDRESS_BYTES = 128;
 /** A number is never used twice on a link. This one is still a small integer for V8. */
 export const LAST_NUMBER = 2 ** 30 - 1;
-/** The credit of each direction of a new connection, and the most that it can grow to. */
-export const FIRST_WINDOW_BYTES = 128 * 1024;
+/** The most that the credit of a connection can grow to. */
 export const LARGEST_WINDOW_BYTES = 4 * 1024 * 1024;
 
 export function writeHeader(target: Buffer, at: number, number: number, kind: Frame, size: number): void {
@@ -61,7 +58,10 @@ export class FrameReader {
   private address: string | null = null;
   private isStopped = false;
 
-  constructor(private readonly handler: FrameHandler) {}
+  constructor(
+    private readonly handler: FrameHandler,
+    private readonly shortDataBytes = DEFAULT_KNOBS.linkShortDataBytes,
+  ) {}
 
   /** All further input is ignored, also the rest of the present chunk. */
   stop(): void {
@@ -108,7 +108,7 @@ export class FrameReader {
     } else if (kind === Frame.Position) {
       this.handler.onPositionFrame(number, size);
     } else {
-      if (size > SHORT_DATA_BYTES) this.longDataBytes += size;
+      if (size > this.shortDataBytes) this.longDataBytes += size;
       this.number = number;
       this.missingBytes = size;
       if (kind === Frame.Open) this.address = '';

@@ -2,6 +2,7 @@
  * Carries many virtual connections over one real one, so that the commands of many clients cross the kernel together. Both ends use
  * this class. docs/internals/proxy.md describes the protocol.
  */
+import { knobsOf, type Knobs } from '../platform/knobs.js';
 import type { Connection, ConnectionHandler, Platform, Timer } from '../platform/platform.js';
 import { allocateBytes, copyBytes, withView } from '../resp/byte-ranges.js';
 import { LAST_NUMBER, LONGEST_ADDRESS_BYTES, type FrameHandler } from './frames.js';
@@ -9,8 +10,6 @@ import type { MemoryAccount } from './inbox.js';
 import { Subflow, SUBFLOW_COUNT } from './subflow.js';
 import { VirtualConnection } from './virtual-connection.js';
 
-/** The windows of a link together grow by this much at most. That limits the input which paused connections can collect. */
-const WINDOW_GROWTH_BYTES = 32 * 1024 * 1024;
 /** Frames without data are never refused. So many of them wait only for a peer that sends and does not read. */
 const MOST_UNSENT_BYTES = 16 * 1024 * 1024;
 /** Shorter input is copied to a buffer whose views are kept, because making a view takes longer. */
@@ -35,6 +34,7 @@ export interface SharedLinkOwner {
 export class SharedLink implements ConnectionHandler, FrameHandler {
   /** It carries short output, and all frames that need no place among a connection's data. */
   readonly first: Subflow;
+  readonly knobs: Knobs;
   isClosed = false;
   writtenLongBytes = 0;
   /** Counts the flushes. */
@@ -50,7 +50,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   private readonly deferred: VirtualConnection[] = [];
   private readonly unestablished: VirtualConnection[] = [];
   private isSettlingScheduled = false;
-  private spareWindowBytes = WINDOW_GROWTH_BYTES;
+  private spareWindowBytes: number;
   private readonly input = allocateBytes(COPIED_INPUT_BYTES);
   private readonly inputViews = new Array<Buffer | undefined>(COPIED_INPUT_BYTES);
   /** A closed socket does not know its addresses, and a virtual connection may outlive it. */
@@ -59,11 +59,13 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   /** The link writes nothing before {@link start}. @param memory counts the input of paused connections */
   constructor(
     readonly connection: Connection,
-    readonly platform: Pick<Platform, 'clock' | 'timers'>,
+    readonly platform: Pick<Platform, 'clock' | 'timers' | 'knobs'>,
     readonly memory: MemoryAccount,
     private readonly owner: SharedLinkOwner,
   ) {
-    this.first = new Subflow(0, connection, this);
+    this.knobs = knobsOf(platform);
+    this.spareWindowBytes = this.knobs.linkWindowGrowthBytes;
+    this.first = new Subflow(0, connection, this, this.knobs);
     this.first.writer.isHeld = true;
     this.subflows = [this.first];
   }
@@ -110,7 +112,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
       connection.destroy();
       return null;
     }
-    const subflow = new Subflow(index, connection, this);
+    const subflow = new Subflow(index, connection, this, this.knobs);
     connection.readInLargeChunks?.();
     this.subflows = [...this.subflows, subflow].sort((a, b) => a.index - b.index);
     return subflow;

@@ -2,18 +2,18 @@
  * One real connection of a shared link. TCP delivers in order, so a short reply would wait for all bytes that the kernel holds before it.
  * A link therefore sends long output on further connections, by its size. Each has its own place in the queues of the network.
  */
+import type { Knobs } from '../platform/knobs.js';
 import type { Connection } from '../platform/platform.js';
 import { FrameWriter } from './frame-writer.js';
-import { FrameReader, SHORT_DATA_BYTES, type FrameHandler } from './frames.js';
+import { FrameReader, type FrameHandler } from './frames.js';
 import type { VirtualConnection } from './virtual-connection.js';
 
 /** Subflow 0 is the link's first connection. */
 export const SUBFLOW_COUNT = 3;
-const MEDIUM_DATA_BYTES = 32 * 1024;
 
 /** The subflow for output of this size. */
-export function subflowIndexFor(sizeBytes: number): number {
-  return sizeBytes <= SHORT_DATA_BYTES ? 0 : sizeBytes <= MEDIUM_DATA_BYTES ? 1 : 2;
+export function subflowIndexFor(sizeBytes: number, knobs: Knobs): number {
+  return sizeBytes <= knobs.linkShortDataBytes ? 0 : sizeBytes <= knobs.linkMediumDataBytes ? 1 : 2;
 }
 
 export class Subflow {
@@ -29,8 +29,9 @@ export class Subflow {
     readonly index: number,
     readonly connection: Connection,
     handler: FrameHandler,
+    knobs: Knobs,
   ) {
-    this.writer = new FrameWriter(connection);
-    this.reader = new FrameReader(handler);
+    this.writer = new FrameWriter(connection, knobs);
+    this.reader = new FrameReader(handler, knobs.linkShortDataBytes);
   }
 }

@@ -6,13 +6,7 @@
  */
 import type { Connection, ConnectionHandler } from '../platform/platform.js';
 import { EarlyInput } from './early-input.js';
-import {
-  FIRST_WINDOW_BYTES,
-  LARGEST_WINDOW_BYTES,
-  LONGEST_DATA_BYTES,
-  POSITION_MASK,
-  SHORT_DATA_BYTES,
-} from './frames.js';
+import { LARGEST_WINDOW_BYTES, POSITION_MASK } from './frames.js';
 import { Inbox } from './inbox.js';
 import type { SharedLink } from './shared-link.js';
 import { subflowIndexFor, type Subflow } from './subflow.js';
@@ -47,7 +41,7 @@ export class VirtualConnection implements Connection {
   private phase = Phase.Open;
   private error: Error | null = null;
 
-  private creditBytes = FIRST_WINDOW_BYTES;
+  private creditBytes: number;
   /** The waiting output begins at `queue[queueIndex][queueOffset]`. */
   private queue: Buffer[] = [];
   private queueIndex = 0;
@@ -61,9 +55,9 @@ export class VirtualConnection implements Connection {
   /** Data on another subflow could pass the frame that opens the connection. */
   private isKnownToPeer: boolean;
 
-  private windowBytes = FIRST_WINDOW_BYTES;
+  private windowBytes: number;
   /** The credit that the peer has, and the input that the owner has taken since the last credit. */
-  private allowedBytes = FIRST_WINDOW_BYTES;
+  private allowedBytes: number;
   private takenBytes = 0;
   private firstTakenAtMs = 0;
   private isPaused = false;
@@ -79,6 +73,7 @@ export class VirtualConnection implements Connection {
     readonly number: number,
     readonly shownAddress?: string,
   ) {
+    this.creditBytes = this.windowBytes = this.allowedBytes = link.knobs.linkFirstWindowBytes;
     this.subflow = link.first;
     this.isKnownToPeer = !link.opensConnections;
   }
@@ -125,7 +120,7 @@ export class VirtualConnection implements Connection {
 
   tryWrite(bytes: Buffer, length: number, start = 0): number {
     if (this.phase !== Phase.Open) return length;
-    if (length > SHORT_DATA_BYTES || this.burstBytes > 0) this.measure(length);
+    if (length > this.link.knobs.linkShortDataBytes || this.burstBytes > 0) this.measure(length);
     if (this.bufferedBytes > 0) return 0;
     let at = 0;
     for (let sent; at < length && (sent = this.sendFrame(bytes, start + at, start + length)) > 0;) at += sent;
@@ -184,7 +179,7 @@ export class VirtualConnection implements Connection {
     const { link, burstBytes } = this;
     return burstBytes === 0 || !this.isKnownToPeer
       ? link.first
-      : link.subflowUpTo(subflowIndexFor(burstBytes));
+      : link.subflowUpTo(subflowIndexFor(burstBytes, link.knobs));
   }
 
   /** Returns what the peer has done against the protocol, or null. */
@@ -269,7 +264,7 @@ export class VirtualConnection implements Connection {
   private measure(length: number): void {
     const { batch } = this.link;
     if (this.bufferedBytes === 0 && batch !== this.burstBatch) this.burstBytes = 0;
-    if (length <= SHORT_DATA_BYTES && this.burstBytes === 0) return;
+    if (length <= this.link.knobs.linkShortDataBytes && this.burstBytes === 0) return;
     this.burstBytes = Math.min(this.burstBytes + length, LARGEST_WINDOW_BYTES);
     this.burstBatch = batch;
     this.link.writtenLongBytes += length;
@@ -321,7 +316,7 @@ export class VirtualConnection implements Connection {
   private sendFrame(bytes: Buffer, start: number, end: number): number {
     const subflow = this.nextSubflow;
     const { writer } = subflow;
-    const length = Math.min(end - start, this.creditBytes, LONGEST_DATA_BYTES);
+    const length = Math.min(end - start, this.creditBytes, this.link.knobs.linkFrameBytes);
     if (length === 0 || !writer.makeRoom(length)) return 0;
     // Credit that goes with data costs no write of its own.
     if (8 * this.takenBytes >= this.windowBytes) this.returnCredit();
@@ -346,7 +341,7 @@ export class VirtualConnection implements Connection {
     this.bufferedBytes = this.queueIndex = 0;
     this.early?.clear();
     this.early = null;
-    this.link.remove(this, this.windowBytes - FIRST_WINDOW_BYTES);
+    this.link.remove(this, this.windowBytes - this.link.knobs.linkFirstWindowBytes);
   }
 
   private dropInput(): void {

@@ -24,10 +24,6 @@ import type { SlotSet } from '../view/slots.js';
 import { CommandBatch } from './command-batch.js';
 import { UnsentKeys } from './unsent-keys.js';
 
-/** The limits of one slice; between two slices the server serves its clients. */
-const SLICE_BYTES = 64 * 1024;
-const SLICE_KEYS = 256;
-
 const ELSEWHERE = 0;
 const WAITING = 1;
 const CURRENT = 2;
@@ -111,9 +107,9 @@ export class SlotStream implements PropagationSink {
   slice(): boolean {
     this.checkDataset();
     const { batch } = this;
-    const endBytes = batch.totalBytes + this.serialisedBytes + SLICE_BYTES;
+    const endBytes = batch.totalBytes + this.serialisedBytes + this.server.knobs.migrationSliceBytes;
     let hasMore = true;
-    for (let steps = 0; hasMore && steps < SLICE_KEYS; steps++) {
+    for (let steps = 0; hasMore && steps < this.server.knobs.migrationSliceKeys; steps++) {
       hasMore = this.step();
       if (batch.totalBytes + this.serialisedBytes >= endBytes) break;
     }

@@ -4,6 +4,7 @@
  * Its code runs in events. Events wait while the process is paused or busy, and are dropped when it is dead. The tasks
  * of a kernel (accepting connections, receiving bytes) continue while it is paused.
  */
+import type { Knobs } from '../knobs.js';
 import type {
   Clock,
   Disk,
@@ -81,6 +82,7 @@ export class VirtualProcess implements Platform, DiskOwner {
   readonly processes: Processes;
   readonly memory: MemoryReadings;
   readonly logs: LogSinks;
+  readonly knobs: Knobs;
   /** The real implementation, because it depends only on its input. */
   readonly hash: Hashing = new NodeHashing();
   /** For the same reason. Connections here know no TLS. */
@@ -118,6 +120,7 @@ export class VirtualProcess implements Platform, DiskOwner {
     const directory = options.directory ?? `/${name}`;
     host.disk.makeDirectory(directory);
     this.wallClockOffsetMs = options.wallClockOffsetMs ?? 0;
+    this.knobs = world.knobs;
     this.clockRate = options.clockRate ?? 1;
     this.memoryFigures = { ...DEFAULT_MEMORY, ...options.memory };
     this.table = new ProcessTable(this, directory, options.environment ?? {});

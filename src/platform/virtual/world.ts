@@ -7,6 +7,7 @@
  * the world from outside with {@link VirtualWorld.advance}, {@link VirtualWorld.runUntil}, and the faults of processes,
  * hosts, `network` and disks.
  */
+import { DEFAULT_KNOBS, type Knobs } from '../knobs.js';
 import type { FileSystem } from './disk/file-system.js';
 import type { Duration } from './duration.js';
 import { EventQueue, Phase, type ScheduledEvent } from './event-queue.js';
@@ -37,6 +38,8 @@ export interface WorldOptions {
    * scheduling.
    */
   readonly shuffleTies?: boolean;
+  /** The knobs that differ from their defaults, in all processes. */
+  readonly knobs?: Partial<Knobs>;
 }
 
 /** The first moment of 2024, UTC. */
@@ -50,6 +53,7 @@ export class VirtualWorld {
   readonly seed: string;
   readonly startMs: number;
   readonly options: WorldOptions;
+  readonly knobs: Knobs;
   /** Called for each program that a process starts. Without it they all fail with ENOENT. */
   onSpawn: ((request: SpawnRequest) => void) | null = null;
   /** Called before each event. Tests compare repeated runs with it. */
@@ -78,6 +82,7 @@ export class VirtualWorld {
 
   constructor(options: WorldOptions = {}) {
     this.options = options;
+    this.knobs = { ...DEFAULT_KNOBS, ...options.knobs };
     this.seed = String(options.seed ?? 0);
     this.startMs = options.startMs ?? DEFAULT_START_MS;
     this.tieSeed = hashText(`${this.seed}/ties`);

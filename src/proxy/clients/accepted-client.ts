@@ -41,7 +41,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
     this.name = connection.isLocalSocket
       ? `[unix]:${1 + (context.counters.connections % HIGHEST_PORT)}`
       : formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
-    this.queue = new CommandQueue(context.memory);
+    this.queue = new CommandQueue(context.memory, context.knobs.proxyLastQueuePosition);
     this.output = new Output(connection, context.memory);
     this.waits = new WaitTimer(context.platform.clock, context.waits, this.queue);
     connection.handler = this;

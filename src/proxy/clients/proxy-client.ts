@@ -9,7 +9,7 @@ import type { StalledCommand } from '../../failover/stalled-command.js';
 import type { Connection } from '../../platform/platform.js';
 import { Kind, kindWithoutArguments } from '../commands/kinds.js';
 import { RefusalJudge } from '../commands/refusals.js';
-import { exceedsLimits, SMALL_BYTES, type ProxyContext } from '../context.js';
+import { exceedsLimits, type ProxyContext } from '../context.js';
 import type { Leg } from '../links/leg.js';
 import { Upstream, type UpstreamOwner } from '../links/upstream.js';
 import { MessagePlace } from '../messages/message-place.js';
@@ -134,7 +134,8 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     const { queue, upstream, context } = this;
     const limitBytes = context.settings.maxClientBytes;
     if (queue.hasSettled && queue.isEmpty) queue.dropPartial();
-    if (queue.neededBytes > SMALL_BYTES && queue.isEmpty) upstream.usableLeg?.checkLogin();
+    if (queue.neededBytes > context.knobs.proxyGuaranteedBytes && queue.isEmpty)
+      upstream.usableLeg?.checkLogin();
     if (queue.neededBytes <= limitBytes && !this.isOverLimit) return queue.entryBytes > MAX_ENTRY_BYTES;
     if (queue.isEmpty && queue.hasSettled) return false;
     if (upstream.hasNoServer) {

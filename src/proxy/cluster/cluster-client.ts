@@ -9,7 +9,7 @@ import type { StalledCommand } from '../../failover/stalled-command.js';
 import type { Connection } from '../../platform/platform.js';
 import { AcceptedClient } from '../clients/accepted-client.js';
 import { endsTransaction, Kind } from '../commands/kinds.js';
-import { exceedsLimits, SMALL_BYTES, type ProxyContext } from '../context.js';
+import { exceedsLimits, type ProxyContext } from '../context.js';
 import { ReplyType } from '../framing/reply-scanner.js';
 import { errorReply } from '../own-replies.js';
 import type { Routing } from './commands/job.js';
@@ -109,7 +109,11 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.replies.flush();
     this.waits.noteReplies();
     // A command is kept until its reply, because it may be redirected.
-    if (queue.isEmpty && queue.neededBytes > Math.max(SMALL_BYTES, this.context.settings.maxClientBytes))
+    if (
+      queue.isEmpty &&
+      queue.neededBytes >
+        Math.max(this.context.knobs.proxyGuaranteedBytes, this.context.settings.maxClientBytes)
+    )
       queue.protocolError = 'too big request for the proxy';
     if (this.hasEnded || this.isStopping || queue.protocolError !== null) this.closeIfDone();
     if (!this.isClosed) this.applyBackPressure();
@@ -205,7 +209,8 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     if (unreadBytes !== this.unreadBytes) this.countUnread(unreadBytes);
     const isFull = !queue.isEmpty && exceedsLimits(context, queue.neededBytes);
     const hasTooMuch = unreadBytes > 0 && exceedsLimits(context, unreadBytes);
-    if (unreadBytes > 0 || replies.heldBytes > SMALL_BYTES || this.hasPausedLanes) this.pauseLanes(isFull);
+    if (unreadBytes > 0 || replies.heldBytes > this.context.knobs.proxyGuaranteedBytes || this.hasPausedLanes)
+      this.pauseLanes(isFull);
     this.setPaused(isFull || (hasTooMuch && queue.isEmpty));
   }
 

@@ -3,7 +3,6 @@ import { isWord, toLowerAscii } from '../../resp/ascii.js';
 import { encodeCommand } from '../../resp/command-writer.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
 import { streamEndsIn } from '../commands/stream-ends.js';
-import { SMALL_BYTES } from '../context.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { encodeReply, errorReply, NO_REPLY, OK, RESERVED_COMMAND } from '../own-replies.js';
 import type { CommandQueue } from '../state/command-queue.js';
@@ -70,13 +69,15 @@ export class Router {
   advance(): void {
     const { queue, routing, listening } = this;
     const { dispatcher } = routing;
+    const { proxyGuaranteedBytes } = routing.context.knobs;
     listening.advance();
     if (routing.isClosed) return;
     for (dispatcher.pump(); !this.hasJob && dispatcher.isFlowing && !routing.isClosed; dispatcher.pump()) {
       const number = queue.sent;
       if (listening.needsRepair && dispatcher.isIdle)
         this.start(NO_COMMAND, [], Kind.Other, (job) => listening.repair(job, NO_REPLY));
-      else if (queue.isEmpty && queue.neededBytes > SMALL_BYTES && this.mayLackLogin) this.checkLogin();
+      else if (queue.isEmpty && queue.neededBytes > proxyGuaranteedBytes && this.mayLackLogin)
+        this.checkLogin();
       else if (number === queue.tail) return this.transactions.answerQueued();
       else if (listening.needsRepair || !(this.takePlain(number) || this.take(number))) return;
     }

@@ -31,8 +31,6 @@ type LinkState =
   | { readonly phase: 'closed'; readonly leg: null };
 
 const UNLINKED: LinkState = { phase: 'unlinked', leg: null };
-/** The master need not keep more replies than this until the client's next command or the next tick. */
-const UNCONFIRMED_BYTES = 32 * 1024;
 const CONFIRMATION_DELAY_MS = 10;
 const NO_IDENTITY = 'its login, database or another part of its state is in doubt';
 
@@ -114,7 +112,8 @@ export class Upstream implements LegOwner, SetupOwner {
     if (queue.sent < queue.tail || queue.hasSettled) this.usableLeg?.sendCommands(this.maySend);
     const leg = this.usableLeg;
     if (leg !== null) {
-      if (leg.link.receivedBytes > UNCONFIRMED_BYTES) this.confirmSoon(leg);
+      if (leg.link.receivedBytes > this.conversation.context.knobs.proxyUnconfirmedBytes)
+        this.confirmSoon(leg);
       return;
     }
     if (this.state.phase === 'tunnel') return this.state.leg.link.output.flush();

@@ -17,9 +17,6 @@ const MOVING_TICKS = 3;
 const REFUSAL_MS = 5000;
 /** A write costs both sides more than several commands, and before a cluster each link gets only a part of a turn. */
 const MOST_BATCH_TURNS = 4;
-const FULL_BATCH_BYTES = 16 * 1024;
-/** A link gets its further connections when it carries this much long data in a second. Less delays nobody. */
-const BUSY_LONG_BYTES = 64 * 1024;
 const NAME_DIGITS = 32;
 
 export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
@@ -45,7 +42,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
     if (
       !isEarly &&
       length > this.batchBytes &&
-      length < FULL_BATCH_BYTES &&
+      length < this.context.knobs.proxyBatchBytes &&
       ++this.waitedTurns < MOST_BATCH_TURNS
     ) {
       this.batchBytes = length;
@@ -174,7 +171,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
 
   private addSubflows(): void {
     const { context, server, link, name } = this;
-    if (this.subflows.length > 0 || link.longDataBytes < BUSY_LONG_BYTES || link.isClosed) return;
+    if (this.subflows.length > 0 || link.longDataBytes < context.knobs.linkBusyBytes || link.isClosed) return;
     for (let index = 1; index < SUBFLOW_COUNT; index++)
       this.subflows.push(new ProxySubflow(context, server, link, name, index));
   }

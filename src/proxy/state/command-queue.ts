@@ -3,6 +3,7 @@
  * Positions count the bytes that the client has sent. They are kept small and in a plain array, because V8 gives each field that has
  * once held a number from a Float64Array, or a large one, an object of its own. That spreads to all offsets on the hot path.
  */
+import { DEFAULT_KNOBS } from '../../platform/knobs.js';
 import { effectOf, isBlocking, Kind, kindWithoutArguments } from '../commands/kinds.js';
 import { kindOfArguments } from '../commands/names.js';
 import { ByteQueue, type MemoryAccount } from '../framing/byte-queue.js';
@@ -14,8 +15,6 @@ import { INCOMPLETE, INVALID } from '../framing/scanner.js';
 const FIRST_CAPACITY = 16;
 /** The kind and the end of a command. */
 const ENTRY_BYTES = 9;
-/** Positions begin at 0 again after so many bytes. */
-const LAST_POSITION = 2 ** 29;
 
 export class CommandQueue {
   /** The oldest command without a reply. */
@@ -50,7 +49,10 @@ export class CommandQueue {
   /** The commands below this number were examined by {@link forgetSent}. */
   private forgottenEnd = 0;
 
-  constructor(private readonly account: MemoryAccount) {
+  constructor(
+    private readonly account: MemoryAccount,
+    private readonly lastPosition = DEFAULT_KNOBS.proxyLastQueuePosition,
+  ) {
     this.bytes = new ByteQueue(account);
   }
 
@@ -167,7 +169,7 @@ export class CommandQueue {
     this.headPosition = end;
     if (this.sent < this.head) this.rewind();
     if (end > this.keptPosition) this.dropUpTo(end);
-    if (end > LAST_POSITION) this.countFromHead();
+    if (end > this.lastPosition) this.countFromHead();
   }
 
   /** Sends the commands from `sent` up to `end` as they are. */

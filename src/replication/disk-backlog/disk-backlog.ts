@@ -44,7 +44,7 @@ export class DiskBacklog {
     private readonly group: () => DurableGroup,
   ) {
     const { config } = server;
-    this.recorder = new StreamRecorder(history);
+    this.recorder = new StreamRecorder(history, server.knobs);
     aof.backlog = this.recorder;
     aof.directory.chooseKept = () => this.chooseKept();
     aof.openListeners.push(() => this.noteEarlierReplicas());

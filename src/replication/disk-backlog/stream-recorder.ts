@@ -7,6 +7,7 @@
 import { indexLines, spanLine, type BacklogIndex, type Span } from '../../persistence/aof/backlog-index.js';
 import type { LogBacklog, LogSection } from '../../persistence/aof/log-backlog.js';
 import type { StreamPosition } from '../../persistence/snapshot/snapshot-frame.js';
+import type { Knobs } from '../../platform/knobs.js';
 import type { BacklogCursor } from '../backlog.js';
 import type { History } from '../history.js';
 import { toOffset } from '../identity.js';
@@ -14,10 +15,6 @@ import { EditWriter, NO_EDITS } from './stream-edits.js';
 
 /** A reader holds a section until its mark has confirmed it. A larger one would take too much of its memory and time. */
 export const LARGEST_SECTION_BYTES = 32 * 1024 * 1024;
-/** The stream gets a mark after so many bytes, also while nothing is written. */
-const MARK_DISTANCE_BYTES = 256 * 1024;
-/** A reader passes at most so many bytes before the first one that it sends. */
-const SPAN_BYTES = 4 * 1024 * 1024;
 
 export class StreamRecorder implements LogBacklog {
   /** In the order of their offsets. */
@@ -38,7 +35,10 @@ export class StreamRecorder implements LogBacklog {
   private spanEndBytes = -1;
   private isIndexDue = false;
 
-  constructor(private readonly history: History) {
+  constructor(
+    private readonly history: History,
+    private readonly knobs: Knobs,
+  ) {
     history.stream.onNewBacklog = () => this.attach();
   }
 
@@ -83,7 +83,7 @@ export class StreamRecorder implements LogBacklog {
   wantsMark(): boolean {
     const { unrecordedBytes } = this;
     if (unrecordedBytes > LARGEST_SECTION_BYTES) this.beginAnew();
-    return unrecordedBytes > MARK_DISTANCE_BYTES;
+    return unrecordedBytes > this.knobs.diskBacklogMarkBytes;
   }
 
   annotate(position: StreamPosition, section: LogSection, fileBytes: number, isAdvance: boolean): string {
@@ -138,7 +138,7 @@ export class StreamRecorder implements LogBacklog {
     if (
       last === undefined ||
       fileBytes !== this.spanEndBytes ||
-      Math.max(fileBytes - last.fileBytes, offset - last.offset) >= SPAN_BYTES
+      Math.max(fileBytes - last.fileBytes, offset - last.offset) >= this.knobs.diskBacklogSpanBytes
     ) {
       const span = { offset, sequence, fileBytes, checksum: section.sectionChecksum };
       spans.push(span);

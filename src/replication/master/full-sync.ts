@@ -23,10 +23,6 @@ import type { Replicas } from './replicas.js';
 import { isSamePlan, planSnapshot, type SnapshotPlan } from './snapshot-plan.js';
 
 const MARK_HEX_DIGITS = 40;
-/** The snapshot pauses while every replica has more than this left to receive. */
-const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
-/** It also pauses while one has more than this left, because the master would otherwise hold the whole snapshot for it. */
-const MAX_LAGGING_BYTES = 16 * 1024 * 1024;
 
 /** The snapshot that is being taken for replicas. */
 type CurrentSnapshot =
@@ -390,7 +386,9 @@ export class FullSync {
       least = Math.min(least, queuedBytes);
       most = Math.max(most, queuedBytes);
     }
-    const shouldPause = most > MAX_LAGGING_BYTES || (least > MAX_QUEUED_BYTES && snapshot.senders.size > 0);
+    const { snapshotQueuedBytes, snapshotLaggingBytes } = this.context.server.knobs;
+    const shouldPause =
+      most > snapshotLaggingBytes || (least > snapshotQueuedBytes && snapshot.senders.size > 0);
     if (shouldPause === snapshot.paused) return;
     snapshot.paused = shouldPause;
     if (shouldPause) snapshot.job.pause();

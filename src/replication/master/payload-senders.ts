@@ -6,9 +6,6 @@
 import type { FileHandle, Platform } from '../../platform/platform.js';
 import type { ReplicaSession, SnapshotSender } from './replica-session.js';
 
-const FILE_PIECE_BYTES = 256 * 1024;
-const SOCKET_PIECE_BYTES = 256 * 1024;
-
 /** Sends a snapshot while it is being taken. */
 export class StreamedSnapshotSender implements SnapshotSender {
   /** Pieces, and the callbacks for the bytes before them. */
@@ -38,8 +35,9 @@ export class StreamedSnapshotSender implements SnapshotSender {
   /** @param onSent called when the kernel has accepted these bytes */
   send(bytes: Buffer, onSent?: () => void): void {
     if (this.stalledMs(0) === 0) this.progressMs = this.now();
-    for (let at = 0; at < bytes.length; at += SOCKET_PIECE_BYTES) {
-      this.queue.push(bytes.subarray(at, at + SOCKET_PIECE_BYTES));
+    const { snapshotPieceBytes } = this.session.client.server.knobs;
+    for (let at = 0; at < bytes.length; at += snapshotPieceBytes) {
+      this.queue.push(bytes.subarray(at, at + snapshotPieceBytes));
     }
     if (onSent !== undefined) this.queue.push(onSent);
     this.queued += bytes.length;
@@ -109,7 +107,8 @@ export class SnapshotFileSender implements SnapshotSender {
       return;
     }
     this.reading = true;
-    file.read(Math.min(FILE_PIECE_BYTES, this.remaining), (error, bytes) => {
+    const { snapshotPieceBytes } = this.session.client.server.knobs;
+    file.read(Math.min(snapshotPieceBytes, this.remaining), (error, bytes) => {
       this.reading = false;
       if (this.over) return;
       if (error !== null || bytes.length === 0) {

@@ -16,11 +16,6 @@ import { START, type Offset } from '../identity.js';
 import { Channel, partHeader } from '../interleaving.js';
 import { kindOf, type Announcements, type ReplicaKind } from './replica-kind.js';
 
-/** The largest piece that is written to a socket at once. */
-const PIECE_BYTES = 64 * 1024;
-/** Beside a snapshot fewer bytes of the stream wait for more, because the replica cannot apply them yet. */
-const FEWEST_INTERLEAVED_BYTES = 4 * 1024;
-
 /** The options that a client sets with REPLCONF before it becomes a replica. */
 export class ReplconfOptions implements Announcements {
   listeningPort = 0;
@@ -226,7 +221,7 @@ export class ReplicaSession implements ConnectionHandler {
         if (
           this.isInterleaving &&
           state.cursor !== null &&
-          state.cursor.pendingBytes >= FEWEST_INTERLEAVED_BYTES
+          state.cursor.pendingBytes >= this.client.server.knobs.streamInterleavedBytes
         )
           this.pumpStream(state.cursor);
         state.sender?.pump();
@@ -244,7 +239,7 @@ export class ReplicaSession implements ConnectionHandler {
 
   private pumpStream(cursor: StreamCursor): void {
     while (this.connection.bufferedBytes === 0 && !this.isStopped) {
-      const bytes = cursor.read(PIECE_BYTES);
+      const bytes = cursor.read(this.client.server.knobs.streamPieceBytes);
       if (bytes === null) return;
       if (this.isInterleaving) this.write(partHeader(Channel.Stream, bytes.length));
       this.write(bytes);

@@ -14,8 +14,6 @@ import type { Replicas } from './replicas.js';
 
 /** With fewer turns in a batch its timer costs as much as it saves. */
 const FEWEST_TURNS = 4;
-/** A larger batch saves nothing more. */
-const FULL_BATCH_BYTES = 32 * 1024;
 
 export class StreamBatches {
   /** Runs while the master is busy enough for batches. */
@@ -42,7 +40,9 @@ export class StreamBatches {
     this.isDue = false;
     const mayWait = !isUrgent && this.replicas.hasSpare;
     if (mayWait) this.countTurn();
-    this.replicas.feed(mayWait && this.timer !== null && !this.isReplyLate ? FULL_BATCH_BYTES : 0);
+    this.replicas.feed(
+      mayWait && this.timer !== null && !this.isReplyLate ? this.server.knobs.streamBatchBytes : 0,
+    );
   }
 
   close(): void {

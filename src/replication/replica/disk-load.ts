@@ -25,9 +25,6 @@ import {
   type SnapshotLoadContext,
 } from './dataset-replacement.js';
 
-/** With more unwritten bytes than this the link stops reading from the master. */
-const MAX_UNWRITTEN_BYTES = 8 * 1024 * 1024;
-const RESUME_BELOW_BYTES = 4 * 1024 * 1024;
 const BLOCK_BYTES = 256 * 1024;
 
 export class DiskLoad implements SnapshotLoad {
@@ -132,7 +129,8 @@ export class DiskLoad implements SnapshotLoad {
       this.unsyncedBytes = 0;
       syncWhileWriting(handle, (error) => this.written(0, error));
     }
-    if (!this.isPaused && this.unwrittenBytes > MAX_UNWRITTEN_BYTES) this.setPaused(true);
+    if (!this.isPaused && this.unwrittenBytes > this.context.server.knobs.snapshotUnwrittenBytes)
+      this.setPaused(true);
   }
 
   private written(bytes: number, error: Error | null): void {
@@ -143,7 +141,8 @@ export class DiskLoad implements SnapshotLoad {
       );
     }
     this.unwrittenBytes -= bytes;
-    if (this.isPaused && this.unwrittenBytes < RESUME_BELOW_BYTES) this.setPaused(false);
+    if (this.isPaused && this.unwrittenBytes < this.context.server.knobs.snapshotUnwrittenBytes / 2)
+      this.setPaused(false);
   }
 
   private setPaused(isPaused: boolean): void {

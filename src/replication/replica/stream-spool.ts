@@ -5,19 +5,13 @@
  * the event loop, which is too few during a load.
  */
 import type { TemporaryFile } from '../../persistence/temporary-files.js';
+import { knobsOf, type Knobs } from '../../platform/knobs.js';
 import type { FileHandle, Platform, Timer } from '../../platform/platform.js';
 
-/** One block is applied in a turn of the event loop. */
-const BLOCK_BYTES = 256 * 1024;
-const MOST_KEPT_BYTES = 4 * 1024 * 1024;
-/** A file is removed when it has been applied, so the space on disk follows the lag. */
-const FILE_BYTES = 32 * 1024 * 1024;
-/** While the replica catches up, the spool may double and grow by this. A replica that needs more is slower than its master. */
-const GROWTH_BYTES = 64 * 1024 * 1024;
 const BUSY_WAIT_MS = 10;
 
 export interface SpoolDisk {
-  readonly platform: Pick<Platform, 'disk' | 'timers'>;
+  readonly platform: Pick<Platform, 'disk' | 'timers' | 'knobs'>;
   /** @throws the system's error */
   readonly createFile: () => TemporaryFile;
 }
@@ -70,21 +64,24 @@ export class StreamSpool {
   private keptBytes = 0;
   private timer: Timer | null = null;
   private isClosed = false;
+  private readonly knobs: Knobs;
 
   constructor(
     private readonly disk: SpoolDisk,
     private readonly listener: SpoolListener,
-  ) {}
+  ) {
+    this.knobs = knobsOf(disk.platform);
+  }
 
   /** The chunk may be reused when this method returns. */
   push(chunk: Buffer): void {
     for (let at = 0; at < chunk.length && !this.isClosed;) {
-      const block = (this.filling ??= Buffer.allocUnsafeSlow(BLOCK_BYTES));
+      const block = (this.filling ??= Buffer.allocUnsafeSlow(this.knobs.spoolBlockBytes));
       const copied = chunk.copy(block, this.filledBytes, at);
       at += copied;
       this.filledBytes += copied;
       this.sizeBytes += copied;
-      if (this.filledBytes === BLOCK_BYTES) this.store(block);
+      if (this.filledBytes === this.knobs.spoolBlockBytes) this.store(block);
     }
     this.updateBackpressure();
   }
@@ -92,7 +89,7 @@ export class StreamSpool {
   /** Gives all bytes to the reader, also those that are pushed meanwhile. It begins at once. */
   drain(reader: SpoolReader): void {
     if (this.isClosed) return reader.onEmpty();
-    this.mostBytes = 2 * this.sizeBytes + GROWTH_BYTES;
+    this.mostBytes = 2 * this.sizeBytes + this.knobs.spoolGrowthBytes;
     this.readOn(reader);
   }
 
@@ -108,8 +105,8 @@ export class StreamSpool {
     this.filledBytes = 0;
     const last = this.pieces.at(-1);
     let file = last instanceof SpoolFile && !last.isSealed ? last : null;
-    if (file === null && this.keptBytes < MOST_KEPT_BYTES) {
-      this.keptBytes += BLOCK_BYTES;
+    if (file === null && this.keptBytes < this.knobs.spoolMemoryBytes) {
+      this.keptBytes += this.knobs.spoolBlockBytes;
       this.pieces.push(block);
       this.filling = null;
       return;
@@ -120,8 +117,8 @@ export class StreamSpool {
     } catch (error) {
       return this.fail(error);
     }
-    file.sizeBytes += BLOCK_BYTES;
-    if (file.sizeBytes >= FILE_BYTES) file.seal();
+    file.sizeBytes += this.knobs.spoolBlockBytes;
+    if (file.sizeBytes >= this.knobs.spoolFileBytes) file.seal();
   }
 
   private readOn(reader: SpoolReader): void {
@@ -135,7 +132,7 @@ export class StreamSpool {
       this.readFile(piece, reader);
     } else {
       this.pieces.shift();
-      this.keptBytes -= BLOCK_BYTES;
+      this.keptBytes -= this.knobs.spoolBlockBytes;
       this.give(piece, reader);
       timers.endOfTurn(() => this.readOn(reader));
     }
@@ -148,7 +145,7 @@ export class StreamSpool {
     } catch (error) {
       return this.fail(error);
     }
-    file.readHandle.read(Math.min(BLOCK_BYTES, file.sizeBytes), (error, bytes) => {
+    file.readHandle.read(Math.min(this.knobs.spoolBlockBytes, file.sizeBytes), (error, bytes) => {
       if (this.isClosed) return;
       if (error !== null || bytes.length === 0) return this.fail(error ?? new Error('premature EOF'));
       file.sizeBytes -= bytes.length;

@@ -40,12 +40,6 @@ export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skipping';
 /** Stands for a secret argument in MONITOR and in the logs of commands. */
 export const REDACTED = '(redacted)';
 
-/** Output beyond this is written before the rest of a pipeline is executed. */
-const EARLY_FLUSH_BYTES = 64 * 1024;
-
-/** The server stops reading from a waiting client above this amount of unexecuted input. */
-const READ_AHEAD_BYTES = 1024 * 1024;
-
 const BLOCKS = { allocate: allocateBlock, free: freeBlock };
 
 export class Client implements ConnectionHandler {
@@ -300,7 +294,7 @@ export class Client implements ConnectionHandler {
         `Closing client that reached max query buffer length: ${this.server.clients.describe(this)}`,
       );
       this.server.clients.dismiss(this, 'client-query-buffer-limit');
-    } else if (this.decoder.unreturnedBytes > READ_AHEAD_BYTES && !this.needsInput()) {
+    } else if (this.decoder.unreturnedBytes > this.server.knobs.clientReadAheadBytes && !this.needsInput()) {
       this.readingStopped = true;
       this.connection?.pause();
     }
@@ -352,7 +346,7 @@ export class Client implements ConnectionHandler {
       const decoded = pipeline.next(this);
       if (decoded === Decoded.Command) {
         dispatcher.process(this, pipeline.request, pipeline.command);
-        if (this.reply.pendingBytes > EARLY_FLUSH_BYTES) server.flushEarly(this);
+        if (this.reply.pendingBytes > server.knobs.clientEarlyFlushBytes) server.flushEarly(this);
       } else if (decoded === Decoded.TooLong) {
         dispatcher.refuse(this, pipeline.request, decoder.errorText);
       } else if (decoded !== Decoded.Empty) {

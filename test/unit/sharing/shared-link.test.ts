@@ -1,8 +1,9 @@
 /** The frames of a shared link and its virtual connections, over pipes that take and deliver bytes as a test decides. */
 import { describe, expect, it } from 'vitest';
+import { DEFAULT_KNOBS } from '../../../src/platform/knobs.js';
 import type { Clock, Connection, ConnectionHandler, Timers } from '../../../src/platform/platform.js';
 import { SeededRandom } from '../../../src/platform/virtual/index.js';
-import { FIRST_WINDOW_BYTES, Frame, FrameReader, writeHeader } from '../../../src/sharing/frames.js';
+import { Frame, FrameReader, writeHeader } from '../../../src/sharing/frames.js';
 import { SharedLink } from '../../../src/sharing/shared-link.js';
 import type { Subflow } from '../../../src/sharing/subflow.js';
 import { SEED } from '../../support/fixed-seeds.js';
@@ -150,7 +151,9 @@ describe('virtual connections', () => {
     receiver.connection.pause();
     pair.run();
     expect(receivedBytes).toBeGreaterThan(2_000_000);
-    expect(20_000_000 - sender.connection.bufferedBytes - receivedBytes > FIRST_WINDOW_BYTES).toBe(grows);
+    expect(
+      20_000_000 - sender.connection.bufferedBytes - receivedBytes > DEFAULT_KNOBS.linkFirstWindowBytes,
+    ).toBe(grows);
   });
 
   it('hold one window for an owner that does not read, and the others go on', () => {
@@ -162,8 +165,8 @@ describe('virtual connections', () => {
     other.connection.write(Buffer.from('+OK'));
     pair.run();
     expect(String(quick.received)).toBe('+OK');
-    expect(pair.memory.usedBytes).toBeLessThan(1.2 * FIRST_WINDOW_BYTES);
-    expect(sender.connection.bufferedBytes).toBe(5_000_000 - FIRST_WINDOW_BYTES);
+    expect(pair.memory.usedBytes).toBeLessThan(1.2 * DEFAULT_KNOBS.linkFirstWindowBytes);
+    expect(sender.connection.bufferedBytes).toBe(5_000_000 - DEFAULT_KNOBS.linkFirstWindowBytes);
     slow.connection.resume();
     pair.run();
     expect([slow.received.length, pair.memory.usedBytes]).toEqual([5_000_000, 0]);

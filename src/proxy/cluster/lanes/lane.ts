@@ -84,7 +84,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   ) {
     const { context, name, needsProtection } = owner;
     const { state } = this;
-    const queue = (this.queue = new CommandQueue(context.memory));
+    const queue = (this.queue = new CommandQueue(context.memory, context.knobs.proxyLastQueuePosition));
     // Redirected invalidations are refused, so no other client looks for this peer.
     const peer = (this.peer = new TrackingPeer(new Map(), state, {
       push: (message) => replies.push(message),

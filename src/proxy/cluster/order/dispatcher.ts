@@ -23,8 +23,6 @@ import { ANY_SHARD, commandOf, Company, MESSAGE_SHARD, type Part } from './part.
 import { expiredReply, type Redirection } from './redirections.js';
 import type { ReplyOrder } from './reply-order.js';
 
-/** A redirection makes all later parts in flight useless. So only one follows it, and each reply permits one more. */
-const LARGEST_WINDOW = 4096;
 /** The attempts that follow a redirection at once, and the longest delay of the others. */
 const QUICK_ATTEMPTS = 3;
 export const LONGEST_DELAY_MS = 50;
@@ -38,7 +36,8 @@ export class Dispatcher {
   private redirected: Part[] = [];
   private inFlight = 0;
   private sequence = 0;
-  private window = LARGEST_WINDOW;
+  /** A redirection makes all later parts in flight useless. So only one follows it, and each reply permits one more. */
+  private window: number;
   /** The company of the parts in flight, the version of the map that has routed them, and the shard of messages among them. */
   private company = Company.None;
   private version = 0;
@@ -61,7 +60,9 @@ export class Dispatcher {
     private readonly replies: ReplyOrder,
     private readonly spread: number,
     private readonly advance: () => void,
-  ) {}
+  ) {
+    this.window = context.knobs.proxyClusterWindow;
+  }
 
   /** Whether a further part could leave at once. */
   get isFlowing(): boolean {
@@ -104,7 +105,7 @@ export class Dispatcher {
   /** A part has its replies. */
   onAnswered(): void {
     this.inFlight--;
-    if (this.window < LARGEST_WINDOW) this.window++;
+    if (this.window < this.context.knobs.proxyClusterWindow) this.window++;
     if (this.redirected.length === 0) this.endTrouble();
   }
 

@@ -8,7 +8,6 @@ import { Fifo } from './fifo.js';
 
 /** The first replies of a pipeline wait up to twice this long for those of the other shards, unless they are this large. */
 const GATHER_MS = 3;
-const GATHERED_BYTES = 16 * 1024;
 
 interface HeldMessage {
   /** It follows the reply to this command. */
@@ -84,7 +83,7 @@ export class ReplyOrder {
   /** Writes or copies the replies so far. */
   flush(): void {
     const { output } = this;
-    if (this.queue.head >= this.pipelineEnd || output.length >= GATHERED_BYTES) {
+    if (this.queue.head >= this.pipelineEnd || output.length >= this.context.knobs.proxyGatheredBytes) {
       output.flush();
     } else if (output.length > 0) {
       output.keep();
