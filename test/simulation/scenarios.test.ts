@@ -33,7 +33,7 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: 
   },
   'a replica is promoted while its master runs': (coverage, trace) => {
     expect(trace).toMatch(/server-2 .*MASTER MODE enabled/);
-    expect(coverage.get('writes lost that no replica had')).toBeGreaterThan(0);
+    expect(coverage.get('writes lost: asynchronous replication')).toBeGreaterThan(0);
     expect(coverage.get('partial resyncs refused')).toBeGreaterThan(0);
   },
   'a hello message brings the greatest epoch': (coverage, trace) => {
@@ -43,15 +43,15 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: 
   'all servers and sentinels lose power together': (coverage) => expect(coverage.get('power losses')).toBe(6),
   'a master restarts from its log before it is suspected': (coverage) => {
     expect(coverage.get('promotions')).toBeUndefined();
-    expect(coverage.get('writes lost that no replica had')).toBe(0);
+    expect(coverage.get('writes lost: asynchronous replication')).toBeUndefined();
   },
   'a master without persistence restarts before it is suspected': (coverage) => {
     expect(coverage.get('promotions')).toBeUndefined();
-    expect(coverage.get('writes lost that no replica had')).toBeGreaterThan(0);
+    expect(coverage.get('writes lost: asynchronous replication')).toBeGreaterThan(0);
   },
   'a master without persistence restarts, and its replicas refuse it': (coverage) => {
     expect(coverage.get('promotions')).toBe(1);
-    expect(coverage.get('writes lost that no replica had')).toBeLessThan(20);
+    expect(coverage.get('writes lost: asynchronous replication') ?? 0).toBeLessThan(20);
   },
   'a former master returns with a higher offset': (coverage) => {
     expect(coverage.get('promotions')).toBe(1);

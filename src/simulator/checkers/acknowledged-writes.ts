@@ -2,20 +2,19 @@
  * No acknowledged write is lost that the promoted replica had: if the final master's history contains the write, its
  * dataset contains the key.
  *
- * Replication is asynchronous, so writes that never reached the promoted replica are lost by design. They are counted,
- * but they are no violation.
+ * Each other missing write is counted by its excuse. durable-writes.ts judges whether a durable group may lose it.
  */
+import type { Excuse } from '../run/loss-windows.js';
 import type { Scene } from '../run/scene.js';
 import { finalMasters } from '../run/final-masters.js';
+import type { Write } from '../workload/write-ledger.js';
 
-/** @param onLost gets the number of writes that were lost by design */
-export function checkAcknowledgedWrites(scene: Scene, onLost: (count: number) => void): void {
+export function checkAcknowledgedWrites(scene: Scene): void {
   scene.on('settled', () => {
     const masters = finalMasters(scene);
-    let lost = 0;
     for (const write of scene.writes.acknowledged) {
       if (masters.some(({ service }) => service.server.keyspace.databases[0].exists(write.key))) continue;
-      lost++;
+      let isFlushed = false;
       for (const { member, service } of masters) {
         const { identity, offset } = service.replication.history;
         const present = { replid: identity.replid, offset };
@@ -27,15 +26,27 @@ export function checkAcknowledgedWrites(scene: Scene, onLost: (count: number) =>
         // Moving a slot deletes its keys at the source. migrated-keys.ts checks that the target has taken them.
         if (place.isRemoval) continue;
         const { flushes } = scene.histories;
-        if (flushes.some((flush) => flush.offset > place.offset && scene.histories.includes(present, flush)))
-          continue;
+        isFlushed = flushes.some(
+          (flush) => flush.offset > place.offset && scene.histories.includes(present, flush),
+        );
+        if (isFlushed) continue;
         const where = `${place.replid.slice(0, 8)}:${place.offset}`;
         scene.violate(
           'acknowledged-writes',
           `${write.key} at ${where} is in the history of ${member.name}, but not in its dataset`,
         );
       }
+      scene.emit(
+        'counted',
+        isFlushed ? 'writes deleted by FLUSHALL' : `writes lost: ${excuseOf(scene, write) ?? 'no excuse'}`,
+      );
     }
-    onLost(lost);
   });
+}
+
+function excuseOf({ plan, served, mode, losses }: Scene, write: Write): Excuse | null {
+  if (served !== null) return served.losses.excuseOf(write);
+  if ((plan.durability?.acknowledgements ?? 0) === 0) return 'asynchronous replication';
+  if (mode.isPromiseSuspended || mode.unpromised.has(write)) return 'durable mode was off';
+  return losses?.isPromiseExceeded === true ? 'more failures than tolerated' : null;
 }

@@ -30,7 +30,7 @@ export function checkDurableWrites(scene: Scene): void {
       (write) =>
         write.acknowledgedMs! < untilMs &&
         !scene.mode.unpromised.has(write) &&
-        served?.losses.excuses(write) !== true,
+        (served === null || served.losses.excuseOf(write) === null),
     );
     if (missing.length === 0) return;
     const kept =

@@ -4,8 +4,9 @@
  * - No dataset ever has a write twice, or after a later one. No read sees a later write.
  * - In a group that keeps acknowledged writes, every reply is the true one: the list at the end has each answered write in the
  *   place that its reply names, each read saw the write before it, and no outcome is unknown.
- *   A command that the proxy splits over the slots of a cluster gets the reply of one server.
+ *   Only commands that overlap an excused loss of writes are exempt (run/loss-windows.ts).
  * - The proxy disconnects no client, except subscribers (each-message-once.ts).
+ * - A client above a shrunk limit may get the errors of that limit, but no false reply.
  *
  * A write whose outcome is unknown may take effect at any time, but only once.
  */
@@ -35,13 +36,6 @@ export function checkEachCommandOnce(scene: Scene): void {
     answered.set(command.key, commands);
     commands.push(command);
   });
-  let falseSplit: string | null = null;
-  scene.on('split', ({ args, expected, reply }) => {
-    const [got, due] = [reply instanceof ReplyError ? reply.message : reply, expected].map((each) =>
-      JSON.stringify(each),
-    );
-    if (got !== due) falseSplit ??= `${args.join(' ')} got ${got} instead of ${due}`;
-  });
   scene.on('ending', look);
   scene.on('fault', () => scene.world.members.forEach(look));
   scene.on('settled', () => {
@@ -50,32 +44,23 @@ export function checkEachCommandOnce(scene: Scene): void {
       report(scene, 'each-command-once', `${key} at ${server}`, findRepeated(list));
       report(scene, 'program-order', `${key} at ${server}`, findOvertaken(list, answered.get(key)!));
     }
-    if (keepsAllWrites(scene)) report(scene, 'true-replies', 'a command with several keys', falseSplit);
+    const isExcused = scene.lossWindows.excuser('replies');
     for (const [key, commands] of answered) {
       report(scene, 'program-order', key, findReadOfFuture(commands));
       const master = scene.dataServers.find(
         ({ service }) =>
           isMaster(service) && service.cluster?.view.myself.slots.has(keySlot(key) as Slot) !== false,
       );
-      if (master === undefined || !keepsAllWrites(scene)) continue;
-      report(scene, 'true-replies', key, findFalseReply(listAt(master.service, key), commands));
-      const unknown = commands.find(isUnknown);
-      if (unknown !== undefined)
-        scene.violate('proxy-errors', `${key}: the outcome of ${unknown.number} is unknown`);
-      const lost = commands.find(({ reply }) => reply instanceof ReplyError && reply.code === 'TRYAGAIN');
-      if (lost !== undefined) scene.violate('proxy-errors', `${key}: the reply to ${lost.number} is lost`);
+      if (master === undefined) continue;
+      const excused = new Set(commands.filter(isExcused));
+      report(scene, 'true-replies', key, findFalseReply(listAt(master.service, key), commands, excused));
+      report(scene, 'proxy-errors', key, findNeedlessError(commands.filter((each) => !excused.has(each))));
     }
   });
 }
 
 function report(scene: Scene, rule: string, subject: string, problem: string | null): void {
   if (problem !== null) scene.violate(rule, `${subject}: ${problem}`);
-}
-
-export function keepsAllWrites({ plan, losses, served, mode, histories }: Scene): boolean {
-  if (served !== null) return !served.losses.isAnyPossible;
-  if ((plan.durability?.acknowledgements ?? 0) === 0 || losses?.isPromiseExceeded === true) return false;
-  return mode.hasAlwaysPromised && histories.flushes.length === 0;
 }
 
 function isUnknown({ reply }: ProxiedCommand): boolean {
@@ -105,18 +90,34 @@ function findReadOfFuture(commands: readonly ProxiedCommand[]): string | null {
   return null;
 }
 
+function findNeedlessError(commands: readonly ProxiedCommand[]): string | null {
+  for (const { number, reply, isAtLimit } of commands) {
+    if (isAtLimit || !(reply instanceof ReplyError)) continue;
+    if (reply.code === 'UNCONFIRMED') return `the outcome of ${number} is unknown`;
+    if (reply.code === 'TRYAGAIN') return `the reply to ${number} is lost`;
+  }
+  return null;
+}
+
 /** Replays the replies on an empty list, which must become the given one. */
-function findFalseReply(list: readonly number[], commands: readonly ProxiedCommand[]): string | null {
+function findFalseReply(
+  list: readonly number[],
+  commands: readonly ProxiedCommand[],
+  excused: ReadonlySet<ProxiedCommand>,
+): string | null {
   let length = 0;
   for (const command of commands) {
     const { number, isWrite, reply } = command;
     const hasRun = list[length] === number;
     if (hasRun) length++;
+    if (excused.has(command)) continue;
     if (reply instanceof ReplyError) {
       if (hasRun && !isUnknown(command)) return `write ${number} ran although it got ${reply.message}`;
       continue;
     }
     if (isWrite && !hasRun) return `write ${number} was answered and is missing`;
+    // A read that is sent again can see a later write whose outcome is unknown. findReadOfFuture() judges that.
+    if (!isWrite && Number(reply) > number) continue;
     const lastElement = length === 0 ? null : String(list[length - 1]);
     const expected = isWrite ? length : lastElement;
     if (reply !== expected) return `command ${number} got ${String(reply)} instead of ${String(expected)}`;
@@ -127,5 +128,7 @@ function findFalseReply(list: readonly number[], commands: readonly ProxiedComma
 export function listAt({ server }: DataService, key: string): number[] {
   const entry = server.keyspace.databases[0].get(key);
   if (entry?.type !== TypeCode.List) return [];
-  return [...typeOf(entry).commands(key, entry)].flatMap((push) => push.slice(2).map(Number));
+  return [...typeOf(entry).commands(key, entry)].flatMap((push) =>
+    push.slice(2).map((element) => parseInt(element)),
+  );
 }

@@ -1,15 +1,18 @@
 /**
  * A subscriber of the proxy gets every message, or its connection ends.
  *
- * - If all servers keep acknowledged writes, a connection gets each message once and in order whose PUBLISH or SPUBLISH was sent after
+ * - With durable servers a connection gets each message once and in order whose PUBLISH or SPUBLISH was sent after
  *   its confirmations, and was answered. So it gets the events of answered writes, and the expiry of their keys. A connection that
- *   ends may lack its last messages, but none before those that it has got.
+ *   ends may lack its last messages, but none before those that it has got. Only messages that overlap an excused loss of writes are exempt.
  * - The proxy closes a subscriber only before durable servers, and never in a plan whose subscribers stay.
  */
+import type { Excuse } from '../run/loss-windows.js';
 import type { Scene } from '../run/scene.js';
-import type { Publication } from '../workload/publishing-client.js';
+import { EVENT_KEY, LONGEST_LIFE_MS, NEWS, type Publication } from '../workload/publishing-client.js';
 import { missingIn, type Series, type Subscription } from '../workload/subscribing-client.js';
-import { keepsAllWrites } from './each-command-once.js';
+
+/** A master has removed an expired key by then. */
+const EXPIRY_MS = LONGEST_LIFE_MS + 1000;
 
 export function checkEachMessageOnce(scene: Scene): void {
   const { plan } = scene;
@@ -24,22 +27,35 @@ export function checkEachMessageOnce(scene: Scene): void {
     else scene.emit('counted', 'subscribers that the proxy has closed');
   });
   scene.on('settled', () => {
-    if (!keepsAllMessages(scene)) return;
+    for (const excuse of publications.map(judgeOf(scene)))
+      scene.emit('counted', excuse === null ? 'messages checked' : `messages excused: ${excuse}`);
+    const guaranteed = guaranteedAmong(scene, publications);
+    const numbers = new Set(guaranteed.map(({ number }) => number));
     for (const subscription of subscriptions) {
-      if (!subscription.isClosed) scene.emit('counted', 'subscribers that must have all messages');
-      for (const series of subscription.series) {
-        const problem = findDisorder(series) ?? findGap(series, subscription, publications);
+      for (const whole of subscription.series) {
+        const series = { ...whole, numbers: whole.numbers.filter((number) => numbers.has(number)) };
+        const problem = findDisorder(series) ?? findGap(series, subscription, guaranteed);
         if (problem !== null) scene.violate('each-message-once', `${series.name}: ${problem}`);
       }
     }
   });
 }
 
-export function keepsAllMessages(scene: Scene): boolean {
-  const { plan } = scene;
+/** The publications that a subscriber must get once and in order. */
+export function guaranteedAmong(scene: Scene, publications: readonly Publication[]): Publication[] {
+  const excuseOf = judgeOf(scene);
+  return publications.filter((each) => excuseOf(each) === null);
+}
+
+function judgeOf({ plan, lossWindows }: Scene): (publication: Publication) => Excuse | null {
   const needed = plan.durability?.acknowledgements ?? 0;
   const hasPlainShard = plan.kind === 'cluster' && plan.topology.replicas.some((count) => count < needed);
-  return keepsAllWrites(scene) && !hasPlainShard;
+  const excuseOf = lossWindows.judge();
+  return ({ topic, sentMs, answeredMs }) => {
+    // PUBLISH may go to any shard. The other topics have their slots in durable ones.
+    if (hasPlainShard && topic === NEWS) return 'asynchronous replication';
+    return excuseOf({ sentMs, answeredMs: answeredMs + (topic.endsWith(EVENT_KEY) ? EXPIRY_MS : 0) });
+  };
 }
 
 function findDisorder({ numbers, isOrdered }: Series): string | null {

@@ -45,6 +45,7 @@ import { checkSeparateElections } from './separate-elections.js';
 import { checkShardData } from './shard-data.js';
 import { checkShortPauses } from './short-pauses.js';
 import { checkSlotOwners } from './slot-owners.js';
+import { checkSplitReplies } from './split-replies.js';
 import { checkStandstill } from './standstill.js';
 import { checkSteadyMaster } from './steady-master.js';
 import { checkStreamPrefix } from './stream-prefix.js';
@@ -54,8 +55,7 @@ import { checkWorkingMaster } from './working-master.js';
 import { checkWritableSuccessor } from './writable-successor.js';
 import { checkAvailability } from './availability.js';
 
-/** @param onLost gets, at the end, the number of acknowledged writes that were lost by design */
-export function installCheckers(scene: Scene, onLost: (count: number) => void): void {
+export function installCheckers(scene: Scene): void {
   checkOneVotePerEpoch(scene);
   checkDurableVotes(scene);
   checkElectionMajority(scene);
@@ -91,13 +91,14 @@ export function installCheckers(scene: Scene, onLost: (count: number) => void): 
   checkCleanShutdown(scene);
   checkLogPosition(scene);
   checkReturnedData(scene);
-  checkAcknowledgedWrites(scene, onLost);
+  checkAcknowledgedWrites(scene);
   checkDurableWrites(scene);
   checkChosenGroup(scene);
   checkLinearizable(scene);
   checkBlockedReads(scene);
   checkAbandonedWrites(scene);
   checkEachCommandOnce(scene);
+  checkSplitReplies(scene);
   checkEachMessageOnce(scene);
   checkAvailability(scene);
   checkMajorityServes(scene);

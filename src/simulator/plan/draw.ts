@@ -7,6 +7,11 @@ export function between(random: Randomness, least: number, most: number): number
   return least + random.integer(most - least + 1);
 }
 
+/** As {@link between}, but each order of magnitude is equally likely. */
+export function betweenOnLogScale(random: Randomness, least: number, most: number): number {
+  return Math.round(least * (most / least) ** random.fraction());
+}
+
 export function oneOf<T>(random: Randomness, choices: readonly T[]): T {
   return choices[random.integer(choices.length)];
 }

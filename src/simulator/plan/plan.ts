@@ -2,6 +2,7 @@
  * A whole run as data: topology, clients, conditions and faults. The plan, which contains its seed, determines the run
  * completely. The simulator can shrink the plan of a failing run.
  */
+import type { Knobs } from '../../platform/knobs.js';
 import type { Duration } from '../../platform/virtual/index.js';
 import type { Fault } from '../faults/fault.js';
 import { isInFirstGroup } from './server-names.js';
@@ -96,8 +97,18 @@ export interface Durability {
   readonly isOffAtFirst?: true;
 }
 
+export type KnobName =
+  | keyof Knobs
+  | 'session-max-reply-bytes'
+  | 'session-max-memory'
+  | 'message-backlog-size'
+  | 'socketBufferBytes';
+export type PlannedKnobs = Partial<Record<KnobName, number>>;
+
 interface Conditions {
   readonly seed: string;
+  /** The sizes that differ from their defaults. */
+  readonly knobs?: Readonly<PlannedKnobs>;
   /** Absent in plans of plain Redis. */
   readonly durability?: Durability;
   /** Whether the members guard against failovers that go wrong; absent: as in Redis. */
@@ -110,6 +121,10 @@ interface Conditions {
   readonly hasHostnames?: true;
   /** The proxy also has a publisher, and a subscriber that checks its messages. `stay`: no fault is a reason to close a subscriber. */
   readonly subscribers?: 'stay' | 'may be closed';
+  /** The proxy also has a client that connects in bursts, uploads and reads slowly, and has values of mixed sizes. */
+  readonly hasBurstClient?: boolean;
+  /** The mean pause between two pipelines of a client of the proxy; absent: that of the workload. */
+  readonly proxyThinkMs?: number;
   readonly workload: Workload;
   readonly latency: Duration;
   readonly syncLatency: Duration;

@@ -33,6 +33,7 @@ function describePlan(plan: AnyPlan): string {
   return [
     JSON.stringify({ ...topology, ...plan.durability }),
     JSON.stringify(workload),
+    `knobs ${JSON.stringify(plan.knobs ?? {})}`,
     `latency ${JSON.stringify(latency)}, fsync ${JSON.stringify(syncLatency)}, ${keySaveDelayMicroseconds} us a key saved, chunks ${splitsChunks ? 'split' : 'whole'}, ${chaosMs} ms`,
   ].join('\n');
 }

@@ -1,11 +1,11 @@
-/** Shrinks a failing plan: fewer faults, less time, fewer clients, as long as the same rule is broken first. */
+/** Shrinks a failing plan: fewer faults and knobs, less time, fewer clients, as long as the same rule is broken first. */
 import { maxOf } from '../../platform/arrays.js';
-import { FOR_GOOD, type Fault } from '../faults/fault.js';
+import { FOR_GOOD } from '../faults/fault.js';
 import type { AnyPlan } from '../plan/plan.js';
 import { run, type RunOutcome } from '../run/run.js';
 
 /** @param budget the maximum number of runs */
-export function shrink(failure: RunOutcome, budget = 60): RunOutcome {
+export function shrink(failure: RunOutcome, budget = 90): RunOutcome {
   const rule = failure.violations[0].rule;
   let best = failure;
   let runsLeft = budget;
@@ -18,13 +18,11 @@ export function shrink(failure: RunOutcome, budget = 60): RunOutcome {
   };
   for (const trial of failure.plan.trials ?? [])
     tryPlan({ ...best.plan, trials: best.plan.trials?.filter((each) => each !== trial) });
-  // Removes halves first, then smaller groups, then single faults.
-  for (let size = Math.ceil(failure.plan.faults.length / 2); size >= 1; size = Math.floor(size / 2)) {
-    for (let start = 0; start < best.plan.faults.length && runsLeft > 0;) {
-      const faults = best.plan.faults.filter((_, index) => index < start || index >= start + size);
-      if (!tryPlan(withFaults(best.plan, faults))) start += size;
-    }
-  }
+  reduce(best.plan.faults, (faults) => tryPlan({ ...best.plan, faults }));
+  reduce(Object.entries(best.plan.knobs ?? {}), (knobs) =>
+    tryPlan({ ...best.plan, knobs: Object.fromEntries(knobs) }),
+  );
+  if (best.plan.hasBurstClient === true) tryPlan({ ...best.plan, hasBurstClient: false });
   const lastEndMs = maxOf(
     best.plan.faults.map(({ atMs, forMs }) => atMs + (forMs === FOR_GOOD ? 0 : forMs)),
     0,
@@ -40,6 +38,14 @@ export function shrink(failure: RunOutcome, budget = 60): RunOutcome {
   return best;
 }
 
-function withFaults(plan: AnyPlan, faults: readonly Fault[]): AnyPlan {
-  return { ...plan, faults };
+/** Removes halves first, then smaller groups, then single items. */
+function reduce<Item>(all: readonly Item[], stillFails: (items: readonly Item[]) => boolean): void {
+  let kept = all;
+  for (let size = Math.ceil(all.length / 2); size >= 1; size = Math.floor(size / 2)) {
+    for (let start = 0; start < kept.length;) {
+      const fewer = kept.toSpliced(start, size);
+      if (stillFails(fewer)) kept = fewer;
+      else start += size;
+    }
+  }
 }

@@ -3,6 +3,7 @@ import { formatAddress } from '../../client/address.js';
 import type { Slot } from '../../cluster/view/slots.js';
 import { keySlot } from '../../resp/key-slot.js';
 import type { LogLevel } from '../../log/logger.js';
+import { knobLines, worldOptionsOf } from '../plan/knobs.js';
 import { durabilityLines, eventLines, guardLines, persistenceLines, type ClusterPlan } from '../plan/plan.js';
 import type { RunClient } from '../workload/client.js';
 import { ClusterClient, TAGS } from '../workload/cluster-client.js';
@@ -38,8 +39,8 @@ export class SimulatedClusterTopology implements SimulatedTopology {
     private readonly plan: ClusterPlan,
     private readonly logLevel: LogLevel,
   ) {
-    const { seed, latency, syncLatency, splitsChunks, topology } = plan;
-    this.world = new SimulatedCluster({ seed: `cluster/${seed}`, latency, syncLatency, shuffleTies: true });
+    const { splitsChunks, topology } = plan;
+    this.world = new SimulatedCluster(worldOptionsOf(plan));
     this.world.virtualWorld.network.splitChunks = splitsChunks;
     this.world.usesNames = plan.hasNames === true;
     this.masterNames = topology.replicas.map((_, index) => `m${index + 1}`);
@@ -69,6 +70,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       ...persistenceLines(this.plan),
       ...guardLines(this.plan, name),
       ...eventLines(this.plan),
+      ...knobLines(this.plan),
       ...(this.isDurable(name) ? durabilityLines(this.plan, name) : []),
       // A replica that moves to another shard gives up its data, and its group may need them.
       ...(this.plan.durability === undefined ? [] : ['cluster-allow-replica-migration no']),

@@ -105,8 +105,10 @@ export class DataLosses {
         groupOf(member.name),
         new Set([...this.lost.keys(), ...this.stopped.keys(), ...this.inSafeOutage]),
       ) > tolerance
-    )
+    ) {
       this.isPromiseExceeded = true;
+      this.scene.lossWindows.add('more failures than tolerated');
+    }
   }
 
   /** With `appendfsync always` a group keeps its promise although all servers stop, also during an earlier outage. */

@@ -19,6 +19,7 @@ const LOOK_MS = 20;
 
 export class DurableMode {
   isOn: boolean;
+  offSinceMs = 0;
   /** The master has changed while the mode was off, and the mode is not on again yet. */
   isPromiseSuspended = false;
   /** Writes that may have been lost while the promise was suspended. */
@@ -82,6 +83,7 @@ export class DurableMode {
   private switchOff(): void {
     const { scene } = this;
     this.isOn = this.haveAllJoined = false;
+    this.offSinceMs = scene.nowMs;
     scene.emit('mode-switched', false);
     // A server that has lost its data may be the next master, because a plain promotion asks no member.
     if (scene.isBuilt && scene.losses?.isAnyLost === true) this.isPromiseSuspended = true;
@@ -94,6 +96,7 @@ export class DurableMode {
     if (!this.isPromiseSuspended) return;
     this.isPromiseSuspended = false;
     this.hasResumed = true;
+    scene.lossWindows.add('durable mode was off', this.offSinceMs);
     scene.operations.takeNewKeys();
     const masters = scene.dataServers.filter(({ service }) => service.replication.role === null);
     for (const write of scene.writes.all) {

@@ -46,6 +46,7 @@ export class LossAcceptance {
     if (areAllMembersBack(scene, members)) return null;
     if (running.length === 0 || running.some(({ service }) => isLeading(service))) return null;
     const { name } = running.reduce((a, b) => (compareData(b, a) > 0 ? b : a)).member;
+    scene.lossWindows.add('accept-loss');
     scene.emit('repaired', 'accept-loss', name);
     return name;
   }

@@ -1,5 +1,6 @@
 /** Builds the servers of a plan without sentinels. An operator chooses the master. */
 import type { LogLevel } from '../../log/logger.js';
+import { worldOptionsOf } from '../plan/knobs.js';
 import type { ReplicationPlan } from '../plan/plan.js';
 import type { WorkloadClient } from '../workload/client.js';
 import { DirectClient } from '../workload/direct-client.js';
@@ -24,14 +25,9 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
     private readonly plan: ReplicationPlan,
     private readonly logLevel: LogLevel,
   ) {
-    const { seed, latency, syncLatency, splitsChunks, durability } = plan;
+    const { splitsChunks, durability } = plan;
     this.lossAcceptance = new LossAcceptance(durability);
-    this.world = new SimulatedSentinels({
-      seed: `replication/${seed}`,
-      latency,
-      syncLatency,
-      shuffleTies: true,
-    });
+    this.world = new SimulatedSentinels(worldOptionsOf(plan));
     this.world.virtualWorld.network.splitChunks = splitsChunks;
     this.world.usesNames = plan.hasNames === true;
     this.operator =

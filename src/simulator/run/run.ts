@@ -61,7 +61,7 @@ export function run(plan: AnyPlan, options: RunOptions = {}): RunOutcome {
   const trace = new TraceHash(virtualWorld);
   const coverage = countCoverage(scene);
   const timeline = recordTimeline(scene);
-  installCheckers(scene, (count) => coverage.set('writes lost that no replica had', count));
+  installCheckers(scene);
   try {
     new RunSequence(topology, scene).execute();
   } catch (error) {

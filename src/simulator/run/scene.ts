@@ -31,6 +31,7 @@ import { DataLosses } from './data-losses.js';
 import { DurableMode } from './durable-mode.js';
 import { Histories } from './histories.js';
 import { observeKeyMoves } from './key-moves.js';
+import { LossWindows } from './loss-windows.js';
 import type { SlotMoveStage } from './slot-move.js';
 
 /** A rule that was broken. */
@@ -119,6 +120,7 @@ export class Scene extends EventEmitter<SceneEvents> {
   readonly writes = new WriteLedger();
   readonly operations = new OperationLog();
   readonly probedKeys = new Map<string, ProbedKey>();
+  readonly lossWindows = new LossWindows(this);
   readonly histories: Histories;
   /** Null in plans of plain Redis, and under `vedette serve`. */
   readonly losses: DataLosses | null;

@@ -1,6 +1,7 @@
 /** Builds the servers and sentinels of a plan. */
 import type { Epoch } from '../../failover/epoch.js';
 import type { LogLevel } from '../../log/logger.js';
+import { worldOptionsOf } from '../plan/knobs.js';
 import { PREFERRED_ZONE, type SentinelPlan } from '../plan/plan.js';
 import type { RunClient } from '../workload/client.js';
 import { DiscoveringClient } from '../workload/discovering-client.js';
@@ -31,14 +32,9 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
     private readonly plan: SentinelPlan,
     private readonly logLevel: LogLevel,
   ) {
-    const { seed, latency, syncLatency, splitsChunks, topology, durability } = plan;
+    const { splitsChunks, topology, durability } = plan;
     this.lossAcceptance = new LossAcceptance(durability);
-    this.world = new SimulatedSentinels({
-      seed: `sentinel/${seed}`,
-      latency,
-      syncLatency,
-      shuffleTies: true,
-    });
+    this.world = new SimulatedSentinels(worldOptionsOf(plan));
     this.world.virtualWorld.network.splitChunks = splitsChunks;
     this.world.usesNames = plan.hasNames === true;
     this.otherMasters = new OtherMasters(this.world);

@@ -1,4 +1,5 @@
 /** The data servers of runs without a cluster: their configuration, and the check of their final state. */
+import { knobLines } from '../plan/knobs.js';
 import {
   durabilityLines,
   eventLines,
@@ -43,6 +44,7 @@ function serverLines(plan: SentinelPlan | ReplicationPlan, name: string): string
     ...persistenceLines(plan),
     ...durabilityLines(plan, name),
     ...eventLines(plan),
+    ...knobLines(plan),
     ...guardLines(plan, name),
   ];
 }

@@ -2,6 +2,7 @@
  * The acknowledged writes that a group of `vedette serve` may lose: those whose loss an operator has accepted, and with `everysec`
  * the unsynced ones, if all copies that can have confirmed them have lost them.
  */
+import type { Excuse } from '../run/loss-windows.js';
 import type { Scene } from '../run/scene.js';
 import type { Write } from '../workload/write-ledger.js';
 import { acknowledgementsOf } from './majority-table.js';
@@ -16,8 +17,6 @@ import type { WatchedMachine } from './watched-machine.js';
 type Loss = 'awaited' | 'power' | 'disk';
 
 export class ExcusedLosses {
-  /** Whether any write may have been lost so far. */
-  isAnyPossible = false;
   private readonly accepted = new Set<Write>();
   /** The writes that enough copies may have lost, and that no other copy keeps. */
   private readonly endangered = new Set<Write>();
@@ -25,11 +24,12 @@ export class ExcusedLosses {
 
   constructor(private readonly scene: Scene) {}
 
-  excuses(write: Write): boolean {
-    if (this.accepted.has(write)) return true;
+  excuseOf(write: Write): Excuse | null {
+    if (this.accepted.has(write)) return 'accept-loss';
     const losses = [...(this.losses.get(write)?.values() ?? [])];
     // Lost disks alone excuse nothing, because the group must then wait for the operator.
-    return this.endangered.has(write) && losses.includes('power') && !losses.includes('awaited');
+    const isExcused = this.endangered.has(write) && losses.includes('power') && !losses.includes('awaited');
+    return isExcused ? 'power failure with everysec' : null;
   }
 
   /** Called before the machine loses its unsynced data. */
@@ -41,14 +41,14 @@ export class ExcusedLosses {
     const together = group.filter(
       ({ lostPowerMs, state }) => lostPowerMs >= syncedUntilMs || state === 'empty',
     );
-    if (mayHaveConfirmed(together, group)) this.allowLoss();
+    if (mayHaveConfirmed(together, group)) this.allowLoss('power failure with everysec');
     this.add(machine, unsynced, machine.surelyCounts ? 'awaited' : 'power', group);
   }
 
   noteDiskLoss(machine: WatchedMachine, group: readonly WatchedMachine[]): void {
     const doubted = group.filter((each) => each === machine || each.state !== 'whole');
     const hasUnsure = doubted.some((each) => each !== machine && each.state === 'unsure');
-    if (hasUnsure && mayHaveConfirmed(doubted, group)) this.allowLoss();
+    if (hasUnsure && mayHaveConfirmed(doubted, group)) this.allowLoss('power failure with everysec');
     this.add(machine, this.scene.writes.all, 'disk', group);
   }
 
@@ -67,7 +67,7 @@ export class ExcusedLosses {
   accept(present: readonly WatchedMachine[]): void {
     for (const write of this.scene.writes.all)
       if (!present.some((machine) => machine.has(write))) this.accepted.add(write);
-    this.allowLoss();
+    this.allowLoss('accept-loss');
   }
 
   private add(
@@ -86,9 +86,9 @@ export class ExcusedLosses {
     }
   }
 
-  private allowLoss(): void {
+  private allowLoss(excuse: Excuse): void {
     const { scene } = this;
-    this.isAnyPossible = true;
+    scene.lossWindows.add(excuse);
     scene.operations.closeKeys(scene.nowMs);
     scene.emit('noted', 'writes may be lost');
     scene.emit('counted', 'moments at which writes may be lost');

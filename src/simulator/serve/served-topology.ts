@@ -5,6 +5,7 @@ import { CLIENT_PORT } from '../../serve/model/member-list.js';
 import type { Procedure } from '../faults/fault.js';
 import type { Injection } from '../faults/injection.js';
 import { between } from '../plan/draw.js';
+import { worldOptionsOf } from '../plan/knobs.js';
 import type { ServedPlan } from '../plan/plan.js';
 import { groupMachinesOf, machinesOf, PROXY, SHARD_SIZE } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
@@ -44,11 +45,8 @@ export class ServedTopology implements SimulatedTopology {
     private readonly plan: ServedPlan,
     logLevel: LogLevel,
   ) {
-    const { seed, latency, syncLatency, splitsChunks } = plan;
-    this.served = new ServedWorld(
-      { seed: `serve/${seed}`, latency, syncLatency, shuffleTies: true },
-      logLevel,
-    );
+    const { splitsChunks } = plan;
+    this.served = new ServedWorld(worldOptionsOf(plan), logLevel);
     this.world = this.served.parts;
     this.world.virtualWorld.network.splitChunks = splitsChunks;
     this.roster = new MemberRoster(this.served, plan);
@@ -101,7 +99,9 @@ export class ServedTopology implements SimulatedTopology {
       direct.push(new AdministeringClient(scene, process, () => roster.members, changeEveryMs));
     }
     if (proxyClients === undefined) return direct;
-    const front = this.served.startFront(PROXY, roster.optionsOf(PROXY));
+    const front = this.served.startFront(PROXY, roster.optionsOf(PROXY), {
+      proxy: { maxTotalBytes: this.world.virtualWorld.knobs.proxyTotalBytes },
+    });
     if (!this.served.holdsWithin(() => front.isReady, FORMATION_LIMIT_MS))
       scene.violate('liveness', 'the further proxy is not ready');
     this.proxyClients = new ProxyClients(

@@ -4,11 +4,12 @@
  */
 import type { CommandLink } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import { keepsAllWrites } from '../checkers/each-command-once.js';
 import { oneOf } from '../plan/draw.js';
+import { keptByProxyBytes } from '../plan/knobs.js';
+import type { Span } from '../run/loss-windows.js';
 import { ProxyUser } from './proxy-user.js';
 
-export interface BlockedRead {
+export interface BlockedRead extends Span {
   readonly args: readonly string[];
   /** The first entry that was added while the reader was blocked, and acknowledged; null if the read has its reply before that. */
   readonly awaitedId: number | null;
@@ -22,6 +23,7 @@ const VALUE_BYTES = [1, 1, 1, 1, 1, 1, 5000, 40_000];
 
 interface Round {
   readonly key: string;
+  readonly sentMs: number;
   phase: 'preparing' | 'sent' | 'blocked' | 'answered';
   lastId: number;
   awaitedId: number | null;
@@ -33,9 +35,10 @@ export class BlockedReader extends ProxyUser {
   private roundCount = 0;
 
   override get awaitsLastReplies(): boolean {
-    const isOwed =
-      this.round?.phase === 'blocked' && this.round.awaitedId !== null && keepsAllWrites(this.scene);
-    return super.awaitsLastReplies || (isOwed && this.scene.areClientsStopped);
+    const { round, scene } = this;
+    if (super.awaitsLastReplies) return true;
+    if (!scene.areClientsStopped || round?.phase !== 'blocked' || round.awaitedId === null) return false;
+    return scene.lossWindows.judge()({ sentMs: round.sentMs, answeredMs: scene.nowMs }) === null;
   }
 
   protected send(writer: CommandLink): void {
@@ -55,7 +58,13 @@ export class BlockedReader extends ProxyUser {
   private begin(writer: CommandLink): void {
     const { random } = this.process;
     const key = `${oneOf(random, this.tags)}stream-${++this.roundCount}`;
-    const round: Round = (this.round = { key, phase: 'preparing', lastId: OLD_ID, awaitedId: null });
+    const round: Round = (this.round = {
+      key,
+      sentMs: this.scene.nowMs,
+      phase: 'preparing',
+      lastId: OLD_ID,
+      awaitedId: null,
+    });
     if (random.fraction() < 0.5) return this.read(round, oneOf(random, ['$', '+']));
     writer.send(['XADD', key, String(OLD_ID), 'field', 'old'], () => this.read(round, '$'));
   }
@@ -67,13 +76,21 @@ export class BlockedReader extends ProxyUser {
       round.phase = 'answered';
       // An error tells the client that it may have missed something.
       if (!(reply instanceof ReplyError))
-        this.scene.emit('blocked-read', { args, awaitedId: round.awaitedId, id: firstIdIn(reply) });
+        this.scene.emit('blocked-read', {
+          args,
+          awaitedId: round.awaitedId,
+          id: firstIdIn(reply),
+          sentMs: round.sentMs,
+          answeredMs: this.scene.nowMs,
+        });
     });
   }
 
   private add(writer: CommandLink, round: Round): void {
     const id = ++round.lastId;
-    const value = 'x'.repeat(oneOf(this.process.random, VALUE_BYTES));
+    const value = 'x'.repeat(
+      Math.min(oneOf(this.process.random, VALUE_BYTES), keptByProxyBytes(this.scene.plan) / 2),
+    );
     writer.send(['XADD', round.key, String(id), 'field', value], (reply) => {
       if (reply instanceof ReplyError) return;
       this.acknowledgedCount++;

@@ -7,15 +7,19 @@
 import type { CommandLink } from '../../client/command-link.js';
 import type { Reply } from '../../client/reply.js';
 import { oneOf } from '../plan/draw.js';
+import { keptBySessionBytes } from '../plan/knobs.js';
+import type { Span } from '../run/loss-windows.js';
 import { ProxyUser } from './proxy-user.js';
 
-export interface ProxiedCommand {
+export interface ProxiedCommand extends Span {
   /** The name of the client's list. */
   readonly key: string;
   readonly number: number;
   readonly isWrite: boolean;
   /** The length of the list after a write, the last element for a read, or an error. */
   readonly reply: Reply;
+  /** Whether a shrunk limit explains an unknown outcome or a lost reply. */
+  readonly isAtLimit: boolean;
 }
 
 const FORMS = ['read', 'read', 'write', 'write', 'transaction', 'script'] as const;
@@ -27,15 +31,17 @@ export class PipeliningClient extends ProxyUser {
   private readonly sent = new Map<string, number>();
 
   protected send(link: CommandLink): void {
-    const { tags } = this;
+    const { tags, scene } = this;
     const key = `${tags.length === 1 ? tags[0] : oneOf(this.process.random, tags)}list-of-${this.name}`;
     const number = (this.sent.get(key) ?? 0) + 1;
     this.sent.set(key, number);
     const form = oneOf(this.process.random, FORMS);
     const isWrite = form !== 'read';
+    const sentMs = scene.nowMs;
+    const isAtLimit = keptBySessionBytes(scene.plan) === 0;
     const report = (reply: Reply): void => {
       if (isWrite && typeof reply === 'number') this.acknowledgedCount++;
-      this.scene.emit('proxied', { key, number, isWrite, reply });
+      scene.emit('proxied', { key, number, isWrite, reply, sentMs, answeredMs: scene.nowMs, isAtLimit });
     };
     const push = ['RPUSH', key, String(number)];
     switch (form) {

@@ -1,8 +1,9 @@
 /** The clients of a run that know only a proxy: some that send pipelines, and subscribers. */
 import type { HostAndPort } from '../../client/address.js';
-import { keepsAllMessages } from '../checkers/each-message-once.js';
+import { guaranteedAmong } from '../checkers/each-message-once.js';
 import type { Scene } from '../run/scene.js';
 import { BlockedReader } from './blocked-reader.js';
+import { BurstClient } from './burst-client.js';
 import { IdleSubscriber } from './idle-subscriber.js';
 import { ImpatientClient } from './impatient-client.js';
 import { PipeliningClient } from './pipelining-client.js';
@@ -21,7 +22,7 @@ interface ProxyAccess {
 }
 
 export class ProxyClients {
-  readonly pipelining: readonly (ProxyUser | ImpatientClient)[];
+  readonly pipelining: readonly (ProxyUser | ImpatientClient | BurstClient)[];
   private readonly subscriber: IdleSubscriber;
   private readonly checkingSubscriber: SubscribingClient | null = null;
   private readonly publications: Publication[] = [];
@@ -71,7 +72,11 @@ export class ProxyClients {
           `${tag}impatient`,
         ),
     );
-    this.pipelining = [...pipelining, ...impatient];
+    const bursting =
+      scene.plan.hasBurstClient === true
+        ? [new BurstClient(scene, virtualWorld.createProcess('burst-client'), proxy, tags)]
+        : [];
+    this.pipelining = [...pipelining, ...impatient, ...bursting];
   }
 
   findProblem(): string | null {
@@ -83,11 +88,11 @@ export class ProxyClients {
 
   private get awaitsLastMessages(): boolean {
     const { scene } = this;
-    if (!scene.areClientsStopped || !keepsAllMessages(scene)) return false;
+    if (!scene.areClientsStopped) return false;
     this.stoppedMs = Math.min(this.stoppedMs, scene.nowMs);
     return (
       scene.nowMs - this.stoppedMs < LAST_MESSAGES_MS &&
-      this.checkingSubscriber?.lacks(this.publications) === true
+      this.checkingSubscriber?.lacks(guaranteedAmong(scene, this.publications)) === true
     );
   }
 }

@@ -62,7 +62,8 @@ export abstract class ProxyUser implements RunClient {
 
   private think(link: CommandLink): void {
     const { random, timers } = this.process;
-    this.timer = timers.after(between(random, 1, 2 * this.scene.plan.workload.thinkMs), () => {
+    const { workload, proxyThinkMs = workload.thinkMs } = this.scene.plan;
+    this.timer = timers.after(between(random, 1, 2 * proxyThinkMs), () => {
       if (link.pendingCount < MOST_PENDING) {
         link.cork();
         for (let left = between(random, 1, LONGEST_PIPELINE); left > 0; left--) this.send(link);

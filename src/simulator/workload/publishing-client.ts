@@ -14,11 +14,13 @@ export interface Publication {
   readonly topic: string;
   readonly number: number;
   readonly sentMs: number;
+  /** The time of the reply, also of an error. */
+  answeredMs: number;
   isAnswered: boolean;
 }
 
 const FORMS = ['publish', 'publish', 'shard', 'event'] as const;
-const LONGEST_LIFE_MS = 300;
+export const LONGEST_LIFE_MS = 300;
 
 export class PublishingClient extends ProxyUser {
   private count = 0;
@@ -28,8 +30,15 @@ export class PublishingClient extends ProxyUser {
     const tag = oneOf(process.random, this.tags);
     const form = oneOf(process.random, FORMS);
     const topic = form === 'publish' ? NEWS : tag + (form === 'shard' ? SHARD_NEWS : EVENT_KEY);
-    const publication = { topic, number: ++this.count, sentMs: scene.nowMs, isAnswered: false };
+    const publication = {
+      topic,
+      number: ++this.count,
+      sentMs: scene.nowMs,
+      answeredMs: Infinity,
+      isAnswered: false,
+    };
     const report = (reply: Reply): void => {
+      publication.answeredMs = scene.nowMs;
       publication.isAnswered = !(reply instanceof ReplyError);
       if (publication.isAnswered) this.acknowledgedCount++;
     };

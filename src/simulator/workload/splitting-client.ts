@@ -5,10 +5,12 @@
 import type { CommandLink } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { between, oneOf } from '../plan/draw.js';
+import type { Span } from '../run/loss-windows.js';
 import { ProxyUser } from './proxy-user.js';
 
-export interface SplitCommand {
+export interface SplitCommand extends Span {
   readonly args: readonly string[];
+  readonly keys: readonly string[];
   readonly expected: Reply;
   readonly reply: Reply;
 }
@@ -31,9 +33,10 @@ export class SplittingClient extends ProxyUser {
     const value = String(++this.sent);
     const args = [name, ...(name === 'MSET' ? keys.flatMap((key) => [key, value]) : keys)];
     const expected = this.apply(name, keys, value);
+    const sentMs = this.scene.nowMs;
     link.send(args, (reply) => {
       if (name === 'MSET' && !(reply instanceof ReplyError)) this.acknowledgedCount++;
-      this.scene.emit('split', { args, expected, reply });
+      this.scene.emit('split', { args, keys, expected, reply, sentMs, answeredMs: this.scene.nowMs });
     });
   }
 

@@ -71,6 +71,8 @@ export class ConnectionEnd implements Connection {
   private readScheduled = false;
   /** False from the time the kernel accepts a connection until the process gets it. */
   private known: boolean;
+  /** As SO_RCVBUF; null: the size of the network's socket buffers. */
+  receiveBufferBytes: number | null = null;
   readonly party: Party;
   private readonly onReadable = (): void => this.read();
 
@@ -340,7 +342,7 @@ export class ConnectionEnd implements Connection {
 
   private moveToKernel(): void {
     if (this.outgoing === null || this.state !== State.Open) return;
-    const limitBytes = this.owner.world.network.socketBufferBytes;
+    const limitBytes = this.peer?.receiveBufferBytes ?? this.owner.world.network.socketBufferBytes;
     while (this.unsent.length > 0 && this.unreadByPeerBytes < limitBytes) {
       const bytes = this.unsent.shift()!;
       const roomBytes = limitBytes - this.unreadByPeerBytes;

@@ -9,14 +9,22 @@ import { drawTimes, serversOf, withFaults, type Family } from './family.js';
 
 export const proxy: Family = {
   name: 'proxy',
-  // Only on request, because its clients make a run slower.
-  share: 0,
+  // Its clients make a run several times slower.
+  share: 0.2,
   add(plan, random) {
     if (plan.kind === 'replication') return plan;
     const faults = Array.from({ length: between(random, 2, 8) }, () => drawFault(random, plan));
     if (plan.kind === 'cluster') pushAll(faults, drawBreaksInMoves(random, plan));
     return withFaults(
-      { ...plan, proxyClients: between(random, 1, 3), subscribers: 'may be closed', hasBlockedReader: true },
+      {
+        ...plan,
+        proxyClients: between(random, 1, 3),
+        subscribers: 'may be closed',
+        hasBlockedReader: true,
+        hasBurstClient: true,
+        // Short pauses meet more races in one run, and long ones leave time for more seeds.
+        proxyThinkMs: random.chance(0.15) ? plan.workload.thinkMs : Math.ceil(plan.chaosMs / 80),
+      },
       faults,
     );
   },

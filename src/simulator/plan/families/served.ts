@@ -10,6 +10,7 @@ import { drawMachine } from '../draw-served-plan.js';
 import type { ServedPlan } from '../plan.js';
 import { groupMachinesOf, machinesOf, PROXY } from '../server-names.js';
 import { drawTimes, withFaults, type Family } from './family.js';
+import { knobs } from './knobs.js';
 import { drawEnding, sequences } from './sequences.js';
 
 /** A minority fails for good, at any moment. */
@@ -148,7 +149,7 @@ const formations: Family<ServedPlan> = {
 /** Pipelines and a subscriber use a `--proxy-only`, whose connections to the master fail. */
 const proxy: Family<ServedPlan> = {
   name: 'proxy',
-  share: 0.1,
+  share: 0.2,
   add(plan, random) {
     const [left, right] = [[PROXY], [MASTER]];
     const faults = Array.from({ length: between(random, 0, 3) }, (): Fault => ({
@@ -162,7 +163,13 @@ const proxy: Family<ServedPlan> = {
       ...drawTimes(random, plan),
     }));
     return withFaults(
-      { ...plan, proxyClients: 1, subscribers: 'may be closed', hasBlockedReader: true },
+      {
+        ...plan,
+        proxyClients: 1,
+        subscribers: 'may be closed',
+        hasBlockedReader: true,
+        hasBurstClient: true,
+      },
       faults,
     );
   },
@@ -262,4 +269,5 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   administration,
   damagedFiles,
   pauses,
+  knobs,
 ];
