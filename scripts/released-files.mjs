@@ -20,13 +20,14 @@ import { startCluster, startSentinelTopology, startServer } from '../dist/index.
 import { FAR_FUTURE_MS, recordDialect, recordSessions } from './released-extensions.mjs';
 import { releaseFolder, ROOT } from './released-folder.mjs';
 import {
+  recordDiskBacklog,
   recordDurableGroup,
   recordDurableMessages,
   recordImport,
   recordReplication,
   until,
 } from './released-groups.mjs';
-import { recordArchive, recordMembers } from './released-members.mjs';
+import { recordArchive, recordEncryptedArchive, recordMembers } from './released-members.mjs';
 
 const target = releaseFolder();
 const work = mkdtempSync(join(tmpdir(), 'vedette-files-'));
@@ -38,6 +39,7 @@ try {
     sentinel: await writeSentinel(),
     cluster: await writeCluster(),
     replication: await recordReplication(...folders('replication')),
+    'disk-backlog': await recordDiskBacklog(...folders('disk-backlog')),
     durable: await recordDurableGroup(...folders('durable')),
     import: await recordImport(...folders('import')),
     'redis-dialect': await recordDialect(...folders('redis-dialect'), 'redis'),
@@ -48,6 +50,7 @@ try {
     witness: await recordMembers(join(target, 'files', 'witness'), { hasWitness: true }),
     'cluster-members': await recordMembers(join(target, 'files', 'cluster-members'), { isCluster: true }),
     archive: await recordArchive(...folders('archive')),
+    'encrypted-archive': await recordEncryptedArchive(join(target, 'files', 'encrypted-archive')),
   };
   const messages = await recordDurableMessages(join(work, 'messages'));
   writeFileSync(join(target, 'durable-messages.json'), `${JSON.stringify(messages, null, 2)}\n`);

@@ -34,6 +34,34 @@ export async function recordReplication(work, target) {
   }
 }
 
+/**
+ * A master whose AOF is the backlog of an absent replica. The missed stream has every kind of backlog annotation: it spans a
+ * rewrite, a message and a change of the replication id.
+ */
+export async function recordDiskBacklog(work, target) {
+  const topology = await startServers({ dir: work, replicas: 1 });
+  try {
+    const [master, replica] = topology.servers;
+    await until(() => hasCompleteLog(replica));
+    await write(master, 'received');
+    await master.call('WAITAOF', 1, 1, 0);
+    await replica.kill();
+    await write(master, 'missed');
+    await master.call('PUBLISH', 'news', 'message '.repeat(20));
+    await master.call('BGREWRITEAOF');
+    await until(() => hasCompleteLog(master));
+    await write(master, 'rewritten');
+    await master.kill();
+    await master.restart();
+    await master.call('SELECT', 5);
+    await write(master, 'restarted');
+    copyMembers(work, target, topology.servers);
+    return { digest: await master.call('DEBUG', 'DIGEST') };
+  } finally {
+    await topology.stop();
+  }
+}
+
 /** The three servers of a durable group, after a change of its master. */
 export async function recordDurableGroup(work, target) {
   const topology = await startServers({ dir: work, durable: true });

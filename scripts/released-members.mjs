@@ -8,6 +8,7 @@ import { cpSync, existsSync, readFileSync, rmdirSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { Redis } from 'ioredis';
 import { startServer } from '../dist/index.js';
 import { ServedMembers } from '../test/support/served-members.mjs';
@@ -186,6 +187,40 @@ export async function recordArchive(work, target) {
   // Git keeps no empty folder.
   rmdirSync(join(target, 'unfinished'));
   return { moments, listing: { ...(await listing()), place: '.' } };
+}
+
+/** An encrypted archive of a member, with a snapshot, the stream, users and settings. Its key is generated for this record alone. */
+export async function recordEncryptedArchive(target) {
+  const group = new ServedMembers(PORT);
+  const identity = await generateIdentity();
+  const flags = ['--backup', target, '--backup-encrypt-to', await identityToRecipient(identity)];
+  const client = new Redis({ host: group.hostOf(1), port: PORT, password: 'secret', lazyConnect: true });
+  const untilArchived = (ms) =>
+    until(async () => {
+      const { status, output } = await group.run('backups', target, '--json');
+      return status === 0 && newestMs(JSON.parse(output)) > ms;
+    });
+  let contents;
+  try {
+    group.start(1, [1]);
+    await group.untilReady(1);
+    await write(client, 'snapshot');
+    await change(client, CHANGES.before);
+    client.disconnect();
+    await group.stop(1);
+    group.start(1, [1], ...flags);
+    await group.untilReady(1);
+    await untilArchived(Date.now());
+    await client.connect();
+    await write(client, 'stream');
+    await untilArchived(Date.now() + 1000);
+    contents = await describeContents(client);
+  } finally {
+    client.disconnect();
+    await group.close();
+  }
+  rmdirSync(join(target, 'unfinished'));
+  return { identity, ...contents };
 }
 
 function newestMs({ windows }) {

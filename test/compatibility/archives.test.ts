@@ -1,6 +1,7 @@
 /** The archives of backups that released versions wrote are read, continued and pruned. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { readCatalog } from '../../src/backup/format/catalog.js';
 import { timelineOf, type Window } from '../../src/backup/format/timeline.js';
@@ -8,6 +9,7 @@ import { openPlace } from '../../src/backup/place.js';
 import { parseAddress } from '../../src/client/address.js';
 import { createNodePlatform } from '../../src/platform/node/index.js';
 import { withStorage } from '../../src/platform/node/storage/index.js';
+import { newMembers } from '../support/counting-client.js';
 import { MemoryPlace } from '../support/memory-place.js';
 import { digest, RealServers } from '../support/real-servers.js';
 import { nameOf, vedette } from '../support/restores.js';
@@ -75,5 +77,39 @@ describe.each(RELEASES.filter((release) => existsSync(join(filesOf(release), 'ar
         [],
       ]);
     });
+  },
+);
+
+interface EncryptedArchive {
+  readonly identity: string;
+  readonly counters: Readonly<Record<string, string>>;
+  readonly users: readonly string[];
+  readonly settings: Readonly<Record<string, string>>;
+}
+
+// Other systems have only one loopback address.
+test
+  .skipIf(process.platform !== 'linux')
+  .each(RELEASES.filter((release) => existsSync(join(filesOf(release), 'encrypted-archive'))))(
+  'the encrypted archive of %s restores data, users and settings, and only with its key',
+  async (release) => {
+    const { identity, counters, users, settings } =
+      contentsOf<Record<string, EncryptedArchive>>(release)['encrypted-archive'];
+    const members = await newMembers();
+    const [archive, key] = ['archive', 'backup.key'].map((name) => join(members.directory, name));
+    cpSync(join(filesOf(release), 'encrypted-archive'), archive, { recursive: true });
+    writeFileSync(key, identity);
+    members.start(1, [1]);
+    await members.untilReady(1);
+
+    const restore = ['restore', '--from', archive, members.nameOf(1)];
+    expect((await members.run(...restore)).output).toContain('--identity');
+    expect(await members.run(...restore, '--identity', key)).toMatchObject({ status: 0 });
+    const client = new Redis({ host: members.hostOf(1), port: members.port, password: 'secret' });
+    onTestFinished(() => client.disconnect());
+    expect(await client.mget('snapshot:counter', 'stream:counter')).toEqual(Object.values(counters));
+    expect(await client.acl('LIST')).toEqual(expect.arrayContaining([...users]));
+    for (const [name, value] of Object.entries(settings))
+      expect(await client.config('GET', name)).toEqual([name, value]);
   },
 );

@@ -14,6 +14,8 @@ import { contentsOf, filesOf, moveToFreePorts, nodesWithSlots, RELEASES } from '
 
 interface Contents {
   readonly replication: { readonly digest: string; readonly replicationId: string; readonly offset: number };
+  /** Recorded since 0.4.0. */
+  readonly 'disk-backlog'?: { readonly digest: string };
   readonly durable: {
     readonly digest: string;
     readonly master: string;
@@ -70,7 +72,12 @@ function field(server: Member, name: string): Promise<string | undefined> {
 const releases = RELEASES.filter((release) => existsSync(join(filesOf(release), 'durable')));
 
 describe.each(releases)('with the files of release %s', (release) => {
-  const { replication, durable, import: slotImport } = contentsOf<Contents>(release);
+  const {
+    replication,
+    durable,
+    import: slotImport,
+    'disk-backlog': diskBacklog,
+  } = contentsOf<Contents>(release);
 
   async function copy(group: keyof Contents): Promise<void> {
     directory = mkdtempSync(join(tmpdir(), 'vedette-released-'));
@@ -95,6 +102,17 @@ describe.each(releases)('with the files of release %s', (release) => {
       expect(await digest(replica)).toBe(await digest(master));
     },
   );
+
+  if (diskBacklog !== undefined) {
+    test("an absent replica gets the missed stream from its master's AOF", async () => {
+      await copy('disk-backlog');
+      const master = await start('server-1');
+      const replica = await start('server-2');
+      await settle(master, replica);
+      expect(await syncCounts(master)).toEqual({ full: 0, partial: 1 });
+      expect(await digest(replica)).toBe(diskBacklog.digest);
+    });
+  }
 
   test('a durable group comes back with its data, and acknowledges writes', async () => {
     await copy('durable');
