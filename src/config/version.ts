@@ -12,4 +12,4 @@ export const OLD_RELEASE =
   'Upgrade the whole group to 0.3.0 first, or stop all of it and then upgrade';
 
 /** The version of Vedette, as in package.json. */
-export const VEDETTE_VERSION = '0.4.0';
+export const VEDETTE_VERSION = '0.5.0';

@@ -28,7 +28,7 @@ const options = readOptions({
   context: '',
   kubeconfig: '',
   image: '',
-  from: '6676e4c5',
+  from: 'c1cdee8b',
   'from-image': '',
   modes: MODES,
   events: Object.keys(EVENTS),
