@@ -17,6 +17,8 @@ export interface ProxyCounters {
   expiredCommands: number;
   /** Writes that were answered, and that the next master is known to lack. */
   lostWrites: number;
+  /** Clients that were disconnected because a reply did not match its command. */
+  replyMismatches: number;
 }
 
 export function newCounters(): ProxyCounters {
@@ -30,5 +32,6 @@ export function newCounters(): ProxyCounters {
     unknownOutcomes: 0,
     expiredCommands: 0,
     lostWrites: 0,
+    replyMismatches: 0,
   };
 }

@@ -17,6 +17,10 @@ export const OUTCOME_UNKNOWN = errorReply(
   'UNCONFIRMED The outcome is unknown: the connection to the master broke before its reply. The command may or may not have taken effect.',
 );
 
+export const REPLY_MISMATCH = errorReply(
+  "UNCONFIRMED The outcome is unknown: the master's replies do not match the commands. The command may or may not have taken effect.",
+);
+
 export const NOT_KEPT = errorReply(
   'TRYAGAIN The command was not executed: the connection to the server broke, and the proxy had no room to keep the command.',
 );

@@ -16,6 +16,7 @@ import type { Server } from '../server/server.js';
 import type { OpenUnit } from './open-unit.js';
 import { parseRecord, propagateRecord, StateEncoder, withEntries, type Place } from './records.js';
 import { collectReads, LEAST_REFERENCED_BYTES, type References, type Source } from './references.js';
+import type { ReplyTagger } from './reply-tagger.js';
 import { beforeScript, markRefusal, wasRefused, type ScriptStart } from './script-refusals.js';
 import { isHarmless, isRepeatable, LONGEST_HARMLESS_BYTES, mayTellSecret } from './secrets.js';
 import type { SessionTable } from './session-table.js';
@@ -88,6 +89,8 @@ export class Recorder implements ClientSession {
     private readonly client: Client,
     readonly session: Session,
     private readonly owner: RecorderOwner,
+    /** Null if the proxy has not asked for tags. */
+    private readonly tagger: ReplyTagger | null,
   ) {
     this.server = client.server;
     this.table = owner.table;
@@ -101,6 +104,8 @@ export class Recorder implements ClientSession {
     const { dispatcher, keyspace, propagation } = this.server;
     this.endWait();
     const isOwn = command?.name === 'session';
+    if (isOwn) this.tagger?.skipCommand();
+    else this.tagger?.beginCommand(this.session.replies.last + 1, command);
     if (isOwn && this.takeNotice(request)) return false;
     this.scriptStart = this.queuedReads = null;
     this.secrecy = 'none';
@@ -110,7 +115,7 @@ export class Recorder implements ClientSession {
     }
     // While the script of another client is suspended, the unit is that client's.
     if (!dispatcher.isExecuting) this.unit.running = this;
-    // The proxy's own commands have no numbers.
+    // SESSION commands have no numbers.
     this.state = isOwn ? State.Idle : State.Running;
     this.command = command;
     this.request = request;
@@ -138,6 +143,7 @@ export class Recorder implements ClientSession {
 
   endInput(): void {
     const { dispatcher, sharedLinks, propagation } = this.server;
+    this.tagger?.tagNextReply();
     const staysOpen =
       sharedLinks.isReading && !dispatcher.isExecuting && propagation.sizeBytes < OPEN_UNIT_BYTES;
     if (!staysOpen) return this.endUnit();
@@ -287,10 +293,11 @@ export class Recorder implements ClientSession {
       this.recordMissing();
     } else if (this.secrecy !== 'none' && !this.isReplyHarmless(length)) {
       const isKept = this.secrecy === 'repeatable' && session.version === 2 && table.mayKeep(session, 3);
+      this.tagger?.tagNextReply();
       if (isKept) session.replies.appendRepeatable();
       else this.recordMissing();
     } else if (table.mayKeep(session, length)) {
-      session.replies.append(reply, length);
+      session.replies.append(reply, length, this.tagger?.tag);
       if (length >= LEAST_REFERENCED_BYTES && session.version === 2) this.noteSources(isRequestValid);
     } else {
       this.recordMissing();
@@ -327,6 +334,7 @@ export class Recorder implements ClientSession {
   private recordMissing(): void {
     const { session, table } = this;
     table.droppedReplies++;
+    this.tagger?.tagNextReply();
     if (table.mayKeep(session, 1)) session.replies.appendMissing();
     else session.replies.restartAt(session.replies.last + 2);
   }

@@ -2,11 +2,13 @@
  * The replies of consecutive commands of a session, as bytes.
  *
  * Each command has one entry: `<length>:<reply>`, or `-` if its reply was not kept. Records carry the entries in the same form.
+ * A reply begins with its tag if it has one, so servers that know no tags pass them on.
  * A position counts all bytes that were ever appended, so it stays valid when the oldest entries are dropped.
  */
 import { allocateBytes, copyBytes, NO_BYTES, withView } from '../resp/byte-ranges.js';
 import { integerLength, writeInteger } from '../resp/number-bytes.js';
 import type { OutputBuffer } from '../resp/output-buffer.js';
+import { NO_TAG, TAG_BYTES, writeTag } from '../resp/reply-tags.js';
 
 const COLON = 58;
 const MISSING = 45;
@@ -17,7 +19,7 @@ const SMALLEST_BYTES = 256;
 /** A larger buffer is freed when the log becomes empty. */
 const LARGEST_IDLE_BYTES = 32 * 1024;
 /** The most bytes that an entry has in front of its reply. */
-export const ENTRY_HEADER_BYTES = 11;
+export const ENTRY_HEADER_BYTES = 11 + TAG_BYTES;
 
 /** The memory of all sessions of a server. */
 export interface MemoryAccount {
@@ -57,12 +59,14 @@ export class ReplyLog {
   }
 
   /** Appends the reply of the next command, which is the last `length` bytes of the output. */
-  append(output: OutputBuffer, length: number): void {
+  append(output: OutputBuffer, length: number, tag = NO_TAG): void {
+    const entryBytes = tag === NO_TAG ? length : TAG_BYTES + length;
     this.reserve(length + ENTRY_HEADER_BYTES);
-    const at = writeInteger(this.buffer, this.end, length, integerLength(length));
-    this.buffer[at] = COLON;
-    output.copyLast(length, this.buffer, at + 1);
-    this.end = at + 1 + length;
+    let at = writeInteger(this.buffer, this.end, entryBytes, integerLength(entryBytes));
+    this.buffer[at++] = COLON;
+    if (tag !== NO_TAG) at = writeTag(this.buffer, at, tag);
+    output.copyLast(length, this.buffer, at);
+    this.end = at + length;
     this.last++;
   }
 

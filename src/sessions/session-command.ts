@@ -154,8 +154,9 @@ function open(sessions: Sessions, client: Client): void {
 }
 
 function chooseVersion(sessions: Sessions, client: Client, request: Request): void {
-  if (request.safeInteger(2) !== 2) return client.reply.error('ERR unknown version of sessions');
-  sessions.useSecondVersion(client);
+  const version = request.safeInteger(2);
+  if (version !== 2 && version !== 3) return client.reply.error('ERR unknown version of sessions');
+  sessions.useVersion(client, version);
   client.reply.ok();
 }
 

@@ -28,6 +28,7 @@ import {
   type SessionRecord,
 } from './records.js';
 import { References } from './references.js';
+import { ReplyTagger } from './reply-tagger.js';
 import { sessionCommand } from './session-command.js';
 import { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
@@ -49,8 +50,8 @@ export class Sessions implements RecorderOwner {
   readonly references: References;
   readonly unit: OpenUnit;
   readonly messages: MessageKeeper;
-  /** The connections whose next session has version 2. */
-  private readonly secondVersionClients = new WeakSet<Client>();
+  /** The protocol version that a connection has chosen for its next session. */
+  private readonly versions = new WeakMap<Client, 2 | 3>();
   /** The sessions of which the replicas hold many bytes of replies. */
   private readonly largeRecorders = new Set<Recorder>();
   private readonly recorders = new Map<Client, Recorder>();
@@ -86,8 +87,9 @@ export class Sessions implements RecorderOwner {
     snapshots.baseCommands = () => this.records().map(recordCommand);
   }
 
-  useSecondVersion(client: Client): void {
-    this.secondVersionClients.add(client);
+  /** Version 3 only adds reply tags, so its sessions are stored as those of version 2. */
+  useVersion(client: Client, version: 2 | 3): void {
+    this.versions.set(client, version);
   }
 
   onEnded(session: Session): void {
@@ -105,9 +107,10 @@ export class Sessions implements RecorderOwner {
     this.takeLoaded();
     this.evict();
     if (table.isFull) return null;
-    const idLength = ID_LENGTHS[this.secondVersionClients.has(client) ? 2 : 1];
+    const version = this.versions.get(client);
+    const idLength = ID_LENGTHS[version === undefined ? 1 : 2];
     const session = table.add(this.newId(idLength), client.user.name);
-    const recorder = new Recorder(client, session, this);
+    const recorder = new Recorder(client, session, this, version === 3 ? new ReplyTagger(client) : null);
     session.client = client;
     client.session = recorder;
     this.recorders.set(client, recorder);

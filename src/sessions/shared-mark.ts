@@ -1,5 +1,5 @@
 /**
- * The marks of all sessions of a unit as one record, with about ten bytes for a SET.
+ * The marks of all sessions of a unit as one record, with about ten bytes for each besides its replies.
  *
  * The record begins like a state with an empty id. So an earlier release can never take it for a state: it drops its sessions, which
  * is always safe. For each session follow its handle in four bytes, and five numbers of seven bits a byte: `last`, `last - writes`, the

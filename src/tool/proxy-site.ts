@@ -34,6 +34,7 @@ export function proxyMetrics({ counters, master, waits }: Proxy): HttpResponse |
   add('unknown_outcomes_total', counters.unknownOutcomes, 'Commands whose outcome is unknown.');
   add('expired_commands_total', counters.expiredCommands, 'Commands that have waited too long.');
   add('lost_writes_total', counters.lostWrites, 'Answered writes that the next master lacks.');
+  add('reply_mismatches_total', counters.replyMismatches, 'Replies that did not match their command.');
   let count = 0;
   const limits = [...WAIT_LIMITS_MS.map((ms) => String(ms / 1000)), '+Inf'];
   const points = limits.map((limit, index) => [limit, (count += waits.counts[index])] as const);

@@ -2,8 +2,10 @@
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
 import type { Connection, ConnectionHandler, Timer } from '../../platform/platform.js';
+import { Kind } from '../commands/kinds.js';
 import type { ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
+import { REPLY_MISMATCH } from '../own-replies.js';
 import { CommandQueue } from '../state/command-queue.js';
 import { WaitTimer } from '../waits.js';
 
@@ -15,6 +17,8 @@ const SLOWEST_BYTES_PER_MS = 100;
 /** At a stop a client may send further commands before it has read its last replies and the end. */
 const STOP_GRACE_MS = 500;
 const HIGHEST_PORT = 65_535;
+/** Limits the memory for the errors to a pipeline, which may have millions of commands. */
+const MAX_MISMATCH_ERRORS = 100_000;
 
 export abstract class AcceptedClient implements ConnectionHandler {
   readonly name: string;
@@ -105,6 +109,20 @@ export abstract class AcceptedClient implements ConnectionHandler {
       this.linger = this.context.platform.timers.after(delayMs, () => this.destroy());
     }
     this.connection.end(this.isStopping ? STOP_GRACE_MS : 0);
+  }
+
+  /** Each pending command gets the error, because client libraries send unanswered commands again after a reconnect. */
+  onMismatch(detail: string): void {
+    const { context, queue } = this;
+    if (this.isClosed) return;
+    context.counters.replyMismatches++;
+    context.log.warning(
+      `Reply mismatch: disconnecting the client ${this.name} with UNCONFIRMED. Please report this as a bug. ${detail}`,
+    );
+    const end = Math.min(queue.tail, queue.head + MAX_MISMATCH_ERRORS);
+    for (let number = queue.head; number < end; number++)
+      if (queue.kindOf(number) !== Kind.Empty) this.output.add(REPLY_MISMATCH);
+    this.close(queue.hasPartial ? REPLY_MISMATCH : undefined);
   }
 
   /** Closes the connection at once, and drops the replies that the client has not taken. */

@@ -75,7 +75,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
   onData(chunk: Buffer): void {
     const { queue, upstream } = this;
     if (upstream.phase === 'tunnel') {
-      upstream.leg?.link.output.add(chunk);
+      upstream.leg?.link.writer.continueTunnel(chunk);
     } else if (this.isStopping && (this.dropsInput || !(queue.hasPartial || this.isInTransaction))) {
       this.dropsInput = true;
     } else if (queue.protocolError === null) {

@@ -48,7 +48,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
   ) {
     super(context, connection, onGone);
     const { queue } = this;
-    this.replies = new ReplyOrder(queue, this.output, context, () => this.advance());
+    this.replies = new ReplyOrder(queue, this.output, context, this);
     this.lanes = new Lanes(this, (lane) => this.router.onLaneClosed(lane));
     this.id = ids.add(this.lanes);
     this.dispatcher = new Dispatcher(context, map, queue, this.lanes, this.replies, this.id, () =>

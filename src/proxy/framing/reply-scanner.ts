@@ -18,7 +18,7 @@ export const enum ReplyType {
   Push = 62,
   Map = 37,
   Attribute = 124,
-  /** No reply: a master tells a session its count of writes in such a line. */
+  /** No reply: a line for the proxy itself, such as a reply tag or a session's count of writes. */
   Notice = 64,
 }
 

@@ -26,7 +26,7 @@ export class StrandedCommands {
     const isDemoted =
       report?.role === 'replica' || (refusal !== undefined && refusalOf(refusal) === 'demoted');
     // The first write of a link is not sent before its session is open.
-    const owesReply = isPreparing || !isDrained || link.nextOwnRequest !== null;
+    const owesReply = isPreparing || !isDrained || link.writer.nextOwnRequest !== null;
     const isLost = !isDemoted && (owesReply || isSilent || report === null);
     return isLost && !queue.isEmpty ? new StrandedCommands(queue, link.term) : null;
   }

@@ -33,12 +33,12 @@ export class Leg {
     const events: RouterEvents = {
       replyInPlaceOf: (reply) => this.sender.replyInPlaceOf(reply),
       onRejected: (reply) => owner.onRejected(reply),
+      onMismatch: (detail) => owner.onMismatch(detail),
       onProtocolError: (reply) => owner.onProtocolError(reply),
     };
     this.link = new ServerLink(
-      context,
+      conversation,
       server,
-      conversation.name,
       owner,
       (link) => new ReplyRouter(conversation, link, session, events),
     );
@@ -107,7 +107,7 @@ export class Leg {
     const { queue } = this.conversation;
     const isBlocked = sender.blockedKind !== null && queue.head + 1 === queue.sent;
     let expected: Expectation | null = isBlocked ? 'end of block' : 'reply';
-    if (this.isDrained && link.nextOwnRequest === null) expected = null;
+    if (this.isDrained && link.writer.nextOwnRequest === null) expected = null;
     watch.tick(expected);
     if (link.isClosed || this.isRefused) return;
     this.session.confirmIfIdle(link);

@@ -9,10 +9,11 @@ import { resubscribe } from '../messages/resubscription.js';
 import { PROTECTED } from '../own-replies.js';
 import type { SessionReport } from '../in-flight/settlement.js';
 import type { WatchedServer } from '../servers/watched-server.js';
-import { ASK_FOR_MARKS, OPEN, type ProxySession } from '../sessions/proxy-session.js';
+import type { ProxySession } from '../sessions/proxy-session.js';
 import { isListening, type Conversation } from '../state/conversation.js';
 import { idInHello } from '../state/state-recorder.js';
 import { withReceiverId } from '../state/tracking.js';
+import type { ReplyHandler } from './link-writer.js';
 import { rewritten } from './rewriting.js';
 import type { ServerLink } from './server-link.js';
 
@@ -25,6 +26,7 @@ export interface SetupOwner {
   readonly suspectEnd: number;
   /** Decides about the commands that were in flight. */
   settle(session: SessionReport | null): void;
+  onMismatch(detail: string): void;
   onReady(): void;
   /** Ends the link. @param next the server for the next one; null if the route may choose */
   retryAt(next: WatchedServer | null, reason: string): void;
@@ -82,6 +84,7 @@ export class LinkSetup {
     this.askForFence();
     this.ask(question, (reply) => {
       const report = session.readOutcome(link, reply);
+      if (report !== null && 'mismatch' in report) return owner.onMismatch(report.mismatch);
       owner.settle(report);
       if (report !== null && !link.isClosed) this.forgetting = session.release(report);
     });
@@ -104,19 +107,24 @@ export class LinkSetup {
     send();
     if (this.link.isClosed) return;
     if (this.pendingReplies === 0) then();
-    else this.link.output.flush();
+    else this.link.writer.flush();
   }
 
-  private ask(command: readonly string[] | Buffer, onReply: (reply: Buffer) => void): void {
+  private ask(command: readonly string[] | Buffer, onReply: ReplyHandler): void {
+    this.link.writer.request(command, this.awaited(onReply));
+  }
+
+  /** Makes the present step wait for a reply. */
+  private awaited(onReply: ReplyHandler): ReplyHandler {
     this.pendingReplies++;
-    this.link.request(command, 0, (reply) => {
+    return (reply) => {
       const isTemporary =
         (refusalOf(reply) !== null && !isLastingRefusal(reply, this.link.server.report)) ||
         (isErrorReply(reply) && ASK_AGAIN.test(errorTextOf(reply)));
       if (isTemporary) this.link.giveUp(errorTextOf(reply));
       else onReply(reply);
       if (--this.pendingReplies === 0 && !this.link.isClosed) this.afterReplies();
-    });
+    };
   }
 
   /** A client must not go on with another state than it has set. On a new connection it gets the server's error itself. */
@@ -149,14 +157,13 @@ export class LinkSetup {
     if (!link.server.isVedette) return;
     const suspects = Math.max(0, owner.suspectEnd - queue.head);
     link.hasNotices = true;
-    link.request(
+    link.writer.request(
       ['SESSION', 'WATCH', name, String(suspects), ...(route.isReadOnly ? [] : ['MASTER'])],
-      0,
       (reply) => {
         link.hasNotices = !isErrorReply(reply);
       },
     );
-    link.output.flush();
+    link.writer.flush();
   }
 
   private askForFence(): void {
@@ -190,15 +197,12 @@ export class LinkSetup {
     const { link, session } = this;
     const { state, queue } = this.conversation;
     const { transaction, caching } = state;
-    let unnumbered = 0;
     // Later there is no place for SESSION OPEN before the next write.
-    if ((transaction !== null || caching?.number === queue.head) && session.mayOpen(link)) {
-      this.ask(ASK_FOR_MARKS, () => undefined);
-      this.ask(OPEN, (reply) => session.onOpened(link, reply, this.pendingReplies - 1 - unnumbered));
-    }
+    if ((transaction !== null || caching?.number === queue.head) && session.mayOpen(link))
+      link.writer.openSession(this.awaited((reply) => session.onOpened(link, reply)));
     this.restoreTracking();
     if (link.isClosed) return;
-    unnumbered = resubscribe(this.conversation, link, {
+    resubscribe(this.conversation, link, {
       ask: (command, onReply) => this.ask(command, onReply),
       demand: (command) => this.demand(command),
       abandon: (reason) => this.owner.abandon(reason),

@@ -1,4 +1,5 @@
 /** Decides what each reply on a link is: the reply to a client's command, to a request of the proxy, a refusal, or a message. */
+import { describeTag, NO_TAG, readTag, TAG_BYTES } from '../../resp/reply-tags.js';
 import { Kind } from '../commands/kinds.js';
 import {
   asSimpleError,
@@ -30,6 +31,8 @@ export interface RouterEvents {
   onRejected(reply: Buffer): void;
   /** The server cannot read the client's bytes, and closes the connection after this reply. */
   onProtocolError(reply: Buffer): void;
+  /** The next reply is not for the command that the proxy expects. */
+  onMismatch(detail: string): void;
 }
 
 /** The session of the link, as far as replies concern it. */
@@ -89,7 +92,7 @@ export class ReplyRouter implements ReplyReader {
       type !== ReplyType.Error &&
       type !== ReplyType.Push &&
       type !== ReplyType.BulkError &&
-      this.link.nextOwnRequest === null &&
+      this.link.writer.nextOwnRequest === null &&
       queue.head < queue.sent &&
       queue.kindOf(queue.head) <= Kind.Other &&
       !queue.hasSettled
@@ -127,6 +130,8 @@ export class ReplyRouter implements ReplyReader {
   }
 
   private onNotice(bytes: Buffer, start: number, end: number): void {
+    const tag = readTag(bytes, start);
+    if (tag !== NO_TAG) return this.verifyTag(tag);
     if (bytes[start + 1] >= ZERO) return this.session.noteWrites(bytes, start, end);
     const line = bytes.latin1Slice(start + 1, end - 2);
     if (this.conversation.state.place?.takeNotice(line) === true) return;
@@ -134,8 +139,28 @@ export class ReplyRouter implements ReplyReader {
     this.running = line === '-' ? null : { name: line.slice(1), sentEnd: this.queue.sent, slowSinceMs };
   }
 
+  /** A tag precedes its reply, so a reply for another command never reaches the client. */
+  private verifyTag(tag: number): void {
+    const { link, queue } = this;
+    // Tags must not make confirmations more frequent.
+    link.receivedBytes -= TAG_BYTES;
+    if (queue.hasSettled && queue.head < queue.sent) {
+      this.conversation.replies.deliverSettled();
+      this.isPlain = false;
+      if (link.isClosed) return;
+    }
+    const { nextOwnRequest, sequence } = link.writer;
+    const expected = this.expectsOwnReply()
+      ? nextOwnRequest?.command?.tag
+      : sequence?.expectedTag(this.refused?.next ?? queue.head);
+    if (tag !== expected)
+      this.events.onMismatch(
+        `the next reply is for ${describeTag(tag)} instead of ${describeTag(expected ?? NO_TAG)}`,
+      );
+  }
+
   private expectsOwnReply(): boolean {
-    const request = this.link.nextOwnRequest;
+    const request = this.link.writer.nextOwnRequest;
     return request !== null && request.before <= (this.refused?.next ?? this.queue.head);
   }
 
@@ -151,7 +176,7 @@ export class ReplyRouter implements ReplyReader {
     if (mayBeRejection && isRejection(reply)) events.onRejected(reply);
     else if (isError && this.replacesAllReplies(reply)) link.giveUp(errorTextOf(reply));
     else if (this.isUnasked(reply)) this.passUnasked(reply);
-    else if (this.expectsOwnReply()) link.answerOwnRequest(reply);
+    else if (this.expectsOwnReply()) link.writer.answerOwnRequest(reply);
     else if (isError && this.isProtocolError(reply)) events.onProtocolError(reply);
     else if (this.refused !== null) this.addRefused(this.refused, reply);
     else if (queue.head === queue.sent)

@@ -25,6 +25,7 @@ import type { ProxySession } from '../sessions/proxy-session.js';
 import { blockedCommandOf, type BlockedCommand } from '../state/blocked-command.js';
 import type { Conversation } from '../state/conversation.js';
 import { idInHello } from '../state/state-recorder.js';
+import type { ReplyHandler } from './link-writer.js';
 import { mustGuard, rewritten } from './rewriting.js';
 import type { ServerLink } from './server-link.js';
 import { askForStreamEnds } from './stream-end-query.js';
@@ -124,11 +125,12 @@ export class Sender {
       if (this.askedFor?.needsStreamEnds === true) break;
       if (this.wantsId && queue.kindOf(queue.sent) !== Kind.Login) this.askForId();
       if (!session.prepare(link)) break;
-      queue.sendUpTo(this.endOfPlainCommands(), link.output);
-      session.noteSent();
+      const first = queue.sent;
+      link.writer.sendUpTo(this.endOfPlainCommands());
+      session.noteSent(first);
       if (queue.sent === queue.tail || !this.sendNext()) break;
     }
-    link.output.flush();
+    link.writer.flush();
   }
 
   /** Sends what has arrived of a command that is too large to keep, unless the session lets it wait. */
@@ -137,19 +139,18 @@ export class Sender {
     const { queue } = this.conversation;
     if (this.wantsId) this.askForId();
     if (session.prepare(link) && session.admits(link, queue.partialKind, this.isInTransaction))
-      queue.sendPartial(link.output);
-    link.output.flush();
+      link.writer.sendPartial();
+    link.writer.flush();
   }
 
   /** Makes the server owe a reply, so that a dead link shows. No command is in flight. */
-  ping(onReply: (reply: Buffer) => void = () => undefined): void {
+  ping(onReply?: ReplyHandler): void {
     const { queue, state } = this.conversation;
     // The command would be queued, be shown to a monitor, or use up CLIENT CACHING.
     if (state.transaction !== null || state.isMonitor || state.caching?.number === queue.sent) return;
     if (!queue.isKept(queue.sent) || !queue.isEmpty) return;
-    this.link.request(this.link.server.isVedette ? MARKED_PING : PING, queue.sent, onReply);
-    this.session.noteOwnCommand();
-    this.link.output.flush();
+    this.link.writer.request(this.link.server.isVedette ? MARKED_PING : PING, onReply);
+    this.link.writer.flush();
   }
 
   /** The reply for the client, given the server's reply to the oldest command. */
@@ -171,8 +172,7 @@ export class Sender {
     const { queue, state } = this.conversation;
     if (this.isInTransaction || !queue.isKept(queue.sent) || state.caching?.number === queue.sent) return;
     this.wantsId = false;
-    if (link.clientId === null)
-      link.request(HELLO, queue.sent, (reply) => (link.clientId ??= idInHello(reply)));
+    if (link.clientId === null) link.writer.request(HELLO, (reply) => (link.clientId ??= idInHello(reply)));
   }
 
   private endOfPlainCommands(): number {
@@ -250,7 +250,7 @@ export class Sender {
     const { link, session, conversation } = this;
     const { queue } = conversation;
     if (kind === Kind.Http || kind === Kind.Tunnel || this.executesSubscription(kind)) {
-      if (queue.head < queue.sent || link.nextOwnRequest !== null) return false;
+      if (queue.head < queue.sent || link.writer.nextOwnRequest !== null) return false;
       if (kind === Kind.Http || this.abort !== null)
         this.events.abandon('it has sent a command that the proxy cannot pass on');
       else this.events.becomeTunnel();
@@ -266,7 +266,7 @@ export class Sender {
       const nowMs = conversation.context.platform.clock.monotonicMs();
       const blocked = blockedCommandOf(conversation, queue.sent, nowMs);
       if (blocked.needsStreamEnds) {
-        askForStreamEnds(conversation, link, session, (this.askedFor = blocked));
+        askForStreamEnds(conversation, link, (this.askedFor = blocked));
         return false;
       }
       replacement = blocked.send(queue.bytesOf(queue.sent), nowMs);
@@ -274,13 +274,9 @@ export class Sender {
       replacement =
         this.followTransaction(kind) ?? rewritten(conversation, link, kind, queue.bytesOf(queue.sent));
     }
-    if (replacement === null) {
-      queue.sendUpTo(queue.sent + 1, link.output);
-    } else {
-      link.output.add(replacement);
-      queue.skip();
-    }
-    session.noteSent();
+    if (replacement === null) link.writer.sendUpTo(queue.sent + 1);
+    else link.writer.sendRewritten(replacement);
+    session.noteSent(queue.sent - 1);
     return true;
   }
 

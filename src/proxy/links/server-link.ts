@@ -1,6 +1,5 @@
 /** One connection of a client to a server. It passes bytes and cuts them into replies, and decides nothing. */
 import type { Connection, ConnectionHandler } from '../../platform/platform.js';
-import { encodeCommand } from '../../resp/command-writer.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { ByteQueue } from '../framing/byte-queue.js';
 import { Output, type ReplyOutput } from '../framing/output.js';
@@ -9,18 +8,12 @@ import { INCOMPLETE, INVALID } from '../framing/scanner.js';
 import { KEEP_ALIVE_SECONDS } from '../servers/link-handshake.js';
 import type { ProxyLink } from '../servers/proxy-link.js';
 import type { Term, WatchedServer } from '../servers/watched-server.js';
+import type { Conversation } from '../state/conversation.js';
+import { LinkWriter } from './link-writer.js';
 import type { EndCause } from './verdicts.js';
 
 /** More than the window of a virtual connection, or the buffers of two sockets, can hold. */
 const MOST_REST_BYTES = 16 * 1024 * 1024;
-
-/** A command of the proxy itself. The client does not see its reply. */
-export interface OwnRequest {
-  /** It was sent before the client's command with this number. */
-  readonly before: number;
-  /** The reply is only valid during the call. */
-  readonly onReply: (reply: Buffer) => void;
-}
 
 export interface ReplyReader {
   onReply(bytes: Buffer, start: number, end: number): void;
@@ -44,7 +37,7 @@ export interface LinkOwner {
 
 export class ServerLink<Reader extends ReplyReader = ReplyReader> implements ConnectionHandler {
   readonly term: Term;
-  readonly output: Output;
+  readonly writer: LinkWriter;
   readonly createdAtMs: number;
   isClosed = false;
   /** The server's id of this connection; null until the server has told it. */
@@ -60,16 +53,12 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   hasHeard = false;
   /** Counts input until the owner sets it back. */
   receivedBytes = 0;
-  /** The oldest of the proxy's own requests that has no reply. */
-  nextOwnRequest: OwnRequest | null = null;
   readonly reader: Reader;
   /** The shared link that carries the connection; null for a socket. */
   readonly carrier: ProxyLink | null;
 
+  private readonly context: ProxyContext;
   private readonly connection: Connection;
-  /** The requests after {@link nextOwnRequest} are those from `ownIndex` on. */
-  private ownRequests: OwnRequest[] = [];
-  private ownIndex = 0;
   private readonly scanner = new ReplyScanner();
   /** The start of a reply. It waits for its end, so that a broken link leaves no half reply at the client. */
   private readonly partial: ByteQueue;
@@ -80,45 +69,26 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   private tunnel: ReplyOutput | null = null;
 
   constructor(
-    private readonly context: ProxyContext,
+    { context, name, queue }: Conversation,
     readonly server: WatchedServer,
-    clientName: string,
     private readonly owner: LinkOwner,
     readerFor: (link: ServerLink) => Reader,
   ) {
     const { platform, memory } = context;
+    this.context = context;
     this.term = server.term;
     this.createdAtMs = platform.clock.monotonicMs();
     this.partial = new ByteQueue(memory);
-    const { connection, carrier } = context.links.connect(context, server, clientName, this);
+    const { connection, carrier } = context.links.connect(context, server, name, this);
     this.connection = connection;
     this.carrier = carrier;
-    this.output = new Output(this.connection, memory);
+    this.writer = new LinkWriter(queue, new Output(this.connection, memory));
     this.reader = readerFor(this);
   }
 
   /** Bytes that the server has not accepted yet. */
   get bufferedBytes(): number {
     return this.connection.bufferedBytes;
-  }
-
-  /** Adds a command of the proxy to the output. The caller flushes. @param before see {@link OwnRequest.before} */
-  request(command: readonly string[] | Buffer, before: number, onReply: (reply: Buffer) => void): void {
-    this.output.add(Buffer.isBuffer(command) ? command : encodeCommand(command));
-    const request = { before, onReply };
-    if (this.nextOwnRequest === null) this.nextOwnRequest = request;
-    else this.ownRequests.push(request);
-  }
-
-  /** Gives a reply to {@link nextOwnRequest}. */
-  answerOwnRequest(reply: Buffer): void {
-    const request = this.nextOwnRequest;
-    this.nextOwnRequest = this.ownRequests[this.ownIndex++] ?? null;
-    if (this.ownIndex >= this.ownRequests.length) {
-      this.ownRequests = [];
-      this.ownIndex = 0;
-    }
-    request?.onReply(reply);
   }
 
   tunnelTo(output: ReplyOutput): void {
@@ -141,7 +111,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
 
   trim(): void {
     this.partial.trim();
-    this.output.trim();
+    this.writer.trim();
   }
 
   /** Ends a link that the proxy cannot use any more. */
@@ -154,7 +124,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     if (this.isClosed) return;
     this.isClosed = true;
     this.connection.destroy();
-    this.output.free();
+    this.writer.free();
     this.partial.free();
   }
 

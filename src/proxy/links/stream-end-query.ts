@@ -2,18 +2,12 @@
 import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { resolveStreamEnds, type EndAsker } from '../commands/stream-ends.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
-import type { ProxySession } from '../sessions/proxy-session.js';
 import type { BlockedCommand } from '../state/blocked-command.js';
 import type { Conversation } from '../state/conversation.js';
 import type { ServerLink } from './server-link.js';
 
 /** The questions go with the earlier commands of a pipeline, because one of those may make another client add the awaited entry. */
-export function askForStreamEnds(
-  { context }: Conversation,
-  link: ServerLink,
-  session: ProxySession,
-  blocked: BlockedCommand,
-): void {
+export function askForStreamEnds({ context }: Conversation, link: ServerLink, blocked: BlockedCommand): void {
   const asker: EndAsker = {
     isVedette: link.server.isVedette,
     waitedMs: () =>
@@ -21,14 +15,12 @@ export function askForStreamEnds(
     ask: (questions, then) => {
       const replies: Buffer[] = [];
       const onReply = (reply: Buffer): void => {
-        // Only now is no command of the client in flight.
-        session.noteOwnCommand();
         if (refusalOf(reply) !== null && !isLastingRefusal(reply, link.server.report))
           link.giveUp(errorTextOf(reply));
         else if (replies.push(Buffer.from(reply)) === questions.length) then(replies);
       };
-      for (const { args } of questions) link.request(args, blocked.number, onReply);
-      link.output.flush();
+      for (const { args } of questions) link.writer.request(args, onReply);
+      link.writer.flush();
     },
   };
   resolveStreamEnds(blocked.args ?? [], asker, (resolved) => {

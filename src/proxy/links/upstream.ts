@@ -43,6 +43,8 @@ export interface UpstreamOwner {
   advance(): void;
   /** @param lastReply sent after all others */
   close(lastReply?: Buffer): void;
+  /** Fails all commands and disconnects the client, because replies and commands are out of step. */
+  onMismatch(detail: string): void;
 }
 
 export class Upstream implements LegOwner, SetupOwner {
@@ -116,7 +118,7 @@ export class Upstream implements LegOwner, SetupOwner {
         this.confirmSoon(leg);
       return;
     }
-    if (this.state.phase === 'tunnel') return this.state.leg.link.output.flush();
+    if (this.state.phase === 'tunnel') return this.state.leg.link.writer.flush();
     if (this.lost === null && this.state.phase !== 'preparing') replies.deliverSettled();
     if (this.state.phase === 'leaving' && this.state.leg.isDrained) this.lose('the client has left it');
     const { phase } = this.state;
@@ -216,6 +218,11 @@ export class Upstream implements LegOwner, SetupOwner {
     this.owner.close(reply);
   }
 
+  onMismatch(detail: string): void {
+    const { leg } = this.state;
+    if (leg !== null) this.owner.onMismatch(`${leg.link.server.name}: ${detail}`);
+  }
+
   /** The commands in flight are settled when the next link is there. */
   onEnded(cause: EndCause, reason: string): void {
     const { leg, phase } = this.state;
@@ -243,7 +250,7 @@ export class Upstream implements LegOwner, SetupOwner {
       cause,
       wasListening: isListening(conversation),
       wasSlow: leg.watch.wasSlow || this.owner.isSlow,
-      wasIdle: leg.watch.wasIdle && leg.isDrained && link.nextOwnRequest === null,
+      wasIdle: leg.watch.wasIdle && leg.isDrained && link.writer.nextOwnRequest === null,
       repeats: leg.isDrained ? 0 : this.patience.attempts,
     };
     const inquiry = new Inquiry(conversation, leg, mayBeOnPurpose ? ending : null, (purpose) => {
@@ -275,8 +282,8 @@ export class Upstream implements LegOwner, SetupOwner {
     this.session.end(leg.link);
     this.enter({ phase: 'tunnel', leg });
     leg.link.tunnelTo(replies.output);
-    queue.sendRest(leg.link.output);
-    leg.link.output.flush();
+    leg.link.writer.beginTunnel();
+    leg.link.writer.flush();
     queue.free();
   }
 

@@ -17,10 +17,10 @@ export function closesAtGap({ settings }: ProxyContext, isDurable: boolean): boo
 }
 
 /** Asks for places, before the first subscription of a link. An earlier release answers with an error, and tells none. */
-export function listen({ state, queue }: Conversation, link: ServerLink): void {
+export function listen({ state }: Conversation, link: ServerLink): void {
   if (state.place === null || link.isListener || !link.server.isVedette) return;
   link.isListener = true;
-  link.request(['SESSION', 'LISTEN'], queue.sent, () => undefined);
+  link.writer.request(['SESSION', 'LISTEN']);
 }
 
 /** The steps of a link's setup that this needs. */
@@ -30,18 +30,14 @@ interface Setup {
   abandon(reason: string): void;
 }
 
-/** Returns the number of SESSION commands among those that it has sent. A session does not number them. */
-export function resubscribe({ context, state }: Conversation, link: ServerLink, setup: Setup): number {
+export function resubscribe({ context, state }: Conversation, link: ServerLink, setup: Setup): void {
   const { place, isSubscribed, subscriptions } = state;
   const { name, isDurable, isVedette } = link.server;
   const resumes = isSubscribed && place?.isKnown === true;
   place?.onNewLink(resumes);
-  if (!isSubscribed) return 0;
+  if (!isSubscribed) return;
   const refuse = (cause: string): void => setup.abandon(missedMessages(cause));
-  if (!resumes && closesAtGap(context, isDurable)) {
-    refuse('its last server has kept none for it');
-    return 0;
-  }
+  if (!resumes && closesAtGap(context, isDurable)) return refuse('its last server has kept none for it');
   link.isListener = resumes || (place !== null && isVedette);
   if (link.isListener) {
     setup.ask(['SESSION', 'LISTEN', ...(resumes ? ['PAUSED'] : [])], (reply) => {
@@ -57,5 +53,4 @@ export function resubscribe({ context, state }: Conversation, link: ServerLink, 
         refuse(`${name} cannot send them again: ${errorTextOf(reply).replace(GAP, '')}`);
     });
   }
-  return Number(link.isListener) + Number(resumes);
 }

@@ -1,4 +1,5 @@
 /** Reads a master's answers to SESSION OPEN and SESSION RESUME. Any other reply means that there is no session. */
+import { readTag } from '../../resp/reply-tags.js';
 import { beginningOf, elementsOf, ReplyScanner, ReplyType } from '../framing/reply-scanner.js';
 import type { SessionReport } from '../in-flight/settlement.js';
 
@@ -15,6 +16,8 @@ export interface Outcome {
   readonly writes: number;
   /** The replies to the commands after the received ones, as far as the master has them. */
   readonly replies: SessionReport['replies'];
+  /** The tag of each reply, or `NO_TAG`. */
+  readonly tags: readonly number[];
 }
 
 const OPENING = /^\*2\r\n\$\d+\r\n([\w:]+)\r\n:(\d+)\r\n$/;
@@ -37,8 +40,9 @@ export function parseOutcome(answer: Buffer): Outcome | null {
   if (match === null) return null;
   const bulks = elementsOf(answer.subarray(match[0].length));
   if (!bulks.every((bulk) => (bulk[0] as ReplyType) === ReplyType.Bulk)) return null;
-  const replies = bulks.map((bulk) => replyIn(bulk.subarray(bulk.indexOf('\n') + 1, -2)));
-  return { last: Number(match[1]), writes: Number(match[2]), replies };
+  const outputs = bulks.map((bulk) => bulk.subarray(bulk.indexOf('\n') + 1, -2));
+  const tags = outputs.map((output) => readTag(output, 0));
+  return { last: Number(match[1]), writes: Number(match[2]), replies: outputs.map(replyIn), tags };
 }
 
 /** The reply among a command's output. Messages that were written with it are left out, because a replay brings them. */

@@ -2,19 +2,19 @@
  * A client's session at its master (src/sessions/): opens it before the first write, confirms replies, and asks the next master
  * for the outcome.
  *
- * The master numbers the commands on the link, and the proxy maps these numbers to those of the client's queue by one difference.
- * When that would not hold any more, or the user changes, the proxy waits for the outstanding replies and ends the session.
+ * The client's commands in a session are consecutive (links/command-sequence.ts). So after a command that the proxy answers itself, and
+ * when the user changes, the proxy waits for the outstanding replies and ends the session.
  */
-import { encodeCommand } from '../../resp/command-writer.js';
-import { integerLength, writeHeader, writeInteger, writeLineEnd } from '../../resp/number-bytes.js';
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
 import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
 import type { SessionReport } from '../in-flight/settlement.js';
+import type { CommandSequence } from '../links/command-sequence.js';
 import type { ServerLink } from '../links/server-link.js';
 import type { Term } from '../servers/watched-server.js';
 import type { Conversation } from '../state/conversation.js';
 import { isSecondVersion, parseOpening, parseOutcome } from './answers.js';
+import { matchOutcome, type Mismatch } from './outcome-check.js';
 
 /** After a refusal, for example for lack of memory, writes go without a session for this long. */
 const RETRY_MS = 1000;
@@ -23,34 +23,29 @@ const FEW_REPLY_BYTES = 192;
 /** The same before a read, which puts no reply into the stream. */
 const FEW_READ_BYTES = 1024;
 const NOT_SUPPORTED = /^(?:ERR unknown command|NOPERM )/;
-const DOLLAR = 36;
 const ZERO = 48;
 const CR = 13;
 
-/** Sent before OPEN. Earlier releases answer with an error, and open a session of version 1. */
-export const ASK_FOR_MARKS = encodeCommand(['SESSION', 'VERSION', '2']);
-export const OPEN = encodeCommand(['SESSION', 'OPEN']);
-const END = encodeCommand(['SESSION', 'END']);
-const CONFIRM_HEAD = '*3\r\n$7\r\nSESSION\r\n$7\r\nCONFIRM\r\n';
+interface OpenedSession {
+  readonly token: string;
+  readonly term: Term;
+  readonly sequence: CommandSequence;
+}
 
 export class ProxySession {
   /** Whether writes can be sent without a look at the session. */
   admitsWrites = false;
 
   /** It is kept after the end of its link, until the outcome of the commands does not matter any more. */
-  private opened: { readonly token: string; readonly term: Term } | null = null;
+  private opened: OpenedSession | null = null;
   private phase: 'detached' | 'opening' | 'attached' = 'detached';
   private retryAtMs = 0;
-  /** The number in the queue of the session's command 0, which does not exist. */
-  private base = 0;
-  /** The session has got the commands before this number in the queue. */
-  private sentEnd = 0;
+  /** The master may drop the replies to the commands before this number in the queue. */
   private confirmedEnd = 0;
   /** The commands from this number on are writes that were sent alone. */
   private readsEnd = 0;
   /** The commands that the master has reported as changes of its dataset. */
   private writes = 0;
-  private readonly confirmation = Buffer.from(CONFIRM_HEAD.padEnd(CONFIRM_HEAD.length + 24), 'latin1');
 
   constructor(private readonly conversation: Conversation) {}
 
@@ -87,30 +82,21 @@ export class ProxySession {
       return true;
     }
     this.phase = 'opening';
-    const { sent } = this.conversation.queue;
-    link.request(ASK_FOR_MARKS, sent, () => undefined);
-    link.request(OPEN, sent, (reply) => {
+    link.writer.openSession((reply) => {
       const earlier = this.opened;
       if (refusalOf(reply) !== null && !isLastingRefusal(reply, link.server.report))
         return link.giveUp(errorTextOf(reply));
-      this.onOpened(link, reply, 0);
-      if (earlier !== null) link.request(['SESSION', 'FORGET', earlier.token], sent, () => undefined);
+      this.onOpened(link, reply);
+      if (earlier !== null) link.writer.request(['SESSION', 'FORGET', earlier.token]);
     });
     return false;
   }
 
-  /** Called after commands were added to the link's output. */
-  noteSent(): void {
+  /** Called after the commands from `first` on were added to the link's output. */
+  noteSent(first: number): void {
     const { queue } = this.conversation;
-    const { sentEnd } = this;
-    if (this.phase !== 'attached' || queue.sent === sentEnd) return;
-    if (queue.sent !== sentEnd + 1 || queue.kindOf(sentEnd) !== Kind.Write) this.readsEnd = queue.sent;
-    this.sentEnd = queue.sent;
-  }
-
-  /** Counts a command of the proxy, which the master gives a number. No command of the client is in flight. */
-  noteOwnCommand(): void {
-    if (this.phase === 'attached') this.base--;
+    if (this.phase !== 'attached' || queue.sent === first) return;
+    if (queue.sent !== first + 1 || queue.kindOf(first) !== Kind.Write) this.readsEnd = queue.sent;
   }
 
   /** Lets the master drop the replies of a client that sends no further command. */
@@ -119,7 +105,7 @@ export class ProxySession {
     if (this.phase !== 'attached' || this.isInsideCommand) return;
     if (Math.min(queue.head, this.sentEnd) <= this.confirmedEnd) return;
     this.confirm(link);
-    link.output.flush();
+    link.writer.flush();
   }
 
   /** Takes the line `@<count>`. */
@@ -138,25 +124,23 @@ export class ProxySession {
     return context.platform.clock.monotonicMs() >= this.retryAtMs;
   }
 
-  /**
-   * Takes the answer to SESSION OPEN. No command of the client is in flight.
-   * @param ownCount the commands that the proxy itself has sent after it
-   */
-  onOpened(link: ServerLink, reply: Buffer, ownCount: number): void {
+  /** Takes the answer to SESSION OPEN. No command of the client is in flight. */
+  onOpened(link: ServerLink, reply: Buffer): void {
+    const { sequence } = link.writer;
     const { queue, context } = this.conversation;
     const opening = parseOpening(reply);
     this.reset();
-    if (opening === null) {
+    if (opening === null || sequence === null) {
+      link.writer.onSessionRefused();
       if (NOT_SUPPORTED.test(errorTextOf(reply))) context.termsWithoutSessions.add(link.term);
       this.retryAtMs = context.platform.clock.monotonicMs() + RETRY_MS;
       return;
     }
     link.clientId = opening.clientId;
-    this.opened = { token: opening.token, term: link.term };
+    this.opened = { token: opening.token, term: link.term, sequence };
     this.phase = 'attached';
     this.admitsWrites = true;
-    this.base = queue.sent - 1 - ownCount;
-    this.sentEnd = this.confirmedEnd = queue.sent;
+    sequence.firstInQueue = this.confirmedEnd = queue.sent;
   }
 
   onLinkEnded(): void {
@@ -173,16 +157,18 @@ export class ProxySession {
   /** The command that asks a new link for the outcome; null without a session. */
   get question(): readonly string[] | null {
     if (this.opened === null) return null;
-    const received = Math.min(this.conversation.queue.head, this.sentEnd) - 1 - this.base;
-    return ['SESSION', 'RESUME', this.opened.token, String(received)];
+    return ['SESSION', 'RESUME', this.opened.token, String(this.opened.sequence.lastAnswered)];
   }
 
   /** Reads the answer to {@link question}. */
-  readOutcome(link: ServerLink, reply: Buffer): SessionReport | null {
+  readOutcome(link: ServerLink, reply: Buffer): SessionReport | Mismatch | null {
     const { opened, sentEnd } = this;
     const { state } = this.conversation;
     if (opened === null) return null;
     const outcome = parseOutcome(reply);
+    const matched =
+      outcome === null ? { executedEnd: null, replies: [] } : matchOutcome(opened.sequence, outcome);
+    if ('mismatch' in matched) return matched;
     if (outcome !== null && outcome.writes < this.writes) this.reportLoss(link, this.writes - outcome.writes);
     else if (outcome !== null && state.doubtedTerm === opened.term) state.doubtedTerm = null;
     this.writes = 0;
@@ -190,8 +176,7 @@ export class ProxySession {
       term: opened.term,
       sentEnd,
       marksRefusals: isSecondVersion(opened.token),
-      executedEnd: outcome === null ? null : this.base + outcome.last + 1,
-      replies: outcome?.replies ?? [],
+      ...matched,
     };
   }
 
@@ -210,10 +195,14 @@ export class ProxySession {
   /** Frees the session at the master, because the client leaves or its link becomes a tunnel. */
   end(link: ServerLink): void {
     if (this.phase === 'attached' && !this.isInsideCommand) {
-      link.output.add(END);
-      link.output.flush();
+      link.writer.endSession();
+      link.writer.flush();
     }
     this.reset();
+  }
+
+  private get sentEnd(): number {
+    return this.opened?.sequence.sentEnd ?? 0;
   }
 
   /** Whether the start of the next command was sent, because the command is too large to keep. */
@@ -238,17 +227,10 @@ export class ProxySession {
   }
 
   private confirm(link: ServerLink): void {
-    const { confirmation } = this;
+    if (this.opened === null) return;
     link.receivedBytes = 0;
     this.confirmedEnd = Math.min(this.conversation.queue.head, this.sentEnd);
-    const number = this.confirmedEnd - 1 - this.base;
-    const digits = integerLength(number);
-    const at = writeHeader(confirmation, CONFIRM_HEAD.length, DOLLAR, digits);
-    link.output.add(
-      confirmation,
-      0,
-      writeLineEnd(confirmation, writeInteger(confirmation, at, number, digits)),
-    );
+    link.writer.confirm(this.opened.sequence.lastAnswered);
   }
 
   private reportLoss({ server }: ServerLink, count: number): void {

@@ -108,7 +108,7 @@ export class ClientReplies {
     for (const bytes of pushes) this.pass(bytes);
   }
 
-  private finishCommand(): void {
+  protected finishCommand(): void {
     this.queue.shift();
     this.confirmations.onCommandEnded();
   }

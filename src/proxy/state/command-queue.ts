@@ -103,6 +103,10 @@ export class CommandQueue {
     return this.kinds[number & this.mask];
   }
 
+  lengthOf(number: number): number {
+    return this.ends[number & this.mask] - this.startOf(number);
+  }
+
   /** Whether all bytes of the command are there, so that it can be sent again. */
   isKept(number: number): boolean {
     return this.startOf(number) >= this.keptPosition;

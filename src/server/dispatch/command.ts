@@ -208,6 +208,8 @@ export class Command {
   readonly isFast: boolean;
   /** The command is so quick that a run of calls is timed as a whole; see command-timing.ts. */
   readonly isTimedInRuns: boolean;
+  /** It acts on the connection, as PING, HELLO and SUBSCRIBE do. */
+  readonly isConnectionCommand: boolean;
   readonly deniedInMulti: boolean;
   /** In a transaction of a master's stream the command is never refused, postponed or suspended. */
   readonly runsAtOnce: boolean;
@@ -266,6 +268,7 @@ export class Command {
       (this.isFast || spec.complexity === 'O(1)') &&
       (this.isWrite || this.isReadOnly || spec.name === 'ping') &&
       !has('blocking');
+    this.isConnectionCommand = spec.group === 'connection' || spec.name.endsWith('subscribe');
     this.deniedInMulti = has('no_multi');
     this.runsAtOnce =
       parent === null &&

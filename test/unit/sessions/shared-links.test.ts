@@ -323,7 +323,8 @@ it('the writes of a turn share one mark, from which the next master answers each
   const { offset } = history;
   callAll('SET k v');
   const bytesOfSet = '*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n'.length;
-  expect((history.offset - offset) / clients.length).toBeLessThan(bytesOfSet + 20);
+  const taggedReplyBytes = '12:@=xyz\r\n+OK\r\n'.length;
+  expect((history.offset - offset) / clients.length).toBeLessThan(bytesOfSet + taggedReplyBytes + 20);
   expect(callAll('WAIT 1 0')).toEqual(clients.map(() => 1));
 
   world.virtualWorld.network.partitionOneWay([MASTER], ['proxy']);

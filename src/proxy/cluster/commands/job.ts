@@ -28,6 +28,8 @@ export interface Routing {
   close(): void;
   /** Closes a client that the proxy cannot continue, and logs the reason. */
   abandon(reason: string): void;
+  /** Fails all commands and disconnects the client, because a reply does not fit its command. */
+  onMismatch(detail: string): void;
 }
 
 export interface Question {

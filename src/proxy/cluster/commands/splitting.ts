@@ -2,8 +2,8 @@
 import { pushAll } from '../../../platform/arrays.js';
 import { keySlot } from '../../../resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
-import { elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
-import { errorReply } from '../../own-replies.js';
+import { elementsOf, errorTextOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
+import { errorReply, OK } from '../../own-replies.js';
 import { commandOf, Company, Part } from '../order/part.js';
 import type { Routing } from './job.js';
 import { SPLIT_STEPS } from './keys.js';
@@ -20,12 +20,14 @@ interface Piece {
 
 /** Returns false if the command has no keys in several slots. */
 export function sendSplit(
-  { dispatcher, map, replies, context: { memory, settings } }: Routing,
+  routing: Routing,
   number: number,
   name: string,
   args: readonly string[],
   kind: Kind,
 ): boolean {
+  const { dispatcher, map, replies } = routing;
+  const { memory, settings } = routing.context;
   const step = SPLIT_STEPS.get(name);
   if (step === undefined) return false;
   const bySlot = piecesOf(args, step);
@@ -55,10 +57,11 @@ export function sendSplit(
       // The invalidation of a key must not pass the reply that has its value.
       if (--missing > 0) return replies.holdMessagesFor(number);
       replies.count(-heldBytes);
-      replies.reply(
-        number,
-        isTooLarge ? TOO_LARGE : (failureOf(pieces, answers, kind) ?? join(name, pieces, answers)),
-      );
+      const joined = isTooLarge
+        ? TOO_LARGE
+        : (failureOf(pieces, answers, kind) ?? join(name, pieces, answers));
+      if (joined === null) routing.onMismatch(`A shard's reply does not fit its part of '${name}'.`);
+      else replies.reply(number, joined);
     };
     dispatcher.submit(new Part(number, slot, Company.Slots, { commands: [commandOf(own, kind)], onReplies }));
   }
@@ -93,11 +96,17 @@ function failureOf(pieces: readonly Piece[], answers: readonly Buffer[], kind: K
   );
 }
 
-function join(name: string, pieces: readonly Piece[], answers: readonly Buffer[]): Buffer {
-  if (name === 'mset') return answers[0];
+/** Returns null if a reply has the wrong type or the wrong number of values. */
+function join(name: string, pieces: readonly Piece[], answers: readonly Buffer[]): Buffer | null {
+  if (name === 'mset') return answers.every((answer) => answer.equals(OK)) ? OK : null;
+  const type = name === 'mget' ? ReplyType.Array : ReplyType.Integer;
+  if (answers.some((answer) => (answer[0] as ReplyType) !== type)) return null;
   if (name !== 'mget') return sum(answers);
   const values = new Array<Buffer>(pieces.reduce((count, { places }) => count + places.length, 0));
-  for (const [index, { places }] of pieces.entries())
-    for (const [at, value] of elementsOf(answers[index]).entries()) values[places[at]] = value;
+  for (const [index, { places }] of pieces.entries()) {
+    const elements = elementsOf(answers[index]);
+    if (elements.length !== places.length) return null;
+    for (const [at, value] of elements.entries()) values[places[at]] = value;
+  }
   return aggregate(values);
 }

@@ -16,7 +16,7 @@ export class LaneReplies extends ClientReplies {
   private passes: 'reply' | 'confirmation' | 'message' = 'message';
 
   constructor(
-    private readonly commands: CommandQueue,
+    commands: CommandQueue,
     state: ConnectionState,
     recorder: StateRecorder,
     private readonly lane: LaneOutput,
@@ -30,13 +30,10 @@ export class LaneReplies extends ClientReplies {
     this.passes = 'message';
   }
 
-  /** The counts in a shard's confirmations are not those of the client, so the command only gets OK. */
   override confirm(confirmation: Confirmation, reply: Buffer): void {
-    const { head } = this.commands;
     this.passes = 'confirmation';
     super.confirm(confirmation, reply);
     this.passes = 'message';
-    if (this.commands.head !== head) this.lane.add(OK, 0, OK.length);
   }
 
   override pass(bytes: Buffer): void {
@@ -47,5 +44,11 @@ export class LaneReplies extends ClientReplies {
   override push(bytes: Buffer): void {
     this.lane.onMessage(bytes);
     this.lane.flush();
+  }
+
+  /** The counts in a shard's confirmations are not those of the client, so the command only gets OK. */
+  protected override finishCommand(): void {
+    if (this.passes === 'confirmation') this.lane.add(OK, 0, OK.length);
+    super.finishCommand();
   }
 }

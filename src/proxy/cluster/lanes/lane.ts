@@ -179,8 +179,8 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     const { leg, phase } = this.upstream;
     // A new link begins with an open fence.
     if (leg === null || phase === 'preparing' || !this.hasFence) return;
-    leg.link.request(this.fenceCommand, this.queue.sent, () => undefined);
-    leg.link.output.flush();
+    leg.link.writer.request(this.fenceCommand);
+    leg.link.writer.flush();
   }
 
   /** Sends what can be sent. */
@@ -220,9 +220,15 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     else this.owner.close(lastReply);
   }
 
+  onMismatch(detail: string): void {
+    this.owner.onMismatch(detail);
+  }
+
   /** The hot path. */
   add(bytes: Buffer, start = 0, end = bytes.length): void {
     if (this.isClosed) return;
+    if (this.parts.length !== this.queue.tail - this.queue.head)
+      return this.onMismatch('The subrequests for a shard are out of step with its commands.');
     const part = this.parts.shift();
     if (part === null) return;
     const isError = (bytes[start] as ReplyType) === ReplyType.Error;

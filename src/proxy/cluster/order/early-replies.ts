@@ -36,6 +36,10 @@ export class EarlyReplies {
     this.count++;
   }
 
+  has(number: number, head: number): boolean {
+    return number - head <= this.mask && this.lengths[number & this.mask] !== ABSENT;
+  }
+
   /** Returns false if the reply has not arrived. */
   take(number: number): boolean {
     const place = number & this.mask;

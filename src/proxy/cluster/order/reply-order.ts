@@ -15,6 +15,12 @@ interface HeldMessage {
   readonly bytes: Buffer;
 }
 
+interface ReplyOrderOwner {
+  /** Called after a wait. */
+  advance(): void;
+  onMismatch(detail: string): void;
+}
+
 export class ReplyOrder {
   /** The commands whose replies are dropped because of CLIENT REPLY. Null until there is one. */
   private muted: Set<number> | null = null;
@@ -31,15 +37,14 @@ export class ReplyOrder {
   private readonly endGathering = (): void => {
     this.gathering = null;
     if (this.pipelineEnd === this.timedEnd) this.pipelineEnd = 0;
-    this.advance();
+    this.client.advance();
   };
 
-  /** @param advance called after a wait */
   constructor(
     private readonly queue: CommandQueue,
     private readonly output: Output,
     private readonly context: ProxyContext,
-    private readonly advance: () => void,
+    private readonly client: ReplyOrderOwner,
   ) {
     this.early = new EarlyReplies(context.memory);
   }
@@ -53,6 +58,9 @@ export class ReplyOrder {
   reply(number: number, bytes: Buffer, start = 0, end = bytes.length): void {
     const { queue, early } = this;
     if (number !== queue.head) {
+      // A second reply would stay in the ring, and go to a later command.
+      if (number < queue.head || early.has(number, queue.head))
+        return this.client.onMismatch('A command has two replies.');
       early.add(number, queue.head, bytes, start, end);
       return this.holdMessagesFor(number);
     }

@@ -1,0 +1,103 @@
+/**
+ * The sequence numbers of the commands in one session, as the master counts them: those of the client and those of the proxy itself.
+ * Only `LinkWriter` adds to it. It outlives its link, because the next master reports the outcome by these numbers.
+ *
+ * The client's commands in a session are consecutive in its queue, so only the proxy's own commands need an entry.
+ */
+import { NO_TAG, tagOf } from '../../resp/reply-tags.js';
+import type { CommandQueue } from '../state/command-queue.js';
+
+export interface OwnCommand {
+  /** How many of the client's commands precede it in the session. */
+  readonly clientCount: number;
+  readonly tag: number;
+}
+
+export interface UnansweredCommand {
+  readonly isOwn: boolean;
+  readonly tag: number;
+}
+
+export class CommandSequence {
+  /** The sequence number of the last command that was sent. */
+  last = 0;
+  /** The number in the queue of the client's first command. It is set when the session has opened. */
+  firstInQueue = 0;
+  private clientCount = 0;
+  /** The proxy's own commands after the last answered command, oldest first. */
+  private readonly own: OwnCommand[] = [];
+  /** The lengths of the commands that were sent in another form, by their numbers in the queue. */
+  private rewrittenBytes: Map<number, number> | null = null;
+
+  constructor(private readonly queue: CommandQueue) {}
+
+  /** The session has the client's commands before this number in the queue. */
+  get sentEnd(): number {
+    return this.firstInQueue + this.clientCount;
+  }
+
+  /** All commands up to this sequence number have their replies. */
+  get lastAnswered(): number {
+    const { answeredCount } = this;
+    return this.last - (this.clientCount - answeredCount) - this.countOwnAfter(answeredCount);
+  }
+
+  addClientCommands(count: number): void {
+    this.clientCount += count;
+    this.last += count;
+  }
+
+  addRewritten(lengthBytes: number): void {
+    const lengths = (this.rewrittenBytes ??= new Map<number, number>());
+    for (const number of lengths.keys()) {
+      if (number >= this.queue.head) break;
+      lengths.delete(number);
+    }
+    lengths.set(this.sentEnd, lengthBytes);
+    this.addClientCommands(1);
+  }
+
+  addOwn(lengthBytes: number): OwnCommand {
+    const command = { clientCount: this.clientCount, tag: tagOf(++this.last, lengthBytes) };
+    this.own.push(command);
+    return command;
+  }
+
+  /** The entry stays if an earlier command of the client was refused, because that one still counts as unanswered. */
+  onOwnAnswered(command: OwnCommand): void {
+    if (command === this.own[0] && command.clientCount <= this.answeredCount) this.own.shift();
+  }
+
+  /** The tag for the reply to a client's command; {@link NO_TAG} if the session does not have the command. */
+  expectedTag(numberInQueue: number): number {
+    const count = numberInQueue - this.firstInQueue + 1;
+    if (count < 1 || count > this.clientCount) return NO_TAG;
+    const lengthBytes = this.rewrittenBytes?.get(numberInQueue) ?? this.queue.lengthOf(numberInQueue);
+    return tagOf(this.last - (this.clientCount - count) - this.countOwnAfter(count), lengthBytes);
+  }
+
+  /** The commands after {@link lastAnswered}, in the order in which they were sent. */
+  unanswered(): UnansweredCommand[] {
+    const { own, answeredCount } = this;
+    const commands: UnansweredCommand[] = [];
+    let next = own.length - this.countOwnAfter(answeredCount);
+    for (let count = answeredCount; count <= this.clientCount; count++) {
+      while (own.at(next)?.clientCount === count) commands.push({ isOwn: true, tag: own[next++].tag });
+      if (count < this.clientCount)
+        commands.push({ isOwn: false, tag: this.expectedTag(this.firstInQueue + count) });
+    }
+    return commands;
+  }
+
+  private get answeredCount(): number {
+    return Math.min(Math.max(0, this.queue.head - this.firstInQueue), this.clientCount);
+  }
+
+  /** Counts the entries that follow the first `clientCount` commands of the client. */
+  private countOwnAfter(clientCount: number): number {
+    const { own } = this;
+    let first = own.length;
+    while (first > 0 && own[first - 1].clientCount >= clientCount) first--;
+    return own.length - first;
+  }
+}

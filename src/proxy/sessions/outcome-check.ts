@@ -1,0 +1,31 @@
+/** Verifies a master's stored replies against the commands that the proxy has sent, before any of them is used. */
+import { describeTag, NO_TAG } from '../../resp/reply-tags.js';
+import type { SessionReport } from '../in-flight/settlement.js';
+import type { CommandSequence } from '../links/command-sequence.js';
+import type { Outcome } from './answers.js';
+
+export interface Mismatch {
+  readonly mismatch: string;
+}
+
+/** Returns the outcome of the client's commands, without the proxy's own. */
+export function matchOutcome(
+  sequence: CommandSequence,
+  { last, replies, tags }: Outcome,
+): Pick<SessionReport, 'executedEnd' | 'replies'> | Mismatch {
+  if (last > sequence.last) return { mismatch: `the master has run ${last} commands of ${sequence.last}` };
+  const unanswered = sequence.unanswered();
+  // A new master may be behind the answered commands, because reads are not replicated.
+  const executedCount = Math.max(0, last - sequence.lastAnswered);
+  if (replies.length > executedCount)
+    return { mismatch: `the master has ${replies.length} replies for ${executedCount} commands` };
+  const wrong = tags.findIndex((tag, index) => tag !== NO_TAG && tag !== unanswered[index].tag);
+  if (wrong >= 0) {
+    const [actual, expected] = [tags[wrong], unanswered[wrong].tag].map(describeTag);
+    return { mismatch: `a stored reply is for ${actual} instead of ${expected}` };
+  }
+  return {
+    executedEnd: sequence.sentEnd - unanswered.slice(executedCount).filter(({ isOwn }) => !isOwn).length,
+    replies: replies.filter((_, index) => !unanswered[index].isOwn),
+  };
+}
