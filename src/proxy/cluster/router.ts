@@ -1,7 +1,8 @@
 /** Takes a client's commands in order, and decides what each becomes: a part for one slot, several parts, a job, or a reply of the proxy. */
-import { isWord, toLowerAscii } from '../../resp/ascii.js';
+import { toLowerAscii } from '../../resp/ascii.js';
 import { encodeCommand } from '../../resp/command-writer.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
+import { replyModeIn, type ReplyMode } from '../commands/reply-mode.js';
 import { streamEndsIn } from '../commands/stream-ends.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { encodeReply, errorReply, NO_REPLY, OK, RESERVED_COMMAND } from '../own-replies.js';
@@ -32,7 +33,6 @@ const NODE_COMMANDS: ReadonlySet<string> = new Set(
     ' ',
   ),
 );
-const REPLY_MODES = ['on', 'off', 'skip'] as const;
 const NO_DATABASE = errorReply('ERR DB index is out of range');
 const EXEC_WITH_ARGUMENTS = errorReply(
   "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command",
@@ -53,7 +53,7 @@ export class Router {
   readonly listening: Listening;
   private hasJob = false;
   private hasCheckedLogin = false;
-  private replyMode: (typeof REPLY_MODES)[number] = 'on';
+  private replyMode: ReplyMode = 'on';
   /** Whether reads and writes need no look at the state of the connection. */
   private isPlain = true;
 
@@ -296,8 +296,4 @@ export class Router {
     lanes.reset();
     job.end(RESET);
   }
-}
-
-function replyModeIn(args: readonly string[]): (typeof REPLY_MODES)[number] | undefined {
-  return args.length === 3 ? REPLY_MODES.find((mode) => isWord(args[2], mode)) : undefined;
 }

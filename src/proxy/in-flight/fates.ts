@@ -152,7 +152,7 @@ function unitsOf(commands: readonly CommandInFlight[], openEffect: Effect | null
 
 /**
  * The replies to commands that are given up without having run. MULTI and WATCH succeed, or the commands after them would run without
- * their protection. Their EXEC fails if it has to.
+ * their protection. Their EXEC fails if it has to. CLIENT REPLY succeeds, or the client would get replies that it does not expect.
  */
 export function failuresOf(kinds: readonly Kind[], startsInTransaction: boolean, error: Buffer): Buffer[] {
   let isInTransaction = startsInTransaction;
@@ -167,7 +167,9 @@ function failureOf(kind: Kind, isInTransaction: boolean, error: Buffer): Buffer 
   if (kind === Kind.Empty) return NO_REPLY;
   if (kind === Kind.Quit) return OK;
   if (!isInTransaction)
-    return kind === Kind.Multi || kind === Kind.Watch || kind === Kind.Unwatch ? OK : error;
+    return kind === Kind.Multi || kind === Kind.Watch || kind === Kind.Unwatch || kind === Kind.ReplyMode
+      ? OK
+      : error;
   if (kind === Kind.Discard) return OK;
   return kind === Kind.Exec ? transactionFailedFor(error) : error;
 }

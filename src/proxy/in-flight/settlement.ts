@@ -7,9 +7,12 @@ import {
   refusalOf,
   type RefusalJudge,
 } from '../commands/refusals.js';
+import { replyModeIn } from '../commands/reply-mode.js';
+import { argumentsOf } from '../framing/command-scanner.js';
 import { beginningOf } from '../framing/reply-scanner.js';
 import { NOT_KEPT, NOT_REPEATED, OK, OUTCOME_UNKNOWN, TRANSACTION_NOT_REPEATED } from '../own-replies.js';
 import type { Term } from '../servers/watched-server.js';
+import type { CommandQueue } from '../state/command-queue.js';
 import type { Conversation } from '../state/conversation.js';
 import { commandNameOf, isBlamed, type Blame } from './blame.js';
 import { decideFates, failuresOf, type CommandInFlight, type Fact } from './fates.js';
@@ -92,8 +95,7 @@ export function failUpTo(
   error: Buffer,
 ): { count: number; keepsIdentity: boolean } {
   const kinds: Kind[] = [];
-  for (let number = queue.head; number < end; number++)
-    kinds.push(number < queue.tail ? queue.kindOf(number) : Kind.Other);
+  for (let number = queue.head; number < end; number++) kinds.push(kindForFailure(queue, number));
   const result = { count: 0, keepsIdentity: true };
   for (const [index, reply] of failuresOf(kinds, state.transaction !== null, error).entries()) {
     if (queue.settled.has(queue.head + index)) continue;
@@ -102,6 +104,13 @@ export function failUpTo(
     if (changesIdentity(kinds[index])) result.keepsIdentity = false;
   }
   return result;
+}
+
+/** An incomplete or invalid command just gets the error. */
+function kindForFailure(queue: CommandQueue, number: number): Kind {
+  const kind = number < queue.tail ? queue.kindOf(number) : Kind.Other;
+  const isInvalid = kind === Kind.ReplyMode && replyModeIn(argumentsOf(queue.bytesOf(number))) === undefined;
+  return isInvalid ? Kind.Other : kind;
 }
 
 function changesIdentity(kind: Kind): boolean {

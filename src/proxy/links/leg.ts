@@ -135,7 +135,8 @@ export class Leg {
   remains(cause: EndCause, suspectEnd: number): LostLink | null {
     const { link } = this;
     const { queue, context } = this.conversation;
-    if (queue.head === queue.sent && queue.isKept(queue.tail)) return null;
+    // The start of the next command may have been sent and forgotten, whether or not its end has arrived since.
+    if (queue.head === queue.sent && queue.isKept(queue.sent)) return null;
     const isBlind = !link.hasNotices && !this.isRefused;
     const blame =
       blameFor(link.reader.running, cause !== 'given up', context.platform.clock.monotonicMs()) ??

@@ -1,14 +1,13 @@
 /** The commands whose arguments depend on the server that gets them. */
-import { toLowerAscii } from '../../resp/ascii.js';
 import { encodeCommand } from '../../resp/command-writer.js';
 import { withServerCursor } from '../commands/cursors.js';
 import { Kind } from '../commands/kinds.js';
+import { replyModeIn } from '../commands/reply-mode.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import type { Conversation } from '../state/conversation.js';
 import { withReceiverId, type Place } from '../state/tracking.js';
 
 const REPLY_ON = encodeCommand(['CLIENT', 'REPLY', 'ON']);
-const REPLY_MODES: ReadonlySet<string> = new Set(['on', 'off', 'skip']);
 
 /** The form of a command for a link; null if it goes as it is. */
 export function rewritten(
@@ -27,10 +26,8 @@ export function rewritten(
       if (receiver === null) return null;
       return encodeCommand(withReceiverId(args, receiver === peer ? link : receiver.place));
     }
-    case Kind.ReplyMode: {
-      const args = argumentsOf(command);
-      return args.length === 3 && REPLY_MODES.has(toLowerAscii(args[2])) ? REPLY_ON : null;
-    }
+    case Kind.ReplyMode:
+      return replyModeIn(argumentsOf(command)) === undefined ? null : REPLY_ON;
     case Kind.Eval:
     case Kind.ScriptCall: {
       if (!mustGuard(conversation, link)) return null;

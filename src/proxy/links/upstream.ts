@@ -167,12 +167,16 @@ export class Upstream implements LegOwner, SetupOwner {
     this.settle(null);
     if (this.state.phase === 'closed') return;
     const error = noMaster(limit, problem === '' ? 'The master does not answer.' : problem);
-    const end = queue.tail + (queue.hasPartial && isOverLimit(conversation) ? 1 : 0);
-    const { count, keepsIdentity } = failUpTo(conversation, end, error);
-    context.counters.expiredCommands += count;
-    replies.deliverSettled();
+    const fail = (end: number): void => {
+      const { count, keepsIdentity } = failUpTo(conversation, end, error);
+      context.counters.expiredCommands += count;
+      replies.deliverSettled();
+      if (!keepsIdentity) this.abandon(NO_IDENTITY);
+    };
     this.patience.reset();
-    if (!keepsIdentity) this.abandon(NO_IDENTITY);
+    fail(queue.tail);
+    // An incomplete command fails only if it is too large by itself. A small one may be a MULTI or SELECT that later commands rely on.
+    if (this.phase !== 'closed' && queue.hasPartial && isOverLimit(conversation)) fail(queue.tail + 1);
   }
 
   close(): void {

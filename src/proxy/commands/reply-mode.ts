@@ -1,0 +1,11 @@
+/** CLIENT REPLY. The proxy applies the mode itself, because it needs a reply from the server for each command. */
+import { isWord } from '../../resp/ascii.js';
+
+const REPLY_MODES = ['on', 'off', 'skip'] as const;
+
+export type ReplyMode = (typeof REPLY_MODES)[number];
+
+/** Undefined if the arguments are invalid. */
+export function replyModeIn(args: readonly string[]): ReplyMode | undefined {
+  return args.length === 3 ? REPLY_MODES.find((mode) => isWord(args[2], mode)) : undefined;
+}
