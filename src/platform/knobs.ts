@@ -38,6 +38,21 @@ const DEFAULTS = {
   /** A link opens its further subflows when it carries this much long data in a second. Less delays nobody. */
   linkBusyBytes: 64 * KIB,
 
+  // Sessions and retained messages.
+
+  /** The commands that share one unit of the replication stream, and one mark. */
+  sessionUnitCommands: 256,
+  /** A replica has to copy a transaction that does not arrive in one read, so a larger unit takes no further client. */
+  sessionOpenUnitBytes: 12 * KIB,
+  /** The mark that the sessions of a unit share. A session that does not fit gets its own. */
+  sessionSharedMarkBytes: 32 * KIB,
+  /** Replicas keep this much of a session's replies until its next mark. For more they are told when the proxy has confirmed them. */
+  sessionLargeMarkBytes: KIB,
+  /** A mark has a copy of a shorter reply, and may name a read for a longer one. */
+  sessionReferencedBytes: 256,
+  /** Subscribers get their position in the message backlog again when it has grown by this much. */
+  messagePositionIntervalBytes: 64 * KIB,
+
   // The clients of a server.
 
   /** Output beyond this is written before the rest of a pipeline is executed. */

@@ -9,13 +9,12 @@ import type { Propagation, UnitOwner } from '../server/dispatch/propagation.js';
 import type { Recorder } from './recorder.js';
 import type { Place } from './records.js';
 import type { Session } from './session.js';
-import { SharedMarkWriter } from './shared-mark.js';
+import type { SharedMarkWriter } from './shared-mark.js';
 
 export class OpenUnit implements UnitOwner {
   /** The session whose commands are being executed. */
   running: Recorder | null = null;
   private readonly parked: Recorder[] = [];
-  private readonly mark = new SharedMarkWriter();
   /** The stream has a shared mark that no whole states have followed. */
   private hasSharedMarks = false;
   private knownReplicas: Replicas['list'] | null = null;
@@ -24,6 +23,7 @@ export class OpenUnit implements UnitOwner {
   constructor(
     private readonly propagation: Propagation,
     private readonly replicas: Replicas,
+    private readonly mark: SharedMarkWriter,
   ) {}
 
   /** Keeps the unit open after the input of a client. */

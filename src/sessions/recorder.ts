@@ -15,25 +15,18 @@ import type { Command } from '../server/dispatch/command.js';
 import type { Server } from '../server/server.js';
 import type { OpenUnit } from './open-unit.js';
 import { parseRecord, propagateRecord, StateEncoder, withEntries, type Place } from './records.js';
-import { collectReads, LEAST_REFERENCED_BYTES, type References, type Source } from './references.js';
+import { collectReads, type References, type Source } from './references.js';
 import type { ReplyTagger } from './reply-tagger.js';
 import { beforeScript, markRefusal, wasRefused, type ScriptStart } from './script-refusals.js';
 import { isHarmless, isRepeatable, LONGEST_HARMLESS_BYTES, mayTellSecret } from './secrets.js';
 import type { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
 
-/** Below the amount of output that the server writes in the middle of a pipeline. */
-const SHARED_UNIT_REPLY_BYTES = 32 * 1024;
-const SHARED_UNIT_COMMANDS = 256;
-/** A replica has to copy a transaction that does not arrive in one read, so a larger unit takes no further client. */
-const OPEN_UNIT_BYTES = 12 * 1024;
 /** The first byte of the line that tells the proxy the count of writes. No reply begins with it. */
 const WRITE_COUNT = 64;
 /** After these errors the proxy sends a command again. */
 const TEMPORARY_REFUSAL = /^(?:EXECABORT .*: )?(?:NOREPLICAS|NOTLEADING|LOADING|MISCONF) /;
 
-/** Replicas keep this much of a session's replies until its next mark. For more they are told when the proxy has confirmed them. */
-const FEW_REPLY_BYTES = 1024;
 /** A replica that has dropped a session for lack of memory can only take it again from a mark with its whole id. */
 const WHOLE_MARK_INTERVAL_MS = 10_000;
 
@@ -128,24 +121,25 @@ export class Recorder implements ClientSession {
 
   endCommand(): void {
     const { client } = this;
-    const { propagation, blocking } = this.server;
+    const { propagation, blocking, knobs } = this.server;
     if (client.postponed !== null) this.state = State.Idle;
     else if (client.blocked !== null) this.state = State.Waiting;
     else if (this.state !== State.Idle) this.record(this.hasChangedDataset);
     if (propagation.length > this.unitLengthBefore) this.noteChange();
+    // The unit must end before the server writes output in the middle of a pipeline.
     const isShared =
       this.command?.isTimedInRuns === true &&
-      client.reply.pendingBytes < SHARED_UNIT_REPLY_BYTES &&
-      propagation.length < SHARED_UNIT_COMMANDS &&
+      client.reply.pendingBytes < knobs.clientEarlyFlushBytes / 2 &&
+      propagation.length < knobs.sessionUnitCommands &&
       !blocking.hasReadyKeys;
     if (!isShared) this.endUnit();
   }
 
   endInput(): void {
-    const { dispatcher, sharedLinks, propagation } = this.server;
+    const { dispatcher, sharedLinks, propagation, knobs } = this.server;
     this.tagger?.tagNextReply();
     const staysOpen =
-      sharedLinks.isReading && !dispatcher.isExecuting && propagation.sizeBytes < OPEN_UNIT_BYTES;
+      sharedLinks.isReading && !dispatcher.isExecuting && propagation.sizeBytes < knobs.sessionOpenUnitBytes;
     if (!staysOpen) return this.endUnit();
     if (this.hasWritten) this.unit.park(this);
     this.leaveUnit();
@@ -191,7 +185,8 @@ export class Recorder implements ClientSession {
       this.encoder.propagate(propagation, marked, changed);
       this.wholeMarkAtMs = steadyNowMs + WHOLE_MARK_INTERVAL_MS;
     }
-    if (this.session.replies.sizeBytes > FEW_REPLY_BYTES) this.owner.onLargeMark(this);
+    if (this.session.replies.sizeBytes > this.server.knobs.sessionLargeMarkBytes)
+      this.owner.onLargeMark(this);
     marked.number = changed.number;
     marked.position = changed.position;
     return true;
@@ -298,7 +293,8 @@ export class Recorder implements ClientSession {
       else this.recordMissing();
     } else if (table.mayKeep(session, length)) {
       session.replies.append(reply, length, this.tagger?.tag);
-      if (length >= LEAST_REFERENCED_BYTES && session.version === 2) this.noteSources(isRequestValid);
+      if (length >= this.server.knobs.sessionReferencedBytes && session.version === 2)
+        this.noteSources(isRequestValid);
     } else {
       this.recordMissing();
     }

@@ -14,8 +14,6 @@ import type { Command } from '../server/dispatch/command.js';
 import type { Server } from '../server/server.js';
 import { mapEntries } from './reply-log.js';
 
-/** A shorter reply is copied. */
-export const LEAST_REFERENCED_BYTES = 256;
 const MOST_READS_PER_COMMAND = 16;
 const LONGEST_READ_BYTES = 4096;
 const LF = 10;
@@ -66,7 +64,8 @@ export class References {
         const { number, database, protocol, words } = sources[next];
         if (number < first + index || this.isLongerThan(rest.length, database, words)) continue;
         const part = this.read(database, protocol, words);
-        const at = part === null || part.length < LEAST_REFERENCED_BYTES ? -1 : rest.indexOf(part);
+        const at =
+          part === null || part.length < this.server.knobs.sessionReferencedBytes ? -1 : rest.indexOf(part);
         if (part === null || at < 0) continue;
         parts.push(rest.slice(0, at), [database, protocol, checksumOf(part), ...words]);
         rest = rest.slice(at + part.length);

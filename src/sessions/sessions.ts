@@ -32,7 +32,7 @@ import { ReplyTagger } from './reply-tagger.js';
 import { sessionCommand } from './session-command.js';
 import { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
-import { applySharedMark, isSharedMark } from './shared-mark.js';
+import { applySharedMark, isSharedMark, SharedMarkWriter } from './shared-mark.js';
 import { SpentSession } from './spent-session.js';
 import { handleOf, hasPartedBefore, ID_LENGTHS, type Token } from './token.js';
 
@@ -69,7 +69,11 @@ export class Sessions implements RecorderOwner {
   ) {
     this.table = new SessionTable(server.config.values);
     this.references = new References(server);
-    this.unit = new OpenUnit(server.propagation, replication.replicas);
+    this.unit = new OpenUnit(
+      server.propagation,
+      replication.replicas,
+      new SharedMarkWriter(server.knobs.sessionSharedMarkBytes),
+    );
     this.messages = new MessageKeeper(server, replication);
     server.propagation.owner = this.unit;
     server.commands.registerUnlisted(sessionCommand(this));

@@ -15,15 +15,19 @@ import type { Session } from './session.js';
 
 const PREFIX = `${SESSION_RECORD_PREFIX} `;
 const OK_ENTRY = withView(Buffer.from('5:+OK\r\n', 'latin1'));
-const MARK_BYTES = 32 * 1024;
 const HANDLE_BYTES = 4;
 const LONGEST_NUMBER_BYTES = 7;
 const LONGEST_HEAD_BYTES = HANDLE_BYTES + 5 * LONGEST_NUMBER_BYTES;
 const MORE = 128;
 
 export class SharedMarkWriter {
-  private readonly bytes = allocateBytes(MARK_BYTES);
-  private length = writeLatin1(this.bytes, 0, PREFIX);
+  private readonly bytes: Buffer;
+  private length: number;
+
+  constructor(private readonly capacityBytes: number) {
+    this.bytes = allocateBytes(capacityBytes);
+    this.length = writeLatin1(this.bytes, 0, PREFIX);
+  }
 
   /** Adds the replies between two places. Returns false if there is no room for them. */
   add({ handle, replies, writes }: Session, after: Place, upTo: Place): boolean {
@@ -32,7 +36,7 @@ export class SharedMarkWriter {
     const first = Math.min(Math.max(after.number + 1, replies.first), end);
     const from = Math.max(after.position, replies.startPosition);
     const entriesBytes = Math.max(0, upTo.position - from);
-    if (this.length + LONGEST_HEAD_BYTES + entriesBytes > MARK_BYTES) return false;
+    if (this.length + LONGEST_HEAD_BYTES + entriesBytes > this.capacityBytes) return false;
     if (writes > upTo.number || replies.first > end) return false;
     viewOf(bytes).setInt32(this.length, handle);
     let at = this.number(this.length + HANDLE_BYTES, upTo.number);

@@ -12,9 +12,8 @@ import { matchingPatterns } from '../../server/pubsub.js';
 import type { Server } from '../../server/server.js';
 import type { KeptMessage, MessageBacklog } from './message-backlog.js';
 
-/** A replay reads all messages after its place, so places are renewed after this time or this many bytes. */
+/** A replay reads all messages after its place, so places are renewed after this time at the latest. */
 const PLACE_INTERVAL_MS = 1000;
-const PLACE_INTERVAL_BYTES = 64 * 1024;
 const PLACE = /^(\w{1,64}):(\d{1,15})$/;
 
 export class Listeners {
@@ -46,7 +45,7 @@ export class Listeners {
   tick(backlog: MessageBacklog | null): void {
     const isDue =
       this.server.steadyNowMs - this.toldAtMs >= PLACE_INTERVAL_MS ||
-      (backlog?.end ?? 0) - this.toldPosition >= PLACE_INTERVAL_BYTES;
+      (backlog?.end ?? 0) - this.toldPosition >= this.server.knobs.messagePositionIntervalBytes;
     if (isDue) this.tellAll(backlog);
   }
 

@@ -40,6 +40,7 @@ import { checkQuickCorrection } from './quick-correction.js';
 import { checkRecovery } from './recovery.js';
 import { checkRecoveryFromLog } from './recovery-from-log.js';
 import { checkRecoveryFromSnapshot } from './recovery-from-snapshot.js';
+import { checkReplyTags } from './reply-tags.js';
 import { checkReturnedData } from './returned-data.js';
 import { checkSeparateElections } from './separate-elections.js';
 import { checkShardData } from './shard-data.js';
@@ -99,6 +100,7 @@ export function installCheckers(scene: Scene): void {
   checkAbandonedWrites(scene);
   checkEachCommandOnce(scene);
   checkSplitReplies(scene);
+  checkReplyTags(scene);
   checkEachMessageOnce(scene);
   checkAvailability(scene);
   checkMajorityServes(scene);

@@ -123,6 +123,7 @@ export class ServedWorld {
     try {
       const member = new Member(this.surroundingsOf(host, process), this.settingsOf(host, machine), end);
       machine.member = member;
+      this.parts.proxyOwners.set(host, member);
       process.processes.onSignal('SIGTERM', () => member.stop());
       member.start();
     } catch (error) {
@@ -138,6 +139,7 @@ export class ServedWorld {
     const front = new Front(this.surroundingsOf(host, process), access, parseMemberName(host), () =>
       process.exit(0),
     );
+    this.parts.proxyOwners.set(host, front);
     front.start();
     return front;
   }

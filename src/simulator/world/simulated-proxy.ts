@@ -40,6 +40,7 @@ export class SimulatedProxy {
     const settings = { host: '0.0.0.0', port: PORT, protectedMode: false, maxWaitMs: MAX_WAIT_MS };
     const login = { masterUsername: USER, masterPassword: () => `password-${this.password}` };
     const proxy = new Proxy(platform, { ...settings, ...login, ...target }, log);
+    world.proxyOwners.set(name, { proxy });
     proxy.start((error) => {
       if (error !== null) throw error;
     });

@@ -11,6 +11,7 @@ import type { Reply } from '../../client/reply.js';
 import { storeChecks } from '../../keyspace/store/checks.js';
 import type { DataService } from '../../launch/data-server.js';
 import { VirtualWorld, type VirtualProcess, type WorldOptions } from '../../platform/virtual/index.js';
+import type { Proxy } from '../../proxy/proxy.js';
 import type { Sentinel } from '../../sentinel/sentinel.js';
 import { SimulatedMember, type MemberDefinition } from './simulated-member.js';
 import type { MemberService } from './simulated-service.js';
@@ -37,6 +38,8 @@ export class SimulatedWorld {
   onStartFailure: (member: SimulatedMember, problem: string) => void = (member, problem) => {
     throw new Error(`${member.name}: ${problem}`);
   };
+  /** By host: the latest process that runs a proxy. */
+  readonly proxyOwners = new Map<string, { readonly proxy: Proxy | null }>();
   private readonly membersByName = new Map<string, SimulatedMember>();
   private readonly operator: VirtualProcess;
 
