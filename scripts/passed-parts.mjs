@@ -1,12 +1,13 @@
 /**
  * Knows which parts have changed since they last passed. A clean clone has no base to compare with, so test/passed-parts.json
- * keeps a digest of the own files with which each part has passed.
+ * keeps a digest of the own files with which each part has passed. For a release it also keeps the suites that have passed on
+ * exactly one state of all files.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { PARTS, ROOT, suiteOf } from './suites.mjs';
+import { PARTS, ROOT, suiteOf, SUITES } from './suites.mjs';
 
 export const RECORD = 'test/passed-parts.json';
 export const RECORDED_PARTS = Object.keys(PARTS).filter((part) => PARTS[part].isOnlyForReleases !== true);
@@ -56,8 +57,21 @@ function withHelpers(files, root) {
 }
 
 export function digestOf(part, root = ROOT) {
+  return hashFiles(ownFiles(part, root), root);
+}
+
+export function checkoutDigest(root = ROOT) {
+  return hashFiles(
+    filesIn(root)
+      .filter((path) => path !== RECORD)
+      .sort(),
+    root,
+  );
+}
+
+function hashFiles(paths, root) {
   const hash = createHash('sha256');
-  for (const path of ownFiles(part, root)) hash.update(`\0${path}\0`).update(readFileSync(join(root, path)));
+  for (const path of paths) hash.update(`\0${path}\0`).update(readFileSync(join(root, path)));
   return hash.digest('hex').slice(0, 16);
 }
 
@@ -68,8 +82,29 @@ export function changedParts(root = ROOT) {
 
 /** @param digest the part's digest when its run began, or null if it has failed. Then it counts as changed. */
 export function recordRun(part, digest, root = ROOT) {
-  const passed = { ...readRecord(root), [part]: digest };
-  const entries = RECORDED_PARTS.map((each) => [each, passed[each] ?? null]);
+  writeRecord({ ...readRecord(root), [part]: digest }, root);
+}
+
+/** The suites that a release still needs, because they have not passed on exactly these files. */
+export function pendingSuites(root = ROOT) {
+  const passed = suitesPassedOn(checkoutDigest(root), root);
+  return SUITES.filter((suite) => !passed.includes(suite));
+}
+
+/** @param digest that of the checkout when the run began */
+export function recordReleaseRun(suite, digest, hasPassed, root = ROOT) {
+  const others = suitesPassedOn(digest, root).filter((each) => each !== suite);
+  const suites = [...others, ...(hasPassed ? [suite] : [])].join(' ');
+  writeRecord({ ...readRecord(root), release: { digest, suites } }, root);
+}
+
+function suitesPassedOn(digest, root) {
+  const { release } = readRecord(root);
+  return release?.digest === digest ? release.suites.split(' ').filter(Boolean) : [];
+}
+
+function writeRecord(passed, root) {
+  const entries = [...RECORDED_PARTS, 'release'].map((each) => [each, passed[each] ?? null]);
   writeFileSync(join(root, RECORD), `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
 }
 

@@ -6,8 +6,17 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { Argument, program } from 'commander';
-import { changedParts, CheckoutError, digestOf, RECORD, recordRun } from './passed-parts.mjs';
-import { PARTS, ROOT } from './suites.mjs';
+import {
+  changedParts,
+  CheckoutError,
+  checkoutDigest,
+  digestOf,
+  pendingSuites,
+  RECORD,
+  recordReleaseRun,
+  recordRun,
+} from './passed-parts.mjs';
+import { PARTS, ROOT, SUITES } from './suites.mjs';
 
 const VITEST = join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
 const NUMBERS = /^(\d+) passed, (\d+) failed, (\d+) skipped$/gm;
@@ -18,14 +27,27 @@ program
   .action(() => runAll(['change', ...changedParts()]));
 program
   .command('release')
-  .description('Runs all parts, or those that are named.')
-  .addArgument(new Argument('[parts...]').choices(Object.keys(PARTS)))
+  .description('Runs all suites, or those that are named.')
+  .addArgument(new Argument('[suites...]').choices(SUITES))
   .option('--changed', 'only the parts whose own files have changed since they last passed')
-  .option('--list', 'print the parts instead of running them')
-  .action((named, { changed, list }) => {
-    const wanted = named.length > 0 ? named : Object.keys(PARTS);
-    const parts = changed ? changedParts().filter((part) => wanted.includes(part)) : wanted;
-    return list ? parts.forEach((part) => console.log(part)) : runAll(parts);
+  .option('--pending', 'only the suites that have not passed on exactly this source')
+  .option('--list', 'print the suites instead of running them')
+  .action((named, { changed, pending, list }) => {
+    const filters = [changed ? changedParts() : SUITES, pending ? pendingSuites() : SUITES];
+    const suites = (named.length > 0 ? named : SUITES).filter((suite) =>
+      filters.every((each) => each.includes(suite)),
+    );
+    return list ? suites.forEach((suite) => console.log(suite)) : runAll(suites, { isForRelease: true });
+  });
+program
+  .command('verify')
+  .description('Fails unless all suites have passed on exactly this source.')
+  .action(() => {
+    const pending = pendingSuites();
+    if (pending.length > 0)
+      program.error(
+        `These suites have not passed on this source: ${pending.join(', ')}.\nRun: npm run test:release -- --pending`,
+      );
   });
 try {
   await program.parseAsync();
@@ -34,18 +56,20 @@ try {
   program.error(error.message);
 }
 
-async function runAll(suites) {
+async function runAll(suites, { isForRelease = false } = {}) {
   const sums = { passed: 0, failed: 0, skipped: 0 };
   const lines = [];
   console.log(`Suites: ${suites.join(', ') || 'none'}`);
   for (const suite of suites) {
     const digest = suite in PARTS ? digestOf(suite) : null;
+    const checkout = isForRelease ? checkoutDigest() : null;
     const beganMs = performance.now();
     const counts = await runSuite(suite);
     for (const name of Object.keys(sums)) sums[name] += counts[name];
     // A test that was skipped for want of a program has shown nothing.
     if (digest !== null && (counts.failed > 0 || counts.skipped === 0))
       recordRun(suite, counts.failed > 0 ? null : digest);
+    if (checkout !== null) recordReleaseRun(suite, checkout, counts.failed + counts.skipped === 0);
     const seconds = ((performance.now() - beganMs) / 1000).toFixed(0);
     lines.push(`${seconds.padStart(6)} s  ${suite}: ${numbersLine(counts)}`);
   }

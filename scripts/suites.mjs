@@ -32,17 +32,25 @@ const CHANGE = [
   ...within('unit/server', 'active-expiry compaction peer-text'),
 ];
 
+/** The code that decides a reply, an acknowledgement or a vote, or that talks to another release. */
+const DISTRIBUTED = within(
+  'src',
+  'proxy/ sharing/ sessions/ client/ cluster/ migration/ sentinel/ failover/ replication/ persistence/',
+  'server/ serve/ administration/ launch/',
+);
+const SIMULATOR = within('src', 'simulator/ platform/virtual/ platform/knobs.ts');
+
 /**
  * `guards` has the beginnings of the paths that a part tests in depth. They are among its own files (passed-parts.mjs).
  */
 export const PARTS = {
   mutations: {
     tests: ['simulation/mutations/'],
-    guards: [...within('src/simulator', 'checkers/ linearizability/ scenarios/')],
+    guards: [...DISTRIBUTED, ...SIMULATOR],
   },
   simulations: {
     tests: within('simulation', 'seeds durable operator backups serve batch guide'),
-    guards: ['src/simulator/', 'src/failover/', 'src/replication/group/', 'scripts/simulate.mjs'],
+    guards: [...DISTRIBUTED, ...SIMULATOR, 'scripts/simulate.mjs'],
   },
   members: {
     tests: ['unit/serve/', ...within('simulation', 'needless-failovers')],
@@ -54,7 +62,7 @@ export const PARTS = {
   },
   upgrades: {
     tests: ['upgrade/'],
-    guards: within('src', 'serve/ administration/ failover/durable/ replication/group/'),
+    guards: [...DISTRIBUTED, 'src/config/version.ts'],
   },
   verdicts: {
     tests: [

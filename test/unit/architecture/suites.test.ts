@@ -4,8 +4,17 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { changedParts, digestOf, RECORD, RECORDED_PARTS, recordRun } from '../../../scripts/passed-parts.mjs';
-import { PARTS, ROOT, staleNames, suiteOf } from '../../../scripts/suites.mjs';
+import {
+  changedParts,
+  checkoutDigest,
+  digestOf,
+  pendingSuites,
+  RECORD,
+  RECORDED_PARTS,
+  recordReleaseRun,
+  recordRun,
+} from '../../../scripts/passed-parts.mjs';
+import { PARTS, ROOT, staleNames, suiteOf, SUITES } from '../../../scripts/suites.mjs';
 import { textOf } from '../../support/documentation.js';
 
 test('each name in the table fits a file', () => {
@@ -60,7 +69,28 @@ describe('after all parts have passed', () => {
     expect(changedParts(root)).toEqual(['mutations']);
     rmSync(join(root, 'docs/operating.md'));
     write('src/serve/new.ts');
-    expect(changedParts(root).sort()).toEqual(['guides', 'members', 'mutations', 'upgrades']);
+    expect(changedParts(root).sort()).toEqual(['guides', 'members', 'mutations', 'simulations', 'upgrades']);
+  });
+
+  test.each(['proxy', 'cluster', 'sentinel', 'sessions', 'persistence/aof', 'replication/replica', 'server'])(
+    'a change in src/%s runs the mutations, the seeds and the upgrades',
+    (directory) => {
+      const { root, write } = checkout();
+      write(`src/${directory}/new.ts`);
+      expect(changedParts(root)).toEqual(['mutations', 'simulations', 'upgrades']);
+    },
+  );
+
+  test('a release needs every suite on its exact source', () => {
+    const { root, write } = checkout();
+    expect(pendingSuites(root)).toEqual(SUITES);
+    for (const suite of SUITES) recordReleaseRun(suite, checkoutDigest(root), true, root);
+    expect(pendingSuites(root)).toEqual([]);
+    recordReleaseRun('wine', checkoutDigest(root), false, root);
+    expect(pendingSuites(root)).toEqual(['wine']);
+    write('src/resp/new.ts');
+    recordReleaseRun('wine', checkoutDigest(root), true, root);
+    expect(pendingSuites(root)).toEqual(SUITES.filter((suite) => suite !== 'wine'));
   });
 
   test('a helper belongs to a part unless a test of each change uses it', () => {
