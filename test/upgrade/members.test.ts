@@ -1,6 +1,8 @@
 /** A group of the last release is upgraded member by member, while a client without retries writes. */
 import { describe, expect, test } from 'vitest';
 import { fieldsOf } from '../../src/client/reply.js';
+import { PASSWORD } from '../../src/simulator/serve/served-world.js';
+import { VirtualClient } from '../support/proxied-cluster.js';
 import { connect, THREE } from '../support/served-calls.js';
 import { DEFAULT_TIMES } from '../support/silent-machines.js';
 import { MixedGroup } from './mixed-group.js';
@@ -29,27 +31,47 @@ function survivesItsMaster(group: MixedGroup): void {
   group.expectAllWrites();
 }
 
+function replacesSilentMasterQuickly(group: MixedGroup): void {
+  const { master } = group;
+  group.worldOf(master).freeze(master);
+  group.current.advance(1000);
+  expect(
+    [...group.released.masters, ...group.current.masters].filter((host) => host !== master),
+  ).toHaveLength(1);
+  group.expectAllWrites();
+}
+
 test.each(['b', 'bc'])(
-  'a silent master of the last release has the whole timeout beside upgraded %s',
+  'a silent master of the last release is replaced quickly beside upgraded %s',
   (hosts) => {
     const group = new MixedGroup({ ...THREE, ...DEFAULT_TIMES });
     for (const host of hosts) group.restart(host);
-    group.released.freeze('a');
-    group.current.advance(2500);
-    expect([...group.released.masters, ...group.current.masters]).toEqual(['a']);
-    group.expectAllWrites();
+    replacesSilentMasterQuickly(group);
   },
 );
 
-test('a silent upgraded master is replaced with the vote of the last release, after its timeout', () => {
+test('a silent upgraded master is replaced quickly with the vote of the last release', () => {
   const group = new MixedGroup({ ...THREE, ...DEFAULT_TIMES });
   for (const host of 'bca') group.restart(host);
   group.restart('a', group.released);
+  replacesSilentMasterQuickly(group);
+});
+
+test('a successor of the last release gives an upgraded proxy the replies of an upgraded master', () => {
+  const group = new MixedGroup(THREE);
+  const { current } = group;
+  for (const host of 'bca') group.restart(host);
   const { master } = group;
-  group.current.freeze(master);
-  group.current.advance(2500);
-  expect([...group.released.masters, ...group.current.masters]).toEqual([master]);
-  group.expectAllWrites();
+  for (const host of group.hosts) if (host !== master) group.restart(host, group.released);
+  current.startFront('sidecar', THREE);
+  current.advance(1000);
+  const client = new VirtualClient(current.parts, 'application', { host: 'sidecar', port: 6379 });
+  expect(client.pipeline(['AUTH', PASSWORD], 'INCR n')).toEqual(['OK', 1]);
+  current.virtualWorld.network.partitionOneWay([master], ['sidecar']);
+  client.send('INCR n', 'PING', 'SET n 0 NX', 'INCRBY n 10');
+  current.advance(100);
+  current.losePower(master);
+  expect([...client.take(4), client.call('GET n')]).toEqual([2, 'PONG', null, 12, '12']);
 });
 
 describe.each([
