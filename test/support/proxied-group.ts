@@ -1,6 +1,7 @@
 /** A master, a replica and a sentinel in virtual time, with a proxy before them. */
 import { createLogger } from '../../src/log/logger.js';
 import { Proxy } from '../../src/proxy/proxy.js';
+import type { ProxySettings } from '../../src/proxy/settings.js';
 import {
   MASTER_NAME,
   SENTINEL_PORT,
@@ -18,7 +19,7 @@ export class ProxiedGroup {
   readonly logLines: string[] = [];
   private clientCount = 0;
 
-  constructor() {
+  constructor(overrides: Partial<ProxySettings> = {}) {
     const { world } = this;
     world.startServer(MASTER, null, []);
     world.startServer(REPLICA, MASTER, []);
@@ -29,7 +30,7 @@ export class ProxiedGroup {
     const log = createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' });
     const sentinels = [{ host: world.address('sentinel-1'), port: SENTINEL_PORT }];
     const settings = { sentinels, name: MASTER_NAME, host: '0.0.0.0', port: 6380, protectedMode: false };
-    this.proxy = new Proxy(platform, settings, log);
+    this.proxy = new Proxy(platform, { ...settings, ...overrides }, log);
     this.proxy.start(() => undefined);
     world.until(() => this.proxy.master !== null);
   }

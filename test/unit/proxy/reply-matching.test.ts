@@ -1,0 +1,201 @@
+/** A client never gets the reply of another command, even if the proxy and the master disagree about the commands. */
+import fc from 'fast-check';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { Lane } from '../../../src/proxy/cluster/lanes/lane.js';
+import { ReplyOrder } from '../../../src/proxy/cluster/order/reply-order.js';
+import type { Output } from '../../../src/proxy/framing/output.js';
+import { CommandSequence } from '../../../src/proxy/links/command-sequence.js';
+import { LinkWriter } from '../../../src/proxy/links/link-writer.js';
+import { CommandQueue } from '../../../src/proxy/state/command-queue.js';
+import { tagOf } from '../../../src/resp/reply-tags.js';
+import { GateRank } from '../../../src/server/dispatch/gates.js';
+import { patch, type Patch } from '../../simulation/mutations/patch.js';
+import { ProxiedCluster, type VirtualClient } from '../../support/proxied-cluster.js';
+import { MASTER, ProxiedGroup } from '../../support/proxied-group.js';
+import { encodeRequest, ErrorReply } from '../../support/resp.js';
+
+function untilTestEnds(patches: Patch[]): void {
+  onTestFinished(() => patches.forEach((each) => each.remove()));
+}
+
+/** Puts a command in front of the client's next ones, past the numbering. */
+function injectCommand(...words: string[]): void {
+  let isPending = true;
+  untilTestEnds(
+    patch(
+      LinkWriter,
+      'sendUpTo',
+      (original) =>
+        function (this: LinkWriter, end) {
+          if (isPending) (this as unknown as { output: Output }).output.add(encodeRequest(words));
+          isPending = false;
+          original.call(this, end);
+        },
+    ),
+  );
+}
+
+function expectMismatch(
+  { proxy, logLines }: ProxiedGroup | ProxiedCluster,
+  client: VirtualClient,
+  commands: number,
+): void {
+  const codes = client
+    .take(commands + 1)
+    .map((reply) => (reply instanceof ErrorReply ? reply.text.split(' ')[0] : reply));
+  expect(codes).toEqual(new Array(commands).fill('UNCONFIRMED'));
+  expect([client.isClosed, proxy.counters.replyMismatches]).toEqual([true, 1]);
+  expect(logLines.filter((line) => line.includes('Reply mismatch'))).toHaveLength(1);
+}
+
+it.each([
+  ['with tags', false],
+  ['of a release without tags', true],
+])('a keep-alive during the opening of a session shifts no reply at a master %s', (_, refusesTags) => {
+  const group = new ProxiedGroup({ maxClientBytes: 64 * 1024 });
+  const { world } = group;
+  world.service(MASTER).server.gates.add({
+    rank: GateRank.Admission,
+    refusal: (_client, { fullName }) =>
+      refusesTags && fullName === 'session|version' ? 'ERR unknown version' : null,
+  });
+  const [client, operator] = [group.connect(), group.connect(MASTER)];
+  operator.pipeline('SET lock theirs', 'CLIENT PAUSE 1500 WRITE');
+  const upload = encodeRequest(['SET', 'large', 'x'.repeat(200_000)]);
+  client.connection.write(upload.subarray(0, 100_000));
+  world.advance(2000);
+  client.connection.write(upload.subarray(100_000));
+  expect([...client.take(1), client.call('SET first 1')]).toEqual(['OK', 'OK']);
+
+  group.network.partitionOneWay(['proxy'], [MASTER]);
+  client.send('SET lock mine NX', 'INCRBY n 7');
+  world.advance(20);
+  world.losePower(MASTER);
+  expect(client.take(2)).toEqual([null, 7]);
+  expect(group.proxy.counters.replyMismatches).toBe(0);
+});
+
+it('inline, rewritten, blocked and subscribing commands match their tags', () => {
+  const group = new ProxiedGroup();
+  const client = group.connect();
+  client.call('SET k v');
+  client.connection.write(Buffer.from('ping\n\r\nINCR   n\r\n'));
+  expect(client.take(2)).toEqual(['PONG', 1]);
+  expect(client.call('BLPOP list 0.0100')).toBeNull();
+  expect(client.call('XREAD BLOCK 10 STREAMS stream $')).toBeNull();
+  client.send('CLIENT REPLY SKIP', 'INCR n', 'SUBSCRIBE a b', 'UNSUBSCRIBE', 'NONSENSE', 'INCR n');
+  expect(client.take(6).at(-1)).toBe(3);
+  expect(group.proxy.counters.replyMismatches).toBe(0);
+});
+
+describe.each([[['PING']], [['SET', 'other', 'value']]])('an uncounted %j', (words) => {
+  it('is noticed before its reply reaches the client', () => {
+    const group = new ProxiedGroup();
+    const [client, bystander] = [group.connect(), group.connect()];
+    client.call('SET lock theirs');
+    injectCommand(...words);
+    client.send('SET lock mine NX', 'INCR n');
+    expectMismatch(group, client, 2);
+    expect(bystander.call('GET lock')).toBe('theirs');
+  });
+
+  it('is noticed before a stored reply is used', () => {
+    const group = new ProxiedGroup();
+    const client = group.connect();
+    client.call('SET lock theirs');
+    group.network.partitionOneWay([MASTER], ['proxy']);
+    injectCommand(...words);
+    // The replica does not learn of the last read, so the count of commands alone would fit.
+    client.send('SET lock mine NX', 'INCR n', 'GET n');
+    group.world.advance(20);
+    group.world.losePower(MASTER);
+    expectMismatch(group, client, 3);
+    expect(group.logLines.join()).toContain('a stored reply');
+  });
+});
+
+describe('in front of a cluster the client is disconnected', () => {
+  it('after an uncounted command at one shard', () => {
+    const cluster = new ProxiedCluster({ replicas: 0 });
+    const client = cluster.connect();
+    client.call('MSET a 1 b 2');
+    injectCommand('PING');
+    client.send('MGET a b', 'INCR a');
+    expectMismatch(cluster, client, 2);
+  });
+
+  it.each([
+    ['MGET a b', '*0\r\n'],
+    ['DEL a b', '+OK\r\n'],
+    ['MSET a 1 b 2', ':1\r\n'],
+  ])('when a part of %s gets %j', (command, reply) => {
+    const cluster = new ProxiedCluster({ replicas: 0 });
+    const client = cluster.connect();
+    untilTestEnds(
+      patch(
+        Lane,
+        'add',
+        (original) =>
+          function (this: Lane) {
+            original.call(this, Buffer.from(reply));
+          },
+      ),
+    );
+    client.send(command);
+    expectMismatch(cluster, client, 1);
+  });
+
+  it('when a command gets a second reply', () => {
+    const cluster = new ProxiedCluster({ replicas: 0 });
+    const client = cluster.connect();
+    client.call('INCR a');
+    untilTestEnds(
+      patch(
+        ReplyOrder,
+        'reply',
+        (original) =>
+          function (this: ReplyOrder, number, ...reply) {
+            original.call(this, number - 1, ...reply);
+          },
+      ),
+    );
+    client.send('INCR a');
+    expectMismatch(cluster, client, 1);
+  });
+});
+
+it('a sequence agrees with a plain list of all commands', () => {
+  const step = fc.tuple(fc.constantFrom('client', 'rewritten', 'own', 'reply', 'reply'), fc.nat(50));
+  fc.assert(
+    fc.property(fc.array(step, { size: 'medium' }), (steps) => {
+      const queue = new CommandQueue({ usedBytes: 0 });
+      const sequence = new CommandSequence(queue);
+      const pending: { isOwn: boolean; tag: number; answer(): void }[] = [];
+      let count = 0;
+      for (const [action, size] of steps) {
+        if (action === 'reply') {
+          pending.shift()?.answer();
+        } else if (action === 'own') {
+          const command = sequence.addOwn(size);
+          pending.push({
+            isOwn: true,
+            tag: tagOf(++count, size),
+            answer: () => sequence.onOwnAnswered(command),
+          });
+        } else {
+          const bytes = encodeRequest(['GET', 'k'.repeat(size)]);
+          queue.append(bytes);
+          if (action === 'client') sequence.addClientCommands(1);
+          else sequence.addRewritten(size);
+          pending.push({
+            isOwn: false,
+            tag: tagOf(++count, action === 'client' ? bytes.length : size),
+            answer: () => queue.shift(),
+          });
+        }
+        expect(sequence.lastAnswered).toBe(count - pending.length);
+        expect(sequence.unanswered()).toEqual(pending.map(({ isOwn, tag }) => ({ isOwn, tag })));
+      }
+    }),
+  );
+});
