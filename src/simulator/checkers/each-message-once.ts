@@ -20,6 +20,11 @@ export function checkEachMessageOnce(scene: Scene): void {
   const subscriptions: Subscription[] = [];
   scene.on('published', (publication) => publications.push(publication));
   scene.on('subscribing', (subscription) => subscriptions.push(subscription));
+  // As in Redis, DEBUG RELOAD drops expired keys without an event.
+  let reloadedMs = -Infinity;
+  scene.on('fault', (fault) => {
+    if (fault.kind === 'command' && fault.args.includes('RELOAD')) reloadedMs = scene.nowMs;
+  });
   scene.on('subscriber-closed', (name) => {
     const isPlain = plan.kind !== 'serve' && (plan.durability?.acknowledgements ?? 0) === 0;
     if (isPlain || plan.subscribers === 'stay')
@@ -34,7 +39,10 @@ export function checkEachMessageOnce(scene: Scene): void {
     for (const subscription of subscriptions) {
       for (const whole of subscription.series) {
         const series = { ...whole, numbers: whole.numbers.filter((number) => numbers.has(number)) };
-        const problem = findDisorder(series) ?? findGap(series, subscription, guaranteed);
+        const due = series.name.endsWith('expired')
+          ? guaranteed.filter(({ sentMs }) => sentMs > reloadedMs)
+          : guaranteed;
+        const problem = findDisorder(series) ?? findGap(series, subscription, due);
         if (problem !== null) scene.violate('each-message-once', `${series.name}: ${problem}`);
       }
     }

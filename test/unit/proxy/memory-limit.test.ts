@@ -1,0 +1,65 @@
+/** Commands at the proxy's memory limit while its master changes or is gone. */
+import { describe, expect, test } from 'vitest';
+import { encodeCommand } from '../../../src/resp/command-writer.js';
+import type { VirtualClient } from '../../support/proxied-cluster.js';
+import { MASTER, ProxiedGroup, REPLICA } from '../../support/proxied-group.js';
+import { ErrorReply } from '../../support/resp.js';
+
+const LIMIT_BYTES = 64 * 1024;
+const setOf = (valueBytes: number): Buffer => encodeCommand(['SET', 'large', 'x'.repeat(valueBytes)]);
+const codesOf = (client: VirtualClient, count: number) =>
+  client.take(count).map((reply) => (reply instanceof ErrorReply ? reply.text.split(' ')[0] : reply));
+
+test('a large command whose upload ends during a switchover gets TRYAGAIN, and the connection goes on', () => {
+  const group = new ProxiedGroup({ maxClientBytes: LIMIT_BYTES });
+  const { world } = group;
+  const client = group.connect();
+  const upload = setOf(2 * LIMIT_BYTES);
+  client.connection.write(upload.subarray(0, -100));
+  world.advance(50);
+  world.member(MASTER).process.pause();
+  world.until(() => world.member(REPLICA).dataService?.server.role === 'master');
+  client.connection.write(upload.subarray(-100));
+
+  expect(codesOf(client, 1)).toEqual(['TRYAGAIN']);
+  expect(client.pipeline('EXISTS large', 'INCR count')).toEqual([0, 1]);
+});
+
+describe('when the waiting commands reach the limit without a master', () => {
+  function withoutMaster() {
+    const group = new ProxiedGroup({ maxClientBytes: LIMIT_BYTES });
+    const client = group.connect();
+    expect(client.call('PING')).toBe('PONG');
+    group.world.member(MASTER).kill();
+    group.world.advance(50);
+    return { group, client };
+  }
+
+  test('a MULTI that has arrived in part still begins its transaction', () => {
+    const { client } = withoutMaster();
+    const multi = encodeCommand(['MULTI']);
+    client.connection.write(Buffer.concat([setOf(LIMIT_BYTES - 40), multi.subarray(0, -3)]));
+    expect(codesOf(client, 1)).toEqual(['MASTERDOWN']);
+    client.connection.write(multi.subarray(-3));
+    client.send('INCR count', 'DISCARD', 'EXISTS count');
+
+    expect(codesOf(client, 4)).toEqual(['OK', 'QUEUED', 'OK', 0]);
+  });
+
+  test('CLIENT REPLY still mutes the commands that fail, unless it is invalid', () => {
+    const { group, client } = withoutMaster();
+    client.send(
+      'CLIENT REPLY SKIP',
+      'INCR count',
+      'CLIENT REPLY OFF',
+      'INCR count',
+      'CLIENT REPLY ON',
+      'CLIENT REPLY',
+    );
+    client.connection.write(setOf(LIMIT_BYTES));
+    expect(codesOf(client, 3)).toEqual(['OK', 'MASTERDOWN', 'MASTERDOWN']);
+    group.world.until(() => group.proxy.master !== null);
+
+    expect(client.call('INCR count')).toBe(1);
+  });
+});
