@@ -32,7 +32,7 @@ const BATCHES = [
 ];
 
 const { seeds, from, checkout, unreached } = program
-  .option('--seeds <count>', 'the runs of each batch', '10')
+  .option('--seeds <count>', 'the runs of each batch', '6')
   .option('--from <seed>', 'the first seed', '1')
   .option('--checkout <directory>', 'measure another built checkout', (path) => resolve(path), root)
   .option('--unreached <file>', 'list the unreached branches in this file')

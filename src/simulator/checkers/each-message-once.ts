@@ -6,6 +6,7 @@
  *   ends may lack its last messages, but none before those that it has got. Only messages that overlap an excused loss of writes are exempt.
  * - The proxy closes a subscriber only before durable servers, and never in a plan whose subscribers stay.
  */
+import { finalMasters } from '../run/final-masters.js';
 import type { Excuse } from '../run/loss-windows.js';
 import type { Scene } from '../run/scene.js';
 import { EVENT_KEY, LONGEST_LIFE_MS, NEWS, type Publication } from '../workload/publishing-client.js';
@@ -20,11 +21,7 @@ export function checkEachMessageOnce(scene: Scene): void {
   const subscriptions: Subscription[] = [];
   scene.on('published', (publication) => publications.push(publication));
   scene.on('subscribing', (subscription) => subscriptions.push(subscription));
-  // As in Redis, DEBUG RELOAD drops expired keys without an event.
-  let reloadedMs = -Infinity;
-  scene.on('fault', (fault) => {
-    if (fault.kind === 'command' && fault.args.includes('RELOAD')) reloadedMs = scene.nowMs;
-  });
+  const mustExpire = watchExpiry(scene);
   scene.on('subscriber-closed', (name) => {
     const isPlain = plan.kind !== 'serve' && (plan.durability?.acknowledgements ?? 0) === 0;
     if (isPlain || plan.subscribers === 'stay')
@@ -39,9 +36,7 @@ export function checkEachMessageOnce(scene: Scene): void {
     for (const subscription of subscriptions) {
       for (const whole of subscription.series) {
         const series = { ...whole, numbers: whole.numbers.filter((number) => numbers.has(number)) };
-        const due = series.name.endsWith('expired')
-          ? guaranteed.filter(({ sentMs }) => sentMs > reloadedMs)
-          : guaranteed;
+        const due = series.name.endsWith('expired') ? guaranteed.filter(mustExpire) : guaranteed;
         const problem = findDisorder(series) ?? findGap(series, subscription, due);
         if (problem !== null) scene.violate('each-message-once', `${series.name}: ${problem}`);
       }
@@ -64,6 +59,20 @@ function judgeOf({ plan, lossWindows }: Scene): (publication: Publication) => Ex
     if (hasPlainShard && topic === NEWS) return 'asynchronous replication';
     return excuseOf({ sentMs, answeredMs: answeredMs + (topic.endsWith(EVENT_KEY) ? EXPIRY_MS : 0) });
   };
+}
+
+/** As in Redis, DEBUG RELOAD drops expired keys without an event, and a master whose clock was set back keeps them. */
+function watchExpiry(scene: Scene): (publication: Publication) => boolean {
+  let reloadedMs = -Infinity;
+  let hasClockJumped = false;
+  scene.on('fault', (fault) => {
+    if (fault.kind === 'command' && fault.args.includes('RELOAD')) reloadedMs = scene.nowMs;
+    hasClockJumped ||= fault.kind === 'clock-jump';
+  });
+  const isKept = (key: string): boolean =>
+    finalMasters(scene).some(({ service }) => service.server.keyspace.databases[0].exists(key));
+  return ({ topic, number, sentMs }) =>
+    sentMs > reloadedMs && !(hasClockJumped && isKept(`${topic}${number}`));
 }
 
 function findDisorder({ numbers, isOrdered }: Series): string | null {

@@ -36,6 +36,7 @@ const is = (expected: Reply) => (reply: Reply) => reply === expected;
 const isNumber = (reply: Reply): boolean => typeof reply === 'number';
 const isErrorWith = (text: string) => (reply: Reply) =>
   reply instanceof ReplyError && reply.message.includes(text);
+const beginsWith = (first: string) => (reply: Reply) => Array.isArray(reply) && reply[0] === first;
 const isLengthAnd = (value: string) => (reply: Reply) =>
   Array.isArray(reply) && isNumber(reply[0]) && reply[1] === value;
 
@@ -86,6 +87,15 @@ export const FORMS: readonly Form[] = [
   ({ key, word }) =>
     other(step(['EVAL', 'return redis.error_reply(ARGV[1])', '1', key, `ERR ${word}`], isErrorWith(word))),
   () => other(step(['SESSION', 'END'], isErrorWith('through a proxy'))),
-  () => other(step(['HELLO', '2'], (reply) => Array.isArray(reply) && reply[0] === 'server')),
+  () => other(step(['HELLO', '2'], beginsWith('server'))),
   () => other(step(['WAIT', '1', '50'], isNumber)),
+  () => other(step(['WAITAOF', '0', '1', '50'], (reply) => Array.isArray(reply) && reply.every(isNumber))),
+  // A session does not keep the replies of these two.
+  ({ word }) => other(step(['UNKNOWN', word], isErrorWith('unknown command'))),
+  () => other(step(['CONFIG', 'GET', 'databases'], beginsWith('databases'))),
+  ({ key }) => other(step(['HSCAN', `${key}-missing`, '0'], beginsWith('0'))),
+  ({ key }) => other(step(['WATCH', key]), step(['UNWATCH'])),
+  // The first element is often large, so these replies fill the session before the write.
+  ({ key, value, isElement }) => write(step(['LINDEX', key, '0'], isElement), step(['LINDEX', key, '0'], isElement), step(['RPUSH', key, value], isNumber)),
+  ({ key, word, isElement }) => other(step(['CLIENT', 'REPLY', 'OFF'], null), step(['LINDEX', key, '0'], null), step(['ECHO', word], null), step(['CLIENT', 'REPLY', 'ON']), step(['LINDEX', key, '0'], isElement)),
 ];

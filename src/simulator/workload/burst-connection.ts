@@ -60,7 +60,7 @@ export class BurstConnection implements PacedLinkOwner {
       readPauseMs: oneOf(random, [0, 0, 100, 3000]),
     };
     // Some forms hide the faults of others, for example by ending the session.
-    this.forms = [push, push, ...FORMS.filter(() => random.fraction() < 0.2)];
+    this.forms = [push, push, ...FORMS.filter(() => random.fraction() < 0.15)];
     this.thinkMs = oneOf(random, [50, 200, 1000]);
     this.pipelinesLeft = between(random, 1, 40);
     this.link = new PacedLink(owner.process, owner.proxy, this);

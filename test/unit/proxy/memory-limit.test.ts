@@ -1,8 +1,9 @@
 /** Commands at the proxy's memory limit while its master changes or is gone. */
 import { describe, expect, test } from 'vitest';
+import type { MasterRoute } from '../../../src/proxy/servers/master-route.js';
 import { encodeCommand } from '../../../src/resp/command-writer.js';
 import type { VirtualClient } from '../../support/proxied-cluster.js';
-import { MASTER, ProxiedGroup, REPLICA } from '../../support/proxied-group.js';
+import { MASTER, ProxiedGroup } from '../../support/proxied-group.js';
 import { ErrorReply } from '../../support/resp.js';
 
 const LIMIT_BYTES = 64 * 1024;
@@ -10,15 +11,15 @@ const setOf = (valueBytes: number): Buffer => encodeCommand(['SET', 'large', 'x'
 const codesOf = (client: VirtualClient, count: number) =>
   client.take(count).map((reply) => (reply instanceof ErrorReply ? reply.text.split(' ')[0] : reply));
 
-test('a large command whose upload ends during a switchover gets TRYAGAIN, and the connection goes on', () => {
+test.each([['SET', 'large'], ['MGET', 'large']])('a large %s whose upload ends during a failover gets TRYAGAIN, and the connection goes on', (name, key) => {
   const group = new ProxiedGroup({ maxClientBytes: LIMIT_BYTES });
   const { world } = group;
   const client = group.connect();
-  const upload = setOf(2 * LIMIT_BYTES);
+  const upload = encodeCommand([name, key, 'x'.repeat(2 * LIMIT_BYTES)]);
   client.connection.write(upload.subarray(0, -100));
   world.advance(50);
   world.member(MASTER).process.pause();
-  world.until(() => world.member(REPLICA).dataService?.server.role === 'master');
+  world.until(() => (group.proxy['servers'] as MasterRoute).isHolding);
   client.connection.write(upload.subarray(-100));
 
   expect(codesOf(client, 1)).toEqual(['TRYAGAIN']);

@@ -8,8 +8,8 @@ const KIB = 1024;
 /** The range of each shrunk value. */
 const RANGES: Readonly<Record<KnobName, readonly [least: number, most: number]>> = {
   // The pipelines of clients with small values fit into these, so the checkers excuse no error of theirs.
-  proxyClientBytes: [4 * KIB, 8 * KIB],
-  proxyGuaranteedBytes: [4 * KIB, 6 * KIB],
+  proxyClientBytes: [5 * KIB, 8 * KIB],
+  proxyGuaranteedBytes: [4 * KIB, 5 * KIB],
   'session-max-reply-bytes': [4 * KIB, 32 * KIB],
 
   proxyTotalBytes: [8 * KIB, 256 * KIB],

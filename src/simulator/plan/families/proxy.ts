@@ -17,7 +17,7 @@ export const proxy: Family = {
     if (plan.kind === 'cluster') pushAll(faults, drawBreaksInMoves(random, plan));
     return withFaults(
       {
-        ...plan,
+        ...(plan.kind === 'cluster' && random.chance(0.5) ? withDurableShards(plan) : plan),
         proxyClients: between(random, 1, 3),
         subscribers: 'may be closed',
         hasBlockedReader: true,
@@ -29,6 +29,13 @@ export const proxy: Family = {
     );
   },
 };
+
+/** Subscribers outlast a failover only if every shard is durable. */
+function withDurableShards(plan: ClusterPlan): ClusterPlan {
+const { topology, durability } = plan;
+const replicas = topology.replicas.map((count) => Math.max(count, durability?.acknowledgements ?? 0));
+return { ...plan, topology: { ...topology, replicas } };
+}
 
 function drawFault(random: SeededRandom, plan: SentinelPlan | ClusterPlan): Fault {
   const times = drawTimes(random, plan);
