@@ -96,6 +96,18 @@ export const FORMS: readonly Form[] = [
   ({ key }) => other(step(['HSCAN', `${key}-missing`, '0'], beginsWith('0'))),
   ({ key }) => other(step(['WATCH', key]), step(['UNWATCH'])),
   // The first element is often large, so these replies fill the session before the write.
-  ({ key, value, isElement }) => write(step(['LINDEX', key, '0'], isElement), step(['LINDEX', key, '0'], isElement), step(['RPUSH', key, value], isNumber)),
-  ({ key, word, isElement }) => other(step(['CLIENT', 'REPLY', 'OFF'], null), step(['LINDEX', key, '0'], null), step(['ECHO', word], null), step(['CLIENT', 'REPLY', 'ON']), step(['LINDEX', key, '0'], isElement)),
+  ({ key, value, isElement }) =>
+    write(
+      step(['LINDEX', key, '0'], isElement),
+      step(['LINDEX', key, '0'], isElement),
+      step(['RPUSH', key, value], isNumber),
+    ),
+  ({ key, word, isElement }) =>
+    other(
+      step(['CLIENT', 'REPLY', 'OFF'], null),
+      step(['LINDEX', key, '0'], null),
+      step(['ECHO', word], null),
+      step(['CLIENT', 'REPLY', 'ON']),
+      step(['LINDEX', key, '0'], isElement),
+    ),
 ];

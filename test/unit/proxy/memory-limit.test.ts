@@ -11,20 +11,26 @@ const setOf = (valueBytes: number): Buffer => encodeCommand(['SET', 'large', 'x'
 const codesOf = (client: VirtualClient, count: number) =>
   client.take(count).map((reply) => (reply instanceof ErrorReply ? reply.text.split(' ')[0] : reply));
 
-test.each([['SET', 'large'], ['MGET', 'large']])('a large %s whose upload ends during a failover gets TRYAGAIN, and the connection goes on', (name, key) => {
-  const group = new ProxiedGroup({ maxClientBytes: LIMIT_BYTES });
-  const { world } = group;
-  const client = group.connect();
-  const upload = encodeCommand([name, key, 'x'.repeat(2 * LIMIT_BYTES)]);
-  client.connection.write(upload.subarray(0, -100));
-  world.advance(50);
-  world.member(MASTER).process.pause();
-  world.until(() => (group.proxy['servers'] as MasterRoute).isHolding);
-  client.connection.write(upload.subarray(-100));
+test.each([
+  ['SET', 'large'],
+  ['MGET', 'large'],
+])(
+  'a large %s whose upload ends during a failover gets TRYAGAIN, and the connection goes on',
+  (name, key) => {
+    const group = new ProxiedGroup({ maxClientBytes: LIMIT_BYTES });
+    const { world } = group;
+    const client = group.connect();
+    const upload = encodeCommand([name, key, 'x'.repeat(2 * LIMIT_BYTES)]);
+    client.connection.write(upload.subarray(0, -100));
+    world.advance(50);
+    world.member(MASTER).process.pause();
+    world.until(() => (group.proxy['servers'] as MasterRoute).isHolding);
+    client.connection.write(upload.subarray(-100));
 
-  expect(codesOf(client, 1)).toEqual(['TRYAGAIN']);
-  expect(client.pipeline('EXISTS large', 'INCR count')).toEqual([0, 1]);
-});
+    expect(codesOf(client, 1)).toEqual(['TRYAGAIN']);
+    expect(client.pipeline('EXISTS large', 'INCR count')).toEqual([0, 1]);
+  },
+);
 
 describe('when the waiting commands reach the limit without a master', () => {
   function withoutMaster() {

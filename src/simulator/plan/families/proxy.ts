@@ -32,9 +32,9 @@ export const proxy: Family = {
 
 /** Subscribers outlast a failover only if every shard is durable. */
 function withDurableShards(plan: ClusterPlan): ClusterPlan {
-const { topology, durability } = plan;
-const replicas = topology.replicas.map((count) => Math.max(count, durability?.acknowledgements ?? 0));
-return { ...plan, topology: { ...topology, replicas } };
+  const { topology, durability } = plan;
+  const replicas = topology.replicas.map((count) => Math.max(count, durability?.acknowledgements ?? 0));
+  return { ...plan, topology: { ...topology, replicas } };
 }
 
 function drawFault(random: SeededRandom, plan: SentinelPlan | ClusterPlan): Fault {
