@@ -48,6 +48,7 @@ import { datasetAt, type Rewind } from './rewind/rewind.js';
 import { ServerRole, type ClusterNode, type DatasetDefect, type DatasetEvent } from './server-role.js';
 import { StreamBatches } from './master/stream-batches.js';
 import { SyncService } from './master/sync-service.js';
+import type { MisdirectedClients } from './misdirected-clients.js';
 import { PeriodicWork } from './periodic-work.js';
 import { TranslatedHistory } from './translated-history.js';
 import { TurnEndWork } from './turn-end-work.js';
@@ -142,7 +143,7 @@ export class Replication {
     });
     persistence.aof.durableListeners.push(() => turnEnd.noteProgress());
     persistence.aof.openListeners.push(() => this.ownRole.effects.updateSink());
-    const announcement = new Announcement(server);
+    const announcement = new Announcement(server, this.misdirectedClients);
     server.closeListeners.push(() => announcement.cancel());
     const roleChanger = this.roleChanger(announcement);
     this.failover = new CoordinatedFailover(server, this.replicas, roleChanger);
@@ -183,6 +184,10 @@ export class Replication {
     this.register();
     // The role must be known before the dataset is loaded, because a replica does not delete expired keys.
     if (server.config.values.replicaof !== null) this.ownRole.effects.beginReplica();
+  }
+
+  get misdirectedClients(): MisdirectedClients {
+    return this.ownRole.effects.misdirectedClients;
   }
 
   /** This server's role as a replica; null for a master. */

@@ -7,6 +7,7 @@ import type { Gate } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
 import type { History } from './history.js';
 import type { Replicas } from './master/replicas.js';
+import { MisdirectedClients } from './misdirected-clients.js';
 import { LocalExpiry } from './replica/local-expiry.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import { enoughReplicasGate, readOnlyGate, redirectGate, staleGate } from './role-gates.js';
@@ -15,6 +16,7 @@ const UNBLOCKED =
   'UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)';
 
 export class RoleEffects {
+  readonly misdirectedClients: MisdirectedClients;
   private readonly localExpiry: LocalExpiry;
   private gates: readonly Gate[] = [];
 
@@ -26,6 +28,7 @@ export class RoleEffects {
     /** Null for a master. */
     private readonly replicaRole: () => ReplicaRole | null,
   ) {
+    this.misdirectedClients = new MisdirectedClients(server);
     this.localExpiry = new LocalExpiry(server);
     server.config.follow(['min-replicas-to-write', 'min-replicas-max-lag', 'replica-read-only'], () =>
       this.apply(),
@@ -84,7 +87,11 @@ export class RoleEffects {
     const { server } = this;
     const { values } = server.config;
     if (replicaRole !== null)
-      return [redirectGate(server), readOnlyGate(server.config), staleGate(server.config, replicaRole)];
+      return [
+        redirectGate(server),
+        this.misdirectedClients.around(readOnlyGate(server.config)),
+        staleGate(server.config, replicaRole),
+      ];
     const needsReplicas = values['min-replicas-to-write'] > 0 && values['min-replicas-max-lag'] > 0;
     return needsReplicas ? [enoughReplicasGate(server, this.replicas)] : [];
   }

@@ -191,6 +191,7 @@ export class ServerRole {
     if (isSameMaster) this.context.guard.noteMoved();
     else this.context.guard.begin(false);
     this.startRole(target, resume, staleSinceMs);
+    if (wasMaster) this.effects.misdirectedClients.onDemoted();
     if (wasMaster && group.isEnabled) this.formerClients.onDemoted();
   }
 

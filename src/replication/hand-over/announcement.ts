@@ -10,6 +10,7 @@ import { HELLO_CHANNEL } from '../../server/hello-channel.js';
 import type { PubSub } from '../../server/pubsub.js';
 import type { MemberAddress } from '../../failover/durable/group-record.js';
 import type { Server } from '../../server/server.js';
+import type { MisdirectedClients } from '../misdirected-clients.js';
 
 /** Longer than sentinels need to agree. */
 const LONGEST_WAIT_MS = 1000;
@@ -43,7 +44,10 @@ export class Announcement {
   /** A sentinel has announced the master of the last {@link waitFor}. */
   isMade = false;
 
-  constructor(private readonly server: Server) {
+  constructor(
+    private readonly server: Server,
+    private readonly misdirectedClients: MisdirectedClients,
+  ) {
     server.pubsub.observe(HELLO_CHANNEL, (message) => this.take(message));
   }
 
@@ -91,10 +95,12 @@ export class Announcement {
     const address = { host, port: Number(port) };
     this.heard.set(key, { address, masterName, master, heardMs: this.server.steadyNowMs });
     for (const oldest of this.heard.keys()) if (this.heard.size > MOST_SENTINELS) this.heard.delete(oldest);
+    const hasChanged = before !== undefined && (before.host !== master.host || before.port !== master.port);
+    if (before === undefined) this.misdirectedClients.onSentinelFound();
+    else if (hasChanged) this.misdirectedClients.onSentinelSwitched();
     // A sentinel may know the new master by another host than this server does. Then the change of the host tells.
     const awaited = this.awaited?.master;
     if (awaited?.port !== master.port) return;
-    const hasChanged = before !== undefined && (before.host !== master.host || before.port !== master.port);
     if (hasChanged || awaited.host === master.host) this.finish(true);
   }
 }
