@@ -39,7 +39,8 @@ const SERVE_LAYERS = [
   ['decisions'],
   ['addresses', 'folder'],
   ['parts', 'peers'],
-  ['access', 'copies', 'repair', 'sentinel-port'],
+  ['access', 'copies', 'repair'],
+  ['sentinel-port'],
   ['keepers', 'fitness'],
   ['silence'],
 ];

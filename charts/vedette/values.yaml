@@ -49,6 +49,8 @@ password:
   key: password
 # Lets clients in without a login. Members, orders and the metrics still need the password. See also `networkPolicy`.
 clientsWithoutPassword: false
+# Lets Sentinel clients find the master without a login. The data still need one.
+discoveryWithoutPassword: false
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. All connections then use TLS. Choose it at the installation.

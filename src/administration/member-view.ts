@@ -4,6 +4,7 @@
  * `MEMBER VIEW ms` is postponed until the view differs from the last one on its connection, or for that time at most. The reply
  * has the number of changes so far, the fields in the form of INFO, the record, and news of the slow log. Commands behind it run in the same turn.
  */
+import { formatAddress } from '../client/address.js';
 import { formatRecord } from '../failover/durable/group-record.js';
 import type { Timer } from '../platform/platform.js';
 import { writeGroupFields } from '../replication/group/group-section.js';
@@ -12,6 +13,7 @@ import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { InfoWriter } from '../server/info.js';
 import type { Server } from '../server/server.js';
+import { isOwnPart } from './guards.js';
 import { SlowLogFeed } from './slow-log-feed.js';
 
 /** The offset moves with each write, so it only travels along. */
@@ -93,7 +95,16 @@ export class MemberView {
     info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
+    info.field('promised_to', this.replication.group.promised.owner);
+    info.field('replicas_of_members', this.replicasOfMembers.join());
     return this.server.info.render(['replication']) + info.toString();
+  }
+
+  /** The login also identifies a member that is joining or leaving, and is in no list. */
+  private get replicasOfMembers(): string[] {
+    return [...this.replication.replicas.all()]
+      .filter(({ client }) => isOwnPart(client))
+      .map(({ address, port }) => formatAddress({ host: address, port }));
   }
 
   /** INFO does not have these. They only travel along, and end no wait. */

@@ -4,6 +4,7 @@ import { ReplyError } from '../client/reply.js';
 import { isError } from '../platform/is-error.js';
 import type { Proxy } from '../proxy/proxy.js';
 import type { Administrator } from './access/administrator.js';
+import { FileUsers } from './access/file-users.js';
 import type { Ledger } from './access/ledger.js';
 import type { Passwords } from './access/passwords.js';
 import { membersIn } from './access/secret-keeper.js';
@@ -49,6 +50,7 @@ interface ExchangeOwner {
 export class Exchange {
   readonly visitors: Visitors;
   readonly slowLog: GroupSlowLog;
+  readonly fileUsers: FileUsers;
   private readonly waits: HeardWaits;
   private revision = 0;
   private announced = '';
@@ -59,6 +61,7 @@ export class Exchange {
   ) {
     this.visitors = new Visitors(context.machine.platform.clock);
     this.slowLog = new GroupSlowLog(context.settings.self, context.runId);
+    this.fileUsers = new FileUsers(context.machine.platform, context.settings, context.ledger);
     this.waits = new HeardWaits(context.machine.platform.clock, context.runId);
   }
 
@@ -115,6 +118,7 @@ export class Exchange {
       ...administrator.ledgerExchange.request(wantsLedger ? receiver : undefined),
       isNew: names === undefined && !folder.state.wasListed,
       wantsTurn: administrator.wantsTurn,
+      fileLogins: wantsLedger && receiver !== undefined ? this.fileUsers.digestAt(receiver) : undefined,
       slowLogCursor: wantsSlowLog ? this.slowLog.cursorAt(receiver) : undefined,
     };
   }
@@ -125,6 +129,7 @@ export class Exchange {
     const { group } = folder.state;
     if (group === null || answer.report.group?.id !== group.id) return answer;
     if (answer.slowLog !== undefined) this.slowLog.takeShared(answer.report.name, answer.slowLog);
+    if (answer.fileLogins !== undefined) this.fileUsers.take(answer.report.name, answer.fileLogins);
     const report = this.context.administrator.ledgerExchange.take(answer);
     const keyring = answer.keyring ?? (secret === null ? null : firstKeyring(machine.platform.hash, secret));
     // Another secret of the same origin is an earlier or later one, and no sign of a separation.
@@ -184,6 +189,7 @@ export class Exchange {
                 this.owner.report(),
               ),
               grantsTurn,
+              fileLogins: isFellow ? this.fileUsers.answer(request.fileLogins) : undefined,
               slowLog: isFellow || sender === null ? this.slowLog.after(request.slowLogCursor) : undefined,
               waits: request.wantsWaits === true ? this.waits.all(this.owner.proxy()) : undefined,
               outcome: order === null ? null : 'OK',

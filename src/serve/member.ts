@@ -553,6 +553,7 @@ export class Member {
       log,
       users,
       ledger,
+      fileUsers: this.exchange.fileUsers,
       serverWatch: this.serverWatch,
       // ACL LIST shows hashes, and that of the password is enough to join the group.
       configurationFacts: () => ({

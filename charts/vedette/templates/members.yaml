@@ -23,6 +23,9 @@ An emptyDir for temporary files would make `kubectl drain` refuse the pod.
   "VEDETTE_MEMBERS_FILE" (dict "value" "/list/members")
   "VEDETTE_SHARD" (dict "value" (toString $shard))) }}
 {{- end }}
+{{- if $.Values.discoveryWithoutPassword }}
+{{- $env = set $env "VEDETTE_DISCOVERY_WITHOUT_PASSWORD" (dict "value" "yes") }}
+{{- end }}
 {{- if $.Values.clientsWithoutPassword }}
 {{- $env = set $env "VEDETTE_CLIENTS_WITHOUT_PASSWORD" (dict "value" "yes") }}
 {{- end }}

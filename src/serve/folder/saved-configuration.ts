@@ -1,8 +1,29 @@
 /** Reads the configuration files that the parts of a member have left. Pure. */
 import { join } from 'node:path';
-import { textFromBytes } from '../../resp/ascii.js';
-import { nameAt, type MemberName } from '../model/member-list.js';
-import type { Announcement } from '../model/report.js';
+import { pairsIn } from '../../administration/guards.js';
+import { formatAddress, parseAddress } from '../../client/address.js';
+import { asWord, textFromBytes } from '../../resp/ascii.js';
+import { isMemberName, nameAt, type MemberName } from '../model/member-list.js';
+import type { Announcement, KnownReplica } from '../model/report.js';
+
+/** A separation drops all lines that begin with `known-`, so the copy of a group leaves the original's replicas alone. */
+export const EXTERNAL_REPLICA = 'known-external-replica';
+
+export function externalReplicaLine(replica: KnownReplica): string {
+  return ['sentinel', EXTERNAL_REPLICA, formatAddress(replica), ...replica.aliases.flat()]
+    .map(asWord)
+    .join(' ');
+}
+
+export function savedExternalReplicas(saved: readonly (readonly string[])[]): KnownReplica[] {
+  return saved.flatMap(([, option, text = '', ...words]) => {
+    const address = option === EXTERNAL_REPLICA ? parseAddress(text) : null;
+    const aliases = pairsIn(words).flatMap(([name, alias]) =>
+      isMemberName(name) ? [[name, alias] as const] : [],
+    );
+    return address === null ? [] : [{ aliases, ...address }];
+  });
+}
 
 /** The master in the file of the port for Sentinel clients, or of a sentinel; null without a file. */
 export function savedAnnouncement(saved: readonly (readonly string[])[]): Announcement | null {

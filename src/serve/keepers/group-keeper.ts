@@ -3,6 +3,8 @@
  *
  * The servers find their master by themselves. This class starts the server, keeps its settings, and tells the other two who leads.
  */
+import { MEMBER_COMMAND } from '../../administration/protocol.js';
+import { allMembers } from '../../failover/durable/group-record.js';
 import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../../monitoring/model/only-copy.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import { chosenValue } from '../access/config-files.js';
@@ -12,7 +14,7 @@ import type { Outlook } from '../decisions/outlook.js';
 import { decideServerStart, leaderOf } from '../decisions/server-start.js';
 import { savedMaster } from '../folder/saved-configuration.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { addressOf, dataMembers } from '../model/member-list.js';
+import { addressOf, dataMembers, isMemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Report, ServerView } from '../model/report.js';
 import { serverLines } from '../parts/configuration.js';
@@ -21,6 +23,7 @@ import { startGroupProxy } from '../parts/proxy.js';
 import { outsideReplicasOf } from '../parts/views.js';
 import { Announcer } from '../sentinel-port/announcer.js';
 import { SentinelPort } from '../sentinel-port/sentinel-port.js';
+import type { Vote } from '../sentinel-port/shown-group.js';
 import { RETRY_MS } from '../times.js';
 import type { Condition, Keeper, KeeperContext } from './keeper.js';
 import { keepLogins } from './logins.js';
@@ -45,6 +48,8 @@ export class GroupKeeper implements Keeper {
   private outsideReplicas: ServerView['outsideReplicas'];
   /** The server may have a zone from SENTINEL SET. */
   private hasToldZone = false;
+  /** A port for Sentinel clients has named this member as the master. */
+  private wasAnnounced = false;
   private hasStopped = false;
 
   constructor(private readonly context: KeeperContext) {
@@ -97,7 +102,8 @@ export class GroupKeeper implements Keeper {
     announcer.follow(outlook);
     if (announcer.current !== former) this.proxy?.tellMaster(addressOf(announcer.current.master, 'server'));
     if (this.port?.isClosed !== false) this.port = new SentinelPort(context, announcer, outlook);
-    this.port.show(outlook, Number(this.server?.view?.info.get('durable_term') ?? 0));
+    this.port.show(outlook, this.vote);
+    this.tellAnnouncements(outlook, announcer);
     const view = this.server?.view ?? undefined;
     this.outsideReplicas = view && outsideReplicasOf(view, [...outlook.contacts.keys()]);
     const { server } = outlook.own;
@@ -159,6 +165,25 @@ export class GroupKeeper implements Keeper {
     if (formerCopy !== null) formerCopy.stop(closePort);
     else if (server === null || proxy === null) closePort();
     else server.stop(() => proxy.stop(closePort));
+  }
+
+  private get vote(): Vote {
+    const { witness } = this;
+    const view = this.server?.view;
+    const record = view?.record ?? witness?.record;
+    const owner = view?.info.get('promised_to') ?? witness?.promised.owner;
+    const name = record && allMembers(record).find(({ id }) => id === owner)?.name;
+    return {
+      term: Number(view?.info.get('durable_term') ?? witness?.promised.number ?? 0),
+      candidate: isMemberName(name) ? name : null,
+    };
+  }
+
+  /** Lets a former master disconnect the clients that a port has sent to it (replication/misdirected-clients.ts). */
+  private tellAnnouncements({ own, others }: Outlook, { current }: Announcer): void {
+    const masters = [current.master, ...others.map(({ sentinel }) => sentinel?.master)];
+    this.wasAnnounced ||= masters.includes(own.name);
+    if (this.wasAnnounced) this.server?.ensure('announced', [MEMBER_COMMAND, 'ANNOUNCED', masters.join()]);
   }
 
   private readFolder(): void {

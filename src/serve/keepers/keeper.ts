@@ -1,5 +1,6 @@
 /** The work of a member that has a group. It differs between a Sentinel group and a cluster. */
 import type { Proxy } from '../../proxy/proxy.js';
+import type { FileUsers } from '../access/file-users.js';
 import type { Ledger } from '../access/ledger.js';
 import type { Outlook } from '../decisions/outlook.js';
 import type { MemberName } from '../model/member-list.js';
@@ -11,6 +12,7 @@ import type { Witness } from './witness.js';
 
 export interface KeeperContext extends PartContext {
   readonly ledger: Ledger;
+  readonly fileUsers: FileUsers;
   configurationFacts(): ConfigurationFacts;
   answeredAtMs(name: MemberName): number | null;
 }

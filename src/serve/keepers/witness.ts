@@ -13,7 +13,7 @@ import {
   type GroupRecord,
 } from '../../failover/durable/group-record.js';
 import type { PersistentState } from '../../failover/durable/persistent-state.js';
-import type { MemberId } from '../../failover/durable/term.js';
+import type { MemberId, Term } from '../../failover/durable/term.js';
 import { parseVoteRequest, type VoteRequest } from '../../failover/durable/voter.js';
 import { newWitness, witnessAfter, witnessAnswer } from '../../failover/durable/witness.js';
 import { systemErrorText } from '../../platform/system-errors.js';
@@ -56,6 +56,10 @@ export class Witness {
   /** The latest record that a master has sent. */
   get record(): GroupRecord | null {
     return this.state.record;
+  }
+
+  get promised(): Term {
+    return this.state.promised;
   }
 
   /** The member of that record's master. */

@@ -97,6 +97,11 @@ export interface Announcement {
   readonly term?: number;
 }
 
+/** An external replica, with the address under which it has followed each master. */
+export interface KnownReplica extends HostAndPort {
+  readonly aliases: readonly (readonly [master: MemberName, address: string])[];
+}
+
 /** The state of a member's port for Sentinel clients. */
 export interface SentinelView extends Announcement {
   /** Absent in 0.3.0, whose members run a sentinel. */
@@ -104,6 +109,8 @@ export interface SentinelView extends Announcement {
   /** The members whose server, and those whose port, it shows as up. */
   readonly servers: readonly MemberName[];
   readonly sentinels: readonly MemberName[];
+  /** Absent in 0.4.0. */
+  readonly externalReplicas?: readonly KnownReplica[];
 }
 
 /** The reason why a member does not do its share, with the next step. */
@@ -223,6 +230,7 @@ export interface Report {
 }
 
 const names = v.array(memberName);
+const addressFields = { host: v.string(), port: v.pipe(count, v.maxValue(65_535)) };
 
 export const groupShape: Shape<Group> = v.object({
   id: hex,
@@ -339,9 +347,7 @@ export const reportShape: Shape<Report> = v.object({
       isWholeVoter: v.optional(v.boolean()),
       answersNeeded: v.optional(count),
       refusal: v.optional(v.string()),
-      outsideReplicas: v.optional(
-        v.array(v.object({ host: v.string(), port: v.pipe(count, v.maxValue(65_535)) })),
-      ),
+      outsideReplicas: v.optional(v.array(v.object(addressFields))),
       node: v.nullable(v.object({ id: hex, slots: count })),
     }),
   ),
@@ -353,6 +359,9 @@ export const reportShape: Shape<Report> = v.object({
       id: v.optional(hex),
       servers: names,
       sentinels: names,
+      externalReplicas: v.optional(
+        v.array(v.object({ aliases: v.array(v.tuple([memberName, v.string()])), ...addressFields })),
+      ),
     }),
   ),
   notes: v.array(v.string()),

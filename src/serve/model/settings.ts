@@ -47,6 +47,8 @@ export interface MemberSettings extends AccessSettings {
   readonly shardLabel: string;
   /** `--clients-without-password` */
   readonly isOpenToClients?: boolean;
+  /** `--discovery-without-password` */
+  readonly isDiscoveryOpen?: boolean;
   /** `--refuse-when-cut-off` */
   readonly refusesWhenCutOff?: boolean;
   readonly downAfterMs: number;

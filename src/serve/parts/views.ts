@@ -110,8 +110,11 @@ export function outsideReplicasOf(
   members: readonly MemberName[],
 ): HostAndPort[] | undefined {
   const known = [...members, ...(shared.recorded ?? [])];
+  const ofMembers = info.get('replicas_of_members')?.split(',') ?? [];
   const outside = [...listedReplicas(info)]
-    .flatMap(([text, fields]) => (fields.get('state') === 'online' ? (parseAddress(text) ?? []) : []))
+    .flatMap(([text, fields]) =>
+      fields.get('state') === 'refusing' || ofMembers.includes(text) ? [] : (parseAddress(text) ?? []),
+    )
     .filter((address) => !known.includes(nameAt(address, 'server')));
   return outside.length === 0 ? undefined : outside;
 }

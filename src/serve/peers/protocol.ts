@@ -8,7 +8,12 @@
  * - `REFUSED`: the order cannot be carried out.
  */
 import * as v from 'valibot';
-import { positionShape, type Position } from '../../administration/changes.js';
+import {
+  assignmentShape,
+  positionShape,
+  type Assignment,
+  type Position,
+} from '../../administration/changes.js';
 import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
@@ -35,6 +40,12 @@ const ORDERS = [
 ] as const;
 export type Order = (typeof ORDERS)[number];
 
+/** The users of a member's `--config`, without their permissions (access/file-users.ts). */
+export interface FileLogins {
+  readonly digest: string;
+  readonly users: readonly Assignment[];
+}
+
 export interface PeerRequest {
   /** Null before the sender has joined a group. */
   readonly groupToken: string | null;
@@ -60,6 +71,8 @@ export interface PeerRequest {
   readonly wantsTurn?: boolean;
   /** The cursor of the receiver's last slow log, or empty for all of it. Without it the answer has none. */
   readonly slowLogCursor?: string;
+  /** From a witness: the digest of the receiver's {@link FileLogins}. The answer has them if they differ. */
+  readonly fileLogins?: string;
   readonly wantsWaits?: boolean;
   /** From a `--proxy-only`, because the members cannot ask it. */
   readonly waits?: ProxyWaits;
@@ -77,6 +90,7 @@ export interface PeerAnswer {
   readonly ledger?: SharedLedger;
   /** The sender's next cursor; null if it does not get the ledger. */
   readonly position?: Position | null;
+  readonly fileLogins?: FileLogins;
   readonly grantsTurn?: boolean;
   readonly slowLog?: SharedSlowLog;
   /** Those of the member's proxy, and of each `--proxy-only` that it hears from. */
@@ -111,6 +125,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   isNew: v.optional(v.boolean()),
   wantsTurn: v.optional(v.boolean()),
   slowLogCursor: v.optional(v.string()),
+  fileLogins: v.optional(v.string()),
   wantsWaits: v.optional(v.boolean()),
   waits: v.optional(waitsShape),
   wantsPulse: v.optional(v.boolean()),
@@ -127,6 +142,7 @@ const answerShape: Shape<SentAnswer> = v.object({
   keyring: v.optional(keyringShape),
   ledger: v.optional(sharedLedgerShape),
   position: v.nullish(positionShape),
+  fileLogins: v.optional(v.object({ digest: v.string(), users: v.array(assignmentShape) })),
   grantsTurn: v.optional(v.boolean()),
   slowLog: v.optional(sharedSlowLogShape),
   waits: v.optional(v.array(waitsShape)),

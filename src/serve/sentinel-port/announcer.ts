@@ -1,4 +1,4 @@
-/** Keeps the master and the epoch that a member names (decisions/announcement.ts), and saves them in `member/sentinel.conf`. */
+/** Keeps the master and the epoch that a member names (decisions/announcement.ts), and saves them with the external replicas in `member/sentinel.conf`. */
 import { infoFields } from '../../client/info.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { systemErrorText } from '../../platform/system-errors.js';
@@ -11,9 +11,14 @@ import {
   nextAnnouncement,
 } from '../decisions/announcement.js';
 import type { Outlook } from '../decisions/outlook.js';
-import { savedAnnouncement } from '../folder/saved-configuration.js';
+import {
+  EXTERNAL_REPLICA,
+  externalReplicaLine,
+  savedAnnouncement,
+  savedExternalReplicas,
+} from '../folder/saved-configuration.js';
 import { addressOf, majorityOf, type MemberName } from '../model/member-list.js';
-import type { Announcement } from '../model/report.js';
+import type { Announcement, KnownReplica } from '../model/report.js';
 import { MASTER_NAME } from '../parts/configuration.js';
 import { askLeads } from '../parts/lead-proof.js';
 import { connectAs, type PortContext } from './context.js';
@@ -22,6 +27,8 @@ export class Announcer {
   /** The reply to SENTINEL MYID. */
   readonly id: string;
   current: Announcement;
+  externalReplicas: readonly KnownReplica[];
+  private savedReplicaLines = '';
   private saved: Announcement | null = null;
   private proven: Announcement | null = null;
   private isProving = false;
@@ -41,8 +48,9 @@ export class Announcer {
       savedAnnouncement(lines) ?? newestOf(first, announcementsOfOthers(outlook));
     this.current = { master, epoch, term };
     this.id = lines.find(([, option]) => option === 'myid')?.[2] ?? outlook.own.id;
+    this.externalReplicas = savedExternalReplicas(lines);
     this.knownLines = lines
-      .filter(([, option]) => option.startsWith('known-'))
+      .filter(([, option]) => option.startsWith('known-') && option !== EXTERNAL_REPLICA)
       .map((words) => words.join(' '));
   }
 
@@ -62,6 +70,12 @@ export class Announcer {
       this.prove(leader.master, known);
     // Clients do not wait for the disk, because the servers and the other members tell the same after a restart.
     if (!this.isSaved && this.nextWrite === null) this.write([]);
+  }
+
+  remember(replicas: readonly KnownReplica[]): void {
+    this.externalReplicas = replicas;
+    if (replicas.map(externalReplicaLine).join() !== this.savedReplicaLines && this.nextWrite === null)
+      this.write([]);
   }
 
   save(callback: (isSaved: boolean) => void): void {
@@ -93,6 +107,7 @@ export class Announcer {
     const { current, context } = this;
     const { folder, settings, log } = context;
     const { host, port } = addressOf(current.master, 'server');
+    const replicaLines = this.externalReplicas.map(externalReplicaLine);
     const lines = [
       `sentinel myid ${this.id}`,
       `sentinel monitor ${MASTER_NAME} ${host} ${port} ${majorityOf(settings.list.names.length)}`,
@@ -100,13 +115,18 @@ export class Announcer {
       `sentinel current-epoch ${current.epoch}`,
       ...(current.term === undefined ? [] : [`sentinel term ${MASTER_NAME} ${current.term}`]),
       ...(folder.state.names === undefined ? this.knownLines : []),
+      ...replicaLines,
     ];
     const waiting = (this.nextWrite = []);
     folder.writeConfig('sentinel', lines, (error) => {
       this.nextWrite = null;
-      if (error === null) this.saved = current;
-      // The member warns of a failing disk by itself, and its next look tries again.
-      else log.verbose(`Cannot write ${folder.configPath('sentinel')}: ${systemErrorText(error)}`);
+      if (error === null) {
+        this.saved = current;
+        this.savedReplicaLines = replicaLines.join();
+      } else {
+        // The member warns of a failing disk by itself, and its next look tries again.
+        log.verbose(`Cannot write ${folder.configPath('sentinel')}: ${systemErrorText(error)}`);
+      }
       if (waiting.length > 0) this.write(waiting);
       for (const callback of callbacks) callback(error === null);
     });

@@ -1,5 +1,6 @@
 /** The subcommands of SENTINEL at a member. Changed settings hold at this member alone, until it restarts. */
 import { isOwnPart, refusalWith } from '../../administration/guards.js';
+import { sameAddress } from '../../client/address.js';
 import { NOT_AN_INTEGER } from '../../commands/error-texts.js';
 import { answerWithChecks } from '../../commands/failover-checks.js';
 import { writeHistory } from '../../commands/failover-history.js';
@@ -32,6 +33,8 @@ import { MASTER_NAME } from '../parts/configuration.js';
 import type { Announcer } from './announcer.js';
 import type { PortContext } from './context.js';
 import { fieldsOf, rankingOf, safetyOf } from './descriptions.js';
+import type { ExternalReplicas } from './external-replicas.js';
+import type { MasterQueries } from './master-queries.js';
 import type { OlderSentinels } from './older-sentinels.js';
 import { OWN_SENTINEL, wayForSettings } from './refusals.js';
 import { ServerRequests } from './server-requests.js';
@@ -44,13 +47,15 @@ interface CommandParts {
   readonly events: SentinelEventPublisher;
   readonly announcer: Announcer;
   readonly olderSentinels: OlderSentinels;
+  readonly external: ExternalReplicas;
+  readonly masterQueries: MasterQueries;
 }
 
 type Handlers = Record<SubcommandName, CommandHandler>;
 
 export function portCommands(parts: CommandParts): CommandSpec[] {
   const { context, group, olderSentinels } = parts;
-  const requests = new ServerRequests(context, group);
+  const requests = new ServerRequests(context, group, parts.external);
   const handlers: Handlers = {
     ...inspections(parts),
     ...changes(parts),
@@ -69,10 +74,16 @@ export function portCommands(parts: CommandParts): CommandSpec[] {
   );
 }
 
-function inspections({ group, events, announcer }: CommandParts) {
+function inspections({ group, events, announcer, masterQueries }: CommandParts) {
   const writeAll = ({ reply }: Client, instances: readonly ShownInstance[]): void => {
     reply.arrayHeader(instances.length);
     for (const instance of instances) writeFields(reply, fieldsOf(group, instance));
+  };
+  const writeAddress = ({ reply }: Client): void => {
+    const { host, port } = group.reference;
+    reply.arrayHeader(2);
+    reply.bulk(host);
+    reply.bulkInteger(port);
   };
   const replicas = withMaster((client) =>
     writeAll(
@@ -86,12 +97,15 @@ function inspections({ group, events, announcer }: CommandParts) {
     replicas,
     slaves: replicas,
     sentinels: withMaster((client) => writeAll(client, [...group.sentinels.values()])),
-    'get-master-addr-by-name': ({ reply }, request) => {
-      if (request.text(2) !== MASTER_NAME) return reply.nullArray();
-      const { host, port } = group.reference;
-      reply.arrayHeader(2);
-      reply.bulk(host);
-      reply.bulkInteger(port);
+    'get-master-addr-by-name': (client, request) => {
+      if (request.text(2) !== MASTER_NAME) return client.reply.nullArray();
+      // Proxies check the role themselves.
+      if (isOwnPart(client)) return writeAddress(client);
+      answerWhenReady<void>(
+        client,
+        (ready) => masterQueries.whenSettled(ready),
+        () => writeAddress(client),
+      );
     },
     history: ({ reply }) => writeHistory(reply, events.history),
     myid: ({ reply }) => reply.bulk(announcer.id),
@@ -109,7 +123,7 @@ function inspections({ group, events, announcer }: CommandParts) {
   } satisfies Partial<Handlers>;
 }
 
-function changes({ context, config, group, events, announcer }: CommandParts) {
+function changes({ context, config, group, events, announcer, external }: CommandParts) {
   const { settings, users } = context;
   const options = {
     resolveHostnames: true,
@@ -148,17 +162,21 @@ function changes({ context, config, group, events, announcer }: CommandParts) {
         (ready) => announcer.save(ready),
         (isSaved) => (isSaved ? client.reply.ok() : client.reply.error(SAVE_FAILED)),
       ),
-    // The instances follow the list, so these two find nothing outdated to remove.
+    // The members follow the list, so these two remove only external replicas.
     reset: ({ reply }, request) => {
       const matches = matchesGlob(request.text(2), MASTER_NAME, false);
       if (matches) events.publish({ kind: 'master-reset', master: group.reference });
+      if (matches) external.forget(() => true);
       reply.integer(Number(matches));
     },
     forget: withMaster(({ reply }, [host, portText]) => {
       const port = parseSafeInteger(portText);
       if (Number.isNaN(port)) return reply.error('ERR Invalid port');
       const known = [...group.replicas, ...group.sentinels.values()];
-      reply.integer(known.filter(({ name, kind }) => name === nameAt({ host, port }, kind)).length);
+      const forgotten = external.forget((address) => sameAddress(address, { host, port }));
+      reply.integer(
+        forgotten + known.filter(({ name, kind }) => name === nameAt({ host, port }, kind)).length,
+      );
     }),
   } satisfies Partial<Handlers>;
 }

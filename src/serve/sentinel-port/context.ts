@@ -1,6 +1,8 @@
 /** The parts of a member that its port for Sentinel clients uses. */
 import type { HostAndPort } from '../../client/address.js';
 import { ClientConnection } from '../../client/connection.js';
+import type { FileUsers } from '../access/file-users.js';
+import type { Ledger } from '../access/ledger.js';
 import type { MemberName } from '../model/member-list.js';
 import type { MemberSettings } from '../model/settings.js';
 import type { User, Users } from '../model/users.js';
@@ -10,11 +12,13 @@ import type { PartContext } from '../parts/server-process.js';
 export interface PortContext extends PartContext {
   readonly settings: MemberSettings;
   readonly users: Users;
+  readonly ledger: Ledger;
+  readonly fileUsers: FileUsers;
   configurationFacts(): ConfigurationFacts;
   answeredAtMs(name: MemberName): number | null;
 }
 
-/** The port keeps no connection, so the caller closes this one after its question. */
+/** The caller closes the connection after its request. */
 export function connectAs(
   { machine, users }: PortContext,
   user: User,

@@ -1,67 +1,103 @@
-/** The master's replicas that belong to no member. Sentinel clients may read from them, but they never take over. */
+/**
+ * The replicas that belong to no member. The master reports those that are connected. Each port remembers them while they are
+ * down or follow a former master, until an operator detaches them.
+ */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
-import { ClientConnection } from '../../client/connection.js';
-import { defaultPeriods } from '../../sentinel/periods.js';
-import type { Machine } from '../model/settings.js';
-import { readInfo } from '../parts/views.js';
-import { COMMAND_TIMEOUT_MS } from '../times.js';
-import type { ShownInstance } from './shown-group.js';
+import type { Outlook } from '../decisions/outlook.js';
+import { addressOf, nameAt, type MemberName } from '../model/member-list.js';
+import type { KnownReplica } from '../model/report.js';
+import type { PortContext } from './context.js';
+import { ExternalReplica } from './external-replica.js';
 
-interface Inquiry {
-  askedAtMs: number;
-  /** Null until the first question has ended. */
-  shown: ShownInstance | null;
-}
+/** A replica in a container may get a new address at each start. */
+const MOST_ABSENT_REPLICAS = 32;
 
-export class OutsideReplicas {
-  private inquiries = new Map<string, Inquiry>();
+export class ExternalReplicas {
+  private readonly replicas = new Map<string, ExternalReplica>();
+  /** The present and former members, by the addresses of their servers. */
+  private readonly members = new Map<string, MemberName>();
+  private master: MemberName | null = null;
 
-  constructor(private readonly machine: Machine) {}
-
-  get shown(): ShownInstance[] {
-    return [...this.inquiries.values()].flatMap(({ shown }) => shown ?? []);
+  constructor(
+    private readonly context: PortContext,
+    saved: readonly KnownReplica[],
+  ) {
+    for (const replica of saved) this.add(replica);
   }
 
-  follow(addresses: readonly HostAndPort[]): void {
-    const former = this.inquiries;
-    this.inquiries = new Map();
-    for (const address of addresses) {
-      const inquiry = former.get(formatAddress(address)) ?? { askedAtMs: -Infinity, shown: null };
-      this.inquiries.set(formatAddress(address), inquiry);
-      if (this.nowMs - inquiry.askedAtMs >= defaultPeriods().infoMs) this.ask(address, inquiry);
+  get all(): ExternalReplica[] {
+    return [...this.replicas.values()];
+  }
+
+  /** For the member's file and report. */
+  get known(): KnownReplica[] {
+    return this.all.map(({ address, aliases }) => ({ aliases: [...aliases], ...address }));
+  }
+
+  /** The member whose server this replica is configured to follow. */
+  memberFollowedBy({ source, aliases }: ExternalReplica): MemberName | undefined {
+    if (source === null) return undefined;
+    const address = formatAddress(source);
+    // A floating address has been the alias of several masters.
+    if (this.master !== null && !this.members.has(address) && aliases.get(this.master) === address)
+      return this.master;
+    return this.members.get(address) ?? [...aliases].find(([, alias]) => alias === address)?.[0];
+  }
+
+  /** @param forgetAfterMs 0 for never */
+  update(outlook: Outlook, master: MemberName, forgetAfterMs: number): void {
+    // This member may have been away when a replica was last connected.
+    if (master !== this.master)
+      for (const known of outlook.others.flatMap(({ sentinel }) => sentinel?.externalReplicas ?? []))
+        this.add(known);
+    this.master = master;
+    const connected = outlook.reportOf(master)?.server?.outsideReplicas ?? [];
+    const names = [outlook.own.name, master, ...outlook.contacts.keys()];
+    const isOfMember = (address: HostAndPort): boolean => names.includes(nameAt(address, 'server'));
+    for (const address of connected) if (!isOfMember(address)) this.add({ aliases: [], ...address });
+    if (this.replicas.size === 0) return;
+    for (const name of names) this.members.set(formatAddress(addressOf(name, 'server')), name);
+    const listed = new Set(connected.map(formatAddress));
+    for (const replica of this.all) {
+      replica.noteListing(listed.has(replica.name) ? master : null);
+      if (isOfMember(replica.address) || this.isDetached(replica)) this.remove(replica);
     }
+    this.forgetAbsent(forgetAfterMs);
   }
 
-  private get nowMs(): number {
-    return this.machine.platform.clock.monotonicMs();
+  /** Returns the number of matches. A replica that is connected to the master is found again. */
+  forget(matches: (address: HostAndPort) => boolean): number {
+    const forgotten = this.all.filter(({ address }) => matches(address));
+    for (const replica of forgotten) this.remove(replica);
+    this.context.onChange();
+    return forgotten.length;
   }
 
-  /** Only the replica knows its `replica-announced`. It must not learn a login of the members, so it gets none. */
-  private ask(address: HostAndPort, inquiry: Inquiry): void {
-    const { platform, network } = this.machine;
-    const connection = new ClientConnection({ timers: platform.timers, network }, { address });
-    inquiry.askedAtMs = this.nowMs;
-    connection.ask(
-      ['INFO'],
-      (_error, reply) => {
-        connection.close();
-        const { nowMs } = this;
-        const { shown } = inquiry;
-        const view = readInfo(reply);
-        const silentSinceMs = view === null ? (shown?.silentSinceMs ?? nowMs) : null;
-        inquiry.shown = {
-          address,
-          kind: 'server',
-          id: view?.runId ?? '',
-          view: view ?? shown?.view ?? null,
-          roleSinceMs: shown?.roleSinceMs ?? nowMs,
-          heardAtMs: view === null ? (shown?.heardAtMs ?? nowMs) : nowMs,
-          silentSinceMs,
-          downSinceMs: silentSinceMs,
-          unlinkedSinceMs: view?.isLinkUp === true ? null : (shown?.unlinkedSinceMs ?? nowMs),
-        };
-      },
-      COMMAND_TIMEOUT_MS,
-    );
+  close(): void {
+    for (const replica of this.all) replica.close();
+  }
+
+  /** It has become a master or follows a foreign one, as after a migration. Repointing it would destroy its data. */
+  private isDetached(replica: ExternalReplica): boolean {
+    return replica.listedBy === null && replica.info !== null && this.memberFollowedBy(replica) === undefined;
+  }
+
+  private forgetAbsent(afterMs: number): void {
+    const nowMs = this.context.machine.platform.clock.monotonicMs();
+    const absent = this.all.filter(({ info, listedBy }) => info === null && listedBy === null);
+    for (const [index, replica] of absent.sort((a, b) => b.heardAtMs - a.heardAtMs).entries())
+      if (index >= MOST_ABSENT_REPLICAS || (afterMs > 0 && nowMs - replica.heardAtMs > afterMs))
+        this.remove(replica);
+  }
+
+  private add(known: KnownReplica): void {
+    const name = formatAddress(known);
+    if (known.port > 0 && !this.replicas.has(name))
+      this.replicas.set(name, new ExternalReplica(this.context, known));
+  }
+
+  private remove(replica: ExternalReplica): void {
+    replica.close();
+    this.replicas.delete(replica.name);
   }
 }

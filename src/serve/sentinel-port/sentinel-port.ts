@@ -1,4 +1,4 @@
-/** A member's port for Sentinel clients. It repeats what the servers have decided, and has no lasting link and no timer of its own. */
+/** A member's port for Sentinel clients. It repeats what the servers have decided, and repoints external replicas. */
 import { isOwnPart, refusalOf } from '../../administration/guards.js';
 import { formatAddress } from '../../client/address.js';
 import { loadConfig } from '../../config/config-file.js';
@@ -9,11 +9,12 @@ import { toNodeId } from '../../failover/identity.js';
 import { firstSpareDescriptor } from '../../launch/open-files.js';
 import { createSentinelCore } from '../../launch/sentinel-server.js';
 import type { LogFields } from '../../log/logger.js';
-import type { Listener } from '../../platform/platform.js';
+import type { Connection, Listener } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import { defaultMasterSettings, type MasterSettings } from '../../sentinel/configuration/master-settings.js';
 import { SentinelEventPublisher } from '../../sentinel/event-publisher.js';
 import { defaultPeriods } from '../../sentinel/periods.js';
+import { Client } from '../../server/clients/client.js';
 import { INFO_ORDER } from '../../server/info.js';
 import type { Server } from '../../server/server.js';
 import { listeningOnAll } from '../addresses/listening.js';
@@ -28,9 +29,12 @@ import type { Announcer } from './announcer.js';
 import { portCommands } from './commands.js';
 import type { PortContext } from './context.js';
 import { infoSectionOf } from './descriptions.js';
+import { DiscoveryUsers } from './discovery-users.js';
+import { ExternalReplicas } from './external-replicas.js';
+import { MasterQueries } from './master-queries.js';
 import { OlderSentinels } from './older-sentinels.js';
-import { OutsideReplicas } from './outside-replicas.js';
-import { ShownGroup, type Instance } from './shown-group.js';
+import { Repointer } from './repointer.js';
+import { ShownGroup, type Instance, type Vote } from './shown-group.js';
 
 const ID_LENGTH = 40;
 
@@ -42,7 +46,10 @@ export class SentinelPort {
   private readonly server: Server;
   private readonly group: ShownGroup;
   private readonly olderSentinels: OlderSentinels;
-  private readonly outside: OutsideReplicas;
+  private readonly external: ExternalReplicas;
+  private readonly repointer: Repointer;
+  private readonly masterQueries: MasterQueries;
+  private readonly discoveryUsers: DiscoveryUsers;
   private listener: Listener | null = null;
   private appliedPasswords = '';
 
@@ -67,23 +74,30 @@ export class SentinelPort {
     const server = (this.server = createSentinelCore({ platform, config, log: context.log }));
     const events = this.createEvents();
     const olderSentinels = (this.olderSentinels = new OlderSentinels(context, announcer));
-    this.outside = new OutsideReplicas(context.machine);
+    const external = (this.external = new ExternalReplicas(context, announcer.externalReplicas));
     const parts = {
       clock: platform.clock,
       settings: this.settings,
       events,
-      outside: this.outside,
+      external,
+      timers: platform.timers,
       answeredAtMs: (name: MemberName) => context.answeredAtMs(name),
       idOf: (name: MemberName) => this.idOf(name),
     };
     const group = (this.group = new ShownGroup(parts, outlook, announcer.current));
-    server.commands.register(portCommands({ context, config, group, events, announcer, olderSentinels }));
+    this.repointer = new Repointer(context, external, group);
+    const masterQueries = (this.masterQueries = new MasterQueries(platform.timers, group));
+    server.commands.register(
+      portCommands({ context, config, group, events, announcer, olderSentinels, external, masterQueries }),
+    );
     server.info.add(INFO_ORDER.sentinel, infoSectionOf(group));
     server.acl.loadAtStart(users);
+    this.discoveryUsers = new DiscoveryUsers(context, server);
     server.administration = {
       isOpenToClients: context.settings.isOpenToClients === true,
       intercept: (client, command, request) =>
-        command.isAdmin && !isOwnPart(client) && (refusalOf(client, command, request) ?? false),
+        this.discoveryUsers.refusalFor(client, command) ??
+        (command.isAdmin && !isOwnPart(client) && (refusalOf(client, command, request) ?? false)),
       hides: () => false,
       acknowledge: (_client, _kind, _names, writeReply) => writeReply(),
     };
@@ -102,16 +116,21 @@ export class SentinelPort {
       id: this.announcer.id,
       servers: answering(servers),
       sentinels: answering(sentinels),
+      externalReplicas: this.announcer.externalReplicas,
       ...announcement,
     };
   }
 
-  /** @param promisedTerm the latest term for which the member's own server has voted */
-  show(outlook: Outlook, promisedTerm: number): void {
-    const { server } = this;
+  show(outlook: Outlook, vote: Vote): void {
+    const { server, announcer, external } = this;
     server.beginTurn();
-    this.group.update(outlook, this.announcer.current, promisedTerm);
-    this.outside.follow(this.group.master.view?.outsideReplicas ?? []);
+    const { master } = announcer.current;
+    this.discoveryUsers.update(outlook, master);
+    external.update(outlook, master, this.settings.forgetAfterMs);
+    announcer.remember(external.known);
+    this.group.update(outlook, announcer.current, vote);
+    this.masterQueries.update();
+    this.repointer.update();
     this.olderSentinels.inform(outlook);
     // A server without keys needs no other periodic work.
     server.statistics.sample(server.nowMs);
@@ -141,6 +160,10 @@ export class SentinelPort {
     this.isClosed = true;
     this.listener?.close();
     this.listener = null;
+    this.repointer.close();
+    this.external.close();
+    this.masterQueries.release();
+    this.group.publishSwitch();
     this.server.close();
   }
 
@@ -159,19 +182,27 @@ export class SentinelPort {
     const write = (text: string, fields?: LogFields): void => {
       if (!['warning', 'nothing'].includes(server.config.values.loglevel)) context.log.notice(text, fields);
     };
+    const epoch = (): number => this.group.currentEpoch;
     return new SentinelEventPublisher({
       clock: server.platform.clock,
       log: { debug: write, verbose: write, notice: write, warning: write, hasFields: context.log.hasFields },
       pubsub: server.pubsub,
       ledger: {
         get currentEpoch() {
-          return toEpoch(announcer.current.epoch);
+          return toEpoch(epoch());
         },
       },
       myId: () => toNodeId(announcer.id),
       whenOnDisk: (_discloses, deliver) => deliver(),
       notifyScript: () => undefined,
     });
+  }
+
+  private accept(connection: Connection): void {
+    // A TLS handshake may end after the port was closed.
+    if (this.isClosed) return connection.destroy();
+    this.server.clients.accept(connection);
+    if (connection.handler instanceof Client) this.discoveryUsers.onConnected(connection.handler);
   }
 
   private listen(): void {
@@ -184,8 +215,7 @@ export class SentinelPort {
     listeningOnAll(machine.platform.network, settings).listen(
       address,
       listenTls === null ? {} : { tls: { settings: listenTls, admits: clients.admitsHandshake, onFailure } },
-      // A TLS handshake may end after the port was closed.
-      (connection) => (this.isClosed ? connection.destroy() : clients.accept(connection)),
+      (connection) => this.accept(connection),
       (error, listener) => {
         if (this.isClosed) return listener?.close();
         this.listener = listener;

@@ -14,6 +14,7 @@ import { MASTER_NAME } from '../parts/configuration.js';
 import { COMMAND_TIMEOUT_MS } from '../times.js';
 import { connectAs, type PortContext } from './context.js';
 import { rankingOf } from './descriptions.js';
+import type { ExternalReplicas } from './external-replicas.js';
 import type { ShownGroup } from './shown-group.js';
 
 /** The refusals of a master that is handing over, or has just done so. */
@@ -25,6 +26,7 @@ export class ServerRequests {
   constructor(
     private readonly context: PortContext,
     private readonly group: ShownGroup,
+    private readonly external: ExternalReplicas,
   ) {}
 
   /** A master that leads hands over. Otherwise the best replica campaigns. */
@@ -69,7 +71,7 @@ export class ServerRequests {
     return [fileTrial(context.machine.platform, context.folder.configPath('sentinel')), ...replicas];
   }
 
-  /** The member keeps no INFO of other servers, so each one is new. */
+  /** The member keeps no INFO of the members' servers, so each one is new. */
   writeInfos(client: Client, masterNames: readonly string[]): void {
     const { reply } = client;
     const names = masterNames.filter((name) => name === MASTER_NAME);
@@ -85,13 +87,20 @@ export class ServerRequests {
       }
     };
     answerWhenReady<void>(client, collect, () => {
+      const entries = [
+        ...servers.map(({ name }) => ({ ageMs: 0, text: texts.get(name) })),
+        ...this.external.all.map(({ heardAtMs, infoText }) => ({
+          ageMs: this.group.ageOf(heardAtMs),
+          text: infoText,
+        })),
+      ];
       reply.arrayHeader(2 * names.length);
       for (const masterName of names) {
         reply.bulk(masterName);
-        reply.arrayHeader(servers.length);
-        for (const text of servers.map(({ name }) => texts.get(name))) {
+        reply.arrayHeader(entries.length);
+        for (const { ageMs, text } of entries) {
           reply.arrayHeader(2);
-          reply.integer(0);
+          reply.integer(ageMs);
           if (typeof text === 'string') reply.bulk(text);
           else reply.nullBulk();
         }

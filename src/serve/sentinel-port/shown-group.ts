@@ -1,8 +1,8 @@
 /** The group in the terms of Sentinel: instances with their flags, and an event for each change. It only shows, and decides nothing. */
-import { formatAddress, type HostAndPort } from '../../client/address.js';
+import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
 import { toEpoch } from '../../failover/epoch.js';
-import type { PeerReference } from '../../failover/identity.js';
-import type { Clock } from '../../platform/platform.js';
+import { toNodeId, type PeerReference } from '../../failover/identity.js';
+import type { Clock, Timer, Timers } from '../../platform/platform.js';
 import type { MasterSettings } from '../../sentinel/configuration/master-settings.js';
 import type { SentinelEventPublisher } from '../../sentinel/event-publisher.js';
 import type { Outlook } from '../decisions/outlook.js';
@@ -10,6 +10,18 @@ import { addressOf, dataMembers, type MemberName } from '../model/member-list.js
 import type { Announcement, ServerView } from '../model/report.js';
 import type { PartKind } from '../model/settings.js';
 import { MASTER_NAME } from '../parts/configuration.js';
+import type { ExternalReplica } from './external-replica.js';
+import type { ExternalReplicas } from './external-replicas.js';
+import { LedFailover } from './led-failover.js';
+
+/** A leading sentinel publishes `+switch-master` after `+failover-end`. A slow replica must not delay subscribers for longer. */
+const LONGEST_SWITCH_DELAY_MS = 100;
+
+/** The latest vote of the member's server or witness. */
+export interface Vote {
+  readonly term: number;
+  readonly candidate: MemberName | null;
+}
 
 export interface ShownInstance {
   readonly address: HostAndPort;
@@ -32,9 +44,10 @@ export interface Instance extends ShownInstance {
 
 interface ShownGroupParts {
   readonly clock: Clock;
+  readonly timers: Timers;
   readonly settings: MasterSettings;
   readonly events: SentinelEventPublisher;
-  readonly outside: { readonly shown: readonly ShownInstance[] };
+  readonly external: ExternalReplicas;
   readonly answeredAtMs: (name: MemberName) => number | null;
   readonly idOf: (name: MemberName) => string;
 }
@@ -45,6 +58,12 @@ export class ShownGroup {
   master: Instance;
   /** Since when most members have lost the master. */
   confirmedSinceMs: number | null = null;
+  /** The epoch of the latest election, which may have no winner yet. */
+  currentEpoch: number;
+  private readonly external = new Map<ExternalReplica, ShownInstance>();
+  private votedTerm = 0;
+  private failover: LedFailover | null = null;
+  private pendingSwitch: { readonly publish: () => void; readonly timer: Timer } | null = null;
 
   constructor(
     private readonly parts: ShownGroupParts,
@@ -52,6 +71,7 @@ export class ShownGroup {
     public announcement: Announcement,
   ) {
     this.master = this.instanceOf(announcement.master, 'server');
+    this.currentEpoch = announcement.epoch;
   }
 
   get settings(): MasterSettings {
@@ -64,7 +84,7 @@ export class ShownGroup {
 
   /** These also include the replicas that belong to no member. */
   get allReplicas(): ShownInstance[] {
-    return [...this.replicas, ...this.parts.outside.shown];
+    return [...this.replicas, ...this.external.values()];
   }
 
   get reference(): PeerReference {
@@ -82,12 +102,12 @@ export class ShownGroup {
     return { role: 'replica', name: formatAddress(address), ...address };
   }
 
-  /** @param promisedTerm the latest term for which the member's own server has voted */
-  update(outlook: Outlook, announcement: Announcement, promisedTerm: number): void {
+  update(outlook: Outlook, announcement: Announcement, vote: Vote): void {
     const { own, list, others } = (this.outlook = outlook);
     const former = this.announcement;
     this.announcement = announcement;
-    if (announcement.epoch !== former.epoch) this.parts.events.publishFailover({ kind: 'epoch-advanced' });
+    if (announcement.master !== former.master) this.publishVote(vote, former);
+    this.advanceEpoch(announcement.epoch);
     if (announcement.master !== former.master) this.switchMaster();
     const copies = others.filter(({ server }) => server !== null).map(({ name }) => name);
     this.keepOnly('server', [announcement.master, ...dataMembers(list), ...copies]);
@@ -105,7 +125,25 @@ export class ShownGroup {
     const agreeing =
       1 + others.filter(({ sentinel }) => sentinel?.servers.includes(announcement.master) === false).length;
     // A candidate asks for promises only when enough voters have lost the master.
-    if (agreeing >= this.settings.quorum || promisedTerm > (announcement.term ?? Infinity)) this.confirm();
+    if (agreeing >= this.settings.quorum || vote.term > (announcement.term ?? Infinity)) this.confirm();
+    this.publishVote(vote, announcement);
+    this.updateExternal();
+    this.updateFailover();
+  }
+
+  onRepointed(replica: ExternalReplica): void {
+    const instance = this.external.get(replica);
+    if (instance === undefined) return;
+    if (this.failover !== null) this.failover.advance(this.referenceOf(instance), 'sent');
+    else this.parts.events.publish({ kind: 'corrected', how: 'fix-slave-config', ...this.about(instance) });
+  }
+
+  /** Publishes a delayed `+switch-master` now. */
+  publishSwitch(): void {
+    const { pendingSwitch } = this;
+    this.pendingSwitch = null;
+    pendingSwitch?.timer.cancel();
+    pendingSwitch?.publish();
   }
 
   /** An answer without news causes no update, so a description calls this too. */
@@ -113,6 +151,7 @@ export class ShownGroup {
     for (const instance of [...this.servers.values(), ...this.sentinels.values()])
       if (instance.silentSinceMs === null)
         instance.heardAtMs = this.parts.answeredAtMs(instance.name) ?? this.nowMs;
+    for (const [{ heardAtMs }, instance] of this.external) instance.heardAtMs = heardAtMs;
   }
 
   private get nowMs(): number {
@@ -123,9 +162,17 @@ export class ShownGroup {
     const instances = kind === 'server' ? this.servers : this.sentinels;
     const instance = instances.get(name) ?? {
       name,
+      ...this.newInstance(addressOf(name, kind), kind, kind === 'server' ? '' : this.parts.idOf(name)),
+    };
+    instances.set(name, instance);
+    return instance;
+  }
+
+  private newInstance(address: HostAndPort, kind: PartKind, id: string): ShownInstance {
+    return {
       kind,
-      address: addressOf(name, kind),
-      id: kind === 'server' ? '' : this.parts.idOf(name),
+      address,
+      id,
       view: null,
       roleSinceMs: this.nowMs,
       heardAtMs: this.nowMs,
@@ -133,8 +180,6 @@ export class ShownGroup {
       downSinceMs: null,
       unlinkedSinceMs: null,
     };
-    instances.set(name, instance);
-    return instance;
   }
 
   private keepOnly(kind: PartKind, names: readonly MemberName[]): void {
@@ -150,7 +195,7 @@ export class ShownGroup {
     }
   }
 
-  private about(instance: Instance): { master: PeerReference; peer: PeerReference } {
+  private about(instance: ShownInstance): { master: PeerReference; peer: PeerReference } {
     return { master: this.reference, peer: this.referenceOf(instance) };
   }
 
@@ -182,7 +227,26 @@ export class ShownGroup {
     this.suspect(instance);
   }
 
-  private takeView(instance: Instance, view: ServerView): void {
+  private updateExternal(): void {
+    const { events, external } = this.parts;
+    const replicas = external.all.filter(({ hasBeenProbed }) => hasBeenProbed);
+    for (const [replica, instance] of this.external) {
+      if (replicas.includes(replica)) continue;
+      this.external.delete(replica);
+      events.publish({ kind: 'forgotten', ...this.about(instance) });
+    }
+    for (const replica of replicas) {
+      const instance = this.external.get(replica) ?? this.newInstance(replica.address, 'server', '');
+      if (!this.external.has(replica)) events.publish({ kind: 'replica-found', ...this.about(instance) });
+      this.external.set(replica, instance);
+      if (replica.view !== null) this.takeView(instance, replica.view);
+      else instance.unlinkedSinceMs ??= this.nowMs;
+      if (replica.info === null) instance.silentSinceMs ??= replica.heardAtMs;
+      this.judge(instance, replica.info !== null);
+    }
+  }
+
+  private takeView(instance: ShownInstance, view: ServerView): void {
     const { events } = this.parts;
     const { view: former, id } = instance;
     const isMaster = view.master === null;
@@ -201,7 +265,7 @@ export class ShownGroup {
     });
   }
 
-  private judge(instance: Instance, answers: boolean): void {
+  private judge(instance: ShownInstance, answers: boolean): void {
     const { events } = this.parts;
     instance.silentSinceMs = answers ? null : (instance.silentSinceMs ?? this.nowMs);
     if (instance.downSinceMs === null) {
@@ -215,7 +279,7 @@ export class ShownGroup {
     }
   }
 
-  private suspect(instance: Instance): void {
+  private suspect(instance: ShownInstance): void {
     instance.downSinceMs = this.nowMs;
     const silentMs = this.ageOf(instance.silentSinceMs);
     this.parts.events.publishFailover({ kind: 'suspected', silentMs, ...this.about(instance) });
@@ -233,31 +297,80 @@ export class ShownGroup {
     });
   }
 
-  /** The winner's member tells the steps that the leading sentinel would. */
+  private advanceEpoch(epoch: number): void {
+    if (epoch <= this.currentEpoch) return;
+    this.currentEpoch = epoch;
+    this.parts.events.publishFailover({ kind: 'epoch-advanced' });
+  }
+
+  /** Publishes a vote for another member to replace the master of this announcement. A candidate publishes its own when it wins. */
+  private publishVote(
+    { term, candidate }: Vote,
+    { master, epoch, term: masterTerm = Infinity }: Announcement,
+  ): void {
+    if (term <= masterTerm || term === this.votedTerm) return;
+    if (candidate === null || candidate === master || candidate === this.outlook.own.name) return;
+    const votedEpoch = epoch + term - masterTerm;
+    this.votedTerm = term;
+    this.confirm();
+    this.advanceEpoch(votedEpoch);
+    this.parts.events.publishFailover({
+      kind: 'vote-cast',
+      master: this.reference,
+      candidate: toNodeId(this.parts.idOf(candidate)),
+      votedEpoch: toEpoch(votedEpoch),
+    });
+  }
+
   private switchMaster(): void {
-    const { events } = this.parts;
+    const { events, timers, idOf } = this.parts;
+    this.publishSwitch();
+    const former = this.master;
     const successor = this.instanceOf(this.announcement.master, 'server');
     const { master, peer } = this.about(successor);
     const epoch = toEpoch(this.announcement.epoch);
-    if (successor.name === this.outlook.own.name) {
+    const isWinner = successor.name === this.outlook.own.name;
+    this.failover = isWinner ? new LedFailover(events, master, this.nowMs) : null;
+    if (this.failover !== null) {
       this.confirm();
-      events.publishFailover({ kind: 'attempt-started', master });
-      events.publishFailover({ kind: 'elected', master, electedEpoch: epoch, forced: false });
-      events.publishFailover({ kind: 'replica-chosen', master, peer });
-      events.publishFailover({ kind: 'promoted', master, peer });
-      events.publishFailover({ kind: 'ended', master, timedOut: false });
+      this.failover.publishPromotion(peer, toNodeId(idOf(successor.name)), epoch);
     } else {
       events.publishFailover({
         kind: 'configuration-adopted',
         ...this.about(this.instanceOf(successor.name, 'sentinel')),
       });
     }
-    events.publishFailover({ kind: 'switched', master, to: peer, configEpoch: epoch });
-    const former = this.master;
     this.master = successor;
     this.confirmedSinceMs = successor.downSinceMs = successor.silentSinceMs = null;
-    for (const replica of this.replicas) events.publish({ kind: 'replica-found', ...this.about(replica) });
-    if (former.downSinceMs !== null) this.suspect(former);
+    const publish = (): void => {
+      events.publishFailover({ kind: 'switched', master, to: peer, configEpoch: epoch });
+      for (const replica of this.allReplicas)
+        events.publish({ kind: 'replica-found', ...this.about(replica) });
+      if (former.downSinceMs !== null) this.suspect(former);
+    };
+    if (isWinner)
+      this.pendingSwitch = {
+        publish,
+        timer: timers.after(LONGEST_SWITCH_DELAY_MS, () => this.publishSwitch()),
+      };
+    else publish();
+  }
+
+  private updateFailover(): void {
+    const { failover } = this;
+    if (failover === null) return;
+    const replicas = this.allReplicas
+      .filter(
+        ({ address, silentSinceMs }) => silentSinceMs === null && !sameAddress(address, failover.master),
+      )
+      .map((replica) => ({
+        peer: this.referenceOf(replica),
+        followsWinner: replica.view?.master === this.master.name,
+        isLinkUp: replica.unlinkedSinceMs === null,
+      }));
+    if (!failover.update(replicas, this.ageOf(failover.beganMs) > this.settings.failoverTimeoutMs)) return;
+    this.failover = null;
+    this.publishSwitch();
   }
 }
 

@@ -47,6 +47,7 @@ export interface ServedOptions {
   /** Whether `--bind` names the machine's address. Otherwise the member listens on all. */
   readonly bindsOwnAddress?: boolean;
   readonly isOpenToClients?: boolean;
+  readonly isDiscoveryOpen?: boolean;
   readonly refusesWhenCutOff?: boolean;
   readonly maxMemoryBytes?: number;
   readonly zone?: string;
@@ -305,6 +306,7 @@ export class ServedWorld {
       machineAddresses: [process.host.address],
       directory: DIRECTORY,
       isOpenToClients: options.isOpenToClients,
+      isDiscoveryOpen: options.isDiscoveryOpen,
       refusesWhenCutOff: options.refusesWhenCutOff,
       zone: options.zone ?? '',
       shardLabel: options.shardLabel ?? '',

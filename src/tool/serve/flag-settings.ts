@@ -170,6 +170,7 @@ export function memberSettings(
     zone: flags.zone ?? flags.machine ?? '',
     machineName: flags.machine,
     isOpenToClients: flags.clientsWithoutPassword,
+    isDiscoveryOpen: flags.discoveryWithoutPassword,
     refusesWhenCutOff: flags.refuseWhenCutOff,
     shardLabel: flags.shard ?? '',
     downAfterMs: flags.downAfter ?? DEFAULT_DOWN_AFTER_MS,

@@ -34,6 +34,7 @@ export interface ServeFlags {
   readonly password?: string;
   readonly passwordFile?: string;
   readonly clientsWithoutPassword?: true;
+  readonly discoveryWithoutPassword?: true;
   readonly cert?: string;
   readonly certKey?: string;
   readonly cacert?: string;
@@ -164,6 +165,7 @@ function optionGroups(): Record<string, Option[]> {
         '--clients-without-password',
         'let clients in without a login; members, orders and the page still need the password',
       ),
+      new Option('--discovery-without-password', 'let Sentinel clients find the master without a login'),
       new Option('--cert <file>', "use TLS for all connections, with this member's certificate"),
       new Option('--cert-key <file>', 'its private key'),
       new Option('--cacert <file>', "the authority of the members' certificates"),
