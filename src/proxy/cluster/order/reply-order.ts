@@ -8,12 +8,17 @@ import { Fifo } from './fifo.js';
 
 /** The first replies of a pipeline wait up to twice this long for those of the other shards, unless they are this large. */
 const GATHER_MS = 3;
-const GATHERED_BYTES = 16 * 1024;
 
 interface HeldMessage {
   /** It follows the reply to this command. */
   readonly after: number;
   readonly bytes: Buffer;
+}
+
+interface ReplyOrderOwner {
+  /** Called after a wait. */
+  advance(): void;
+  onMismatch(detail: string): void;
 }
 
 export class ReplyOrder {
@@ -32,15 +37,14 @@ export class ReplyOrder {
   private readonly endGathering = (): void => {
     this.gathering = null;
     if (this.pipelineEnd === this.timedEnd) this.pipelineEnd = 0;
-    this.advance();
+    this.client.advance();
   };
 
-  /** @param advance called after a wait */
   constructor(
     private readonly queue: CommandQueue,
     private readonly output: Output,
     private readonly context: ProxyContext,
-    private readonly advance: () => void,
+    private readonly client: ReplyOrderOwner,
   ) {
     this.early = new EarlyReplies(context.memory);
   }
@@ -54,6 +58,9 @@ export class ReplyOrder {
   reply(number: number, bytes: Buffer, start = 0, end = bytes.length): void {
     const { queue, early } = this;
     if (number !== queue.head) {
+      // A second reply would stay in the ring, and go to a later command.
+      if (number < queue.head || early.has(number, queue.head))
+        return this.client.onMismatch('A command has two replies.');
       early.add(number, queue.head, bytes, start, end);
       return this.holdMessagesFor(number);
     }
@@ -84,7 +91,7 @@ export class ReplyOrder {
   /** Writes or copies the replies so far. */
   flush(): void {
     const { output } = this;
-    if (this.queue.head >= this.pipelineEnd || output.length >= GATHERED_BYTES) {
+    if (this.queue.head >= this.pipelineEnd || output.length >= this.context.knobs.proxyGatheredBytes) {
       output.flush();
     } else if (output.length > 0) {
       output.keep();
