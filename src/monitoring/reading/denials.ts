@@ -5,7 +5,10 @@ import type { Clock } from '../../platform/platform.js';
 const DENIAL_LASTS_MS = 60_000;
 
 export class Denials {
-  private readonly byName = new Map<string, { readonly reply: ReplyError; readonly untilMs: number }>();
+  private readonly byName = new Map<
+    string,
+    { readonly reply: ReplyError; readonly untilMs: number; readonly lastsMs: number }
+  >();
 
   constructor(private readonly clock: Clock) {}
 
@@ -24,7 +27,10 @@ export class Denials {
   }
 
   note(name: string, reply: Reply | Error): void {
-    if (reply instanceof ReplyError && reply.code === 'NOPERM')
-      this.byName.set(name, { reply, untilMs: this.clock.monotonicMs() + DENIAL_LASTS_MS });
+    if (!(reply instanceof ReplyError) || reply.code !== 'NOPERM') return;
+    // No verdict needs the slow log, so a user may lack that right for good.
+    const backoffMs = name.startsWith('SLOWLOG') ? 2 * (this.byName.get(name)?.lastsMs ?? 0) : 0;
+    const lastsMs = Math.max(DENIAL_LASTS_MS, backoffMs);
+    this.byName.set(name, { reply, lastsMs, untilMs: this.clock.monotonicMs() + lastsMs });
   }
 }

@@ -172,7 +172,7 @@ export class DiskLoad implements SnapshotLoad {
     this.state = 'over';
     this.aside?.install();
     const { appendonly } = this.context.server.config.values;
-    if (appendonly) this.removeOutdatedSnapshot();
+    if (appendonly) this.renewSnapshot();
     else this.keep(file);
     announceDataset(this.context);
     const { version, offset } = this.reading.reader;
@@ -182,11 +182,11 @@ export class DiskLoad implements SnapshotLoad {
     file.discard();
   }
 
-  /** Without save points nothing would ever replace the snapshot of the former dataset. */
-  private removeOutdatedSnapshot(): void {
+  /** The snapshot file has the former dataset. Without save points nothing would keep a new one current, so it is removed. */
+  private renewSnapshot(): void {
     const { config, platform, log } = this.context.server;
     const { path } = this.context.persistence.saving;
-    if (config.values.save.length > 0) return;
+    if (config.values.save.length > 0) return this.context.persistence.saving.schedule();
     try {
       if (platform.disk.statusSync(path)?.isFile === true) platform.disk.unlinkSync(path);
     } catch (error) {
