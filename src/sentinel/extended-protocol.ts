@@ -17,7 +17,7 @@ import type { Sentinel } from './sentinel.js';
 const EXTENDED_FIELD = 'vedette_version';
 
 /** The parts of the sentinel that the protocol uses. */
-export type ExtendedProtocolContext = Pick<Sentinel, 'failovers' | 'myId'>;
+export type ExtendedProtocolContext = Pick<Sentinel, 'failovers' | 'mistakes' | 'myId'>;
 
 export class ExtendedProtocol {
   #identifications = 0;
@@ -32,6 +32,7 @@ export class ExtendedProtocol {
       const id = fields.get('run_id');
       if (id !== peer.process?.id)
         peer.process = id === undefined ? null : { id, order: ++this.#identifications };
+      this.sentinel.mistakes.checkPeer(peer);
       this.sentinel.failovers.look(peer.master);
     });
   }

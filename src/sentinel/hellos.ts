@@ -2,18 +2,12 @@
  * Sends and receives hello messages. With them the sentinels of a master discover each other and adopt the
  * configuration with the greatest epoch.
  */
-import { isNumericAddress } from '../platform/numeric-address.js';
+import { isLoopbackHost, isNumericAddress } from '../platform/numeric-address.js';
 import { HELLO_CHANNEL } from '../server/hello-channel.js';
 import { formatHello, parseHello, type Hello } from './hello.js';
-import {
-  addressOf,
-  announcedHost,
-  joinHostPort,
-  sameAddress,
-  withIp,
-  type InstanceAddress,
-} from './instances/address.js';
+import { addressOf, announcedHost, sameAddress, withIp, type InstanceAddress } from './instances/address.js';
 import type { WatchedInstance } from './instances/instance.js';
+import { isRemote } from './instances/loopback.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';
 import { serverHelloGapMs } from './periods.js';
@@ -34,6 +28,7 @@ export type HelloContext = Pick<
   | 'lostInstances'
   | 'masterSwitcher'
   | 'masters'
+  | 'mistakes'
   | 'myId'
   | 'nowMs'
   | 'options'
@@ -44,14 +39,9 @@ export type HelloContext = Pick<
   | 'store'
 >;
 
-/** Hellos are not authenticated, so they may name any number of addresses. */
-const MOST_LOGGED_DUPLICATES = 100;
-
 export class Hellos {
   /** The last malformed hello. Its repetitions are not logged. */
   #loggedRefusal = '';
-  /** Addresses of other sentinels with this sentinel's id, already logged. */
-  readonly #loggedDuplicates = new Set<string>();
 
   constructor(private readonly sentinel: HelloContext) {}
 
@@ -88,8 +78,9 @@ export class Hellos {
 
   #send(instance: WatchedInstance, master: MonitoredMaster): void {
     const { options, ledger, myId } = this.sentinel;
-    const host = options.announceIp === '' ? instance.link.localAddress : options.announceIp;
+    const host = options.announceIp === '' ? ownHost(instance, master) : options.announceIp;
     if (host === '') return;
+    this.sentinel.mistakes.noteAnnouncedHost(host);
     const current = master.currentAddress;
     const hello = formatHello({
       host,
@@ -113,7 +104,7 @@ export class Hellos {
       return;
     }
     if (hello.runId === this.sentinel.myId) {
-      this.#logDuplicateId(hello);
+      this.sentinel.mistakes.checkHello(hello);
       return;
     }
     const master = this.sentinel.masters.get(hello.masterName);
@@ -274,20 +265,15 @@ export class Hellos {
     });
   }
 
-  /** A sentinel receives its own hellos. One with another port comes from a sentinel with a copy of this one's file. */
-  #logDuplicateId({ host, port }: Hello): void {
-    const address = joinHostPort(host, port);
-    if (port === this.sentinel.announcedPort || this.#loggedDuplicates.has(address)) return;
-    if (this.#loggedDuplicates.size >= MOST_LOGGED_DUPLICATES) return;
-    this.#loggedDuplicates.add(address);
-    this.sentinel.log.warning(
-      `The sentinel at ${address} has the same id as this sentinel, ${this.sentinel.myId}: remove 'sentinel myid' from its configuration`,
-    );
-  }
-
   #logRefusal(payload: string): void {
     if (payload === this.#loggedRefusal) return;
     this.#loggedRefusal = payload;
     this.sentinel.log.warning(`Ignored a malformed hello message: ${payload.slice(0, 200)}`);
   }
+}
+
+/** At a loopback address the sentinels of other machines would find themselves instead of this one. */
+function ownHost({ link: { localAddress } }: WatchedInstance, master: MonitoredMaster): string {
+  if (!isLoopbackHost(localAddress)) return localAddress;
+  return [master, ...master.replicas.values()].find(isRemote)?.link.localAddress ?? localAddress;
 }

@@ -22,6 +22,8 @@ export function sentinelInfoSection(sentinel: Sentinel): InfoSection {
       info.field('sentinel_running_scripts', scripts.runningCount);
       info.field('sentinel_scripts_queue_length', scripts.jobs.length);
       info.field('sentinel_simulate_failure_flags', crashFlags);
+      const { duplicates } = sentinel.mistakes;
+      if (duplicates.length > 0) info.field('sentinel_duplicates', duplicates.map(listedValue).join());
       [...masters.values()].forEach((master, index) => info.field(`master${index}`, masterLine(master)));
     },
   };

@@ -28,6 +28,7 @@ import {
 import type { MasterSettings } from './configuration/master-settings.js';
 import { Detector } from './failover/detector.js';
 import { ExtendedProtocol } from './extended-protocol.js';
+import { ConfigurationMistakes } from './configuration-mistakes.js';
 import { SentinelEventPublisher } from './event-publisher.js';
 import { Failovers } from './failover/failovers.js';
 import { GROUP_CHANGED } from './hello.js';
@@ -99,6 +100,7 @@ export class Sentinel implements InstanceWatcher {
   readonly protocol: ExtendedProtocol = new ExtendedProtocol(this);
   readonly links: Links = new Links(this);
   readonly lostInstances: LostInstances = new LostInstances(this);
+  readonly mistakes: ConfigurationMistakes = new ConfigurationMistakes(this);
 
   readonly #detector: Detector;
   readonly #inputClock: InputClock;

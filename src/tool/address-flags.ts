@@ -7,7 +7,12 @@ import { LoginSource, type LoginFlags } from '../cli/logins.js';
 import { parseAddress } from '../client/address.js';
 import type { Platform } from '../platform/platform.js';
 import { readMembersFile } from '../serve/addresses/members-file.js';
-import { addressOf, parseMemberName, type MemberName } from '../serve/model/member-list.js';
+import {
+  addressOf,
+  HIGHEST_MEMBER_PORT,
+  parseMemberName,
+  type MemberName,
+} from '../serve/model/member-list.js';
 import { changeLog } from './change-log.js';
 import {
   bracketed,
@@ -79,7 +84,12 @@ function useTyped(command: Command, named: 'member' | 'sentinel'): GivenAddress[
   if (texts.length > 1) command.error('error: a member is named twice; leave out -h or -u');
   const addresses = givenAddresses(texts.at(0) ?? LOCAL_HOST);
   if (addresses.length === 0) command.error('error: the address is empty');
-  if (named === 'member') command.args = addresses.map(({ address }) => parseMemberName(address, port));
+  const areSentinels =
+    command.options.some(({ long }) => long === '--sentinel') &&
+    addresses.some(({ address }) => (parseAddress(address, port)?.port ?? 0) > HIGHEST_MEMBER_PORT);
+  command.args = [];
+  if (named === 'member' && !areSentinels)
+    command.args = addresses.map(({ address }) => parseMemberName(address, port));
   else
     command.setOptionValue(
       'sentinel',

@@ -7,12 +7,13 @@ import type { LoginWords } from '../monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../monitoring/reading/survey.js';
 import type { Platform } from '../platform/platform.js';
 import { ServeError } from '../serve/model/errors.js';
-import type { MemberName } from '../serve/model/member-list.js';
+import { addressOf, type MemberName } from '../serve/model/member-list.js';
 import type { Report } from '../serve/model/report.js';
 import { changeLog } from './change-log.js';
 import { addAddressOptions, membersOf } from './address-flags.js';
 import { addLoginOptions } from './login-flags.js';
 import { addressesWithPort, millisecondsFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
+import { hasSentinel } from './sentinel-detection.js';
 import { targetOfMembers } from './serve/member-target.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { typedCommand } from './typed-command.js';
@@ -63,9 +64,34 @@ export async function accessFrom(
   const seeds = flags.cluster ?? flags.sentinel;
   const member = command.args.at(0);
   if (member !== undefined && seeds === undefined)
-    return accessToMembers(platform, flags, membersOf(command), absentMember);
+    return accessByAddress(platform, flags, membersOf(command), absentMember);
   if (seeds === undefined || member !== undefined)
     command.error('error: one of a member, --sentinel or --cluster must be given');
+  return accessToSeeds(platform, flags, seeds);
+}
+
+/** The addresses are those of members or of sentinels. The port decides which kind is tried first. */
+async function accessByAddress(
+  platform: Platform,
+  flags: TargetFlags,
+  names: readonly MemberName[],
+  absentMember: 'fail' | 'show',
+): Promise<Access> {
+  const addresses = names.map((name) => addressOf(name, 'clients'));
+  const areSentinels = (): Promise<boolean> =>
+    hasSentinel(platformFor(platform, flags, changeLog(platform)), addresses, flags.timeout);
+  const hasSentinelPort = addresses.some(({ port }) => port === SENTINEL_PORT);
+  if (hasSentinelPort && (await areSentinels())) return accessToSeeds(platform, flags, addresses);
+  if (hasSentinelPort || addresses.every(({ port }) => port === SERVER_PORT))
+    return accessToMembers(platform, flags, names, absentMember);
+  const access = await accessToMembers(platform, flags, names, 'show');
+  if (access.absence === undefined) return access;
+  if (await areSentinels()) return accessToSeeds(platform, flags, addresses);
+  if (absentMember === 'fail') throw new ServeError('NO_ANSWER', access.absence);
+  return access;
+}
+
+function accessToSeeds(platform: Platform, flags: TargetFlags, seeds: readonly HostAndPort[]): Access {
   const log = changeLog(platform);
   const { server, sentinel } = new LoginSource(platform, flags).watch(log);
   const target: Target = {

@@ -1,6 +1,7 @@
 /** Predicts the failover of a master by its sentinels. Each sentinel may be elected, so each one's choice is made. Pure. */
 import { PASSED, type CheckResult } from '../../failover/checks.js';
 import { rankReplicas, type Ranking, type ReplicaFacts } from '../../failover/replica-ranking.js';
+import { isLoopbackHost } from '../../platform/numeric-address.js';
 import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
 import type { SentinelView } from '../reading/reading.js';
 import {
@@ -88,7 +89,10 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
   const reached = new Set(view.sentinels.filter(isReached).map((fields) => fields.get('runid')));
   const isVoting = (voter: Peer): boolean => !lost.has(voter) && whyNoVote(voter, name) === null;
   const supporters = isVoting(sentinel)
-    ? voters.filter((voter) => (voter === sentinel || reached.has(voter.id)) && isVoting(voter))
+    ? voters.filter(
+        (voter) =>
+          (voter === sentinel || (reached.has(voter.id) && !hasOtherAddress(voter, view))) && isVoting(voter),
+      )
     : [];
   const votes = { known: view.sentinels.length + 1, working: supporters.length, needed: votesNeeded(view) };
   const isOurs = isVedette(sentinel);
@@ -133,6 +137,13 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
     winner,
     substitutes: ranked.slice(1, followed < 0 ? undefined : followed + 1),
   };
+}
+
+/** Sentinels ask each other about an address, so one that knows the master only by a loopback address does not answer for it. */
+function hasOtherAddress(voter: Peer, { name, fields }: SentinelView): boolean {
+  const own = viewOf(voter, name)?.fields;
+  if (own === undefined || own.get('runid') !== fields.get('runid')) return false;
+  return isLoopbackHost(own.get('ip') ?? '') !== isLoopbackHost(fields.get('ip') ?? '');
 }
 
 /** A member of a durable group follows a new master without an order, except in release 0.1.0. */

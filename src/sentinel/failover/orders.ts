@@ -15,6 +15,7 @@ import type { ReplyCallback } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { NOTHING, type Disclosure, type DisclosedConfiguration } from '../configuration/persistent-state.js';
 import { announcedHost, type InstanceAddress } from '../instances/address.js';
+import { isUnreachableFrom } from '../instances/loopback.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { ServerInstance } from '../instances/server-instance.js';
 
@@ -57,6 +58,7 @@ export function followLeader(
   leader: InstanceAddress,
   announceHostnames: boolean,
 ): void {
+  if (isUnreachableFrom(server, leader, announceHostnames)) return;
   server.send('SLAVEOF', [announcedHost(leader, announceHostnames), String(leader.port)], NOTHING, null);
 }
 
@@ -93,6 +95,10 @@ export function followMaster(
   isRoleAlone = false,
 ): boolean {
   const { address } = configuration;
+  if (isUnreachableFrom(server, address, announceHostnames)) {
+    onRefused('it is on another machine, and cannot use a loopback address');
+    return false;
+  }
   const role = [announcedHost(address, announceHostnames), String(address.port)];
   return (isRoleAlone ? sendRoleAlone : sendRole)(server, role, { configuration }, onRefused);
 }

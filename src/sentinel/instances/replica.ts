@@ -1,11 +1,13 @@
 /** A replica of a monitored master. */
 import type { Testimony } from '../../failover/early-suspicion.js';
 import type { DurableData, ReplicaFacts } from '../../failover/replica-ranking.js';
+import { isLoopbackHost } from '../../platform/numeric-address.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import { replicationIdsOf } from './group-lineage.js';
-import { isAddress, joinHostPort, type InstanceAddress } from './address.js';
+import { addressOf, isAddress, joinHostPort, type InstanceAddress } from './address.js';
 import type { InfoReport } from './info-report.js';
 import type { InstanceLink } from './instance-link.js';
+import { isLoopback, isRemote } from './loopback.js';
 import type { MonitoredMaster } from './master.js';
 import { ServerInstance } from './server-instance.js';
 
@@ -62,6 +64,34 @@ export class Replica extends ServerInstance {
 
   follows(address: InstanceAddress): boolean {
     return this.reportedRole === 'replica' && isAddress(address, this.masterHost, this.masterPort);
+  }
+
+  /** The master lists it, but it names another host than this sentinel knows for any server of the group. */
+  get followsMasterUnderAlias(): boolean {
+    const { master, masterHost, masterPort } = this;
+    const isLinked = this.reportedRole === 'replica' && (this.masterLinkUp || this.isSynchronising);
+    if (!isLinked || masterPort !== master.address.port || !master.lists(this.address)) return false;
+    const hasMastersData = this.isSynchronising || master.lineage.has(this.replicationIds[0]);
+    return hasMastersData && master.findServer(addressOf(masterHost, masterPort)) === null;
+  }
+
+  /** A former master stays known by its loopback address, and is found again by its real one. It could be told to follow itself. */
+  get isLoopbackDuplicate(): boolean {
+    const { master, runId } = this;
+    if (runId === '' || !isLoopback(this.address) || master.lists(this.address)) return false;
+    return (
+      master.runId === runId ||
+      [...master.replicas.values()].some((other) => other.runId === runId && master.lists(other.address))
+    );
+  }
+
+  get isUnreachableForOthers(): boolean {
+    return (
+      isLoopbackHost(this.host) &&
+      [...this.master.replicas.values()].some(
+        (other) => isRemote(other) && !other.suspected && other.priority !== 0,
+      )
+    );
   }
 
   /** It was a second master, and follows a server that has continued its history. That one is a second master now. */
@@ -149,6 +179,11 @@ export class Replica extends ServerInstance {
       this.promotionRefused?.isOnlyBehind === true && (this.master.isDurable || this.durable === null);
     const refused = isAskedAgain ? null : this.promotionRefused;
     const { lineage, settings } = this.master;
+    // The members of a durable group know each other's addresses themselves.
+    const addressProblem =
+      this.durable === null && this.isUnreachableForOthers
+        ? 'other machines cannot reach its loopback address'
+        : null;
     return {
       name: this.name,
       runId: toLowerAscii(this.runId),
@@ -164,7 +199,7 @@ export class Replica extends ServerInstance {
       dataGeneration: this.isEmptied
         ? 0
         : lineage.generationOf(this.replicationIds, this.wasSynchronised || this.refusesMaster),
-      promotionRefused: refused !== null && nowMs - refused.atMs < memoryMs ? refused.text : null,
+      promotionRefused: refused !== null && nowMs - refused.atMs < memoryMs ? refused.text : addressProblem,
       durable: this.durableData,
     };
   }

@@ -40,6 +40,7 @@ export type ReportContext = Pick<
   | 'isWatched'
   | 'log'
   | 'lostInstances'
+  | 'mistakes'
   | 'myId'
   | 'nowMs'
   | 'options'
@@ -193,7 +194,10 @@ export class ReportHandler {
   #takeFromReplica(replica: Replica, nowMs: number, roleBefore: ServerInstance['reportedRole']): void {
     if (this.sentinel.tilt.isActive) return;
     const { master } = replica;
+    if (replica.isLoopbackDuplicate && !master.failoverInProgress)
+      return this.sentinel.lostInstances.forget(replica);
     this.#publishRole(replica, roleBefore);
+    this.sentinel.mistakes.checkReplica(replica);
     const isOfGroup =
       replica.follows(master.address) ||
       (isFormed(replica.durable) && replica.durable?.group === master.durable?.group);
@@ -274,6 +278,7 @@ export class ReportHandler {
     const facts = this.#correctionFacts(replica, nowMs);
     const correction = correctionFor(facts);
     if (correction === null || !mayCorrectNow(facts, correction.fromMs)) return;
+    if (!this.sentinel.mistakes.mayCorrect(replica)) return;
     const { master } = replica;
     const { announceHostnames } = this.sentinel.options;
     const ordered = followMaster(replica, master.disclosedConfiguration, announceHostnames, (text) => {

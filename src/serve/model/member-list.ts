@@ -20,6 +20,8 @@ const PORT_OFFSETS = {
   sentinel: 20_000,
 } as const;
 
+export const HIGHEST_MEMBER_PORT = 65_535 - PORT_OFFSETS.sentinel;
+
 /** In a cluster the server has the port for clients, and its bus has the port `server`. Only there the proxy has the port `proxy`. */
 export type PortKind = keyof typeof PORT_OFFSETS;
 
@@ -48,7 +50,7 @@ export function shortName(name: MemberName): string {
 
 export function isMemberName(value: unknown): value is MemberName {
   const port = typeof value === 'string' ? (parseAddress(value)?.port ?? 0) : 0;
-  return port > 0 && port + PORT_OFFSETS.sentinel <= 65_535 && /^[\w.:%[\]-]+$/.test(String(value));
+  return port > 0 && port <= HIGHEST_MEMBER_PORT && /^[\w.:%[\]-]+$/.test(String(value));
 }
 
 export const memberName = v.custom<MemberName>(isMemberName);
@@ -58,8 +60,10 @@ export function parseMemberName(text: string, defaultPort = CLIENT_PORT): Member
   const address = parseAddress(text.trim().toLowerCase(), defaultPort);
   const name = address === null ? null : formatAddress(address);
   if (isMemberName(name)) return name;
-  const highest = 65_535 - PORT_OFFSETS.sentinel;
-  throw new ServeError('BAD_LIST', `"${text}" is not HOST or HOST:PORT with a port from 1 to ${highest}`);
+  throw new ServeError(
+    'BAD_LIST',
+    `"${text}" is not HOST or HOST:PORT with a port from 1 to ${HIGHEST_MEMBER_PORT}`,
+  );
 }
 
 /** Names with commas, blanks or line ends between them. @throws ServeError */

@@ -61,7 +61,19 @@ function outsidersIn({ topology: { outsiders = [] } }: Scene): Draft[] {
   const members = outsiders.filter(({ isAlive }) => isAlive).map(({ address }) => address);
   const title = 'A server outside the list copies the data';
   const reason = 'It does not count as a copy, and cannot become the master.';
-  return members.length === 0 ? [] : [{ ...draftOfNote({ title, reason, command: null }), members }];
+  const stale = outsiders
+    .filter(({ answer }) => answer?.info.get('master_link_status') === 'down')
+    .map(({ address }) => address);
+  const unlinked = {
+    title: 'An external replica has no link to the master',
+    reason:
+      'It serves stale data meanwhile. The members repoint it only if it accepts INFO and SLAVEOF without a login.',
+    command: null,
+  };
+  return [
+    { ...draftOfNote({ title, reason, command: null }), members },
+    { ...draftOfNote(unlinked), members: stale },
+  ].filter((draft) => draft.members.length > 0);
 }
 
 /** The trouble of a member stands for all that is seen of the outage of its group. A witness votes in its own process. */

@@ -11,6 +11,7 @@ import { MEMBER_RULES } from './member-rules.js';
 import { withMemberTroubles } from './member-troubles.js';
 import { openClients } from './open-clients.js';
 import type { Observation, Scene } from './rule.js';
+import { SENTINEL_FILE_RULES } from './sentinel-file-rules.js';
 import { SETTING_RULES } from './setting-rules.js';
 import { smallDisks } from './small-disks.js';
 import { VOTER_RULES } from './voter-rules.js';
@@ -19,6 +20,7 @@ const RULES = [
   ...FAILOVER_RULES,
   ...EVIDENCE_RULES,
   ...VOTER_RULES,
+  ...SENTINEL_FILE_RULES,
   ...CLIENT_RULES,
   ...MACHINE_RULES,
   ...MEMBER_RULES,

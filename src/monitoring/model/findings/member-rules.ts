@@ -6,7 +6,15 @@ import { addressIn, numberIn, partsOf } from '../../reading/member-text.js';
 import { isPingRefused, SUSPECTS_MASTER, viewOf } from '../sentinel-views.js';
 import type { Peer } from '../topology.js';
 import { isOverloaded } from './client-rules.js';
-import { allServers, blameFaulty, type Blame, type Observation, type Rule, type Scene } from './rule.js';
+import {
+  allServers,
+  blame,
+  blameFaulty,
+  type Blame,
+  type Observation,
+  type Rule,
+  type Scene,
+} from './rule.js';
 import { advice, PASSWORD, type Shell, type Step } from './shell.js';
 import { leftOverIn } from './voter-rules.js';
 
@@ -240,7 +248,9 @@ function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<
       .map(({ master }): Blame => ({ address: master.address, codes: ['master-down'] }));
     yield sentinel.disagreement.endsWith(SUSPECTS_MASTER) && outages.length > 0
       ? { ...own, causedBy: outages }
-      : own;
+      : own.causedBy?.length === 0
+        ? { ...own, causedBy: [blame(sentinel, 'loopback-address')] }
+        : own;
   }
   if (readings.mode === 'cluster') {
     for (const node of allServers(topology)) {

@@ -7,11 +7,15 @@ import { whyNoVote } from '../sentinel-election.js';
 import { viewOf } from '../sentinel-views.js';
 import { machineOf, majorityOf, type Group, type Peer } from '../topology.js';
 import { addressesOf, blame, type Observation, type Rule, type Scene } from './rule.js';
-import type { Step } from './shell.js';
+import { SENTINEL_FILE_RULES } from './sentinel-file-rules.js';
+import { advice, type Step } from './shell.js';
 
 export const VOTER_RULES: readonly Rule[] = [noQuorum, leftOverSentinels, evenVoters, oneHost];
 
 const LEAST_VOTERS = 3;
+const FIND_OTHERS = advice(
+  'If more sentinels run, compare their files: each needs its own "sentinel myid", and all need the same name and address in "sentinel monitor".',
+);
 
 function* noQuorum(scene: Scene): Iterable<Observation> {
   for (const group of scene.groups) {
@@ -35,7 +39,7 @@ function* noQuorum(scene: Scene): Iterable<Observation> {
       commands:
         commands.length > 0 && !isTooSmall ? commands : [...commands, scene.shell.addVoter(group.voters)],
       causedBy: isTooSmall
-        ? []
+        ? [{ address: null, codes: ['copied-sentinel-file'] }]
         : absent.map((voter) => blame(voter, 'unwritable-file', 'left-over-sentinels')),
     };
   }
@@ -47,10 +51,8 @@ interface Absence {
   readonly commands: readonly Step[];
 }
 
-function absentSentinels(
-  { name, master, voters, votes }: Scene['groups'][number],
-  { shell }: Scene,
-): Absence {
+function absentSentinels({ name, master, voters, votes }: Scene['groups'][number], scene: Scene): Absence {
+  const { shell } = scene;
   const whyAbsent = (voter: Peer): string | null =>
     whyNoVote(voter, name) ?? (voter.isSuspected ? 'is not reached by the others' : null);
   const absent = voters.filter((voter) => whyAbsent(voter) !== null);
@@ -62,13 +64,18 @@ function absentSentinels(
     return shell.change(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum);
   };
   const demanding = voters.filter((voter) => quorumAt(voter, name) > votes.known);
+  // Sentinels that miss each other would each fail over on their own with a lower quorum.
+  const mayMissOthers =
+    votes.known < LEAST_VOTERS || SENTINEL_FILE_RULES.some((rule) => [...rule(scene)].length > 0);
   return {
     absent,
     causes:
       absent.length === 0 ? '' : `${listed(absent.map((voter) => `${voter.address} ${whyAbsent(voter)}`))}.`,
     commands: [
       ...absent.map(mend),
-      ...demanding.map((voter) => shell.change(voter, 'SENTINEL', 'SET', name, 'quorum', quorum)),
+      ...demanding.map((voter) =>
+        mayMissOthers ? FIND_OTHERS : shell.change(voter, 'SENTINEL', 'SET', name, 'quorum', quorum),
+      ),
     ],
   };
 }
