@@ -53,9 +53,9 @@ export async function buildCommit(commit, folder) {
   return build(commit, folder);
 }
 
-/** The folder of the last release. It is built at the first call, and kept for later runs. */
-export async function builtRelease() {
-  const commit = await findCommit();
+/** The folder of a release, by default the last one. It is built at the first call, and kept for later runs. */
+export async function builtRelease(name) {
+  const commit = await findCommit(name);
   const folder = join(ROOT, 'node_modules', '.cache', 'vedette', `release-${commit}`);
   if (existsSync(folder)) return folder;
   // Several test files may build it at the same time.

@@ -56,6 +56,16 @@ const PROGRAMS = {
     howToGet: 'apt-get install ruby-redis',
     isInstalled: () => spawnSync('ruby', ['-e', 'require "redis"']).status === 0,
   },
+  predis: {
+    name: 'Predis',
+    howToGet: 'apt-get install php-cli php-predis',
+    isInstalled: () => spawnSync('php', ['-r', 'require "Predis/Autoloader.php";']).status === 0,
+  },
+  phpredis: {
+    name: 'phpredis',
+    howToGet: 'apt-get install php-cli php-redis',
+    isInstalled: () => spawnSync('php', ['--ri', 'redis']).status === 0,
+  },
   redigo: {
     name: 'Go and Redigo',
     howToGet: 'apt-get install golang-go golang-github-gomodule-redigo-dev',

@@ -7,23 +7,30 @@ import { PASSWORD, ServedWorld, type ServedOptions } from '../../src/simulator/s
 import { builtRelease } from '../support/builds.mjs';
 import { connect, LIMIT_MS } from '../support/served-calls.js';
 
-const module = join(await builtRelease(), 'dist', 'simulator', 'serve', 'served-world.js');
-const { ServedWorld: ReleasedWorld } = (await import(pathToFileURL(module).href)) as {
-  ServedWorld: typeof ServedWorld;
-};
+/** Without a commit it is that of the last release. */
+export async function worldOfRelease(commit?: string): Promise<typeof ServedWorld> {
+  const module = join(await builtRelease(commit), 'dist', 'simulator', 'serve', 'served-world.js');
+  return ((await import(pathToFileURL(module).href)) as { ServedWorld: typeof ServedWorld }).ServedWorld;
+}
+
+const LastReleasedWorld = await worldOfRelease();
 
 /** The machine of a released `--proxy-only`, through which the application writes. */
 const FRONT = 'front';
 
 export class MixedGroup {
   readonly current = new ServedWorld({}, 'notice');
-  readonly released = new ReleasedWorld({}, 'notice');
+  readonly released: ServedWorld;
   readonly hosts: readonly string[];
   private readonly worlds = new Map<string, ServedWorld>();
   private readonly writer: ServedClient;
 
   /** Forms the group with the release, and begins to write. */
-  constructor(private readonly options: ServedOptions) {
+  constructor(
+    private readonly options: ServedOptions,
+    ReleasedWorld = LastReleasedWorld,
+  ) {
+    this.released = new ReleasedWorld({}, 'notice');
     const { current, released } = this;
     const { virtualWorld } = current;
     const listeners = [current, released].map((world) => world.virtualWorld.onExit!);

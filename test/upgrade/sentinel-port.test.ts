@@ -1,9 +1,12 @@
-/** A member's own port for Sentinel clients, beside the sentinels of the last release. */
+/** A member's own port for Sentinel clients, compared with the sentinels that members of 0.3.0 run. */
 import { expect, test } from 'vitest';
 import { fieldsOf, type Reply } from '../../src/client/reply.js';
-import { THREE } from '../support/served-calls.js';
-import { MixedGroup } from './mixed-group.js';
+import { ServedWorld } from '../../src/simulator/serve/served-world.js';
+import { addExternalReplica, eventsAt, sentinelCall, untilFollowing } from '../support/served-discovery.js';
+import { formed, THREE, untilReady } from '../support/served-calls.js';
+import { MixedGroup, worldOfRelease } from './mixed-group.js';
 
+const World030 = await worldOfRelease('6676e4c5');
 const PORT = 26379;
 const CHANGING =
   /^(last-|info-refresh|role-reported-time|link-pending|runid|slave-repl-offset|config-epoch|durable-history-term)/;
@@ -15,7 +18,7 @@ function withoutChanging(reply: Reply): Reply {
   return reply.map((each, at) => (at % 2 === 1 && CHANGING.test(String(reply[at - 1])) ? '' : each));
 }
 
-test('gives the replies that its sentinel gave', () => {
+test('gives the replies of 0.3.0', () => {
   const lines = [
     ...[
       'MASTER',
@@ -62,7 +65,7 @@ test('gives the replies that its sentinel gave', () => {
     'PUBLISH a b',
     'CLIENT SETNAME x',
   );
-  const group = new MixedGroup(THREE);
+  const group = new MixedGroup(THREE, World030);
   const replies = () => {
     group.current.advance(11_000);
     return lines.map((line) => [line, withoutChanging(group.ask('b', PORT, ...line.split(' ')))]);
@@ -72,7 +75,7 @@ test('gives the replies that its sentinel gave', () => {
   expect(replies()).toEqual(before);
 });
 
-test.each(['a', 'c'])('SENTINEL FAILOVER at %s hands over once while one sentinel is left', (host) => {
+test.each(['a', 'c'])('SENTINEL FAILOVER at %s hands over once while one member is not upgraded', (host) => {
   const group = new MixedGroup(THREE);
   for (const upgraded of 'bc') group.restart(upgraded);
   group.until(() => group.ask(host, PORT, 'SENTINEL', 'FAILOVER', 'mymaster') === 'OK');
@@ -81,5 +84,89 @@ test.each(['a', 'c'])('SENTINEL FAILOVER at %s hands over once while one sentine
     const fields = fieldsOf(group.ask(each, PORT, 'SENTINEL', 'MASTER', 'mymaster'));
     expect([fields?.get('ip'), fields?.get('durable-term')]).toEqual([group.master, '2']);
   }
+  group.expectAllWrites();
+});
+
+test('describes an external replica as 0.3.0 did', () => {
+  const [before, after] = [World030, ServedWorld].map((World) => {
+    const world = formed(THREE, new World());
+    addExternalReplica(world, 'x');
+    world.advance(12_000);
+    const [, infos] = sentinelCall(world, 'b', 'INFO-CACHE mymaster') as Reply[][];
+    return [
+      infos.length,
+      ...['MASTERS', 'REPLICAS mymaster', 'FORGET mymaster x 6379'].map((line) =>
+        withoutChanging(sentinelCall(world, 'b', line)),
+      ),
+    ];
+  });
+  expect(after).toEqual(before);
+});
+
+const FAULTS: Record<string, (world: ServedWorld) => void> = {
+  'a crash of the master': (world) => {
+    world.kill('a');
+    world.advance(5000);
+    world.start('a');
+  },
+  'a frozen master': (world) => {
+    const resume = world.freeze('a');
+    world.advance(6000);
+    resume();
+  },
+  'a shutdown of the master': (world) => world.terminate('a'),
+  'SENTINEL FAILOVER': (world) => void sentinelCall(world, 'b', 'FAILOVER mymaster'),
+  'a failover while an external replica is down': (world) => {
+    world.parts.kill('x');
+    world.advance(3000);
+    world.kill('a');
+    world.advance(3000);
+    world.parts.restart('x');
+    world.advance(12_000);
+  },
+};
+/** Whether a port sees the former master in its interim role is a race. */
+const INTERIM_ROLE = /^-role-change \w+ \S+ a /;
+const LEADER_STEPS =
+  /^\+(try-failover|elected|failover-|selected|promoted|switch-master|slave-reconf-\w+ slave x)/;
+
+test.each(Object.keys(FAULTS))('publishes the events of 0.3.0 for %s', (fault) => {
+  const [before, after] = [World030, ServedWorld].map((World) => {
+    const world = new World();
+    for (const host of 'abc')
+      world.start(host, { directives: host === 'c' ? ['replica-priority 0'] : [], ...THREE });
+    untilReady(world, THREE.members);
+    addExternalReplica(world, 'x');
+    world.advance(12_000);
+    const streams = ['b', 'c'].map((host) => eventsAt(world, host));
+    FAULTS[fault](world);
+    world.advance(5000);
+    // Ids are random, epochs begin at another number, any sentinel could lead, and a silent one is noticed before or after the switch.
+    const ports = streams.map((events) =>
+      events.map((event) =>
+        event
+          .replace(/[0-9a-f]{40}/, 'ID')
+          .replace(/^(.sdown sentinel .*) @.*/, '$1')
+          .replace(/^(\+new-epoch|\+vote-for-leader ID) \d+$/, '$1 EPOCH')
+          .replace(/^(\+config-update-from sentinel ID) \w/, '$1 HOST'),
+      ),
+    );
+    const leader = ports.find((events) => events.some((event) => event.startsWith('+elected-leader')))!;
+    return {
+      all: ports.flat().filter((event) => !INTERIM_ROLE.test(event)),
+      steps: leader.filter((event) => LEADER_STEPS.test(event)),
+    };
+  });
+  expect([...new Set(before.all)].filter((event) => !after.all.includes(event))).toEqual([]);
+  expect(after.steps.filter((step) => before.steps.includes(step))).toEqual(before.steps);
+});
+
+test('one upgraded member repoints an external replica at a master of the last release', () => {
+  const group = new MixedGroup({ members: ['a', 'b'], witnesses: ['c'] });
+  group.restart('c');
+  addExternalReplica(group.current, 'x');
+  group.current.advance(3000);
+  group.stop('a');
+  untilFollowing(group.current, 'x', 'b');
   group.expectAllWrites();
 });

@@ -340,6 +340,9 @@ export class ShownGroup {
         ...this.about(this.instanceOf(successor.name, 'sentinel')),
       });
     }
+    // The promotion and the announcement may arrive in one report.
+    if (successor.view?.master !== null)
+      events.publish({ kind: 'role-reported', role: 'master', expected: false, master, peer });
     this.master = successor;
     this.confirmedSinceMs = successor.downSinceMs = successor.silentSinceMs = null;
     const publish = (): void => {

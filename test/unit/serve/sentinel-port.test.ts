@@ -1,19 +1,10 @@
 /** A member answers Sentinel clients by itself. The time is virtual. */
 import { expect, test } from 'vitest';
-import { fieldsOf, type Reply } from '../../../src/client/reply.js';
+import { fieldsOf } from '../../../src/client/reply.js';
 import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import { DIRECTORY, PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
-
-function ask(world: ServedWorld, host: string, line: string): Reply {
-  const send = connect(world, host, 26379);
-  send('AUTH', PASSWORD);
-  return send('SENTINEL', ...line.split(' '));
-}
-
-function column(reply: Reply, field: string): (string | undefined)[] {
-  return (reply as Reply[]).map((row) => fieldsOf(row)?.get(field));
-}
+import { column, sentinelCall as ask } from '../../support/served-discovery.js';
 
 function named(world: ServedWorld, host: string) {
   const fields = fieldsOf(ask(world, host, 'MASTER mymaster'));
@@ -24,7 +15,15 @@ function untilReplaced(world: ServedWorld, hosts = 'bc'): void {
   world.until(() => [...hosts].every((host) => named(world, host).master !== 'a'), LIMIT_MS);
 }
 
-const PROMOTION = ['attempt-started', 'elected', 'replica-chosen', 'promoted', 'ended', 'switched'];
+const PROMOTION = [
+  'attempt-started',
+  'vote-cast',
+  'elected',
+  'replica-chosen',
+  'promoted',
+  'ended',
+  'switched',
+];
 
 test.each([
   ['kill', ['found-dead', 'suspected', 'confirmed']],
@@ -97,27 +96,6 @@ test.each(['b', 'c'])('the servers elect in the preferred zone %s', (zone) => {
   world.kill('a');
   untilReplaced(world);
   expect(world.masters).toEqual([zone]);
-});
-
-test('SENTINEL REPLICAS lists an outside replica that is announced', () => {
-  const world = formed();
-  for (const [host, announced] of Object.entries({ x: 'yes', y: 'no' })) {
-    const lines = [
-      'protected-mode no',
-      'replicaof a 16379',
-      `masterauth ${PASSWORD}`,
-      `replica-announce-ip ${host}`,
-      `replica-announced ${announced}`,
-    ];
-    world.parts.add({ name: host, host, kind: 'server', port: 6379, lines, logLevel: 'nothing' });
-  }
-  const listed = (field: string) => column(ask(world, 'b', 'REPLICAS mymaster'), field);
-  world.advance(12_000);
-  expect(listed('name')).toEqual(['b:16379', 'c:16379', 'x:6379']);
-  expect(listed('flags')).toEqual(['slave', 'slave', 'slave']);
-  world.parts.remove('x');
-  world.advance(2000);
-  expect(listed('ip')).toEqual(['b', 'c']);
 });
 
 test('SENTINEL SET changes when the servers elect', () => {
