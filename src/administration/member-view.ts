@@ -13,7 +13,6 @@ import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { InfoWriter } from '../server/info.js';
 import type { Server } from '../server/server.js';
-import { isOwnPart } from './guards.js';
 import { SlowLogFeed } from './slow-log-feed.js';
 
 /** The offset moves with each write, so it only travels along. */
@@ -85,6 +84,8 @@ export class MemberView {
     const status = this.server.persistenceStatus;
     const info = new InfoWriter();
     info.field('run_id', this.server.runId);
+    info.field('promised_to', this.replication.group.promised.owner);
+    info.field('replicas_of_members', this.replicasOfMembers.join());
     info.field('loading', status.loading?.isAsync === false);
     if (status.loading !== null) {
       info.field('loading_total_bytes', status.loading.totalBytes);
@@ -95,15 +96,13 @@ export class MemberView {
     info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
-    info.field('promised_to', this.replication.group.promised.owner);
-    info.field('replicas_of_members', this.replicasOfMembers.join());
     return this.server.info.render(['replication']) + info.toString();
   }
 
-  /** The login also identifies a member that is joining or leaving, and is in no list. */
+  /** A member's login hides its connection. That also identifies a member that is joining or leaving, and is in no list. */
   private get replicasOfMembers(): string[] {
     return [...this.replication.replicas.all()]
-      .filter(({ client }) => isOwnPart(client))
+      .filter(({ client }) => client.isHidden)
       .map(({ address, port }) => formatAddress({ host: address, port }));
   }
 

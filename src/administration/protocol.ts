@@ -2,9 +2,9 @@
  * The command with which a member talks to its own server.
  *
  * - `MEMBER TELL json` carries an {@link Instruction}, and the reply is a {@link ServerStatus}. An instruction may be repeated.
+ * - `MEMBER ANNOUNCED masters` says that the ports for Sentinel clients name other masters than before.
  * - `MEMBER WAIT revision` replies when the status has another revision, at the next TELL on its connection, or after `LONGEST_WAIT_MS`.
  * - `MEMBER SILENT address` says that the machine of the master or only replica at this address is silent. An empty address takes that back.
- * - `MEMBER ANNOUNCED masters` says that the ports for Sentinel clients name other masters than before.
  * - `MEMBER CHANGES ALL` comes from a master whose gate stays closed. The reply is the server's {@link Changes}, or an error on a new disk.
  */
 import * as v from 'valibot';

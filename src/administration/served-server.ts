@@ -146,12 +146,12 @@ export class ServedServer implements Administration {
     client.noEvict = true;
     client.hideArgument(2);
     if (request.isWord(1, 'view')) return this.view.answer(client, request);
-    if (request.isWord(1, 'wait')) return this.wait(client, request.safeInteger(2));
-    if (request.isWord(1, 'changes')) return this.tellChanges(client);
     if (request.isWord(1, 'announced')) {
       this.replication.misdirectedClients.onSentinelSwitched();
       return reply.ok();
     }
+    if (request.isWord(1, 'wait')) return this.wait(client, request.safeInteger(2));
+    if (request.isWord(1, 'changes')) return this.tellChanges(client);
     if (request.isWord(1, 'silent')) {
       this.replication.group.silence.noteReport(request.text(2));
       return reply.ok();

@@ -79,12 +79,11 @@ export class Replica extends ServerInstance {
   get isLoopbackDuplicate(): boolean {
     const { master, runId } = this;
     if (runId === '' || !isLoopback(this.address) || master.lists(this.address)) return false;
-    return (
-      master.runId === runId ||
-      [...master.replicas.values()].some((other) => other.runId === runId && master.lists(other.address))
-    );
+    const listed = [...master.replicas.values()].filter(({ address }) => master.lists(address));
+    return [master, ...listed].some((other) => other.runId === runId && other.address.ip !== this.address.ip);
   }
 
+  /** Another candidate is on another machine, and could not follow this one at its loopback address. */
   get isUnreachableForOthers(): boolean {
     return (
       isLoopbackHost(this.host) &&
