@@ -175,6 +175,7 @@ export const LINES = {
     repl_backlog_disk_histlen: 'the bytes of the stream that a replica can get from the AOF',
     repl_backlog_disk_kept_bytes: 'the size of the AOF files that stay only for absent replicas',
     empty_master: '`refused` while this replica keeps its data from an empty master, otherwise `none`',
+    sentinel_duplicates: 'at a sentinel: the addresses of others that use its id; absent without any',
     'master_link_problem master_link_problem_reason':
       '`snapshot-refused` or `command-failed`, and the place and error',
     'master_sync_keys_perc master_sync_eta_seconds':

@@ -34,11 +34,15 @@ interface AddressFlags extends LoginFlags {
 const ADDRESS_OPTIONS = ['sentinel', 'cluster', 'server'];
 const TARGET_OPTIONS = [...ADDRESS_OPTIONS, 'toFile'];
 
-/** @param named the kind of instance that `-h` names. A member is the command's argument. */
+/**
+ * @param named the kind of instance that `-h` names. A member is the command's argument.
+ * @param acceptsSentinels an address whose port is too high for a member is taken for a sentinel's
+ */
 export function addAddressOptions(
   command: Command,
   platform: Platform,
   named: 'member' | 'sentinel',
+  acceptsSentinels = false,
 ): Command {
   const given: GivenAddress[] = [];
   if (named === 'member')
@@ -61,7 +65,9 @@ export function addAddressOptions(
     command.on(`option:${name}`, (text: string) => given.push(givenAddress(text)));
   return command.hook('preAction', () => {
     const hasTarget = TARGET_OPTIONS.some((name) => command.getOptionValue(name) !== undefined);
-    const addresses = hasTarget ? given : (useTyped(command, named) ?? useListed(command, platform, named));
+    const addresses = hasTarget
+      ? given
+      : (useTyped(command, named, acceptsSentinels) ?? useListed(command, platform, named));
     if (addresses.some(({ hasTls }) => hasTls)) command.setOptionValue('tls', true);
     useDefaultAuthority(command, platform);
     if (command.name() === 'restore' && addresses.some(({ database }) => database))
@@ -77,7 +83,11 @@ export function membersOf(command: Command): MemberName[] {
 }
 
 /** Null if the command line names nothing. */
-function useTyped(command: Command, named: 'member' | 'sentinel'): GivenAddress[] | null {
+function useTyped(
+  command: Command,
+  named: 'member' | 'sentinel',
+  acceptsSentinels: boolean,
+): GivenAddress[] | null {
   const { h: host, p: port, u: url } = command.opts<AddressFlags>();
   const texts = [command.args.at(0), url, host && bracketed(host)].filter((text) => text !== undefined);
   if (texts.length === 0 && port === undefined) return null;
@@ -85,7 +95,7 @@ function useTyped(command: Command, named: 'member' | 'sentinel'): GivenAddress[
   const addresses = givenAddresses(texts.at(0) ?? LOCAL_HOST);
   if (addresses.length === 0) command.error('error: the address is empty');
   const areSentinels =
-    command.options.some(({ long }) => long === '--sentinel') &&
+    acceptsSentinels &&
     addresses.some(({ address }) => (parseAddress(address, port)?.port ?? 0) > HIGHEST_MEMBER_PORT);
   command.args = [];
   if (named === 'member' && !areSentinels)

@@ -39,7 +39,7 @@ export interface Access {
 }
 
 export function addTargetOptions(command: Command, platform: Platform): Command {
-  addAddressOptions(command, platform, 'member')
+  addAddressOptions(command, platform, 'member', true)
     .option('--sentinel <host:port>', 'a sentinel; may be repeated', addressesWithPort(SENTINEL_PORT))
     .addOption(
       new Option('--cluster <host:port>', 'a node of a cluster; may be repeated')

@@ -228,15 +228,20 @@ describe('the chart', () => {
     expect(variablesOf(memberWith({ stopWaitSeconds: 0 }))).not.toHaveProperty('VEDETTE_STOP_WAIT');
   });
 
-  test.each([
-    ['clientsWithoutPassword', 'VEDETTE_CLIENTS_WITHOUT_PASSWORD'],
-    ['discoveryWithoutPassword', 'VEDETTE_DISCOVERY_WITHOUT_PASSWORD'],
-  ])('sets %s only on request', (value, variable) => {
-    const [usual, open] = [{}, { [value]: true }].map((values) =>
+  test('lets clients in without a password only on request', () => {
+    const [usual, open] = [{}, { clientsWithoutPassword: true }].map((values) =>
       variablesOf(podsIn(ofKind(render(values), 'StatefulSet'))[0]),
     );
-    expect(usual).not.toHaveProperty(variable);
-    expect(open).toEqual({ ...usual, [variable]: 'yes' });
+    expect(usual).not.toHaveProperty('VEDETTE_CLIENTS_WITHOUT_PASSWORD');
+    expect(open).toEqual({ ...usual, VEDETTE_CLIENTS_WITHOUT_PASSWORD: 'yes' });
+  });
+
+  test('opens discovery only on request', () => {
+    const settings = [{}, { discoveryWithoutPassword: true }].map(
+      (values) =>
+        variablesOf(podsIn(ofKind(render(values), 'StatefulSet'))[0]).VEDETTE_DISCOVERY_WITHOUT_PASSWORD,
+    );
+    expect(settings).toEqual([undefined, 'yes']);
   });
 
   test('takes the values of a release that lacks the newer ones', () => {

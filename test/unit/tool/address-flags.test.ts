@@ -7,6 +7,7 @@ import { addAddressOptions } from '../../../src/tool/address-flags.js';
 import { addServerOptions } from '../../../src/tool/backup/server-flags.js';
 import { runVedette } from '../../../src/tool/program.js';
 import { addServeCommand, withoutUrls, type ServeFlags } from '../../../src/tool/serve/serve-command.js';
+import { addTargetOptions } from '../../../src/tool/target-flags.js';
 import { ScriptedTerminal } from '../../support/scripted-terminal.js';
 import { TestServer } from '../../support/test-server.js';
 
@@ -59,6 +60,13 @@ test.each<[string, object]>([
   expect(parsed(addServerOptions(new Command(), machineWith(LISTED)), line)).toMatchObject(expected);
 });
 
+test('status takes a port that no member can have for that of a sentinel', () => {
+  expect(parsed(addTargetOptions(new Command(), machineWith({})), 'a:65000')).toMatchObject({
+    names: '',
+    sentinel: [{ host: 'a', port: 65_000 }],
+  });
+});
+
 test('the file of members comes before their variable', () => {
   const { disk, host } = new VirtualWorld().createProcess('a');
   host.disk.put('/members', [...'abcdefghi'].join('\n'));
@@ -90,7 +98,7 @@ test.each<[string, Variables, object]>([
 
 test.each([
   ['status redis://:hidden@a:port', 'nor a valid URL'],
-  ['status redis://:hidden@a:65000', 'a:65000'],
+  ['backup --to x redis://:hidden@a:65000', 'a:65000'],
   ['status me:hidden@a', 'nor a valid URL'],
   ['status --sentinel redis://:hidden@a:99999', 'host:port'],
   ['status redis://:hidden@a,redis://:hidden2@b', 'different logins'],

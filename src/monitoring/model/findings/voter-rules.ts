@@ -73,8 +73,10 @@ function absentSentinels({ name, master, voters, votes }: Scene['groups'][number
       absent.length === 0 ? '' : `${listed(absent.map((voter) => `${voter.address} ${whyAbsent(voter)}`))}.`,
     commands: [
       ...absent.map(mend),
-      ...demanding.map((voter) =>
-        mayMissOthers ? FIND_OTHERS : shell.change(voter, 'SENTINEL', 'SET', name, 'quorum', quorum),
+      ...demanding.flatMap((voter) =>
+        mayMissOthers
+          ? [FIND_OTHERS, shell.at(voter, 'SENTINEL', 'SENTINELS', name)]
+          : shell.change(voter, 'SENTINEL', 'SET', name, 'quorum', quorum),
       ),
     ],
   };
