@@ -4,6 +4,7 @@
  * `MEMBER VIEW ms` is postponed until the view differs from the last one on its connection, or for that time at most. The reply
  * has the number of changes so far, the fields in the form of INFO, the record, and news of the slow log. Commands behind it run in the same turn.
  */
+import { formatAddress } from '../client/address.js';
 import { formatRecord } from '../failover/durable/group-record.js';
 import type { Timer } from '../platform/platform.js';
 import { writeGroupFields } from '../replication/group/group-section.js';
@@ -83,6 +84,8 @@ export class MemberView {
     const status = this.server.persistenceStatus;
     const info = new InfoWriter();
     info.field('run_id', this.server.runId);
+    info.field('promised_to', this.replication.group.promised.owner);
+    info.field('replicas_of_members', this.replicasOfMembers.join());
     info.field('loading', status.loading?.isAsync === false);
     if (status.loading !== null) {
       info.field('loading_total_bytes', status.loading.totalBytes);
@@ -94,6 +97,13 @@ export class MemberView {
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
     return this.server.info.render(['replication']) + info.toString();
+  }
+
+  /** A member's login hides its connection. That also identifies a member that is joining or leaving, and is in no list. */
+  private get replicasOfMembers(): string[] {
+    return [...this.replication.replicas.all()]
+      .filter(({ client }) => client.isHidden)
+      .map(({ address, port }) => formatAddress({ host: address, port }));
   }
 
   /** INFO does not have these. They only travel along, and end no wait. */

@@ -236,6 +236,14 @@ describe('the chart', () => {
     expect(open).toEqual({ ...usual, VEDETTE_CLIENTS_WITHOUT_PASSWORD: 'yes' });
   });
 
+  test('opens discovery only on request', () => {
+    const settings = [{}, { discoveryWithoutPassword: true }].map(
+      (values) =>
+        variablesOf(podsIn(ofKind(render(values), 'StatefulSet'))[0]).VEDETTE_DISCOVERY_WITHOUT_PASSWORD,
+    );
+    expect(settings).toEqual([undefined, 'yes']);
+  });
+
   test('takes the values of a release that lacks the newer ones', () => {
     const [older, newer] = [{ nameOverride: null, sharedNodes: null, stopWaitSeconds: null }, {}].map(
       (values) => render(values),
