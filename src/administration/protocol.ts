@@ -4,6 +4,7 @@
  * - `MEMBER TELL json` carries an {@link Instruction}, and the reply is a {@link ServerStatus}. An instruction may be repeated.
  * - `MEMBER WAIT revision` replies when the status has another revision, at the next TELL on its connection, or after `LONGEST_WAIT_MS`.
  * - `MEMBER SILENT address` says that the machine of the master or only replica at this address is silent. An empty address takes that back.
+ * - `MEMBER BUSY json` carries a {@link BusyNotice}, and `MEMBER LIMITS json` the {@link CommandLimits}.
  * - `MEMBER CHANGES ALL` comes from a master whose gate stays closed. The reply is the server's {@link Changes}, or an error on a new disk.
  */
 import * as v from 'valibot';
@@ -63,6 +64,28 @@ export interface ServerStatus {
   readonly problems?: readonly (string | null)[];
 }
 
+/** Other servers were running a slow command this long ago. */
+export interface BusyNotice {
+  /** The names of their members, and in a cluster also their node ids. */
+  readonly peers: readonly string[];
+  readonly ageMs: number;
+}
+
+export interface QuarantinedCall {
+  readonly command: string;
+  readonly digest: number;
+  /** The flag whose limit it has exceeded. */
+  readonly setting: string;
+  readonly durationSeconds: number;
+  /** The call is still running on a master. Only that master's successor refuses it. */
+  readonly isTentative: boolean;
+}
+
+export interface CommandLimits {
+  readonly busyTimeoutMs: number;
+  readonly quarantine: readonly QuarantinedCall[];
+}
+
 const text = v.string();
 const assignments = v.array(assignmentShape);
 
@@ -90,4 +113,19 @@ export const statusShape: Shape<ServerStatus> = v.object({
   files: v.optional(assignments),
   harmful: v.array(text),
   problems: v.optional(v.array(v.nullable(text))),
+});
+
+export const busyNoticeShape: Shape<BusyNotice> = v.object({ peers: v.array(text), ageMs: count });
+
+export const quarantinedCallShape: Shape<QuarantinedCall> = v.object({
+  command: text,
+  digest: v.number(),
+  setting: text,
+  durationSeconds: count,
+  isTentative: v.boolean(),
+});
+
+export const commandLimitsShape: Shape<CommandLimits> = v.object({
+  busyTimeoutMs: count,
+  quarantine: v.array(quarantinedCallShape),
 });

@@ -26,12 +26,16 @@ import { GroupValues } from './group-values.js';
 import { isOfGroup, isHiddenFrom, isOwnPart, refusalOf, shareOfGroup } from './guards.js';
 import { MemberView } from './member-view.js';
 import {
+  busyNoticeShape,
+  commandLimitsShape,
   instructionShape,
   MEMBER_COMMAND,
   OWN_USER_PREFIX,
   type Instruction,
+  type QuarantinedCall,
   type ServerStatus,
 } from './protocol.js';
+import { quarantineRefusal } from './quarantine.js';
 import { ReplicaInquiry } from './replica-inquiry.js';
 import { LONGEST_WAIT_MS, REACTION_MS, STANDSTILL_MS } from './times.js';
 
@@ -54,6 +58,7 @@ export class ServedServer implements Administration {
   private isInformed = false;
   /** Null before the start. */
   private values: GroupValues | null = null;
+  private quarantine: readonly QuarantinedCall[] = [];
   private digest = '';
   private position: Position | undefined;
   private revision = 0;
@@ -102,6 +107,16 @@ export class ServedServer implements Administration {
     this.server.cronTasks.push(() => this.tick());
   }
 
+  /** Half of a script must not enter this server's history. It is not in the log yet, so a restart takes it back. */
+  beforeDemotion(): void {
+    const { suspension, propagation, log, platform } = this.server;
+    if (!suspension.isActive || propagation.isEmpty) return;
+    log.warning(
+      'This master was replaced during a script that has written. It exits to discard those writes.',
+    );
+    platform.processes.exit(1);
+  }
+
   roleChanged(): void {
     this.gate.close(this.server.role === 'master' ? 'promotion' : 'absence');
   }
@@ -109,6 +124,10 @@ export class ServedServer implements Administration {
   intercept(client: Client, command: Command, request: Request): string | boolean {
     const { gate, server } = this;
     if (server.role !== 'master') this.noticeStandstill();
+    if (server.suspension.isActive && server.suspension.holds(client, command, request)) return true;
+    const stalled =
+      this.quarantine.length > 0 ? quarantineRefusal(this.quarantine, client, command, request) : null;
+    if (stalled !== null) return stalled;
     if (gate.closing === 0 && !command.isAdmin && client.transaction === null) return false;
     if (isOwnPart(client)) return false;
     const refusal = command.isAdmin ? refusalOf(client, command, request) : null;
@@ -148,6 +167,8 @@ export class ServedServer implements Administration {
     if (request.isWord(1, 'view')) return this.view.answer(client, request);
     if (request.isWord(1, 'wait')) return this.wait(client, request.safeInteger(2));
     if (request.isWord(1, 'changes')) return this.tellChanges(client);
+    if (request.isWord(1, 'busy')) return this.takeBusyNotice(client, request.text(2));
+    if (request.isWord(1, 'limits')) return this.takeLimits(client, request.text(2));
     if (request.isWord(1, 'silent')) {
       this.replication.group.silence.noteReport(request.text(2));
       return reply.ok();
@@ -157,6 +178,21 @@ export class ServedServer implements Administration {
     if (instruction === null) reply.error('ERR Invalid instruction');
     else if (this.values === null) reply.error('LOADING The server is starting');
     else reply.bulk(bytesFromText(JSON.stringify(this.follow(instruction, this.values))));
+  }
+
+  private takeBusyNotice({ reply }: Client, json: string): void {
+    const notice = parseJson(json, busyNoticeShape);
+    if (notice === null) return reply.error('ERR Invalid notice');
+    this.replication.group.busyPeers.noteReport(notice.peers, notice.ageMs);
+    reply.ok();
+  }
+
+  private takeLimits({ reply }: Client, json: string): void {
+    const limits = parseJson(json, commandLimitsShape);
+    if (limits === null) return reply.error('ERR Invalid limits');
+    this.server.stalls.busyTimeoutMs = limits.busyTimeoutMs;
+    this.quarantine = limits.quarantine;
+    reply.ok();
   }
 
   private tellChanges({ reply }: Client): void {

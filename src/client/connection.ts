@@ -32,6 +32,8 @@ export interface ConnectionOptions extends Credentials {
   readonly acceptedTimeoutMs?: number;
   /** Timeout of each reply; when absent, there is none. */
   readonly callTimeoutMs?: number;
+  /** @internal While this holds, the timeout of a reply starts again instead of closing the connection. */
+  readonly isServerBusy?: () => boolean;
   readonly sourceAddress?: string;
 }
 
@@ -131,7 +133,11 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     this.pending.add(command);
     if (timeoutMs === undefined) return;
     const text = `No reply to ${args[0]} from ${formatAddress(this.address)} in ${timeoutMs} ms`;
-    command.deadline = this.closeAfter(timeoutMs, text);
+    const onTimeout = (): void => {
+      if (this.options.isServerBusy?.() === true) command.deadline = this.deadline(timeoutMs, onTimeout);
+      else this.close(new ClientError('TIMEOUT', text));
+    };
+    command.deadline = this.deadline(timeoutMs, onTimeout);
   }
 
   /** @internal Closes the connection with a `TIMEOUT` error, unless the timer is cancelled before. */

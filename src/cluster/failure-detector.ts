@@ -228,12 +228,19 @@ export class FailureDetector {
     const suspicion = this.parts.suspicions.of(node);
     // Redis suspects a node after the timeout, not exactly at it.
     const toleranceMs = timeoutMs + 1;
+    const deadlineMs = this.excusedDeadlineMs(node, suspicion.deadlineMs(toleranceMs), toleranceMs);
     const finding = this.parts.deadMasters.check(node, nowMs);
-    if (finding === 'dead' || (node.health === 'alive' && suspicion.isOverdue(nowMs, toleranceMs)))
+    if (finding === 'dead' || (node.health === 'alive' && nowMs >= deadlineMs))
       this.suspect(node, Math.round(nowMs - (suspicion.silentSinceMs ?? nowMs)));
     const pingMs = node.pingSentMs === 0 ? node.pongReceivedMs + pingIntervalMs + 1 : Infinity;
-    const suspectMs = node.health === 'alive' ? (suspicion.deadlineMs(toleranceMs) ?? Infinity) : Infinity;
+    const suspectMs = node.health === 'alive' ? deadlineMs : Infinity;
     return Math.min(pingMs, suspectMs, this.linkReplacementMs(node), finding === 'dead' ? Infinity : finding);
+  }
+
+  private excusedDeadlineMs({ id }: KnownNode, deadlineMs: number | null, toleranceMs: number): number {
+    if (deadlineMs === null) return Infinity;
+    const excusedUntilMs = this.parts.silence.busyPeers.excusedUntilMs(id, deadlineMs - toleranceMs);
+    return Math.max(deadlineMs, excusedUntilMs + toleranceMs);
   }
 
   /** Without a connection the node owes an answer as if a PING had been sent. */

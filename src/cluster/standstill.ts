@@ -77,9 +77,19 @@ export class Standstill {
     this.lastOffset = this.server.replicationOffset;
   }
 
+  /** The other nodes wait for a slow command. If they have not, the replicas of a durable shard confirm none of this master's replies. */
+  private get isExcused(): boolean {
+    const { stalls, standstillAtMs, platform } = this.server;
+    const { durationMs, endMs } = stalls.lastSlow;
+    if (stalls.busyTimeoutMs === 0 || this.context.values['min-replicas-to-acknowledge'] === 0) return false;
+    const isRecent = endMs > standstillAtMs - this.context.nodeTimeoutMs;
+    return isRecent && platform.clock.monotonicMs() - durationMs <= standstillAtMs;
+  }
+
   private handleStandstill(): void {
-    const { lastOffset } = this;
+    const { lastOffset, isExcused } = this;
     this.extendDeadline();
+    if (isExcused) return;
     const { view, log } = this.context;
     // Only a replica can have taken over.
     if (!view.myself.isMaster || !view.isServing || view.myself.replicas.size === 0) return;

@@ -1,7 +1,7 @@
 /** The file in which a server with `watchdog-period` names the command that it is stuck in, or has crashed in. Pure. */
 
 export const STALL_FILE = 'stalled-command';
-/** This file keeps changing while the server replays writes of its log or its master without a break. */
+/** This file keeps changing while the server runs one command, or replays writes, without a break. */
 export const PULSE_FILE = 'replay-pulse';
 
 export interface StalledCommand {
@@ -11,10 +11,27 @@ export interface StalledCommand {
   readonly clientId: number;
   /** The address of the client. A blank and the address of its proxy may follow. */
   readonly client: string;
+  /** Identifies the call and its user (server/dispatch/command-digest.ts). */
+  readonly digest?: number;
 }
 
 /** Null for a file that is still being written. */
 export function parseStall(text: string): StalledCommand | null {
-  const match = /^([!-~]+) ([0-9]{1,15}) ([ -~]+)\n$/.exec(text);
-  return match === null ? null : { command: match[1], clientId: Number(match[2]), client: match[3] };
+  const match = /^([!-~]+) ([0-9]{1,15}) ([ -~]+?)(?: #(-?[0-9]{1,10}))?\n$/.exec(text);
+  if (match === null) return null;
+  const digest = match[4] === undefined ? undefined : Number(match[4]);
+  return { command: match[1], clientId: Number(match[2]), client: match[3], digest };
+}
+
+export interface WorkPulse {
+  /** Distinguishes consecutive commands. */
+  readonly work: number;
+  /** Without the time for which the process was frozen. */
+  readonly elapsedMs: number;
+}
+
+/** Null for a file that is still being written. */
+export function parsePulse(text: string): WorkPulse | null {
+  const match = /^([0-9]{1,10}) ([0-9]{1,15})\n$/.exec(text);
+  return match === null ? null : { work: Number(match[1]), elapsedMs: Number(match[2]) };
 }

@@ -394,6 +394,8 @@ export interface ChildExit {
 export interface Watchdog {
   /** Work begins. The two byte strings describe it. */
   enter(what: string, forWhom: string): void;
+  /** Identifies the present work by a 32-bit integer. */
+  setDigest(digest: number): void;
   leave(): void;
   /** Work begins or ends that may take any time. */
   setPulsing(isPulsing: boolean): void;
@@ -402,11 +404,11 @@ export interface Watchdog {
 
 export interface WatchdogOptions {
   /**
-   * An absolute path. The file has the line `what forWhom` while one piece of work has lasted for the period. It stays if the
+   * An absolute path. The file has the line `what forWhom #digest` while one piece of work has lasted for the period. It stays if the
    * process ends during the work.
    */
   readonly path: string;
-  /** An absolute path. The file is written after each period that was full of such work, and removed afterwards. */
+  /** An absolute path. While any work lasts, the line `number elapsedMs` is written to it five times in each period. */
   readonly pulsePath: string;
   readonly periodMs: number;
   readonly onError: (error: Error) => void;
@@ -444,6 +446,8 @@ export interface Processes {
   startWatchdog?(options: WatchdogOptions): Watchdog;
   /** The CPU seconds used by this process. */
   cpuSeconds(): { readonly user: number; readonly system: number };
+  /** The CPU quota of this process's container or service, in cores; Infinity without one. */
+  cpuQuotaCores?(): number;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly executablePath: string;
   /** Name, release and processor: `Linux 6.1.0 x86_64`. */

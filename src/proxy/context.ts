@@ -30,6 +30,8 @@ export interface ProxyContext {
   readonly idleReturns: Pacer;
   /** Clients by the id that a server has told them. CLIENT TRACKING names a client by that id. */
   readonly clientsById: Map<number, TrackingPeer>;
+  /** By address: when a server's member has last reported that it runs a slow command. */
+  readonly busyAtMs: Map<string, number>;
   /** Servers that do not know the command SESSION. */
   readonly termsWithoutSessions: WeakSet<Term>;
 }

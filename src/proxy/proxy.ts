@@ -1,5 +1,5 @@
 /** A proxy: its ports, its clients, and the routes that lead them to the servers of one Sentinel group or of one cluster. */
-import type { HostAndPort } from '../client/address.js';
+import { formatAddress, type HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
 import type { StalledCommand } from '../failover/stalled-command.js';
 import type { Logger } from '../log/logger.js';
@@ -77,6 +77,7 @@ export class Proxy {
       links: new LinkPool(),
       idleReturns: new Pacer(platform.timers),
       clientsById: new Map(),
+      busyAtMs: new Map(),
       termsWithoutSessions: new WeakSet(),
     };
     this.failureLog = new FailureLog(this.counters, log);
@@ -166,6 +167,11 @@ export class Proxy {
   /** A server is stuck in a command. If the server is replaced, that command is not sent to its successor. */
   noteStall(server: HostAndPort, stall: StalledCommand): void {
     for (const client of this.clients) client.noteStall(server, stall);
+  }
+
+  /** A server runs a slow command, so its silence does not mean that the connections to it are dead. */
+  noteBusy(server: HostAndPort): void {
+    this.context.busyAtMs.set(formatAddress(server), this.context.platform.clock.monotonicMs());
   }
 
   /** The cluster was set up anew at the same addresses. */

@@ -47,7 +47,7 @@ export interface ScriptRunParts {
 
 export class ScriptRun implements ScriptSlots {
   hasWritten = false;
-  /** The script took longer than the threshold, so other clients get -BUSY. */
+  /** The script took longer than the threshold, so it runs in slices. */
   isSuspended = false;
   /** In cluster mode the slot of the keys that the script has used; -1 before the first key. */
   slot = -1;
@@ -86,7 +86,8 @@ export class ScriptRun implements ScriptSlots {
     engine.machine.start(target, args);
     client.server.memory.process.requester = this;
     this.noteRequest(0);
-    const thresholdMs = client.server.config.values['busy-reply-threshold'];
+    client.server.stalls.noteScript(this.parts.name);
+    const { thresholdMs } = client.server.suspension;
     while (!this.advance()) {
       client.server.stalls.check();
       const isSlow = this.elapsedMs >= thresholdMs || this.work > thresholdMs * WORK_PER_MS;
@@ -241,6 +242,7 @@ export class ScriptRun implements ScriptSlots {
 
   private continueLater(): void {
     this.client.server.dispatcher.timing.endSlice(this.client);
+    this.client.server.suspension.noteElapsed(this.elapsedMs);
     this.client.server.platform.timers.after(SLICE_PAUSE_MS, () => this.runSlice());
   }
 

@@ -51,8 +51,9 @@ import { Peers, type PeersOwner } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
 import { Readiness } from './readiness.js';
 import { Repair } from './repair/repair.js';
+import { BusyRelay } from './silence/busy-relay.js';
 import { MasterWatch } from './silence/master-watch.js';
-import { HEARTBEAT_MS, LOOK_MS } from './times.js';
+import { BUSY_CHECK_MS, HEARTBEAT_MS, LOOK_MS } from './times.js';
 
 export class Member {
   /** Set while the member waits for its turn to stop, for the report. */
@@ -74,6 +75,7 @@ export class Member {
   private readonly port: PeerPort;
   private readonly serverWatch: ServerWatch;
   private readonly masterWatch: MasterWatch | null;
+  private readonly busyRelay: BusyRelay;
   private admitter: Admitter;
   private readonly repair: Repair;
   private readonly addresses: KnownAddresses;
@@ -84,6 +86,7 @@ export class Member {
   private readonly fitness: FitnessKeeper;
   private listener: Listener | null = null;
   private timer: Timer | null = null;
+  private busyCheck: Timer | null = null;
   private phase: Report['phase'] = 'running';
   private keeper: Keeper | null = null;
   /** The keyring whose passwords the parts have. */
@@ -116,7 +119,8 @@ export class Member {
     this.notes = new Notes(platform.clock, this.log);
     this.groupLog = new GroupLog(platform.clock, this.log, settings.downAfterMs);
     this.readiness = new Readiness(platform.clock, settings, this.log);
-    this.serverWatch = new ServerWatch(platform, settings.directory, this.log);
+    this.serverWatch = new ServerWatch(platform, settings, this.log);
+    this.busyRelay = new BusyRelay(settings);
     const { portConnections } = settings.limits ?? UNLIMITED_PROCESS;
     this.port = new PeerPort(
       platform.timers,
@@ -223,9 +227,9 @@ export class Member {
       hasObserverUser: true,
       silenceLimitMs: this.masterWatch?.limitMs,
       backup: this.backup,
-      stall: this.serverWatch.stall,
       slowLogSerial: this.exchange.slowLog.serial || undefined,
       fitness: this.fitness.report,
+      ...this.serverWatch.report,
       ...parts,
       hasData: parts.hasData && !this.repair.isDamaged,
     };
@@ -300,6 +304,8 @@ export class Member {
           );
         if (this.phase === 'stopping') return listener.close();
         this.listener = listener;
+        if (this.settings.busyTimeoutMs !== undefined)
+          this.busyCheck = platform.timers.every(BUSY_CHECK_MS, () => this.checkBusy());
         this.look();
       },
     );
@@ -315,6 +321,7 @@ export class Member {
     this.exchange.announce();
     const finish = (): void => {
       this.listener?.close();
+      this.busyCheck?.cancel();
       this.port.close();
       this.masterWatch?.close();
       this.admitter.close();
@@ -363,7 +370,8 @@ export class Member {
     if (this.phase === 'stopping') return;
     // The proxies must learn the command of a stuck master before the failover.
     const settledMs = Math.max(LOOK_MS, Math.min(HEARTBEAT_MS, this.settings.downAfterMs / 3));
-    this.timer = this.machine.platform.timers.after(this.isSettled ? settledMs : LOOK_MS, () => this.look());
+    const mayRest = this.isSettled && !this.serverWatch.isWorking;
+    this.timer = this.machine.platform.timers.after(mayRest ? settledMs : LOOK_MS, () => this.look());
   }
 
   private work(): void {
@@ -403,11 +411,19 @@ export class Member {
     const { report, otherReports } = this;
     const shard = report.group?.layout?.shards.find(({ members }) => members.includes(report.name));
     const fellows = otherReports.filter(({ group }) => group?.id === report.group?.id);
-    this.serverWatch.look(
-      report.server,
-      fellows.filter(({ name }) => shard?.members.includes(name) ?? !report.list.isCluster),
-    );
-    tellStalls(this.proxy, [{ ...report, stall: this.serverWatch.stall }, ...fellows]);
+    const mates = fellows.filter(({ name }) => shard?.members.includes(name) ?? !report.list.isCluster);
+    this.serverWatch.look(report.server, mates);
+    const all = [{ ...report, ...this.serverWatch.report }, ...fellows];
+    tellStalls(this.proxy, all);
+    const server = this.keeper?.server ?? null;
+    if (server === null) return;
+    this.busyRelay.relayHeartbeats(server, fellows);
+    this.busyRelay.sendLimits(server, all, mates);
+    this.busyRelay.interruptIf(this.serverWatch.isOverdue, server);
+  }
+
+  private checkBusy(): void {
+    if (this.serverWatch.readPulse()) this.lookSoon();
   }
 
   /** Does the checks of a start, which the damaged state has prevented. @throws ServeError */

@@ -32,8 +32,10 @@ export const GONE_MS = NEWS_MS + PEER_TIMEOUT_MS;
 
 // Failovers
 
-/** The default of `--down-after`. It covers a server that is busy with one long command. */
+/** The default of `--down-after`. It covers a server that is frozen or blocked. */
 export const DEFAULT_DOWN_AFTER_MS = 3000;
+/** The default of `--busy-timeout`, which is that of Sentinel's `down-after-milliseconds`. */
+export const DEFAULT_BUSY_TIMEOUT_MS = 30_000;
 /** The master's member gives a sign of life this often. A container's quota can delay one by 100 ms, which does not make it late. */
 export const PULSE_MS = 125;
 /** The master's machine may be silent for this time at least. It covers a pulse whose packet is sent again after 200 ms. */
@@ -68,6 +70,10 @@ export const COMMAND_TIMEOUT_MS = 3000;
 export const SOURCE_TIMEOUT_MS = 5000;
 /** The server names a command that it is stuck in after this time, however long the timeout is. */
 export const LONGEST_WATCHDOG_PERIOD_MS = 2000;
+/** A member checks this often whether its server is busy. The master must know within the 1.5 s for which a replica may be silent. */
+export const BUSY_CHECK_MS = 500;
+/** After the busy timeout a script has this time to obey SCRIPT KILL, and the other servers to learn of its quarantine. */
+export const KILL_GRACE_MS = 500;
 /** The command of a replaced master is of no use. It gets this time all the same, because a restart has to load all data. */
 export const REPLACED_STALL_MS = 5000;
 /** A stuck server that stops no group gets this time, because its client may still get the result. */

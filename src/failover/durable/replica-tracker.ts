@@ -106,7 +106,8 @@ export class ReplicaTracker {
     const progress = this.#progress.get(replica.link);
     const stalledSinceMs =
       progress === undefined || hasAdvanced(replica, progress) ? Infinity : progress.stalledSinceMs;
-    return Math.min(nowMs - replica.silentMs, stalledSinceMs) + SILENCE_MS;
+    const sinceMs = Math.min(nowMs - replica.silentMs, stalledSinceMs);
+    return Math.max(sinceMs, nowMs - (replica.unexcusedMs ?? Infinity)) + SILENCE_MS;
   }
 
   /** The replicas that respond, with the latest link of each id. */

@@ -45,6 +45,8 @@ export interface ReplicaLink {
   /** The replica's offset at a partial resynchronisation; null after a snapshot. */
   readonly resumedOffset: number | null;
   readonly silentMs: number;
+  /** The time since a slow command last explained its silence or its lack of progress. */
+  readonly unexcusedMs?: number;
 }
 
 /** A replica, and the place of its dataset with the stored term. */

@@ -5,6 +5,7 @@ import type { Watchdog, WatchdogOptions } from '../platform.js';
 
 const TEXT_BYTES = 160;
 const LOOKS_PER_PERIOD = 5;
+const FIRST_PULSE_LOOK = 2;
 const IDLE = 0;
 /** The numbers of the pieces of work stay small integers for V8. */
 const MOST_NUMBERS = 2 ** 30 - 1;
@@ -17,29 +18,37 @@ Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { par
   const text = (index) => texts.latin1Slice(index * ${TEXT_BYTES}, index * ${TEXT_BYTES} + state[index + 1]);
   let seen = ${IDLE};
   let looks = 0;
-  let pulses = 0;
+  let pulseFile = null;
   setInterval(() => {
-    const work = Atomics.load(state, 0);
+    const command = Atomics.load(state, 0);
+    const work = command || Atomics.load(state, 3);
     const wasWritten = looks >= ${LOOKS_PER_PERIOD};
     looks = work === seen && work !== ${IDLE} ? looks + 1 : 0;
     seen = work;
-    const hasPulsed = pulses >= ${LOOKS_PER_PERIOD};
-    pulses = Atomics.load(state, 3) === 1 ? pulses + 1 : 0;
     try {
-      if (looks === ${LOOKS_PER_PERIOD}) fs.writeFileSync(path, text(0) + ' ' + text(1) + '\\n', 'latin1');
+      if (looks >= ${FIRST_PULSE_LOOK}) {
+        // Overwritten in place, because truncation can wait for the journal of a busy disk.
+        pulseFile ??= fs.openSync(pulsePath, 'w');
+        fs.writeSync(pulseFile, work + ' ' + Math.round(looks * lookMs) + '\\n', 0);
+      } else if (pulseFile !== null) {
+        const file = pulseFile;
+        pulseFile = null;
+        fs.closeSync(file);
+        fs.rmSync(pulsePath, { force: true });
+      }
+      if (looks === ${LOOKS_PER_PERIOD} && command !== ${IDLE})
+        fs.writeFileSync(path, text(0) + ' ' + text(1) + ' #' + state[4] + '\\n', 'latin1');
       else if (wasWritten && looks === 0) fs.rmSync(path, { force: true });
-      if (pulses > 0 && pulses % ${LOOKS_PER_PERIOD} === 0) fs.writeFileSync(pulsePath, pulses + '\\n');
-      else if (hasPulsed && pulses === 0) fs.rmSync(pulsePath, { force: true });
     } catch (error) {
-      parentPort.postMessage(error);
+      if (looks <= ${LOOKS_PER_PERIOD}) parentPort.postMessage(error);
     }
   }, lookMs);
 });
 `;
 
 export class ThreadWatchdog implements Watchdog {
-  /** The number of the present work, the lengths of its two texts, and 1 while it pulses. */
-  private readonly state = new Int32Array(new SharedArrayBuffer(4 * Int32Array.BYTES_PER_ELEMENT));
+  /** The number of the present work, the lengths of its two texts, the number of the work without a description, and the digest. */
+  private readonly state = new Int32Array(new SharedArrayBuffer(5 * Int32Array.BYTES_PER_ELEMENT));
   private readonly texts = Buffer.from(new SharedArrayBuffer(2 * TEXT_BYTES));
   private readonly thread: Worker;
   private what = '';
@@ -70,7 +79,11 @@ export class ThreadWatchdog implements Watchdog {
     if (what !== this.what) state[1] = texts.write((this.what = what), 0, TEXT_BYTES, 'latin1');
     if (forWhom !== this.forWhom)
       state[2] = texts.write((this.forWhom = forWhom), TEXT_BYTES, TEXT_BYTES, 'latin1');
-    state[0] = this.count = (this.count % MOST_NUMBERS) + 1;
+    state[0] = this.nextNumber();
+  }
+
+  setDigest(digest: number): void {
+    this.state[4] = digest;
   }
 
   leave(): void {
@@ -78,7 +91,7 @@ export class ThreadWatchdog implements Watchdog {
   }
 
   setPulsing(isPulsing: boolean): void {
-    this.state[3] = isPulsing ? 1 : 0;
+    this.state[3] = isPulsing ? this.nextNumber() : IDLE;
   }
 
   close(): void {
@@ -91,8 +104,14 @@ export class ThreadWatchdog implements Watchdog {
 
   private readonly onExit = (code: number): void => {
     if (code !== 0 && this.state[0] !== IDLE)
-      this.useFile((path) => writeFileSync(path, `${this.what} ${this.forWhom}\n`, 'latin1'));
+      this.useFile((path) =>
+        writeFileSync(path, `${this.what} ${this.forWhom} #${this.state[4]}\n`, 'latin1'),
+      );
   };
+
+  private nextNumber(): number {
+    return (this.count = (this.count % MOST_NUMBERS) + 1);
+  }
 
   private useFile(use: (path: string) => void): void {
     try {

@@ -3,9 +3,22 @@ import type { Watchdog, WatchdogOptions } from '../platform.js';
 import type { VirtualProcess } from './virtual-process.js';
 import type { ProcessEvent } from './world.js';
 
+const CHECKS_PER_PERIOD = 5;
+const FIRST_PULSE_CHECK = 2;
+
+interface Work {
+  readonly number: number;
+  readonly description: string | null;
+  readonly beganMs: number;
+  digest: number;
+  /** A busy process is ahead of the world, so the end is known before the checks happen. */
+  endMs: number;
+}
+
 export class VirtualWatchdog implements Watchdog {
-  private alarm: { readonly event: ProcessEvent; readonly atMs: number } | null = null;
+  private running: { readonly work: Work; readonly firstCheck: ProcessEvent } | null = null;
   private pulsingSinceMs = 0;
+  private count = 0;
 
   constructor(
     private readonly owner: VirtualProcess,
@@ -13,40 +26,67 @@ export class VirtualWatchdog implements Watchdog {
   ) {}
 
   enter(what: string, forWhom: string): void {
-    const { owner, options } = this;
-    const atMs = owner.nowMs + options.periodMs;
-    this.alarm = {
-      atMs,
-      event: this.at(atMs, () => owner.host.disk.put(options.path, `${what} ${forWhom}\n`)),
-    };
+    const work = this.newWork(`${what} ${forWhom}`, this.owner.nowMs, Infinity);
+    this.running = { work, firstCheck: this.watch(work) };
+  }
+
+  setDigest(digest: number): void {
+    if (this.running !== null) this.running.work.digest = digest;
   }
 
   leave(): void {
-    const { owner, options, alarm } = this;
-    this.alarm = null;
-    if (alarm === null) return;
-    if (owner.nowMs < alarm.atMs) return owner.world.cancel(alarm.event);
-    this.removeAfterWork(options.path);
+    const { owner, running } = this;
+    this.running = null;
+    if (running === null) return;
+    running.work.endMs = owner.nowMs;
+    if (this.hasPulsedSince(running.work.beganMs)) this.removeFilesAfterWork();
+    else owner.world.cancel(running.firstCheck);
   }
 
-  /** At the end of the work the process is ahead of the world, so the pulses are still to come. */
   setPulsing(isPulsing: boolean): void {
-    const { owner } = this;
-    const { pulsePath, periodMs } = this.options;
-    if (isPulsing) this.pulsingSinceMs = owner.nowMs;
-    const firstMs = this.pulsingSinceMs + periodMs;
-    for (let atMs = firstMs; atMs < owner.nowMs; atMs += periodMs)
-      this.at(atMs, () => owner.isPaused || owner.host.disk.put(pulsePath, `${atMs}\n`));
-    if (firstMs < owner.nowMs) this.removeAfterWork(pulsePath);
+    const { nowMs } = this.owner;
+    if (isPulsing) this.pulsingSinceMs = nowMs;
+    if (!this.hasPulsedSince(this.pulsingSinceMs)) return;
+    this.watch(this.newWork(null, this.pulsingSinceMs, nowMs));
+    this.removeFilesAfterWork();
   }
 
   close(): void {
     this.leave();
   }
 
-  private removeAfterWork(path: string): void {
+  private get checkMs(): number {
+    return this.options.periodMs / CHECKS_PER_PERIOD;
+  }
+
+  private newWork(description: string | null, beganMs: number, endMs: number): Work {
+    return { number: ++this.count, description, beganMs, digest: 0, endMs };
+  }
+
+  private hasPulsedSince(beganMs: number): boolean {
+    return this.owner.nowMs >= beganMs + FIRST_PULSE_CHECK * this.checkMs;
+  }
+
+  private watch(work: Work): ProcessEvent {
+    return this.at(work.beganMs + FIRST_PULSE_CHECK * this.checkMs, () =>
+      this.check(work, FIRST_PULSE_CHECK),
+    );
+  }
+
+  private check(work: Work, checks: number): void {
+    const { isPaused, world, host } = this.owner;
+    if (world.nowMs >= work.endMs) return;
+    this.at(world.nowMs + this.checkMs, () => this.check(work, isPaused ? checks : checks + 1));
+    if (isPaused) return;
+    host.disk.put(this.options.pulsePath, `${work.number} ${Math.round(checks * this.checkMs)}\n`);
+    if (checks === CHECKS_PER_PERIOD && work.description !== null)
+      host.disk.put(this.options.path, `${work.description} #${work.digest}\n`);
+  }
+
+  private removeFilesAfterWork(): void {
     const { disk } = this.owner.host;
-    this.at(this.owner.nowMs, () => disk.status(path) !== null && disk.removeTree(path));
+    for (const path of [this.options.path, this.options.pulsePath])
+      this.at(this.owner.nowMs, () => disk.status(path) !== null && disk.removeTree(path));
   }
 
   private at(atMs: number, action: () => unknown): ProcessEvent {

@@ -63,7 +63,7 @@ function isMarked(reply: Buffer): boolean {
 
 /** Whether a script decides the text of the command's error. */
 export function isScriptCall(kind: Kind, command: Buffer): boolean {
-  if (kind === Kind.Read) return command.length > 0 && READ_ONLY_SCRIPT.test(argumentsOf(command)[0]);
+  if (kind === Kind.Read) return command.length > 0 && READ_ONLY_SCRIPT.test(argumentsOf(command, 1)[0]);
   return kind === Kind.ScriptCall || kind === Kind.Eval || kind === Kind.ReadOnlyEval;
 }
 
@@ -95,7 +95,7 @@ export class RefusalJudge {
   }
 
   private sourceIn(command: Buffer): string | null {
-    const [name = '', script = ''] = argumentsOf(command);
+    const [name = '', script = ''] = argumentsOf(command, 2);
     if (isWord(name, 'eval') || isWord(name, 'eval_ro')) return script;
     return isWord(name, 'evalsha') || isWord(name, 'evalsha_ro') ? this.sourceOf(script.toLowerCase()) : null;
   }

@@ -76,10 +76,10 @@ export class CommandScanner extends Scanner {
 }
 
 /** The arguments of one whole command that the scanner has accepted. */
-export function argumentsOf(command: Buffer): string[] {
+export function argumentsOf(command: Buffer, limit = Infinity): string[] {
   if (command[0] !== ASTERISK) return splitWords(command.latin1Slice(0, command.length)) ?? [];
   const args: string[] = [];
-  for (let at = command.indexOf('\r') + 2; at < command.length;) {
+  for (let at = command.indexOf('\r') + 2; at < command.length && args.length < limit;) {
     const start = command.indexOf('\r', at) + 2;
     const end = start + Number(command.latin1Slice(at + 1, start - 2));
     args.push(command.latin1Slice(start, end));

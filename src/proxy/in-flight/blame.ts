@@ -53,5 +53,5 @@ export function isBlamed(blame: Blame | null, number: number, command: Buffer, m
 }
 
 export function commandNameOf(command: Buffer): string {
-  return command.length === 0 ? '' : toLowerAscii(argumentsOf(command)[0] ?? '');
+  return command.length === 0 ? '' : toLowerAscii(argumentsOf(command, 1)[0] ?? '');
 }

@@ -22,6 +22,8 @@ const SILENCE_MS = 500;
 const LATE_MS = 200;
 /** A connection by name that leads to an unexpected server is made again after this time. */
 const DOUBT_MS = 1000;
+/** A report that a server is busy holds until the next one is overdue. */
+const BUSY_REPORT_MS = 1500;
 /** The time between two questions while no client needs the answers. */
 export const RESTING_POLL_MS = 1000;
 /** The errors of a server that will accept the command later. */
@@ -93,6 +95,12 @@ export class WatchedServer {
 
   get isSilent(): boolean {
     return this.askedAtMs !== null && this.context.platform.clock.monotonicMs() - this.askedAtMs > SILENCE_MS;
+  }
+
+  /** Its member reports a slow command. */
+  get isBusy(): boolean {
+    const { platform, busyAtMs } = this.context;
+    return platform.clock.monotonicMs() - (busyAtMs.get(this.name) ?? -Infinity) < BUSY_REPORT_MS;
   }
 
   /** For how long the answer of this durable server has been late; negative if it is not. */
@@ -190,6 +198,7 @@ export class WatchedServer {
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       acceptedTimeoutMs: REPLY_TIMEOUT_MS,
       callTimeoutMs: REPLY_TIMEOUT_MS,
+      isServerBusy: () => this.isBusy,
     });
     connection.once('close', (error) => {
       if (this.isClosed) return;

@@ -43,6 +43,8 @@ export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
   readonly isBlockedByDisk: boolean;
   /** Durable mode was switched on at run time, and enough replicas were connected to form the group. */
   readonly expectsReplicas: boolean;
+  /** The time up to which slow commands explain that a reply is not confirmed, on the monotonic clock. */
+  excusedUntilMs?(waitingSinceMs: number): number;
 }
 
 const NO_GROUP: AcknowledgingGroup = {
@@ -84,6 +86,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   /** Since when this master has led; Infinity while it does not. */
   private leadingSinceMs = Infinity;
   private leaseAgeMs = Infinity;
+  private progressedAtMs = -Infinity;
   private isRequested = false;
   private requestedMs = -Infinity;
   private timer: Timer | null = null;
@@ -179,6 +182,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
       const reachedOffset = Math.min(members.reachedOffset, stream.offset, group.limitOffset);
       if (reachedOffset > this.reachedOffset) {
         this.reachedOffset = reachedOffset;
+        this.progressedAtMs = this.nowMs;
         // The times of fsyncs vary, so there all replicas compete for each write.
         this.replicas.chooseSpares(this.countsDisks ? -1 : reachedOffset);
       }
@@ -260,10 +264,18 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     const { platform, heldReplies } = this.server;
     this.server.beginTurn();
     const nowMs = platform.clock.monotonicMs();
-    heldReplies.drop(UNCONFIRMED, nowMs - this.timeoutMs);
+    if (this.waitingSinceMs <= nowMs - this.timeoutMs) heldReplies.drop(UNCONFIRMED, nowMs - this.timeoutMs);
     if (heldReplies.isEmpty) return;
-    const remainingMs = heldReplies.oldestMs + this.timeoutMs - nowMs;
+    const remainingMs = this.waitingSinceMs + this.timeoutMs - nowMs;
     this.timer = platform.timers.after(Math.max(1, remainingMs), () => this.dropLate());
+  }
+
+  /** With a busy timeout, the oldest reply does not age while the replicas are busy or work through a backlog. */
+  private get waitingSinceMs(): number {
+    const { heldReplies, stalls } = this.server;
+    if (stalls.busyTimeoutMs === 0) return heldReplies.oldestMs;
+    const sinceMs = Math.max(heldReplies.oldestMs, heldReplies.awaitsLog ? -Infinity : this.progressedAtMs);
+    return Math.max(sinceMs, this.group.excusedUntilMs?.(sinceMs) ?? -Infinity);
   }
 
   private updateGate(): void {

@@ -24,8 +24,10 @@ import { SILENCE_MS } from '../../failover/durable/times.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
 import { waitFor, waitWithoutMaster, type Wait } from '../../failover/durable/wait.js';
 import { systemErrorText } from '../../platform/system-errors.js';
+import type { ReplicaSession } from '../master/replica-session.js';
 import type { AcknowledgingMember } from '../replica/acknowledger.js';
 import type { AcknowledgingGroup } from './acknowledged-stream.js';
+import { BusyPeers } from './busy-peers.js';
 import { CopyFiles } from './copy-files.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
 import { GroupFileError, NO_FILE, type FoundFile } from './group-file.js';
@@ -70,6 +72,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   readonly machine: GroupMachine;
   readonly shutdown: StopClaim;
   readonly silence: MasterSilence;
+  readonly busyPeers: BusyPeers;
   private readonly files: CopyFiles;
   private readonly waiting = new RecentAddresses();
   private lastKeeps: LogFacts['keeps'] = 'nothing';
@@ -80,7 +83,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   private lookedAtOffset = -1;
 
   constructor(private readonly context: DurableGroupContext) {
-    this.silence = new MasterSilence(context);
+    this.busyPeers = new BusyPeers(context.server, () => this.look());
+    this.silence = new MasterSilence(context, this.busyPeers, () => this.masterName);
     this.silence.listeners.push(() => this.look());
     this.driver = new GroupDriver(
       context,
@@ -334,13 +338,14 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     const { server, sessions } = this.context;
     const heardSinceMs = server.steadyClock.nowMs() - SILENCE_MS;
     const memberships = this.record === null ? [] : membershipsOf(this.record);
-    const connected = sessions().filter(
-      ({ isOnline, memberId, lastHeardMs }) =>
-        isOnline &&
-        memberId !== null &&
-        lastHeardMs > heardSinceMs &&
-        memberships.some((membership) => hasMember(membership, memberId)),
-    );
+    const isHeard = (replica: ReplicaSession): boolean =>
+      Math.max(replica.lastHeardMs, this.silence.excusedUntilMs(replica)) > heardSinceMs;
+    const connected = sessions()
+      .filter(isHeard)
+      .filter(
+        ({ isOnline, memberId }) =>
+          isOnline && memberId !== null && memberships.some((membership) => hasMember(membership, memberId)),
+      );
     // The end of a replica's former connection may be unnoticed.
     return new Set(connected.map(({ memberId }) => memberId)).size;
   }
@@ -396,6 +401,18 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     if (record !== null && dataset !== null && this.history.term.number > 0 && this.machine.leader === null)
       this.context.history.term ??= storedTerm({ group: record.group, term: this.history.term });
     if (this.isEnabled && this.isMaster) this.context.onMaster();
+  }
+
+  excusedUntilMs(waitingSinceMs: number): number {
+    const { steadyClock } = this.context.server;
+    const sinceMs = steadyClock.at(waitingSinceMs);
+    const untilMs = this.context
+      .sessions()
+      .reduce(
+        (latestMs, replica) => Math.max(latestMs, this.silence.excusedUntilMs(replica, sinceMs)),
+        -Infinity,
+      );
+    return steadyClock.toMonotonic(untilMs);
   }
 
   close(): void {
@@ -586,6 +603,11 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
       shardAddresses: this.shardAddresses(),
       isOnlyClusterNode: this.isOnlyClusterNode(),
     });
+  }
+
+  private get masterName(): string | undefined {
+    const { record } = this;
+    return record?.members.find(({ id }) => id === record.master)?.name;
   }
 
   private get isMaster(): boolean {

@@ -2,6 +2,7 @@
 import { formatAddress } from '../../client/address.js';
 import { MISSED_HEARTBEAT_MS, SKEW_MS } from '../../failover/durable/times.js';
 import type { ReplicaSession } from '../master/replica-session.js';
+import type { BusyPeers } from './busy-peers.js';
 import type { FactSources } from './server-facts.js';
 
 export class MasterSilence {
@@ -11,7 +12,27 @@ export class MasterSilence {
   reportedAtMs = 0;
   private reportedAddress = '';
 
-  constructor(private readonly sources: Pick<FactSources, 'server' | 'link'>) {}
+  constructor(
+    private readonly sources: Pick<FactSources, 'server' | 'link'>,
+    readonly busyPeers: BusyPeers,
+    private readonly masterName: () => string | undefined,
+  ) {}
+
+  /** The silence of the stream that no slow command explains. */
+  get masterSilentMs(): number {
+    const link = this.sources.link();
+    if (link === null) return Infinity;
+    const { lastStreamMs } = link;
+    return (
+      this.nowMs - Math.max(lastStreamMs, this.busyPeers.excusedUntilMs(this.masterName(), lastStreamMs))
+    );
+  }
+
+  /** The time up to which a slow command explains the silence of a replica. */
+  excusedUntilMs(replica: ReplicaSession, silentSinceMs = replica.lastHeardMs): number {
+    if (this.includes(replica)) return -Infinity;
+    return this.busyPeers.excusedUntilMs(replica.options.introduction?.declaration?.name, silentSinceMs);
+  }
 
   /** From when the master's machine counts as silent; Infinity without a report. The member does not see the stream, which may still flow. */
   get machineSilentAtMs(): number {
@@ -31,7 +52,7 @@ export class MasterSilence {
     if (link === null || link.stateName === 'sync' || link.lastStreamMs === -Infinity) return null;
     if (link.isRefused && values['durable-down-when-refused']) return 'refused';
     const timeoutMs = values['durable-election-timeout'] || Infinity;
-    return this.isMachineSilent || this.nowMs - link.lastStreamMs >= timeoutMs ? 'silent' : null;
+    return this.isMachineSilent || this.masterSilentMs >= timeoutMs ? 'silent' : null;
   }
 
   /** A master gets the same report about its only replica. It does not believe it if that replica was heard at about that time, or since. */

@@ -19,9 +19,16 @@ export interface FactSources {
   readonly mayAppend: () => boolean;
 }
 
+interface Silence {
+  readonly masterSilentMs: number;
+  /** Whether the replica's machine is silent. */
+  includes(replica: ReplicaSession): boolean;
+  excusedUntilMs(replica: ReplicaSession): number;
+}
+
 export function readFacts(
   sources: FactSources,
-  silentMachines: { includes(replica: ReplicaSession): boolean },
+  silence: Silence,
   own: Pick<
     ServerFacts,
     | 'boundForMs'
@@ -46,7 +53,7 @@ export function readFacts(
     isLinkUp: link?.isUp === true,
     isMasterRefusing: link?.isRefused === true && values['durable-down-when-refused'],
     isSynchronising: link?.stateName === 'sync',
-    masterSilentMs: nowMs - (link?.lastStreamMs ?? -Infinity),
+    masterSilentMs: silence.masterSilentMs,
     offset: sources.offset(),
     term: sources.history.term,
     acknowledgedOffset: sources.acknowledgedOffset(),
@@ -56,9 +63,7 @@ export function readFacts(
       port: announcedReplicationPort(values),
     },
     localAddress,
-    replicas: sessions.flatMap(
-      (session) => replicaLink(session, nowMs, silentMachines.includes(session)) ?? [],
-    ),
+    replicas: sessions.flatMap((session) => replicaLink(session, nowMs, silence) ?? []),
     isClusterNode: server.mode === 'cluster',
     mayAppend: sources.mayAppend(),
     isLogStalled: server.logStall.isStalled,
@@ -83,7 +88,7 @@ function declarationOf({ config }: Server): ServerFacts['declaration'] {
 }
 
 /** Null for a replica that is not in durable mode. */
-function replicaLink(session: ReplicaSession, nowMs: number, isMachineSilent: boolean): ReplicaLink | null {
+function replicaLink(session: ReplicaSession, nowMs: number, silence: Silence): ReplicaLink | null {
   const { introduction, memberId } = session.options;
   if (introduction === null) return null;
   const countedOffset = session.confirmedOffset(false);
@@ -98,7 +103,8 @@ function replicaLink(session: ReplicaSession, nowMs: number, isMachineSilent: bo
     countedOffset,
     hasSavedRecords: session.hasSavedRecords,
     resumedOffset: session.resumedOffset,
-    silentMs: isMachineSilent ? Infinity : nowMs - session.lastHeardMs,
+    silentMs: silence.includes(session) ? Infinity : nowMs - session.lastHeardMs,
+    unexcusedMs: nowMs - silence.excusedUntilMs(session),
   };
 }
 

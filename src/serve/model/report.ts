@@ -1,5 +1,6 @@
 /** The description that a member gives of itself to the others. All decisions of a member rest on these reports. */
 import * as v from 'valibot';
+import { quarantinedCallShape, type QuarantinedCall } from '../../administration/protocol.js';
 import type { HostAndPort } from '../../client/address.js';
 import { VOTER_STATES, WAIT_REASONS, type VoterState, type Wait } from '../../failover/durable/wait.js';
 import type { BackupReport } from '../../monitoring/model/backup.js';
@@ -216,6 +217,10 @@ export interface Report {
   readonly backup?: BackupReport;
   /** The last command that has stalled the server, for some minutes. */
   readonly stall?: StallReport;
+  /** Set while the server runs a slow command within the busy timeout. Each change shows that it still does. */
+  readonly busyHeartbeat?: number;
+  /** The calls that have stalled this member's server, and that all servers refuse. */
+  readonly quarantine?: readonly QuarantinedCall[];
   /** Changes with the slow log of its server, so that the others fetch the news at once. */
   readonly slowLogSerial?: number;
   /** Absent in 0.3.0. */
@@ -364,6 +369,8 @@ export const reportShape: Shape<Report> = v.object({
   silenceLimitMs: v.optional(count),
   backup: v.optional(backupShape),
   stall: v.optional(stallShape),
+  busyHeartbeat: v.optional(count),
+  quarantine: v.optional(v.array(quarantinedCallShape)),
   slowLogSerial: v.optional(count),
   fitness: v.optional(fitnessShape),
 });

@@ -50,6 +50,8 @@ export interface MemberSettings extends AccessSettings {
   /** `--refuse-when-cut-off` */
   readonly refusesWhenCutOff?: boolean;
   readonly downAfterMs: number;
+  /** How long one command may run. Absent if it has no more time than any other silence. */
+  readonly busyTimeoutMs?: number;
   /** Without `--down-after` a master whose whole machine is silent is replaced sooner (silence/). */
   readonly watchesMachines?: boolean;
   readonly maxMemoryBytes: number;

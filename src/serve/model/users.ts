@@ -30,14 +30,15 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
     // For the sentinels that members of 0.3.0 run during an upgrade.
     sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
     proxy: '+ping +role +info +script|load +client|unblock +client|list',
-    member: '+info +config|set +acl|setuser +replicaof +failover +script|kill +member +dbsize +role',
+    member:
+      '+info +config|set +acl|setuser +replicaof +failover +script|kill +function|kill +member +dbsize +role',
   },
   node: {
     observer: `${OBSERVING} ${MEASURING} ${FOLLOWING} ${READING_SLOTS} +cluster|info +cluster|nodes +cluster|history +subscribe &${FAILOVER_CHANNEL}`,
     replica:
       '+ping +psync +replconf +member +role +cluster +client|info +client|kill +client|setname +@write ~*',
     proxy: '+ping +role +info +script|load +client|unblock +client|list +cluster|nodes',
-    member: '+info +config|set +acl|setuser +cluster +member +dbsize +role',
+    member: '+info +config|set +acl|setuser +cluster +script|kill +function|kill +member +dbsize +role',
   },
   sentinel: {
     sentinel: `+ping +info +publish +client|setname +sentinel ${HELLO}`,

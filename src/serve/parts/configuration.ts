@@ -19,6 +19,7 @@ import {
 import type { MemberSettings, Source } from '../model/settings.js';
 import type { Users } from '../model/users.js';
 import {
+  DEFAULT_BUSY_TIMEOUT_MS,
   ELECTION_MS,
   FAILOVER_MARGIN_MS,
   LONGEST_WATCHDOG_PERIOD_MS,
@@ -79,11 +80,15 @@ function nodeDefaults({ downAfterMs, list }: MemberSettings): string[] {
   ];
 }
 
-/** The proxies must know a stalled command before the failover. Other clients wait for that failover instead of getting BUSY. */
-function stallLines({ downAfterMs, list }: MemberSettings): string[] {
+/** The proxies must know a stalled command before the failover. Other clients wait for its end instead of getting BUSY. */
+function stallLines({ downAfterMs, busyTimeoutMs = 0, list }: MemberSettings): string[] {
+  const limitMs = Math.max(downAfterMs, busyTimeoutMs);
   return [
     `watchdog-period ${Math.min(LONGEST_WATCHDOG_PERIOD_MS, Math.ceil(downAfterMs / 4))}`,
-    ...(list.names.length > 2 ? [`busy-reply-threshold ${downAfterMs + FAILOVER_MARGIN_MS}`] : []),
+    ...(list.names.length > 2 ? [`busy-reply-threshold ${limitMs + FAILOVER_MARGIN_MS}`] : []),
+    ...(busyTimeoutMs > DEFAULT_BUSY_TIMEOUT_MS
+      ? [`repl-timeout ${Math.ceil((2 * busyTimeoutMs) / 1000)}`]
+      : []),
   ];
 }
 

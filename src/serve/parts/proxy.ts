@@ -80,9 +80,11 @@ export function createGroupProxy(
 
 /** A server that is stuck cannot tell the proxies which command it is running, so its member does. */
 export function tellStalls(proxy: Proxy | null, reports: readonly Report[]): void {
-  for (const { name, stall, list, server } of reports) {
-    if (stall?.outcome !== 'running') continue;
+  for (const { name, stall, busyHeartbeat, list, server } of reports) {
+    if (stall?.outcome !== 'running' && busyHeartbeat === undefined) continue;
     const address = list.isCluster ? proxy?.addressOfNode(server?.node?.id ?? '') : addressOf(name, 'server');
-    if (address !== undefined) proxy?.noteStall(address, stall);
+    if (address === undefined) continue;
+    if (stall?.outcome === 'running') proxy?.noteStall(address, stall);
+    if (busyHeartbeat !== undefined) proxy?.noteBusy(address);
   }
 }

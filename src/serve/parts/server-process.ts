@@ -27,7 +27,7 @@ import {
 import type { ServerWatch } from './server-watch.js';
 import { readServer, viewFields, viewQuestions, type OwnServer } from './views.js';
 
-/** A process that has not answered for so many timeouts in a row is killed, unless it replays writes. See also server-watch.ts. */
+/** A process that has not answered for so many timeouts in a row is killed, unless it is working. See also server-watch.ts. */
 const MOST_TIMEOUTS = 15;
 /** A server that keeps refusing its member is restarted, because it then gets its users from a new file. */
 const SHUT_OUT = /^(WRONGPASS|NOPERM)/;
@@ -214,6 +214,8 @@ export class ServerProcess {
         if (replies.push(reply) < questions.length || this.state !== state) return;
         // A change of the role disconnects all clients. That is no fault of the server.
         if (error !== null && mayRepeat && !isTimeout(error)) return this.ask(false);
+        // A busy server keeps its role, and its member stays ready.
+        if (isTimeout(error) && this.view !== null && this.context.serverWatch.isBusy) return this.ask();
         const before = this.view?.revision;
         this.view = error === null ? readServer(replies) : null;
         this.isBusy = reply instanceof ReplyError && reply.code === 'BUSY';
@@ -239,11 +241,12 @@ export class ServerProcess {
   }
 
   private noteOutcome(error: Error | null): void {
-    const isReplaying = isTimeout(error) && this.context.serverWatch.takePulse();
-    this.timeouts = isTimeout(error) && !isReplaying ? this.timeouts + 1 : 0;
+    const isWorking = isTimeout(error) && this.context.serverWatch.isWorking;
+    this.timeouts = isTimeout(error) && !isWorking ? this.timeouts + 1 : 0;
     const isStarting = error !== null && 'code' in error && error.code === 'ECONNREFUSED';
     if (error === null) this.lastComplaint = this.view === null ? this.lastComplaint : '';
-    else if (isReplaying) this.complain('The server replays slow writes, and answers afterwards.', 'notice');
+    else if (isWorking)
+      this.complain('The server runs or replays a slow command, and answers afterwards.', 'notice');
     else if (!isStarting)
       this.complain(
         `The server does not answer: ${reasonOf(error)}`,

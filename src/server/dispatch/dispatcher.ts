@@ -182,7 +182,7 @@ export class Dispatcher {
       !command.isTimedInRuns ||
       client.suspectCommands > 0 ||
       request.end - request.start > QUICK_REQUEST_BYTES;
-    const isWatched = mayStall && server.stalls.begin(client, command);
+    const isWatched = mayStall && server.stalls.begin(client, command, request);
     if (server.heldReplies.sparesPlainReplies) this.executeForGroup(client, command, request);
     else this.execute(client, command, request);
     if (isWatched) server.stalls.end();

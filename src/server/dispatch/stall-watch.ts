@@ -9,9 +9,11 @@
 import { PULSE_FILE, STALL_FILE } from '../../failover/stalled-command.js';
 import type { Watchdog } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
 import { addressOf, socketAddressOf } from '../clients/clients.js';
 import type { Server } from '../server.js';
+import { commandDigest, isEval, withScript } from './command-digest.js';
 import type { Command } from './command.js';
 
 const SLOW_MS = 250;
@@ -26,6 +28,12 @@ const SETUP_COMMANDS: ReadonlySet<string> = new Set(
 );
 
 export class StallWatch {
+  /** The member's `--busy-timeout`; 0 if slow commands get no more time than any other silence. */
+  busyTimeoutMs = 0;
+  /** The latest slow command or replay, on the monotonic clock. */
+  readonly lastSlow = { durationMs: 0, endMs: -Infinity };
+  private beganMs = 0;
+  private digest = 0;
   private watchdog: Watchdog | null = null;
   /** The client whose command is running or suspended. */
   private client: Client | null = null;
@@ -61,11 +69,14 @@ export class StallWatch {
 
   /** Writes of the log or of the master have ended once before. So they are no stall, however long they take. */
   setReplaying(isReplaying: boolean): void {
-    this.watchdog?.setPulsing(isReplaying);
+    if (this.watchdog === null || this.client !== null) return;
+    this.watchdog.setPulsing(isReplaying);
+    if (isReplaying) this.beganMs = this.server.dispatcher.timing.lastTimeMs;
+    else this.noteDuration();
   }
 
   /** Returns true if {@link end} must follow. */
-  begin(client: Client, command: Command): boolean {
+  begin(client: Client, command: Command, request: Request): boolean {
     const { watchdog } = this;
     const isProxied = client.proxiedAddress !== null;
     if ((watchdog === null && !isProxied) || this.client !== null) return false;
@@ -74,13 +85,20 @@ export class StallWatch {
     this.name = (command.parent ?? command).name;
     this.slowAtMs = isProxied ? this.server.platform.clock.monotonicMs() + SLOW_MS : Infinity;
     this.isDangerous = false;
+    this.beganMs = this.server.dispatcher.timing.lastTimeMs;
     watchdog?.enter(command.fullName, (client.label ??= `${client.id} ${describeOrigin(client)}`));
+    watchdog?.setDigest((this.digest = commandDigest(client, command, request)));
     if (client.suspectCommands > 0 && !SETUP_COMMANDS.has(this.name)) {
       client.suspectCommands--;
       this.isDangerous = true;
       this.announce(client, false);
     }
     return true;
+  }
+
+  /** A script with this SHA-1 begins. */
+  noteScript(sha: string): void {
+    if (this.client !== null && isEval(this.name)) this.watchdog?.setDigest(withScript(this.digest, sha));
   }
 
   /** Called now and then by a command that takes long. */
@@ -116,6 +134,7 @@ export class StallWatch {
   end(): void {
     if (this.server.suspension.isActive) return;
     this.check();
+    if (this.client !== null) this.noteDuration();
     this.watchdog?.leave();
     this.client = null;
     this.slowAtMs = Infinity;
@@ -127,6 +146,13 @@ export class StallWatch {
     if (announced === null) return;
     this.announced = null;
     if (!announced.isSlow) send(announced.client, '-');
+  }
+
+  private noteDuration(): void {
+    const endMs = this.server.dispatcher.timing.lastTimeMs;
+    if (endMs - this.beganMs < SLOW_MS) return;
+    this.lastSlow.durationMs = endMs - this.beganMs;
+    this.lastSlow.endMs = endMs;
   }
 
   private announce(client: Client, isSlow: boolean): void {

@@ -4,17 +4,32 @@
  * The execution unit of a suspended command stays open, and the time of the keyspace does not advance. Other
  * clients get -BUSY, except for the few commands that can end the script. After the command has ended, the work
  * that waited for it continues: the rest of a transaction, a replication stream.
+ *
+ * A master with a busy timeout suspends a script before `busy-reply-threshold`, so that SCRIPT KILL reaches it. Other commands
+ * then wait until that threshold, as if the script still blocked the server.
  */
+import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from './command.js';
 import { GateRank, type Gate } from './gates.js';
 import type { Server } from '../server.js';
+
+const EARLY_SUSPENSION_MS = 1000;
+
+/** These commands touch no data. A client library or a proxy may need them before it can send SCRIPT KILL. */
+const CONNECTION_COMMANDS: ReadonlySet<string> = new Set(
+  `ping info role select readonly command command|docs client|id client|setname client|setinfo
+   cluster|info cluster|nodes cluster|slots cluster|shards`.split(/\s+/),
+);
 
 export class Suspension implements Gate {
   readonly rank = GateRank.Busy;
   /** The error for other clients. Scripting sets it. */
   busyText = 'BUSY Redis is busy running a script.';
   private active = false;
+  /** Other clients get -BUSY instead of waiting. */
+  private isRefusing = false;
+  private readonly held = new Set<Client>();
   private closed = false;
   /** The rest of the transaction in which the suspended command runs. */
   private rest: (() => void) | null = null;
@@ -35,15 +50,39 @@ export class Suspension implements Gate {
     return this.active;
   }
 
+  /** The time after which a script is suspended; 0 if it never is. */
+  get thresholdMs(): number {
+    const { config, stalls, role } = this.server;
+    const replyThresholdMs = config.values['busy-reply-threshold'];
+    const isEarly = stalls.busyTimeoutMs > 0 && role === 'master';
+    return isEarly ? Math.min(replyThresholdMs, EARLY_SUSPENSION_MS) : replyThresholdMs;
+  }
+
   /** Suspends the running command of a client. Its unit stays open. */
   begin(client: Client): void {
     this.active = true;
+    this.isRefusing = this.thresholdMs === this.server.config.values['busy-reply-threshold'];
     this.server.stalls.noteSlow();
     // Inside EXEC the replies to the earlier commands are already written.
     if (this.server.dispatcher.deniesBlocking) client.mayHaveHalfReply = true;
     this.server.dispatcher.keepUnitOpen();
     this.server.gates.add(this);
     this.server.blocking.block(client, 0, null, () => undefined);
+  }
+
+  /** Called after each slice of the suspended command. */
+  noteElapsed(elapsedMs: number): void {
+    if (this.isRefusing || elapsedMs < this.server.config.values['busy-reply-threshold']) return;
+    this.isRefusing = true;
+    this.releaseHeld();
+  }
+
+  /** Postpones a command that has passed the gate, unless it can run beside the suspended one. */
+  holds(client: Client, command: Command, request: Request): boolean {
+    if (client.isTrusted || command.allowedWhenBusy || isHarmless(command, request)) return false;
+    client.postponed = request.keep();
+    this.held.add(client);
+    return true;
   }
 
   /** The suspended command has replied. Continues the unit with the rest of the transaction, or ends it. */
@@ -57,6 +96,7 @@ export class Suspension implements Gate {
     // `rest` may have been suspended as well.
     server.stalls.end();
     server.dispatcher.endSuspended(client);
+    this.releaseHeld();
     if (this.isActive) return;
     const { waiting } = this;
     this.waiting = [];
@@ -73,7 +113,22 @@ export class Suspension implements Gate {
     this.waiting.push(callback);
   }
 
-  refusal(_client: Client, command: Command): string | null {
-    return command.allowedWhenBusy ? null : this.busyText;
+  refusal(client: Client, command: Command, request: Request): string | null {
+    if (command.allowedWhenBusy) return null;
+    // A held command would block the health checks behind it on a member's or proxy's own connection.
+    if (client.isHidden && this.server.stalls.busyTimeoutMs > 0)
+      return isHarmless(command, request) ? null : this.busyText;
+    return this.isRefusing ? this.busyText : null;
   }
+
+  private releaseHeld(): void {
+    for (const client of this.held) this.server.resumeLater(client);
+    this.held.clear();
+  }
+}
+
+/** MEMBER TELL and MEMBER CHANGES may change users and settings. */
+function isHarmless({ fullName }: Command, request: Request): boolean {
+  if (fullName === 'member') return !request.isWord(1, 'tell') && !request.isWord(1, 'changes');
+  return CONNECTION_COMMANDS.has(fullName);
 }

@@ -2,6 +2,7 @@
 import { CommandWriter } from '../../resp/command-writer.js';
 import { parseSafeInteger } from '../../resp/numbers.js';
 import { Request } from '../../resp/request.js';
+import { mixBytes } from './command-digest.js';
 import type { Command } from './command.js';
 
 /** The buffers of ended transactions, because a new one costs more than a short transaction. */
@@ -49,6 +50,11 @@ export class Transaction {
   /** The arguments of a queued command. They are valid until the next call. */
   requestAt(index: number): Request {
     return this.writer.locate(this.request, this.starts[index]);
+  }
+
+  /** Mixes the queued commands into a digest. */
+  digest(seed: number): number {
+    return mixBytes(seed, this.writer.buffer, 0, this.writer.length);
   }
 
   /** Called at most once, when the queue is not needed any more. Another transaction gets the buffer. */

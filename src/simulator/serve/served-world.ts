@@ -20,6 +20,7 @@ import type {
 } from '../../serve/model/settings.js';
 import { passwordHash, passwordToken } from '../../serve/model/users.js';
 import { askMember, type Order } from '../../serve/peers/protocol.js';
+import { DEFAULT_BUSY_TIMEOUT_MS } from '../../serve/times.js';
 import type { ClockPlan } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { SimulatedWorld } from '../world/simulated-world.js';
@@ -55,6 +56,8 @@ export interface ServedOptions {
   readonly downAfterMs?: number;
   /** As without `--down-after`. */
   readonly watchesMachines?: boolean;
+  /** By default as for the flag: 30 s with `watchesMachines`, and none without. */
+  readonly busyTimeoutMs?: number;
   readonly directives?: readonly string[];
   /** The machine of `--replicate-from`. */
   readonly source?: string;
@@ -310,6 +313,8 @@ export class ServedWorld {
       shardLabel: options.shardLabel ?? '',
       downAfterMs: options.downAfterMs ?? 1000,
       watchesMachines: options.watchesMachines,
+      busyTimeoutMs:
+        options.busyTimeoutMs ?? (options.watchesMachines === true ? DEFAULT_BUSY_TIMEOUT_MS : undefined),
       maxMemoryBytes: options.maxMemoryBytes ?? 2 ** 30,
       isMaxMemoryGiven: options.maxMemoryBytes !== undefined,
       tlsFiles: null,

@@ -14,7 +14,7 @@ import type { Logger } from '../../log/logger.js';
 import { interfaceAddresses } from '../../platform/node/machine.js';
 import { addressFamily, isLinkLocal, isLoopbackHost, isWildcard } from '../../platform/numeric-address.js';
 import type { Platform } from '../../platform/platform.js';
-import type { ProxySettings } from '../../proxy/settings.js';
+import { DEFAULTS, type ProxySettings } from '../../proxy/settings.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import { bindHostsOf } from '../../serve/addresses/listening.js';
 import { readMembersFile, watchMembersFile } from '../../serve/addresses/members-file.js';
@@ -36,7 +36,7 @@ import type {
   OperatorConfig,
   Source,
 } from '../../serve/model/settings.js';
-import { DEFAULT_DOWN_AFTER_MS } from '../../serve/times.js';
+import { DEFAULT_BUSY_TIMEOUT_MS, DEFAULT_DOWN_AFTER_MS } from '../../serve/times.js';
 import { listenTlsFor } from '../listen-tls.js';
 import type { ServeFlags } from './serve-command.js';
 
@@ -125,6 +125,7 @@ function proxySettings({
   replicaPort,
   maxReplicaLag,
   maxWait,
+  busyTimeout,
   cacert,
 }: ServeFlags): ProxySettings {
   if (socket !== undefined && proxyOnly !== true) refuse('--socket needs --proxy-only');
@@ -137,7 +138,8 @@ function proxySettings({
     socketPath: socket,
     replicaPort,
     maxReplicaLagMs: maxReplicaLag,
-    maxWaitMs: maxWait,
+    // A slow write runs twice: on the master, and then on its replicas.
+    maxWaitMs: maxWait ?? (busyTimeout && Math.max(DEFAULTS.maxWaitMs, 2 * busyTimeout)),
     usesHostNames: cacert !== undefined,
   };
 }
@@ -173,6 +175,7 @@ export function memberSettings(
     refusesWhenCutOff: flags.refuseWhenCutOff,
     shardLabel: flags.shard ?? '',
     downAfterMs: flags.downAfter ?? DEFAULT_DOWN_AFTER_MS,
+    busyTimeoutMs: flags.busyTimeout ?? (flags.downAfter === undefined ? DEFAULT_BUSY_TIMEOUT_MS : undefined),
     watchesMachines: flags.downAfter === undefined,
     maxMemoryBytes:
       flags.maxmemory ??

@@ -25,6 +25,7 @@ export interface ServeFlags {
   readonly shard?: string;
   readonly proxyOnly?: true;
   readonly downAfter?: number;
+  readonly busyTimeout?: number;
   readonly socket?: string;
   readonly replicaPort?: number;
   readonly maxReplicaLag?: number;
@@ -113,7 +114,11 @@ function optionGroups(): Record<string, Option[]> {
       new Option('--self <name>', 'this member in the list (default: by host name or address)'),
       new Option(
         '--down-after <time>',
-        'the time after which a silent master is replaced (default: 3s for a busy server, and from 400ms for a silent machine)',
+        'the time after which a silent master is replaced (default: 3s for a frozen server, and from 400ms for a silent machine)',
+      ).argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS)),
+      new Option(
+        '--busy-timeout <time>',
+        'how long one command may block the master (default: 30s, or --down-after if that is given)',
       ).argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS)),
       new Option(
         '--stop-wait <duration>',
@@ -138,7 +143,7 @@ function optionGroups(): Record<string, Option[]> {
       ).argParser(millisecondsFrom(LEAST_REPLICA_LAG_MS)),
       new Option(
         '--max-wait <time>',
-        `how long commands wait for a master (default: ${DEFAULTS.maxWaitMs / 1000}s)`,
+        `how long commands wait for a master (default: ${DEFAULTS.maxWaitMs / 1000}s, or twice --busy-timeout if that is longer)`,
       ).argParser(millisecondsFrom(1)),
       new Option(
         '--refuse-when-cut-off',

@@ -1,0 +1,39 @@
+/**
+ * The silence of other servers that a slow command explains: theirs, which the members report, or this server's own, during which it
+ * has read nothing. That only delays suspicion. It extends no lease and acknowledges nothing, so safety does not depend on it.
+ */
+import type { Server } from '../../server/server.js';
+
+/** Longer than any timeout that counts from a report. */
+const REPORT_MEMORY_MS = 3_600_000;
+
+export class BusyPeers {
+  /** By member name or node id. All times here are on the steady clock. */
+  private readonly reportedAtMs = new Map<string, number>();
+
+  constructor(
+    private readonly server: Server,
+    private readonly onReport: () => void,
+  ) {}
+
+  noteReport(peers: readonly string[], ageMs: number): void {
+    const { reportedAtMs } = this;
+    const nowMs = this.server.steadyClock.nowMs();
+    for (const [peer, atMs] of reportedAtMs) if (nowMs - atMs > REPORT_MEMORY_MS) reportedAtMs.delete(peer);
+    for (const peer of peers) reportedAtMs.set(peer, nowMs - ageMs);
+    this.onReport();
+  }
+
+  /**
+   * The time up to which a peer's silence is explained; -Infinity if none of it is.
+   * Only the latest own command counts, so that a series of them cannot hide a dead peer.
+   */
+  excusedUntilMs(peer: string | undefined, silentSinceMs: number): number {
+    const { stalls, steadyClock } = this.server;
+    if (stalls.busyTimeoutMs === 0) return -Infinity;
+    const reportedAtMs = this.reportedAtMs.get(peer ?? '') ?? -Infinity;
+    const { durationMs, endMs } = stalls.lastSlow;
+    const shiftedMs = Math.max(silentSinceMs, reportedAtMs) + Math.ceil(durationMs);
+    return Math.max(reportedAtMs, Math.min(shiftedMs, steadyClock.at(endMs)));
+  }
+}
