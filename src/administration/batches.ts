@@ -110,6 +110,7 @@ export class Batches {
     this.waiting = new Set();
     for (const client of clients) {
       if (refusal !== null) this.refused.set(client, refusal);
+      client.skipsRunQueue = true;
       this.server.resumeLater(client);
     }
     return clients;

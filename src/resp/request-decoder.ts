@@ -79,6 +79,8 @@ export class RequestDecoder {
   private end = 0;
   private owner: 'caller' | 'pool' | 'decoder' = 'caller';
   private inlineWriter: CommandWriter | null = null;
+  /** The length of the last inline command, as received. */
+  private inlineBytes = 0;
 
   // The state of a command that has arrived in part.
   private argumentCount = 0;
@@ -178,6 +180,11 @@ export class RequestDecoder {
     this.consume(request.end - request.start);
   }
 
+  /** Puts the command that was consumed last back into the input. */
+  putBack(request: Request): void {
+    this.consume(request.buffer === this.buffer ? request.start - request.end : -this.inlineBytes);
+  }
+
   private consume(bytes: number): void {
     this.consumedBytes += bytes;
     this.position += bytes;
@@ -255,7 +262,8 @@ export class RequestDecoder {
     const stop = end > position && buffer[end - 1] === CR ? end - 1 : end;
     const words = splitWords(sliceBytes(buffer, position, stop - position));
     if (words === null) return this.fail('unbalanced quotes in request');
-    this.consume(end + 1 - position);
+    this.inlineBytes = end + 1 - position;
+    this.consume(this.inlineBytes);
     if (words.length === 0) return Decoded.Empty;
     (this.inlineWriter ??= new CommandWriter()).clear().words(words).locate(request);
     return Decoded.Command;

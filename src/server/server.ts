@@ -32,6 +32,7 @@ import { Gates } from './dispatch/gates.js';
 import { LongArguments } from './dispatch/long-arguments.js';
 import { Pause } from './dispatch/pause.js';
 import { Propagation } from './dispatch/propagation.js';
+import { RunQueue } from './dispatch/run-queue.js';
 import type { SlotRules } from './dispatch/slot-rules.js';
 import { StallWatch } from './dispatch/stall-watch.js';
 import { Suspension } from './dispatch/suspension.js';
@@ -134,6 +135,7 @@ export class Server {
   readonly clients: Clients;
   readonly sharedLinks = new SharedLinks(this);
   readonly dispatcher: Dispatcher;
+  readonly runQueue: RunQueue;
   readonly tracking: Tracking;
   readonly watching: Watching;
   readonly suspension: Suspension;
@@ -289,6 +291,7 @@ export class Server {
     const mayRest = (): boolean => this.clients.ownTraffic.isAlone && this.persistenceStatus.loading === null;
     this.cronTimer = new CronTimer(this.platform.timers, () => this.cron(), mayRest);
     this.dispatcher = new Dispatcher(this);
+    this.runQueue = new RunQueue(this, this.dispatcher.timing, () => this.finishTurn());
     this.suspension = new Suspension(this);
     this.logStall = new LogStall(this.log);
     this.memory = new MemoryUsage(this);
@@ -325,6 +328,7 @@ export class Server {
     this.compaction.close();
     this.tls.close();
     this.pause.close();
+    this.runQueue.close();
     this.suspension.close();
     this.stalls.close();
     for (const listener of this.listeners) listener.close();
@@ -428,6 +432,10 @@ export class Server {
 
   private readonly endTurn = (): void => {
     this.turnEndScheduled = false;
+    this.finishTurn();
+  };
+
+  private finishTurn(): void {
     this.sharedLinks.beginTurnEnd();
     if (this.resumeList.length > 0) {
       const resuming = this.resumeList;
@@ -451,8 +459,9 @@ export class Server {
     this.sharedLinks.endTurn();
     if (this.statistics.evictedKeys !== this.evictedBeforeTurn) this.compaction.work();
     this.evictedBeforeTurn = this.statistics.evictedKeys;
+    this.runQueue.endTurn();
     this.accountTurn();
-  };
+  }
 
   private accountTurn(): void {
     if (this.turnBeganMs < 0) return;

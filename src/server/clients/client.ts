@@ -16,6 +16,8 @@ import type { BlockedState } from '../keys/blocking.js';
 import type { Command } from '../dispatch/command.js';
 import { Pipeline } from '../dispatch/pipeline.js';
 import type { ReplayWatch } from '../dispatch/replay-watch.js';
+import type { ClientLane } from '../dispatch/run-queue.js';
+import { endOfNeededInput } from './abandoned-input.js';
 import type { Statistics } from '../statistics/statistics.js';
 import type { ClientSession } from './client-session.js';
 import type { Listener } from '../kept-messages.js';
@@ -45,6 +47,15 @@ const EARLY_FLUSH_BYTES = 64 * 1024;
 
 /** The server stops reading from a waiting client above this amount of unexecuted input. */
 const READ_AHEAD_BYTES = 1024 * 1024;
+/** The same for a client in the run queue. Thousands may be there at the same time. */
+const QUEUED_READ_AHEAD_BYTES = 16 * 1024;
+
+/**
+ * A client that still wants its replies closes its side right after its last command. One that does so after this wait in the run queue
+ * has timed out. The turns show that the server has not merely noticed the end late.
+ */
+const GIVE_UP_MS = 500;
+const GIVE_UP_TURNS = 4;
 
 const BLOCKS = { allocate: allocateBlock, free: freeBlock };
 
@@ -90,6 +101,10 @@ export class Client implements ConnectionHandler {
   blocked: BlockedState | null = null;
   /** A command that waits for the end of a pause, for a held key, or for a long argument to be read. */
   postponed: Request | null = null;
+  /** Set while the client waits in the run queue. */
+  lane: ClientLane | null = null;
+  /** The postponed command must run as soon as the client is resumed. */
+  skipsRunQueue = false;
   /** The postponed command waits, or has waited, for {@link LongArguments}. */
   awaitsLongArgument = false;
   /**
@@ -179,8 +194,12 @@ export class Client implements ConnectionHandler {
   private mode: ReplyMode = 'on';
   private processing = false;
   private readingStopped = false;
-  /** The peer closed its side while a command was postponed. The end of input is handled after that command. */
+  /** The peer closed its side while a command was postponed or queued. The end of input is handled after that command. */
   private hasInputEnded = false;
+  /** Set if the peer has disconnected while the client was queued; see {@link endOfNeededInput}. */
+  private neededInputBytes: number | null = null;
+  /** The run queue's count of turns when the client's last slice ended, or its last input arrived. */
+  private queuedAtTurn = 0;
 
   constructor(
     readonly server: Server,
@@ -294,16 +313,26 @@ export class Client implements ConnectionHandler {
     }
     // Queued commands of a transaction count as unexecuted input.
     const unexecutedBytes = this.decoder.unreturnedBytes + (this.transaction?.queuedBytes ?? 0);
-    if (unexecutedBytes > this.server.queryBufferLimitBytes) {
+    if (
+      this.lane !== null &&
+      this.decoder.unreturnedBytes > QUEUED_READ_AHEAD_BYTES &&
+      this.transaction === null
+    ) {
+      this.stopReading();
+    } else if (unexecutedBytes > this.server.queryBufferLimitBytes) {
       this.server.statistics.queryLimitDisconnections++;
       this.server.log.warning(
         `Closing client that reached max query buffer length: ${this.server.clients.describe(this)}`,
       );
       this.server.clients.dismiss(this, 'client-query-buffer-limit');
     } else if (this.decoder.unreturnedBytes > READ_AHEAD_BYTES && !this.needsInput()) {
-      this.readingStopped = true;
-      this.connection?.pause();
+      this.stopReading();
     }
+  }
+
+  private stopReading(): void {
+    this.readingStopped = true;
+    this.connection?.pause();
   }
 
   /** The end of a connection shows only behind its input. A client that has ended unnoticed would still take an element. */
@@ -314,8 +343,7 @@ export class Client implements ConnectionHandler {
   /** Lets other clients be served before more is read. Node would read megabytes from one fast sender in a turn. */
   readAgainNextTurn(): void {
     if (this.readingStopped || !this.mayProceed()) return;
-    this.readingStopped = true;
-    this.connection?.pause();
+    this.stopReading();
     this.server.resumeLater(this);
   }
 
@@ -326,6 +354,11 @@ export class Client implements ConnectionHandler {
   }
 
   onEnd(): void {
+    if (this.lane !== null) {
+      this.hasInputEnded = true;
+      if (this.hasGivenUp) this.abandon();
+      return;
+    }
     // The command was complete when the input ended, so it is executed before the end of input is handled.
     if (this.awaitsLongArgument && this.postponed !== null) {
       this.hasInputEnded = true;
@@ -338,20 +371,57 @@ export class Client implements ConnectionHandler {
   }
 
   onClose(): void {
-    this.close();
+    // A proxy whose link has broken decides itself which commands run again.
+    const isBrokenLink = (this.proxiedAddress !== null || this.session !== null) && !this.hasInputEnded;
+    if (this.lane === null || isBrokenLink) this.close();
+    else this.abandon();
+  }
+
+  private get hasGivenUp(): boolean {
+    const { runQueue, steadyClock } = this.server;
+    return (
+      runQueue.turns - this.queuedAtTurn >= GIVE_UP_TURNS &&
+      steadyClock.nowMs() - this.lastInteractionMs >= GIVE_UP_MS
+    );
+  }
+
+  /** Nobody reads the replies any more. The client stays until its queued writes have run. */
+  private abandon(): void {
+    if (this.neededInputBytes !== null) return;
+    this.neededInputBytes = endOfNeededInput(this);
+    this.connection?.destroy();
+    if (this.neededInputBytes === this.decoder.consumedBytes) this.server.runQueue.reconsider(this);
+  }
+
+  private isUnneeded(command: Command | undefined): boolean {
+    const { neededInputBytes } = this;
+    return (
+      neededInputBytes !== null &&
+      this.decoder.consumedBytes > neededInputBytes &&
+      command?.isReadOnly === true
+    );
   }
 
   /** Executes received commands until the client has to wait or the input is exhausted. */
-  processInput(): void {
+  private processInput(isResuming = false): void {
     if (this.processing) return;
     this.processing = true;
     const { decoder, server } = this;
-    const { dispatcher } = server;
+    const { dispatcher, runQueue } = server;
+    const { timing } = dispatcher;
+    runQueue.beginSlice(this);
+    if (isResuming) this.processPostponed();
     const pipeline = Pipeline.take();
     while (this.mayProceed()) {
       const decoded = pipeline.next(this);
       if (decoded === Decoded.Command) {
-        dispatcher.process(this, pipeline.request, pipeline.command);
+        const { request, command } = pipeline;
+        if (this.isUnneeded(command)) continue;
+        if (timing.lastTimeMs >= runQueue.sliceEndMs && runQueue.defers(this, request, command)) {
+          decoder.putBack(request);
+          break;
+        }
+        dispatcher.process(this, request, command);
         if (this.reply.pendingBytes > EARLY_FLUSH_BYTES) server.flushEarly(this);
       } else if (decoded === Decoded.TooLong) {
         dispatcher.refuse(this, pipeline.request, decoder.errorText);
@@ -362,7 +432,23 @@ export class Client implements ConnectionHandler {
     }
     this.endInput();
     pipeline.release();
+    runQueue.endSlice(this);
+    if (this.lane !== null) this.queuedAtTurn = runQueue.turns;
     this.processing = false;
+  }
+
+  private processPostponed(): void {
+    const { postponed } = this;
+    if (postponed === null) return;
+    const { dispatcher, runQueue, commands } = this.server;
+    const command = commands.findRequested(postponed);
+    // A command whose long argument has been read must run before the others that wait for its key.
+    const mayWait =
+      !this.skipsRunQueue && !this.awaitsLongArgument && dispatcher.timing.lastTimeMs >= runQueue.sliceEndMs;
+    if (mayWait && runQueue.defers(this, postponed, command)) return;
+    this.postponed = null;
+    this.skipsRunQueue = false;
+    dispatcher.process(this, postponed, command);
   }
 
   /** Called when no further command is executed now, before the input buffer is used again. */
@@ -375,18 +461,18 @@ export class Client implements ConnectionHandler {
 
   /** Continues with the received input after a wait. */
   resume(): void {
-    if (this.closed || this.processing) return;
+    if (this.closed || this.processing || this.lane !== null) return;
     if (this.onResume !== null) {
       this.onResume();
       return;
     }
     // The time spent waiting does not count as idle time.
     this.lastInteractionMs = this.server.steadyNowMs;
-    const { postponed } = this;
-    this.postponed = null;
-    if (postponed !== null) this.server.dispatcher.process(this, postponed);
-    this.processInput();
+    this.processInput(true);
     this.decoder.retain();
+    if (this.lane !== null) return;
+    if (this.neededInputBytes !== null && !(this.awaitsLongArgument && this.postponed !== null))
+      return this.close();
     if (this.readingStopped && this.needsInput()) {
       this.readingStopped = false;
       this.connection?.resume();
@@ -512,6 +598,12 @@ export class Client implements ConnectionHandler {
   }
 
   private mayProceed(): boolean {
-    return !this.closed && !this.closeAfterReply && this.blocked === null && this.postponed === null;
+    return (
+      !this.closed &&
+      !this.closeAfterReply &&
+      this.blocked === null &&
+      this.postponed === null &&
+      this.lane === null
+    );
   }
 }

@@ -153,6 +153,7 @@ export class Clients {
     server.tracking.disable(client);
     server.monitors.delete(client);
     server.pause.forget(client);
+    server.runQueue.remove(client);
     server.longArguments.forget(client);
     server.keyHolds.forget(client);
     server.discardTransaction(client);
@@ -289,7 +290,7 @@ export class Clients {
     const timeoutMs = this.server.config.values.timeout * 1000;
     if (timeoutMs === 0) return;
     for (const client of this.byId.values()) {
-      const waits = client.blocked !== null || client.postponed !== null;
+      const waits = client.blocked !== null || client.postponed !== null || client.lane !== null;
       const exempt = client.kind !== 'normal' || waits || client.isMonitor;
       if (!exempt && nowMs - client.lastInteractionMs > timeoutMs) {
         this.server.log.verbose('Closing idle client');

@@ -23,7 +23,7 @@ const PROBE_STEPS = 6;
 const PROBE_STEP_MS = 500;
 
 export class SharedLinks {
-  /** True while the frames of one read are executed. The short writes among them share an execution unit. */
+  /** True while the frames of one read, or one turn of the run queue, are executed. The short writes among them share an execution unit. */
   isReading = false;
   private readonly links = new Set<SharedLink>();
   /** The connections of the links by the names that their proxies have given them, also before the first frame. */
