@@ -42,14 +42,6 @@ export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skipping';
 /** Stands for a secret argument in MONITOR and in the logs of commands. */
 export const REDACTED = '(redacted)';
 
-/** Output beyond this is written before the rest of a pipeline is executed. */
-const EARLY_FLUSH_BYTES = 64 * 1024;
-
-/** The server stops reading from a waiting client above this amount of unexecuted input. */
-const READ_AHEAD_BYTES = 1024 * 1024;
-/** The same for a client in the run queue. Thousands may be there at the same time. */
-const QUEUED_READ_AHEAD_BYTES = 16 * 1024;
-
 /**
  * A client that still wants its replies closes its side right after its last command. One that does so after this wait in the run queue
  * has timed out. The turns show that the server has not merely noticed the end late.
@@ -315,7 +307,7 @@ export class Client implements ConnectionHandler {
     const unexecutedBytes = this.decoder.unreturnedBytes + (this.transaction?.queuedBytes ?? 0);
     if (
       this.lane !== null &&
-      this.decoder.unreturnedBytes > QUEUED_READ_AHEAD_BYTES &&
+      this.decoder.unreturnedBytes > this.server.knobs.clientQueuedReadAheadBytes &&
       this.transaction === null
     ) {
       this.stopReading();
@@ -325,7 +317,7 @@ export class Client implements ConnectionHandler {
         `Closing client that reached max query buffer length: ${this.server.clients.describe(this)}`,
       );
       this.server.clients.dismiss(this, 'client-query-buffer-limit');
-    } else if (this.decoder.unreturnedBytes > READ_AHEAD_BYTES && !this.needsInput()) {
+    } else if (this.decoder.unreturnedBytes > this.server.knobs.clientReadAheadBytes && !this.needsInput()) {
       this.stopReading();
     }
   }
@@ -422,7 +414,7 @@ export class Client implements ConnectionHandler {
           break;
         }
         dispatcher.process(this, request, command);
-        if (this.reply.pendingBytes > EARLY_FLUSH_BYTES) server.flushEarly(this);
+        if (this.reply.pendingBytes > server.knobs.clientEarlyFlushBytes) server.flushEarly(this);
       } else if (decoded === Decoded.TooLong) {
         dispatcher.refuse(this, pipeline.request, decoder.errorText);
       } else if (decoded !== Decoded.Empty) {
