@@ -37,6 +37,7 @@ import { shutdownHandOver, type HandOverWay } from './hand-over/shutdown-hand-ov
 import { replicationShutdownWait } from './master/shutdown-wait.js';
 import { DatasetOrigins } from './master/dataset-origin.js';
 import { FullSync } from './master/full-sync.js';
+import { Backpressure } from './group/backpressure.js';
 import { History } from './history.js';
 import { replicationMemory } from './memory.js';
 import { replicationSection } from './info-section.js';
@@ -81,6 +82,7 @@ export class Replication {
   readonly group: DurableGroup;
   /** Replies of a durable group's master wait for it. */
   readonly acknowledged: AcknowledgedStream;
+  readonly backpressure: Backpressure;
   readonly origins: DatasetOrigins;
   /** As a replica this server may keep its data instead of copying those of an empty master. */
   readonly guard: MasterGuard;
@@ -133,6 +135,7 @@ export class Replication {
       },
     });
     this.acknowledged = new AcknowledgedStream(server, this.history, this.replicas);
+    this.backpressure = new Backpressure(server, this.history.stream, this.replicas, this.acknowledged);
     this.waiters = new AckWaiters(server, this.replicas, persistence.aof, () => turnEnd.requestAcks());
     server.divergenceListeners.push(() => {
       // The writes of a replica's own clients are not in its stream.

@@ -61,6 +61,7 @@ export class TurnEndWork {
     if (this.hasProgress) replication.group.onProgress();
     acknowledged.appendRequest(this.hasNewStreamBytes);
     replicas.disconnectAnswered();
+    replication.backpressure.update();
     if (this.hasNewStreamBytes) {
       this.hasNewStreamBytes = false;
       replication.batches.feed();

@@ -22,7 +22,7 @@ import { LinkHandler } from './link-handler.js';
 import { release, STATE_NAMES, type LinkState } from './link-state.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { SnapshotTransfer, type AnnouncedPosition, type TransferProgress } from './snapshot-transfer.js';
-import type { StreamApplier } from './stream-applier.js';
+import type { StreamApplier, StreamPacer } from './stream-applier.js';
 import type { SpoolDisk } from './stream-spool.js';
 
 /** The peer is not a Redis server if a line of the handshake is longer than this. */
@@ -498,11 +498,24 @@ export class MasterLink {
       draining,
     };
     this.state = state;
+    applier.pacer = this.pacerOf(state);
     this.attempts.noteSuccess();
     this.lastProblem = null;
     if (this.isUp) this.downSinceMs = 0;
     this.acknowledge(null);
     return state;
+  }
+
+  /** The master does not count as silent while this replica leaves its bytes unread. */
+  private pacerOf(state: LinkState & { kind: 'connected' }): StreamPacer {
+    return {
+      mayYield: () => state.draining === null && this.isUp && this.owner.member.hasDurableMaster,
+      onYield: () => {
+        this.lastIoMs = this.server.steadyClock.nowMs();
+        state.connection.pause();
+      },
+      onCaughtUp: () => state.connection.resume(),
+    };
   }
 
   /** Logs the reason, closes the connection, and connects again at once or after a delay. */

@@ -31,7 +31,18 @@ export interface StreamOwner extends ReplayOwner {
   onProtocolError(text: string): void;
 }
 
+/** Lets a stream be applied in slices, so that the replica acknowledges its progress and answers others between them. */
+export interface StreamPacer {
+  /** Unapplied bytes are dropped with their link. That is safe only if the master waits for acknowledgements. */
+  mayYield(): boolean;
+  /** The rest of the received bytes waits for the next turn. */
+  onYield(): void;
+  /** That rest has been applied, or waits for something else. */
+  onCaughtUp(): void;
+}
+
 export class StreamApplier {
+  pacer: StreamPacer | null = null;
   /** Represents the master in CLIENT LIST and executes its commands. */
   readonly client: Client;
   private readonly startOffset: Offset;
@@ -41,6 +52,7 @@ export class StreamApplier {
   private readonly unapplied: { readonly block: Buffer; start: number; readonly end: number }[] = [];
   private closed = false;
   private waitsForSuspended = false;
+  private hasYielded = false;
   private readonly stopWaiting: () => void;
   private readonly unpersisted: UnpersistedWrites;
   private readonly watch: ReplayWatch;
@@ -91,10 +103,12 @@ export class StreamApplier {
     return this.client.database.index;
   }
 
-  /** The stream waits for the end of a pause, of a script, or of the reading of a large value. */
+  /** The stream waits for its next slice, or for the end of a pause, of a script, or of the reading of a large value. */
   get isWaiting(): boolean {
     const { pause, suspension, longArguments } = this.server;
-    return pause.isActive || suspension.isActive || longArguments.isReadingFor(this.client);
+    return (
+      this.hasYielded || pause.isActive || suspension.isActive || longArguments.isReadingFor(this.client)
+    );
   }
 
   /** Only the missing bytes of a command or a transaction keep it from being applied. */
@@ -158,9 +172,12 @@ export class StreamApplier {
   }
 
   private execute(): void {
+    if (this.hasYielded) return;
     const { server, client, watch } = this;
     const { decoder, reply } = client;
-    const { keyspace } = server;
+    const { keyspace, runQueue } = server;
+    const { timing } = server.dispatcher;
+    const endMs = timing.lastTimeMs + runQueue.streamBudgetMs;
     const expiryModeForClients = keyspace.expiryMode;
     // The master's commands must see expired keys until its DEL arrives, because the master decides when a key expires.
     keyspace.expiryMode = 'see';
@@ -175,11 +192,13 @@ export class StreamApplier {
       if (server.suspension.isActive) this.beforeSuspended = this.applied;
       if (client.transaction === null && !this.closed) {
         this.applied = advance(this.startOffset, decoder.consumedBytes);
+        if (timing.lastTimeMs >= endMs && this.yieldTurn()) break;
       }
     }
     server.stalls.setReplaying(false);
     client.endInput();
     pipeline.release();
+    runQueue.streamBudgetMs = endMs - timing.lastTimeMs;
     // A command of the stream cannot change the role, so the former mode is still right.
     keyspace.expiryMode = expiryModeForClients;
     if (server.suspension.isActive && !this.waitsForSuspended) {
@@ -190,6 +209,22 @@ export class StreamApplier {
         this.feed(NOTHING);
       });
     }
+  }
+
+  /** Returns false if the stream must go on in this turn. */
+  private yieldTurn(): boolean {
+    const { pacer, server } = this;
+    if (pacer?.mayYield() !== true || server.suspension.isActive) return false;
+    this.hasYielded = true;
+    pacer.onYield();
+    // The acknowledgement goes out before the next slice.
+    server.scheduleTurnEnd();
+    server.platform.timers.endOfTurn(() => {
+      this.hasYielded = false;
+      this.resume();
+      if (!this.hasYielded && !this.closed) pacer.onCaughtUp();
+    });
+    return true;
   }
 
   /** Tells the owner of a failure, when the bytes before it have been passed on. */

@@ -41,6 +41,8 @@ export class Clients {
   measuresMemory = false;
   /** Names the clients that CLIENT KILL TYPE leaves connected. */
   isSpared: ((sender: Client, target: Client) => boolean) | null = null;
+  /** The part of a replica's output that does not count towards its limit. Replication sets it. */
+  exemptOutputBytes: (replica: Client) => number = () => 0;
   readonly admission: Admission;
   readonly applications: Applications;
   readonly sources: ClientSources;
@@ -388,8 +390,9 @@ export class Clients {
     return limits[kind === 'master' ? 'normal' : kind];
   }
 
-  private exceedsLimit(client: Client, bytes: number): boolean {
+  private exceedsLimit(client: Client, pendingBytes: number): boolean {
     if (client.kind === 'master' || client.isTrusted) return false;
+    const bytes = pendingBytes - (client.kind === 'replica' ? this.exemptOutputBytes(client) : 0);
     if (bytes > MOST_UNAUTHENTICATED_OUTPUT_BYTES && client.needsAuthentication) return true;
     const { values } = this.server.config;
     const limits = values['client-output-buffer-limit'];

@@ -1,0 +1,98 @@
+/**
+ * Slows the clients of a durable group's master down to the pace of the replicas that its replies wait for.
+ *
+ * The lag of the write quorum is limited in bytes, which bounds the master's memory, and in execution time, which bounds the latency of
+ * other clients. Reads are throttled too, because their replies would only be held. In return, that lag does not count towards a voter's
+ * output limit: to drop such a replica would stop all writes.
+ */
+import { Deque } from '../../keyspace/store/deque.js';
+import type { Client } from '../../server/clients/client.js';
+import type { Server } from '../../server/server.js';
+import type { Replicas } from '../master/replicas.js';
+import type { OutgoingStream } from '../outgoing-stream.js';
+import type { AcknowledgedStream } from './acknowledged-stream.js';
+
+/** The slow writes that may wait behind the one that the replicas are replaying, by their time on the master. */
+const WINDOW_MS = 30;
+const SAMPLE_MS = 4;
+/** A voter outside the quorum may be so many of the largest writes behind it, because one write can exceed any limit. */
+const EXEMPT_WRITES = 2;
+
+/** When the stream ended at this offset, slow writes had taken this time in total. */
+interface Sample {
+  readonly offset: number;
+  readonly slowWriteMs: number;
+}
+
+export class Backpressure {
+  /** Those that the quorum has not applied yet. */
+  private readonly samples = new Deque<Sample>();
+  private sampledMs = 0;
+  private knownOffset = 0;
+  /** The most that one turn has appended since the replicas last had no pending output. */
+  private largestAppendBytes = 0;
+
+  constructor(
+    private readonly server: Server,
+    private readonly stream: OutgoingStream,
+    private readonly replicas: Replicas,
+    private readonly acknowledged: AcknowledgedStream,
+  ) {
+    server.clients.exemptOutputBytes = (client) => this.exemptBytesOf(client);
+    server.cronTasks.push(() => {
+      if (replicas.list.every(({ pendingBytes }) => pendingBytes === 0)) this.largestAppendBytes = 0;
+    });
+  }
+
+  /** Part of the end of each turn, before the stream is written. */
+  update(): void {
+    const { server, samples } = this;
+    const { offset } = this.stream;
+    const slowWriteMs = server.dispatcher.timing.dearWriteMs;
+    const isMaster = server.role === 'master' && server.heldReplies.sparesPlainReplies;
+    if (isMaster) this.largestAppendBytes = Math.max(this.largestAppendBytes, offset - this.knownOffset);
+    this.knownOffset = offset;
+    if (slowWriteMs - this.sampledMs >= SAMPLE_MS) {
+      this.sampledMs = slowWriteMs;
+      samples.pushBack({ offset, slowWriteMs });
+    }
+    const confirmedOffset = isMaster ? this.acknowledged.reachedOffset : Infinity;
+    // The confirmed offset is at hand, and is never ahead of the applied one.
+    server.runQueue.setThrottled(
+      this.exceedsWindow(confirmedOffset) && this.exceedsWindow(this.appliedOffset),
+    );
+  }
+
+  /** Also drops the samples up to this offset. */
+  private exceedsWindow(offset: number): boolean {
+    const { samples } = this;
+    while (samples.length > 0 && samples.at(0).offset <= offset) samples.popFront();
+    if (samples.length > 0 && this.sampledMs - samples.at(0).slowWriteMs > WINDOW_MS) return true;
+    return this.stream.lastWriteOffset - offset > this.server.knobs.streamWindowBytes;
+  }
+
+  /** The offset that a write quorum has applied. Infinity without a quorum, because clients must then get their errors. */
+  private get appliedOffset(): number {
+    const { isLeading, isIsolated } = this.acknowledged.group;
+    return isLeading && !isIsolated ? this.quorumOffset : Infinity;
+  }
+
+  private get quorumOffset(): number {
+    let least = Infinity;
+    for (const { replicas, needed } of this.acknowledged.group.requirements) {
+      if (needed === 0) continue;
+      const offsets = replicas
+        .flatMap((id) => this.replicas.list.findLast(({ memberId }) => memberId === id)?.ackOffset ?? [])
+        .sort((a, b) => b - a);
+      if (offsets.length < needed) return Infinity;
+      least = Math.min(least, offsets[needed - 1]);
+    }
+    return least;
+  }
+
+  private exemptBytesOf(client: Client): number {
+    const isVoter = (this.replicas.of(client)?.options.memberId ?? null) !== null;
+    if (!isVoter || !this.acknowledged.group.isLeading) return 0;
+    return Math.max(0, this.stream.offset - this.quorumOffset) + EXEMPT_WRITES * this.largestAppendBytes;
+  }
+}
