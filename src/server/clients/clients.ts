@@ -41,6 +41,8 @@ export class Clients {
   measuresMemory = false;
   /** Names the clients that CLIENT KILL TYPE leaves connected. */
   isSpared: ((sender: Client, target: Client) => boolean) | null = null;
+  /** The part of a replica's output that does not count towards its limit. Replication sets it. */
+  exemptOutputBytes: (replica: Client) => number = () => 0;
   readonly admission: Admission;
   readonly applications: Applications;
   readonly sources: ClientSources;
@@ -153,6 +155,7 @@ export class Clients {
     server.tracking.disable(client);
     server.monitors.delete(client);
     server.pause.forget(client);
+    server.runQueue.remove(client);
     server.longArguments.forget(client);
     server.keyHolds.forget(client);
     server.discardTransaction(client);
@@ -289,7 +292,7 @@ export class Clients {
     const timeoutMs = this.server.config.values.timeout * 1000;
     if (timeoutMs === 0) return;
     for (const client of this.byId.values()) {
-      const waits = client.blocked !== null || client.postponed !== null;
+      const waits = client.blocked !== null || client.postponed !== null || client.lane !== null;
       const exempt = client.kind !== 'normal' || waits || client.isMonitor;
       if (!exempt && nowMs - client.lastInteractionMs > timeoutMs) {
         this.server.log.verbose('Closing idle client');
@@ -387,8 +390,9 @@ export class Clients {
     return limits[kind === 'master' ? 'normal' : kind];
   }
 
-  private exceedsLimit(client: Client, bytes: number): boolean {
+  private exceedsLimit(client: Client, pendingBytes: number): boolean {
     if (client.kind === 'master' || client.isTrusted) return false;
+    const bytes = pendingBytes - (client.kind === 'replica' ? this.exemptOutputBytes(client) : 0);
     if (bytes > MOST_UNAUTHENTICATED_OUTPUT_BYTES && client.needsAuthentication) return true;
     const { values } = this.server.config;
     const limits = values['client-output-buffer-limit'];
