@@ -12,6 +12,7 @@ import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { InfoWriter } from '../server/info.js';
 import type { Server } from '../server/server.js';
+import { LoadFacts } from './load-facts.js';
 import { SlowLogFeed } from './slow-log-feed.js';
 
 /** The offset moves with each write, so it only travels along. */
@@ -21,6 +22,7 @@ export class MemberView {
   /** Set in cluster mode. The member asks for the nodes behind this command. */
   cluster: { readonly fingerprint: string } | null = null;
   private revision = 0;
+  private readonly load: LoadFacts;
   private readonly slowLog: SlowLogFeed;
   /** Null after a step of the group, or when time has passed. */
   private knownGroupState: string | null = null;
@@ -31,6 +33,7 @@ export class MemberView {
     private readonly server: Server,
     private readonly replication: Replication,
   ) {
+    this.load = new LoadFacts(server);
     this.slowLog = new SlowLogFeed(server);
     replication.group.stepListeners.push(() => this.check());
     server.cronTasks.push(() => {
@@ -93,6 +96,7 @@ export class MemberView {
     info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
+    this.load.write(info);
     return this.server.info.render(['replication']) + info.toString();
   }
 
@@ -137,6 +141,7 @@ export class MemberView {
       group.hasStarted,
       this.cluster?.fingerprint,
       this.slowLog.revision,
+      this.server.runQueue.overload === null,
     ].join();
   }
 }

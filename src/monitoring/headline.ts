@@ -9,7 +9,9 @@ const MOST_CAUSES = 2;
 /** @param utcOffsetMs the reader's local time minus UTC */
 export function headlineOf(status: Status, utcOffsetMs: number): string[] {
   const { causes, health, outlook, served, summary, timeMs } = status;
-  const grave = causes.filter(({ severity, isAbsence }) => isAbsence || severity === health);
+  const grave = causes.filter(
+    ({ severity, isAbsence, codes }) => isAbsence || severity === health || codes.includes('overloaded'),
+  );
   if (grave.length === 0) return [served === undefined ? summary : outlook];
   const titles = grave.slice(0, MOST_CAUSES).map((cause) => `${titleOf(cause, timeMs, utcOffsetMs)}.`);
   return [titles.join(' '), outlook];

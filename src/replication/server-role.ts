@@ -167,7 +167,7 @@ export class ServerRole {
     const group = this.context.group();
     const wasMaster = this.replicaRole === null;
     if (wasMaster) {
-      server.administration?.beforeDemotion();
+      server.administration?.beforeDemotion?.();
       server.log.notice(
         'Before turning into a replica, using my own master parameters to synthesize a cached master: ' +
           'I may be able to synchronize with the new master with just a partial transfer.',

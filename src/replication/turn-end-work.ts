@@ -49,7 +49,8 @@ export class TurnEndWork {
   readonly writeStream = (): void => {
     const { server, replication } = this;
     const { replicas, history, acknowledged, role } = replication;
-    if (this.needsSnapshotCheck) {
+    // A snapshot must not contain half of a script.
+    if (this.needsSnapshotCheck && !server.suspension.isActive) {
       this.needsSnapshotCheck = false;
       replication.fullSync.check();
     }

@@ -46,6 +46,7 @@ import { Notes } from './notes.js';
 import { carryOut, type OrderContext } from './orders.js';
 import { tellStalls } from './parts/proxy.js';
 import { ServerWatch } from './parts/server-watch.js';
+import { queueOverloadIn } from './parts/views.js';
 import { PeerPort } from './peers/peer-port.js';
 import { Peers, type PeersOwner } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
@@ -190,6 +191,7 @@ export class Member {
     const { settings, folder } = this;
     const { state } = folder;
     const isWitness = settings.list.witnesses.includes(settings.self);
+    const view = this.keeper?.server?.view ?? undefined;
     const parts = this.keeper?.describe() ?? {
       hasData: !isWitness && this.phase === 'running' && (folder.hasLog || folder.hasSnapshot),
       server: null,
@@ -229,6 +231,7 @@ export class Member {
       backup: this.backup,
       slowLogSerial: this.exchange.slowLog.serial || undefined,
       fitness: this.fitness.report,
+      overload: view && (this.serverWatch.overload ?? queueOverloadIn(view.info)),
       ...this.serverWatch.report,
       ...parts,
       hasData: parts.hasData && !this.repair.isDamaged,

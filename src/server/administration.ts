@@ -5,7 +5,7 @@ import type { Command } from './dispatch/command.js';
 
 export interface Administration {
   /** This master is about to become a replica. */
-  beforeDemotion(): void;
+  beforeDemotion?(): void;
   /** `--clients-without-password`. Protected mode is off, and AUTH succeeds, because tools and backups send the group's password. */
   readonly isOpenToClients: boolean;
   /** Called before a command is queued or executed. Returns an error text, true if it has postponed the command, or false. */

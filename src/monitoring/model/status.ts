@@ -153,6 +153,7 @@ export const FINDING_CODES = [
   'shared-host',
   'majority-on-one-machine',
   'unchecked',
+  'overloaded',
   'stalled-command',
   'too-many-clients',
   'member-down',

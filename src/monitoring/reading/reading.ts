@@ -2,6 +2,7 @@
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { Check, CheckResult } from '../../failover/checks.js';
 import type { BackupReport } from '../model/backup.js';
+import type { OverloadReport } from '../model/overload.js';
 import type { StallReport } from '../model/stall.js';
 import type { WaitStatus } from '../model/status.js';
 import type { Fields } from './member-text.js';
@@ -128,6 +129,7 @@ export interface Readings {
   readonly backups?: readonly BackupReport[];
   /** The commands that have stalled their servers lately, by the addresses of the servers. */
   readonly stalls?: ReadonlyMap<string, StallReport>;
+  readonly overloads?: ReadonlyMap<string, OverloadReport>;
   readonly placements?: readonly Placement[];
   /** Wall-clock time. */
   readonly timeMs: number;

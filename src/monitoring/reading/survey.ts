@@ -6,6 +6,7 @@ import { OBSERVER_NAME } from '../../resp/observers.js';
 import { delay } from '../../platform/delay.js';
 import type { MembersLoad } from '../load/sample.js';
 import type { BackupReport } from '../model/backup.js';
+import type { OverloadReport } from '../model/overload.js';
 import { describeStall, type StallReport } from '../model/stall.js';
 import { addressIn, listedReplicas, printable } from './member-text.js';
 import { Probe, type ProbePlatform } from './probe.js';
@@ -38,6 +39,7 @@ export interface Target {
   /** The latest reports of those members about their backup. */
   readonly backups?: () => readonly BackupReport[];
   readonly stalls?: () => ReadonlyMap<string, StallReport>;
+  readonly overloads?: () => ReadonlyMap<string, OverloadReport>;
   readonly placements?: () => readonly Placement[];
   readonly askMembersLoad?: () => Promise<MembersLoad>;
 }
@@ -72,8 +74,10 @@ export class Survey extends EventEmitter<SurveyEvents> {
   get readings(): Readings {
     const byAddress = new Map<string, Reading>();
     const stalls = this.target.stalls?.();
+    const overloads = this.target.overloads?.();
     for (const [address, { reading }] of this.probes) {
-      if (reading !== null) byAddress.set(address, explained(reading, stalls?.get(address)));
+      if (reading !== null)
+        byAddress.set(address, explained(reading, stalls?.get(address), overloads?.has(address) === true));
     }
     const { seeds, names } = this;
     const { mode, served, logins } = this.target;
@@ -85,6 +89,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
       served,
       backups,
       stalls,
+      overloads,
       placements,
       logins,
       timeMs: clock.nowMs(),
@@ -203,8 +208,10 @@ export function observerNameIn({ served }: Pick<Target, 'served'>): typeof OBSER
 }
 
 /** A server that is stuck cannot tell the cause, but its member can. */
-function explained(reading: Reading, stall: StallReport | undefined): Reading {
+function explained(reading: Reading, stall: StallReport | undefined, isOverloaded: boolean): Reading {
   const { problem } = reading;
-  if (stall?.outcome !== 'running' || problem === null || problem.kind === 'denied') return reading;
+  if (problem === null || problem.kind === 'denied') return reading;
+  if (isOverloaded) return { ...reading, problem: { ...problem, kind: 'busy', text: 'it is overloaded' } };
+  if (stall?.outcome !== 'running') return reading;
   return { ...reading, problem: { ...problem, kind: 'busy', text: printable(`it ${describeStall(stall)}`) } };
 }

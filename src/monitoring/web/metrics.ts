@@ -177,6 +177,11 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
       addr,
     });
   }
+  for (const [addr, { cause, command, client }] of readings.overloads ?? []) {
+    // With its port each connection would make a new series.
+    const labels = { addr, cause, command, client: client.replace(/:[0-9]+( .*)?$/, '') };
+    scrape.add('vedette_overloaded', 'The clients of the server wait, mostly for this command.', 1, labels);
+  }
   for (const { address: addr, lagBytes } of status.members) {
     const answer = readings.byAddress.get(addr)?.answer ?? null;
     scrape.add('redis_up', 'The member answers.', answer !== null, { addr });

@@ -162,6 +162,9 @@ export class Rewrite {
     if (this.state === 'over') return;
     this.state = 'waiting';
     if (snapshots.isRunning) return;
+    // The base must not contain half of a script.
+    const { suspension } = this.server;
+    if (suspension.isActive) return suspension.afterwards(() => this.onSnapshotIdle());
     const version = snapshots.fileVersion;
     if (version instanceof UnwritableData) return this.fail(version, "Can't rewrite the append-only log");
     if (this.switchLogTo(handle)) this.write(version);

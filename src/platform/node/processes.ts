@@ -17,6 +17,7 @@ import type {
   WatchdogOptions,
 } from '../platform.js';
 import { blockingSleep } from './blocking-sleep.js';
+import { controlGroupQuotaCores } from './control-group.js';
 import { soon } from './event-loop.js';
 import { startedProgram, type StartedProgram } from './script-program.js';
 import { isRunning, watchScriptRunner } from './script-runner.js';
@@ -85,6 +86,10 @@ export class NodeProcesses implements Processes {
 
   startWatchdog(options: WatchdogOptions): Watchdog {
     return new ThreadWatchdog(options);
+  }
+
+  cpuQuotaCores(): number {
+    return controlGroupQuotaCores();
   }
 
   cpuSeconds(): { user: number; system: number } {

@@ -7,6 +7,8 @@ const FIRST_EPHEMERAL_PORT = 32_768;
 const LAST_EPHEMERAL_PORT = 60_999;
 
 export class VirtualHost {
+  /** The quota that its processes read. It throttles nothing by itself. */
+  cpuQuotaCores = Infinity;
   readonly disk: FileSystem;
   /** The processes that are alive. */
   readonly processes = new Set<VirtualProcess>();

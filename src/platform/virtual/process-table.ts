@@ -87,7 +87,11 @@ export class ProcessTable implements Processes {
 
   /** Always zero, because simulated code takes no CPU time. */
   cpuSeconds(): { user: number; system: number } {
-    return { user: 0, system: 0 };
+    return { user: this.owner.cpuMs / 1000, system: 0 };
+  }
+
+  cpuQuotaCores(): number {
+    return this.owner.host.cpuQuotaCores;
   }
 
   /** Sends a signal to its listeners. Returns false if the signal ends the process. */

@@ -93,6 +93,8 @@ export class VirtualProcess implements Platform, DiskOwner {
   /** The difference of its wall clock to the world's time. Changing it makes the clock jump. */
   wallClockOffsetMs: number;
   readonly clockRate: number;
+  /** The sum of {@link compute}. */
+  cpuMs = 0;
   /** The values of its memory readings. */
   readonly memoryFigures: MemoryFigures;
 
@@ -174,6 +176,12 @@ export class VirtualProcess implements Platform, DiskOwner {
   /** Keeps the process busy for that time, as a long computation or a blocking call does. */
   stall(ms: number): void {
     this.busyUntilMs = this.nowMs + Math.max(0, ms);
+  }
+
+  /** As {@link stall}, and the time counts as CPU time. */
+  compute(ms: number): void {
+    this.cpuMs += ms;
+    this.stall(ms);
   }
 
   /**

@@ -100,6 +100,7 @@ export class WatchedServer {
   /** Its member reports a slow command. */
   get isBusy(): boolean {
     const { platform, busyAtMs } = this.context;
+    if (busyAtMs.size === 0) return false;
     return platform.clock.monotonicMs() - (busyAtMs.get(this.name) ?? -Infinity) < BUSY_REPORT_MS;
   }
 

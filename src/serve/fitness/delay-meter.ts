@@ -25,6 +25,8 @@ export interface DelaySources {
   /** The time that the last answer took; null unless that member answers. */
   roundTripMs(name: MemberName): number | null;
   fsyncMs(): number;
+  /** The part of a core that the member's server has used lately. */
+  serverCores(): number;
 }
 
 export class DelayMeter {
@@ -54,11 +56,19 @@ export class DelayMeter {
     const [beganMs, cpuBeforeMs] = [clock.monotonicMs(), this.cpuMs];
     this.timer = timers.after(sleepMs, () => {
       const passedMs = clock.monotonicMs() - beganMs;
-      // A process that runs most of the time is late because of its own work, such as that of the proxy.
-      const isBusy = this.cpuMs - cpuBeforeMs > passedMs / 2;
-      this.measure(isBusy ? 0 : passedMs - sleepMs);
+      const latenessMs = passedMs - sleepMs;
+      const usedCores = (this.cpuMs - cpuBeforeMs) / passedMs + this.sources.serverCores();
+      this.measure(
+        latenessMs,
+        latenessMs >= HARMFUL_DELAYS_MS.cpu / CLEAR_FACTOR && this.isOwnLoad(usedCores),
+      );
       this.sleep();
     });
+  }
+
+  /** Delays that the proxy and the server cause by using up a core or their quota would follow the clients to any other master. */
+  private isOwnLoad(usedCores: number): boolean {
+    return usedCores > Math.min(1, this.platform.processes.cpuQuotaCores?.() ?? Infinity) / 2;
   }
 
   private get cpuMs(): number {
@@ -66,9 +76,10 @@ export class DelayMeter {
     return 1000 * (user + system);
   }
 
-  private measure(latenessMs: number): void {
-    this.latenessesMs = [...this.latenessesMs, latenessMs].slice(-WAKE_UPS);
-    this.roundTripsMs = new Map(this.sources.mates().map((name) => [name, this.roundTripsTo(name)]));
+  private measure(latenessMs: number, isOwnLoad: boolean): void {
+    this.latenessesMs = [...this.latenessesMs, isOwnLoad ? 0 : latenessMs].slice(-WAKE_UPS);
+    if (!isOwnLoad)
+      this.roundTripsMs = new Map(this.sources.mates().map((name) => [name, this.roundTripsTo(name)]));
     this.delaysMs = {
       cpu: this.steadied('cpu', ascending(this.latenessesMs).at(-LATE_WAKE_UPS) ?? 0),
       disk: this.steadied('disk', this.sources.fsyncMs()),

@@ -51,6 +51,7 @@ export class FitnessKeeper {
       mates: () => this.mates,
       roundTripMs: (name) => peers.roundTripMs(name),
       fsyncMs: () => this.numberInView('usual_fsync_ms'),
+      serverCores: () => this.server?.usedCores ?? 0,
     });
   }
 

@@ -4,6 +4,7 @@ import { quarantinedCallShape, type QuarantinedCall } from '../../administration
 import type { HostAndPort } from '../../client/address.js';
 import { VOTER_STATES, WAIT_REASONS, type VoterState, type Wait } from '../../failover/durable/wait.js';
 import type { BackupReport } from '../../monitoring/model/backup.js';
+import { OVERLOAD_CAUSES, type OverloadReport } from '../../monitoring/model/overload.js';
 import { STALL_OUTCOMES, type StallReport } from '../../monitoring/model/stall.js';
 import { count, hex, type Shape } from '../../platform/json-shapes.js';
 import { memberName, type MemberList, type MemberName } from './member-list.js';
@@ -217,6 +218,7 @@ export interface Report {
   readonly backup?: BackupReport;
   /** The last command that has stalled the server, for some minutes. */
   readonly stall?: StallReport;
+  readonly overload?: OverloadReport;
   /** Set while the server runs a slow command within the busy timeout. Each change shows that it still does. */
   readonly busyHeartbeat?: number;
   /** The calls that have stalled this member's server, and that all servers refuse. */
@@ -264,6 +266,13 @@ const stallShape: Shape<StallReport> = v.object({
   client: v.string(),
   sinceMs: count,
   outcome: v.picklist(STALL_OUTCOMES),
+});
+
+const overloadShape: Shape<OverloadReport> = v.object({
+  cause: v.picklist(OVERLOAD_CAUSES),
+  command: v.string(),
+  client: v.string(),
+  sinceMs: count,
 });
 
 const fitnessShape: Shape<Fitness> = v.object({
@@ -369,6 +378,8 @@ export const reportShape: Shape<Report> = v.object({
   silenceLimitMs: v.optional(count),
   backup: v.optional(backupShape),
   stall: v.optional(stallShape),
+  // A later release may have more causes.
+  overload: v.fallback(v.optional(overloadShape), undefined),
   busyHeartbeat: v.optional(count),
   quarantine: v.optional(v.array(quarantinedCallShape)),
   slowLogSerial: v.optional(count),

@@ -103,6 +103,11 @@ export class ServerProcess {
     return this.state.kind === 'running';
   }
 
+  /** The part of a core that the process has used lately. During a slow command it cannot tell. */
+  get usedCores(): number {
+    return this.context.serverWatch.isWorking ? 1 : Number(this.view?.info.get('used_cores') ?? 0);
+  }
+
   /** Makes a further connection to the process. */
   connect(): KeptConnection {
     const { platform, network } = this.context.machine;

@@ -9,6 +9,7 @@ import {
   type WorkPulse,
 } from '../../failover/stalled-command.js';
 import type { Logger } from '../../log/logger.js';
+import type { OverloadReport } from '../../monitoring/model/overload.js';
 import { describeStall, type StallReport } from '../../monitoring/model/stall.js';
 import type { Platform } from '../../platform/platform.js';
 import { isSystemError, systemErrorText } from '../../platform/system-errors.js';
@@ -34,6 +35,8 @@ export class ServerWatch {
   private pulse: WorkPulse | null = null;
   private pulsedAtMs = -Infinity;
   private pulseCount = 0;
+  /** On the wall clock. */
+  private workSinceMs = 0;
   private stalledWork: number | undefined;
   private overdueAtMs = Infinity;
   private process: RunningProcess | null = null;
@@ -66,6 +69,15 @@ export class ServerWatch {
   /** A client's command has exceeded the busy timeout. */
   get isOverdue(): boolean {
     return this.running !== undefined && this.overdueAtMs !== Infinity;
+  }
+
+  get overload(): OverloadReport | undefined {
+    const { running, workSinceMs: sinceMs } = this;
+    if (!this.isBusy) return undefined;
+    if (running !== undefined)
+      return { cause: 'command', command: running.command, client: running.client, sinceMs };
+    const isReplaying = !this.wasMaster && this.elapsedMs >= HEARTBEAT_MS;
+    return isReplaying ? { cause: 'replay', command: '', client: '', sinceMs } : undefined;
   }
 
   get report(): Pick<Report, 'stall' | 'busyHeartbeat' | 'quarantine'> {
@@ -103,6 +115,7 @@ export class ServerWatch {
     if (pulse === null || (pulse.work === former?.work && pulse.elapsedMs === former.elapsedMs)) return false;
     this.pulsedAtMs = platform.clock.monotonicMs();
     this.pulseCount++;
+    if (pulse.work !== former?.work) this.workSinceMs = Math.floor(platform.clock.nowMs()) - pulse.elapsedMs;
     return true;
   }
 

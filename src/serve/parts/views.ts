@@ -9,6 +9,7 @@ import { parseRecord, type GroupRecord } from '../../failover/durable/group-reco
 import { parseTerm } from '../../failover/durable/term.js';
 import { readWait } from '../../failover/durable/wait.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
+import type { OverloadReport } from '../../monitoring/model/overload.js';
 import { parseJson } from '../../platform/json-shapes.js';
 import { isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
 import type { ServerView, ServerWait } from '../model/report.js';
@@ -97,6 +98,12 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
   };
   const slowLog = typeof news === 'string' && news !== '' ? parseJson(news, slowLogNewsShape) : null;
   return { shared, revision: Number(revision), info, record, replicas, nodes, slowLog };
+}
+
+export function queueOverloadIn(info: InfoFields): OverloadReport | undefined {
+  const [command, client] = [info.get('overload_command'), info.get('overload_client')];
+  if (command === undefined || client === undefined) return undefined;
+  return { cause: 'queue', command, client, sinceMs: Number(info.get('overload_since_ms')) };
 }
 
 /** The view of any server, from its reply to INFO. */

@@ -352,7 +352,7 @@ export class Client implements ConnectionHandler {
       return;
     }
     // The command was complete when the input ended, so it is executed before the end of input is handled.
-    if (this.awaitsLongArgument && this.postponed !== null) {
+    if (this.postponed !== null && (this.awaitsLongArgument || this.server.suspension.isHolding(this))) {
       this.hasInputEnded = true;
       return;
     }

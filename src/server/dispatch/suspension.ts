@@ -8,6 +8,7 @@
  * A master with a busy timeout suspends a script before `busy-reply-threshold`, so that SCRIPT KILL reaches it. Other commands
  * then wait until that threshold, as if the script still blocked the server.
  */
+import { OWN_USER_PREFIX } from '../../resp/observers.js';
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from './command.js';
@@ -21,6 +22,9 @@ const CONNECTION_COMMANDS: ReadonlySet<string> = new Set(
   `ping info role select readonly command command|docs client|id client|setname client|setinfo
    cluster|info cluster|nodes cluster|slots cluster|shards`.split(/\s+/),
 );
+
+/** A held command of these users would block the health checks behind it. */
+const PROBING_USERS: ReadonlySet<string> = new Set([`${OWN_USER_PREFIX}member`, `${OWN_USER_PREFIX}proxy`]);
 
 export class Suspension implements Gate {
   readonly rank = GateRank.Busy;
@@ -77,6 +81,10 @@ export class Suspension implements Gate {
     this.releaseHeld();
   }
 
+  isHolding(client: Client): boolean {
+    return this.held.has(client);
+  }
+
   /** Postpones a command that has passed the gate, unless it can run beside the suspended one. */
   holds(client: Client, command: Command, request: Request): boolean {
     if (client.isTrusted || command.allowedWhenBusy || isHarmless(command, request)) return false;
@@ -115,8 +123,7 @@ export class Suspension implements Gate {
 
   refusal(client: Client, command: Command, request: Request): string | null {
     if (command.allowedWhenBusy) return null;
-    // A held command would block the health checks behind it on a member's or proxy's own connection.
-    if (client.isHidden && this.server.stalls.busyTimeoutMs > 0)
+    if (PROBING_USERS.has(client.user.name) && this.server.stalls.busyTimeoutMs > 0)
       return isHarmless(command, request) ? null : this.busyText;
     return this.isRefusing ? this.busyText : null;
   }

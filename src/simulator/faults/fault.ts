@@ -4,6 +4,7 @@ import type { SlotMove } from '../run/slot-move.js';
 import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { ClientMistakeName } from '../serve/client-mistakes.js';
 import type { DamagedFile, Harm } from '../serve/damage.js';
+import type { FiniteLoadName } from '../serve/finite-loads.js';
 import type { MistakeName } from '../serve/mistakes.js';
 import type { SettingChange } from './settings.js';
 import type { AddressSharer } from './shared-address.js';
@@ -50,7 +51,8 @@ type ExplicitProcedure =
   | 'a failure while the witness changes'
   | 'a new job for a dead member'
   | 'growth without a dead member';
-export type Procedure = (typeof PROCEDURES)[number] | ExplicitProcedure | MistakeName | ClientMistakeName;
+export type Procedure =
+  (typeof PROCEDURES)[number] | ExplicitProcedure | MistakeName | ClientMistakeName | FiniteLoadName;
 
 /** Ends a fault. */
 export type Undo = () => void;

@@ -6,6 +6,7 @@ import { makeHarmful } from '../faults/harmful-commands.js';
 import type { ServedWorld } from './served-world.js';
 
 const ENDLESS = 'slow:600000';
+const RETRIES = 3;
 /** The connections that are left when the clients begin to take them. */
 const FREE_CONNECTIONS = 5;
 
@@ -24,8 +25,8 @@ export interface ClientMistake {
 type Make = (world: ServedWorld, host: string) => ClientMistake;
 
 export const CLIENT_MISTAKES = {
-  'endless script': harmful(['EVAL', `redis.call('KEYS', '${ENDLESS}')`, '0'], 1, "'eval'"),
-  'endless command': harmful(['KEYS', ENDLESS], 2, "'keys'"),
+  'endless script': harmful(['EVAL', `redis.call('KEYS', '${ENDLESS}')`, '0'], 1, "'eval'", RETRIES),
+  'endless command': harmful(['KEYS', ENDLESS], 2, "'keys'", RETRIES),
   'script that takes all memory': harmful(
     ['EVAL', "local all = string.rep('x', 20000000) redis.call('KEYS', 'fatal')", '0'],
     1,
@@ -42,7 +43,7 @@ export function isClientMistake(name: string): name is ClientMistakeName {
 }
 
 /** The command goes through the member's proxy. @param mostServers it may stall or kill so many */
-function harmful(words: readonly string[], mostServers: number, cause: string | null): Make {
+function harmful(words: readonly string[], mostServers: number, cause: string | null, retries = 0): Make {
   return (world, host) => {
     const hurt: string[] = [];
     const cures = [...world.machines.keys()].flatMap((each) => {
@@ -52,9 +53,13 @@ function harmful(words: readonly string[], mostServers: number, cause: string | 
     });
     const connection = connect(world, host, CLIENT_PORT);
     let outcome: string | null = null;
-    connection.ask(words, (error, reply) => {
-      outcome = error?.message ?? (reply instanceof ReplyError ? reply.code : 'a result');
-    });
+    const send = (retriesLeft: number): void =>
+      connection.ask(words, (error, reply) => {
+        const result = error?.message ?? (reply instanceof ReplyError ? reply.code : 'a result');
+        if (result === 'STALLED' && retriesLeft > 0) send(retriesLeft - 1);
+        else outcome = result;
+      });
+    send(retries);
     const findBreach = (): string | null => {
       if (hurt.length > mostServers) return `it has cost the servers of ${hurt.join(', ')}`;
       return outcome === 'STALLED' ? null : `its client has got ${outcome ?? 'no reply'}`;

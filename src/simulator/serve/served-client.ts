@@ -23,6 +23,8 @@ export class ServedClient {
   /** The longest time from a command to its reply. The owner may reset it. */
   longestPauseMs = 0;
   password = PASSWORD;
+  /** For later connections. */
+  patienceMs = PATIENCE_MS;
   private readonly process: VirtualProcess;
   private connection: ClientConnection | null = null;
   private timer: Timer | null = null;
@@ -74,7 +76,7 @@ export class ServedClient {
 
   private connect(address: HostAndPort): void {
     this.connection?.close();
-    const options = { address, callTimeoutMs: PATIENCE_MS, connectTimeoutMs: CONNECT_MS };
+    const options = { address, callTimeoutMs: this.patienceMs, connectTimeoutMs: CONNECT_MS };
     const connection = new ClientConnection(this.process, options);
     this.connection = connection;
     connection.ask(['AUTH', this.password], (_error, reply) => {

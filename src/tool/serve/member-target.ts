@@ -16,6 +16,14 @@ export function targetOfMembers(
   words: OrderWords = PLAIN_ORDERS,
 ): Target {
   const { names, isCluster } = listOfGroup(list, reports());
+  const byServer = <Value>(pick: (report: Report) => Value | undefined): Map<string, Value> =>
+    new Map(
+      reports().flatMap((report) => {
+        const value = pick(report);
+        const address = formatAddress(addressOf(report.name, isCluster ? 'clients' : 'server'));
+        return value === undefined ? [] : [[address, value]];
+      }),
+    );
   return {
     mode: isCluster ? 'cluster' : 'sentinel',
     seeds: names.map((name) => addressOf(name, isCluster ? 'clients' : 'sentinel')),
@@ -30,14 +38,8 @@ export function targetOfMembers(
       files: () => filesOf(reports()),
     },
     backups: () => reports().flatMap(({ backup }) => backup ?? []),
-    stalls: () =>
-      new Map(
-        reports().flatMap(({ name, stall }) =>
-          stall === undefined
-            ? []
-            : [[formatAddress(addressOf(name, isCluster ? 'clients' : 'server')), stall]],
-        ),
-      ),
+    stalls: () => byServer(({ stall }) => stall),
+    overloads: () => byServer(({ overload }) => overload),
     placements: () => placementsOf(reports()),
   };
 }

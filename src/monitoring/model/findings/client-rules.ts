@@ -1,6 +1,7 @@
 /** Findings about members that their clients keep busy or full. */
 import { formatDuration } from '../../format.js';
 import { numberIn, printable } from '../../reading/member-text.js';
+import { describeOverload } from '../overload.js';
 import { describeStall } from '../stall.js';
 import type { Peer, Server } from '../topology.js';
 import { memoryHogOf, takesClients } from '../writes.js';
@@ -11,7 +12,7 @@ import { advice, MORE, type Shell, type Step } from './shell.js';
 const MEMORY_GROWTH = 1.25;
 const SPARE_MEGABYTES = 2;
 
-export const CLIENT_RULES: readonly Rule[] = [stalledCommands, busyMembers, fullMembers];
+export const CLIENT_RULES: readonly Rule[] = [overloadedServers, stalledCommands, busyMembers, fullMembers];
 
 /** Whether clients are the reason why this program, or the voters, get no answer from a member. */
 export function isOverloaded({ problem, answer }: Peer): boolean {
@@ -58,8 +59,29 @@ function endScript(server: Peer, shell: Shell): Step[] {
   return shell.isServed ? [] : ['SCRIPT', 'FUNCTION'].map((kind) => shell.at(server, kind, 'KILL'));
 }
 
+function* overloadedServers({ readings }: Scene): Iterable<Observation> {
+  for (const [address, overload] of readings.overloads ?? []) {
+    const age = formatDuration(Math.max(0, readings.timeMs - overload.sinceMs));
+    const outlook =
+      overload.cause === 'queue'
+        ? 'A failover would not help. Reduce that load, or spread it over more shards.'
+        : 'The group waits for it up to --busy-timeout.';
+    yield {
+      code: 'overloaded',
+      severity: 'advice',
+      title: 'A server is overloaded',
+      members: [address],
+      reason: printable(
+        `Its clients wait, because ${describeOverload(overload)}. That began ${age} ago. ${outlook}`,
+      ),
+      commands: [],
+    };
+  }
+}
+
 function* stalledCommands({ readings }: Scene): Iterable<Observation> {
   for (const [address, stall] of readings.stalls ?? []) {
+    if (readings.overloads?.get(address)?.cause === 'command') continue;
     const age = formatDuration(Math.max(0, readings.timeMs - stall.sinceMs));
     const outlook = stall.outcome === 'running' ? ' Its member restarts it unless the command ends.' : '';
     yield {
@@ -77,6 +99,7 @@ function* stalledCommands({ readings }: Scene): Iterable<Observation> {
 
 function* busyMembers({ readings, topology, shell }: Scene): Iterable<Observation> {
   for (const server of allServers(topology)) {
+    if (readings.overloads?.has(server.address) === true) continue;
     if (server.problem?.kind !== 'busy' || readings.stalls?.get(server.address)?.outcome === 'running')
       continue;
     yield {

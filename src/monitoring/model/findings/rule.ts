@@ -62,6 +62,6 @@ function faultsOf({ isAlive, isSuspected, problem, answer }: Peer): FindingCode[
   if (!isAlive) return ['member-down', 'left-over-sentinels', 'unreachable-address'];
   if (problem?.kind === 'denied') return ['no-access'];
   if (problem?.kind === 'full' || (answer !== null && !takesClients(answer))) return ['too-many-clients'];
-  if (problem?.kind === 'busy' || problem?.isReached === true) return ['stalled-command'];
+  if (problem?.kind === 'busy' || problem?.isReached === true) return ['overloaded', 'stalled-command'];
   return problem !== null || isSuspected ? ['unreachable-address', 'passwords-differ'] : [];
 }

@@ -205,14 +205,25 @@ function subscriberCounts(replies: Buffer[], { args, routing }: Job): Buffer {
   );
 }
 
-/** One shard with a running script is enough. */
-const kill = atAvailableMasters((answers) => {
-  const replies = answers.map(({ reply }) => reply);
-  const isIdle = (reply: Buffer): boolean => errorTextOf(reply).startsWith('NOTBUSY');
-  return (
-    replies.find((reply) => !isErrorReply(reply)) ?? replies.find((reply) => !isIdle(reply)) ?? replies[0]
-  );
-});
+/** One shard with a running script is enough. A durable master is awaited while it is connected, because the script makes it silent. */
+function kill(job: Job): void {
+  job.withShard(() => {
+    const { args, kind, routing } = job;
+    const questions = routing.map.masters.map((to) => {
+      return { to, args, kind, isMovable: !to.isDurable || to.server.report === null };
+    });
+    job.ask(questions, (answers) => {
+      if (answers.length === 0) return kill(job);
+      const replies = answers.map(({ reply }) => reply);
+      const isIdle = (reply: Buffer): boolean => errorTextOf(reply).startsWith('NOTBUSY');
+      job.end(
+        replies.find((reply) => !isErrorReply(reply)) ??
+          replies.find((reply) => !isIdle(reply)) ??
+          replies[0],
+      );
+    });
+  });
+}
 
 /** Texts for people stay apart, each under the address of its master. A master that has nothing to show gives an error. */
 const texts = atAvailableMasters((answers) => {

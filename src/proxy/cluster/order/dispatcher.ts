@@ -255,7 +255,9 @@ export class Dispatcher {
     if (slot === MESSAGE_SHARD)
       return (this.messageShard ??= map.publishShard?.isAvailable === true ? map.publishShard : null);
     const { nowMs } = this;
-    const preferred = map.available.filter(({ avoidedUntilMs }) => avoidedUntilMs <= nowMs);
+    const preferred = map.available.filter(
+      ({ avoidedUntilMs, server }) => avoidedUntilMs <= nowMs && !server.isBusy,
+    );
     const available = preferred.length > 0 ? preferred : map.available;
     const isGood = (lane: Lane | null): boolean => lane !== null && available.includes(lane.shard);
     const lane = isGood(lanes.latest) ? lanes.latest : lanes.all.find(isGood);

@@ -4,6 +4,7 @@ import { DEFAULT_DOWN_AFTER_MS } from '../../../serve/times.js';
 import { FOR_GOOD, MASTER, PROCEDURES, type Fault, type FaultDetail } from '../../faults/fault.js';
 import { CLIENT_MISTAKES, type ClientMistakeName } from '../../serve/client-mistakes.js';
 import { DAMAGED_FILES, HARMS, type DamagedFile } from '../../serve/damage.js';
+import { FINITE_LOADS, type FiniteLoadName } from '../../serve/finite-loads.js';
 import { MISTAKES, type MistakeName } from '../../serve/mistakes.js';
 import { between, oneOf, shuffled } from '../draw.js';
 import { drawMachine } from '../draw-served-plan.js';
@@ -222,6 +223,17 @@ const carelessClients: Family<ServedPlan> = {
   },
 };
 
+/** With `--down-after` a slow command is meant to replace its master, so only plans with `default-times` get a load. */
+const finiteLoads: Family<ServedPlan> = {
+  name: 'finite-loads',
+  share: 0.3,
+  add(plan, random) {
+    if (plan.topology.watchesMachines !== true) return plan;
+    const name = oneOf(random, Object.keys(FINITE_LOADS) as FiniteLoadName[]);
+    return { ...plan, trials: [{ kind: 'procedure', name, atMs: 0, forMs: 0 }, ...(plan.trials ?? [])] };
+  },
+};
+
 /** A further client changes users and settings all the time. */
 const administration: Family<ServedPlan> = {
   name: 'administration',
@@ -259,6 +271,7 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   listFailures,
   mistakes,
   carelessClients,
+  finiteLoads,
   administration,
   damagedFiles,
   pauses,

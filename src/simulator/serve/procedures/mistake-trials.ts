@@ -42,7 +42,7 @@ export function makeMistake(steps: Steps, name: MistakeName): boolean {
 export function makeClientMistake(steps: Steps, name: ClientMistakeName): boolean {
   const { world, random, roster, scene } = steps;
   const host = oneOf(random, random.chance(0.5) ? world.masters : roster.members);
-  const client = steps.client(`beside the ${name}`, () => roster.members);
+  const client = steps.patientClient(`beside the ${name}`);
   if (!steps.expect('liveness', () => client.acknowledged.size > 0, 'a new client cannot write'))
     return false;
   world.advance(between(random, 0, 1000));

@@ -2,6 +2,7 @@
 import type { Procedure } from '../../faults/fault.js';
 import { oneOf } from '../../plan/draw.js';
 import { isClientMistake } from '../client-mistakes.js';
+import { isFiniteLoad } from '../finite-loads.js';
 import {
   failOverBesideHungVoter,
   failOverDuringReboot,
@@ -16,6 +17,7 @@ import {
   growWithoutDeadMember,
   swapJobsWithDeadMember,
 } from './list-failures.js';
+import { applyLoad } from './load-trials.js';
 import { replace, rotatePassword, shrinkToOneAndBack } from './maintenance.js';
 import { makeClientMistake, makeMistake } from './mistake-trials.js';
 import type { Steps } from './steps.js';
@@ -65,6 +67,7 @@ export function perform(steps: Steps, procedure: Procedure): boolean {
     case 'new password':
       return rotatePassword(steps);
     default:
+      if (isFiniteLoad(procedure)) return applyLoad(steps, procedure);
       return isClientMistake(procedure) ? makeClientMistake(steps, procedure) : makeMistake(steps, procedure);
   }
 }

@@ -134,6 +134,14 @@ export class Steps {
     return client;
   }
 
+  /** As {@link client}, beside a command that may use up the busy timeout on the master and again on its replicas. */
+  patientClient(name: string): ServedClient {
+    const { roster } = this;
+    const client = this.client(name, () => roster.members);
+    if (roster.optionsOf(roster.members[0]).watchesMachines === true) client.patienceMs = LIMIT_MS;
+    return client;
+  }
+
   discard(host: string): void {
     this.world.loseDisk(host);
     this.scene.emit('files-lost', host, 'all');

@@ -1,0 +1,35 @@
+/** The load of a server, for the view of its member. */
+import { describeOrigin } from '../server/dispatch/stall-watch.js';
+import type { InfoWriter } from '../server/info.js';
+import type { Server } from '../server/server.js';
+
+/** Several periods of a CPU quota. */
+const SHORTEST_SAMPLE_MS = 500;
+
+export class LoadFacts {
+  private sampledAtMs = -Infinity;
+  private cpuMs = 0;
+  private usedCores = 0;
+
+  constructor(private readonly server: Server) {}
+
+  write(info: InfoWriter): void {
+    const { overload } = this.server.runQueue;
+    this.sampleCpu();
+    info.field('used_cores', this.usedCores.toFixed(3));
+    if (overload === null) return;
+    info.field('overload_command', overload.command);
+    info.field('overload_client', describeOrigin(overload.client));
+    info.field('overload_since_ms', overload.sinceMs);
+  }
+
+  private sampleCpu(): void {
+    const { steadyNowMs, platform } = this.server;
+    if (steadyNowMs - this.sampledAtMs < SHORTEST_SAMPLE_MS) return;
+    const { user, system } = platform.processes.cpuSeconds();
+    const cpuMs = 1000 * (user + system);
+    this.usedCores = (cpuMs - this.cpuMs) / (steadyNowMs - this.sampledAtMs);
+    this.cpuMs = cpuMs;
+    this.sampledAtMs = steadyNowMs;
+  }
+}
