@@ -143,6 +143,8 @@ export interface Listener {
 }
 
 export interface ListenOptions {
+  /** Whether a connection without TLS may wait during a reconnect storm. It may then be handed over after the listener was closed. */
+  readonly mayQueue?: (descriptor: number) => boolean;
   readonly backlog?: number;
   /** File mode of a Unix socket. */
   readonly mode?: number;

@@ -6,6 +6,7 @@ import type { Platform } from '../platform/platform.js';
 import type { ProxyCounters } from './counters.js';
 import type { MemoryAccount } from './framing/byte-queue.js';
 import type { Pacer } from './links/pacer.js';
+import type { InputQueue } from './paced-input.js';
 import type { ScriptStore } from './script-store.js';
 import type { LinkPool } from './servers/link-pool.js';
 import type { Term } from './servers/watched-server.js';
@@ -28,6 +29,9 @@ export interface ProxyContext {
   readonly memory: MemoryAccount;
   readonly scripts: ScriptStore;
   readonly links: LinkPool;
+  /** Shared links have their own time in each turn, because one of them carries the replies of many clients. */
+  readonly clientInputs: InputQueue;
+  readonly linkInputs: InputQueue;
   /** Gives idle clients their turns to resume their sessions. */
   readonly idleReturns: Pacer;
   /** Clients by the id that a server has told them. CLIENT TRACKING names a client by that id. */

@@ -65,12 +65,14 @@ export class Ports {
     const onAcceptError = (error: Error): void =>
       log.warning(`Cannot accept a client: ${systemErrorText(error)}`);
     if ('path' in address) return { onAcceptError, mode: SOCKET_MODE };
-    if (settings.listenTls === undefined) return { onAcceptError };
+    const isUnreserved = (descriptor: number): boolean =>
+      descriptor < (settings.firstReservedDescriptor ?? Infinity);
+    if (settings.listenTls === undefined) return { onAcceptError, mayQueue: isUnreserved };
     return {
       onAcceptError,
       tls: {
         settings: settings.listenTls,
-        admits: (descriptor) => descriptor < (settings.firstReservedDescriptor ?? Infinity),
+        admits: isUnreserved,
         onFailure: (error, peer) =>
           log.verbose(`No TLS connection with ${formatAddress(peer)}: ${error.message}`),
       },

@@ -16,6 +16,7 @@ import type { ProxyError } from './errors.js';
 import { FailureLog } from './failure-log.js';
 import { Pacer } from './links/pacer.js';
 import { TOO_MANY_CLIENTS } from './own-replies.js';
+import { InputQueue } from './paced-input.js';
 import { Ports, type Port } from './ports.js';
 import { ScriptStore } from './script-store.js';
 import { LinkPool } from './servers/link-pool.js';
@@ -78,6 +79,8 @@ export class Proxy {
       memory: { usedBytes: 0, plentyBytes: complete.maxTotalBytes / 16 },
       scripts: new ScriptStore(),
       links: new LinkPool(),
+      clientInputs: new InputQueue(platform),
+      linkInputs: new InputQueue(platform),
       idleReturns: new Pacer(platform.timers),
       clientsById: new Map(),
       busyAtMs: new Map(),
@@ -234,7 +237,7 @@ export class Proxy {
     clients.add(client);
     counters.clients = clients.size;
     counters.connections++;
-    // A TLS handshake may end after the port was closed.
+    // A TLS handshake, or a wait in a reconnect storm, may end after the port was closed.
     if (this.phase !== 'running' || this.isRefusing) client.destroy();
     else if (clients.size > context.settings.maxClients) client.close(TOO_MANY_CLIENTS);
     else client.advance();

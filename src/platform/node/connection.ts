@@ -18,7 +18,8 @@ import { socketName } from './socket-path.js';
 import { turnEnds } from './turn-ends.js';
 
 /** Other runtimes imitate Node's handles, and their descriptors need not be those of the system. */
-const HAS_SYSTEM_DESCRIPTORS = process.versions.bun === undefined && process.versions.deno === undefined;
+export const HAS_SYSTEM_DESCRIPTORS =
+  process.versions.bun === undefined && process.versions.deno === undefined;
 
 /** The libuv handle below a socket; net.Socket takes one as an option and keeps it in `_handle`. */
 export interface StreamHandle {

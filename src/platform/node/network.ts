@@ -17,9 +17,11 @@ import type {
   Resolution,
   ResolveCallback,
 } from '../platform.js';
+import { AcceptBurst } from './accept-burst.js';
+import { AcceptQueue } from './accept-queue.js';
 import { NodeClock } from './clock.js';
 import { acceptConnection, descriptorOf, openConnection } from './connection.js';
-import { soon } from './event-loop.js';
+import { eventLoop, soon, uptimeMs } from './event-loop.js';
 import { ReadBuffer } from './read-buffer.js';
 import { SocketLookUp } from './socket-look-up.js';
 import { areSocketsFiles, socketName } from './socket-path.js';
@@ -44,7 +46,9 @@ export class NodeNetwork implements Network {
    */
   private readonly sharedReadBuffer = new ReadBuffer();
   private readonly timers = new NodeTimers();
-  private readonly handshakes = new HandshakeQueue(this.timers);
+  private readonly burst = new AcceptBurst(eventLoop.immediate, uptimeMs);
+  private readonly accepted = new AcceptQueue(this.burst);
+  private readonly handshakes = new HandshakeQueue(this.timers, this.burst);
   private readonly names = new HostNames(systemLookUps.lookUp, this.timers, new NodeClock());
   /** Listeners and plain connections in the background do not keep the process alive. */
   private readonly isBackground: boolean;
@@ -71,11 +75,15 @@ export class NodeNetwork implements Network {
       if (this.isBackground) socket.unref();
       const settings = options.tls?.settings() ?? null;
       if (options.tls === undefined || settings === null) {
-        onConnection(acceptConnection(socket, this.readBuffer(), localPath));
+        const begin = (): void => onConnection(acceptConnection(socket, this.readBuffer(), localPath));
+        if (options.mayQueue?.(descriptorOf(socket)) !== true) return begin();
+        this.burst.noteAccept();
+        this.accepted.enter(begin);
       } else if (options.tls.admits?.(descriptorOf(socket)) === false) {
         socket.destroy();
       } else {
         const { onFailure } = options.tls;
+        this.burst.noteAccept();
         acceptTlsConnection(
           { socket, settings, onConnection, onFailure },
           this.readBuffer(),

@@ -6,6 +6,7 @@ import { Kind } from '../commands/kinds.js';
 import type { ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
 import { REPLY_MISMATCH } from '../own-replies.js';
+import { PacedInput, type InputOwner } from '../paced-input.js';
 import { CommandQueue } from '../state/command-queue.js';
 import { WaitTimer } from '../waits.js';
 
@@ -20,7 +21,7 @@ const HIGHEST_PORT = 65_535;
 /** Limits the memory for the errors to a pipeline, which may have millions of commands. */
 const MAX_MISMATCH_ERRORS = 100_000;
 
-export abstract class AcceptedClient implements ConnectionHandler {
+export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   readonly name: string;
   isClosed = false;
   /** The client has sent all that it will send. */
@@ -34,6 +35,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
   protected isPaused = false;
   /** The replies that the connection holds, as they are counted in the proxy's memory. */
   protected unreadBytes = 0;
+  private readonly input: PacedInput;
   private linger: Timer | null = null;
 
   constructor(
@@ -48,6 +50,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
     this.queue = new CommandQueue(context.memory, context.knobs.proxyLastQueuePosition);
     this.output = new Output(connection, context.memory);
     this.waits = new WaitTimer(context.platform.clock, context.waits, this.queue);
+    this.input = new PacedInput(context.clientInputs, connection, this);
     connection.handler = this;
     connection.setKeepAlive(KEEP_ALIVE_SECONDS);
   }
@@ -56,7 +59,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
     return this.connection.bufferedBytes > 0;
   }
 
-  abstract onData(chunk: Buffer): void;
+  abstract onInput(chunk: Buffer): void;
 
   abstract onRouteChange(): void;
 
@@ -73,16 +76,22 @@ export abstract class AcceptedClient implements ConnectionHandler {
 
   onConnect(): void {}
 
+  onData(chunk: Buffer): void {
+    this.input.push(chunk);
+  }
+
   onDrain(): void {
     this.advance();
   }
 
   onEnd(): void {
+    this.input.flush();
     this.hasEnded = true;
     this.advance();
   }
 
   onClose(): void {
+    this.input.flush();
     this.release();
     this.linger?.cancel();
     this.countUnread(0);
@@ -91,6 +100,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
 
   /** Closes the connection when the commands that have arrived have their replies. An open transaction may be completed. */
   stop(): void {
+    this.input.flush();
     this.isStopping = true;
     this.advance();
   }
@@ -143,8 +153,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
   protected setPaused(isPaused: boolean): void {
     if (isPaused === this.isPaused) return;
     this.isPaused = isPaused;
-    if (isPaused) this.connection.pause();
-    else this.connection.resume();
+    this.input.setPaused(isPaused);
   }
 
   protected countUnread(bytes: number): void {

@@ -72,7 +72,8 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     this.upstream = new Upstream(this.conversation, this);
   }
 
-  onData(chunk: Buffer): void {
+  onInput(chunk: Buffer): void {
+    if (this.isClosed) return;
     const { queue, upstream } = this;
     if (upstream.phase === 'tunnel') {
       upstream.leg?.link.writer.continueTunnel(chunk);

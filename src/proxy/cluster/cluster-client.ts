@@ -70,7 +70,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.close();
   }
 
-  onData(chunk: Buffer): void {
+  onInput(chunk: Buffer): void {
     const { queue } = this;
     if (this.isClosed) return;
     if (this.isStopping && (this.dropsInput || !this.expectsMore)) {

@@ -3,6 +3,7 @@ import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import { SharedLink, type SharedLinkOwner } from '../../sharing/shared-link.js';
 import { SUBFLOW_COUNT } from '../../sharing/subflow.js';
 import type { ProxyContext } from '../context.js';
+import { PacedInput, type InputOwner } from '../paced-input.js';
 import { LinkHandshake } from './link-handshake.js';
 import { ProxySubflow } from './proxy-subflow.js';
 import type { WatchedServer } from './watched-server.js';
@@ -18,12 +19,15 @@ const REFUSAL_MS = 5000;
 /** A write costs both sides more than several commands, and before a cluster each link gets only a part of a turn. */
 const MOST_BATCH_TURNS = 4;
 const NAME_DIGITS = 32;
+/** A read is handled in pieces of this size, because each of its short frames may cost a write to a client. */
+const PIECE_BYTES = 64 * 1024;
 
-export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
+export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner {
   readonly onOpened = null;
   private readonly name: string;
   private readonly link: SharedLink;
   private readonly connection: Connection;
+  private readonly input: PacedInput;
   private readonly subflows: ProxySubflow[] = [];
   private handshake: LinkHandshake | null = null;
   private hasFrames = false;
@@ -60,6 +64,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
     const { platform, memory } = context;
     this.name = platform.random.hex(NAME_DIGITS);
     this.connection = platform.network.connect(server.address, { writesDirectly: true }, this);
+    this.input = new PacedInput(context.linkInputs, this.connection, this);
     this.link = new SharedLink(this.connection, platform, memory, this);
   }
 
@@ -146,6 +151,12 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   onData(chunk: Buffer): void {
     this.silentTicks = 0;
     if (!this.hasFrames) return this.handshake?.read(chunk);
+    if (chunk.length <= PIECE_BYTES) return this.input.push(chunk);
+    for (let at = 0; at < chunk.length; at += PIECE_BYTES)
+      this.input.push(chunk.subarray(at, at + PIECE_BYTES));
+  }
+
+  onInput(chunk: Buffer): void {
     this.link.onData(chunk);
     this.addSubflows();
   }
@@ -159,6 +170,7 @@ export class ProxyLink implements ConnectionHandler, SharedLinkOwner {
   }
 
   onClose(error: Error | null): void {
+    this.input.flush();
     const refusal = this.handshake?.firstError ?? null;
     if (refusal !== null && !this.isClosed) this.refuse(refusal);
     else this.link.onSubflowEnded(this.link.first, error);

@@ -3,6 +3,7 @@ import type { Connection, ConnectionHandler } from '../../platform/platform.js';
 import type { SharedLink } from '../../sharing/shared-link.js';
 import type { Subflow } from '../../sharing/subflow.js';
 import type { ProxyContext } from '../context.js';
+import { PacedInput, type InputOwner } from '../paced-input.js';
 import { LinkHandshake } from './link-handshake.js';
 import type { WatchedServer } from './watched-server.js';
 
@@ -11,8 +12,9 @@ const ATTEMPT_TICKS = 5;
 /** An earlier release does not know the command. */
 const UNKNOWN = /^-ERR unknown subcommand/i;
 
-export class ProxySubflow implements ConnectionHandler {
+export class ProxySubflow implements ConnectionHandler, InputOwner {
   private readonly connection: Connection;
+  private readonly input: PacedInput;
   private handshake: LinkHandshake | null = null;
   private subflow: Subflow | null = null;
   private isUnknown = false;
@@ -28,6 +30,7 @@ export class ProxySubflow implements ConnectionHandler {
     readonly index: number,
   ) {
     this.connection = context.platform.network.connect(server.address, { writesDirectly: true }, this);
+    this.input = new PacedInput(context.linkInputs, this.connection, this);
   }
 
   /** The server answers a probe each second, so this grows only if the connection is dead. */
@@ -60,7 +63,11 @@ export class ProxySubflow implements ConnectionHandler {
   onData(chunk: Buffer): void {
     if (this.subflow === null) return this.handshake?.read(chunk);
     this.ticks = 0;
-    this.link.onData(chunk, this.subflow);
+    this.input.push(chunk);
+  }
+
+  onInput(chunk: Buffer): void {
+    if (this.subflow !== null) this.link.onData(chunk, this.subflow);
   }
 
   onDrain(): void {
@@ -72,6 +79,7 @@ export class ProxySubflow implements ConnectionHandler {
   }
 
   onClose(error: Error | null): void {
+    this.input.flush();
     if (this.subflow !== null) this.link.onSubflowEnded(this.subflow, error);
   }
 

@@ -1,9 +1,16 @@
 /** Makes accepted connections TLS connections, and hands them over when the handshake has succeeded. */
+import { readSync } from 'node:fs';
 import type { OnReadOpts, Socket } from 'node:net';
 import type { TLSSocket, TLSSocketOptions } from 'node:tls';
 import type { Connection, TlsListenOptions } from '../../platform.js';
 import { TlsError, type TlsServerSettings } from '../../tls.js';
-import { NO_OWNER_YET, takeHandle, type StreamHandle } from '../connection.js';
+import {
+  descriptorOf,
+  HAS_SYSTEM_DESCRIPTORS,
+  NO_OWNER_YET,
+  takeHandle,
+  type StreamHandle,
+} from '../connection.js';
 import type { ReadBuffer } from '../read-buffer.js';
 import { TlsConnection } from './connection.js';
 import { certificateError } from './errors.js';
@@ -14,6 +21,9 @@ import { secureContextOf } from './secure-context.js';
 
 /** A client that opens a thousand connections at once on a busy machine needs tens of seconds for its last handshake. */
 const LONGEST_HANDSHAKE_MS = 60_000;
+const CLOSED = 'the client closed the connection during the TLS handshake';
+/** More than a client's first message. */
+const FIRST_INPUT_BYTES = 4000;
 
 export interface Acceptance {
   /** The accepted connection, which nobody has read from. */
@@ -29,17 +39,44 @@ export function acceptTlsConnection(
   queue: HandshakeQueue,
 ): void {
   const peer = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
-  queue.enter(peer.host, (leave) => {
-    shakeHands(takeHandle(socket), settings, readBuffer, queue, (connection, error) => {
+  let input: Buffer | null = null;
+  const begin = (leave: () => void): void => {
+    shakeHands(takeHandle(socket), input, settings, readBuffer, queue, (connection, error) => {
       leave();
       if (error === null) onConnection(connection);
       else onFailure(error, peer);
     });
+  };
+  queue.enter(peer.host, begin, () => {
+    input = readUnlessClosed(descriptorOf(socket));
+    if (input !== null) return false;
+    socket.destroy();
+    onFailure(new TlsError('other', CLOSED), peer);
+    return true;
   });
 }
 
+/** The input that has arrived; null if the end of the connection follows it. OpenSSL would see that end only after its expensive step. */
+function readUnlessClosed(descriptor: number): Buffer | null {
+  if (descriptor < 0 || !HAS_SYSTEM_DESCRIPTORS) return Buffer.alloc(0);
+  const input = Buffer.allocUnsafe(FIRST_INPUT_BYTES);
+  let length = 0;
+  try {
+    while (length < input.length) {
+      const readBytes = readSync(descriptor, input, length, input.length - length, null);
+      if (readBytes === 0) return null;
+      length += readBytes;
+    }
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') return null;
+  }
+  return input.subarray(0, length);
+}
+
+/** @param input has been read from the handle already */
 function shakeHands(
   handle: StreamHandle,
+  input: Buffer | null,
   settings: TlsServerSettings,
   readBuffer: ReadBuffer,
   { brake, timers }: HandshakeQueue,
@@ -57,8 +94,7 @@ function shakeHands(
     connection.handler = NO_OWNER_YET;
     connection.destroy();
     const isReset = error !== null && 'code' in error && error.code === 'ECONNRESET';
-    const text =
-      error === null || isReset ? 'the client closed the connection during the TLS handshake' : error.message;
+    const text = error === null || isReset ? CLOSED : error.message;
     done(connection, error instanceof TlsError ? error : new TlsError('other', text));
   };
   const timer = timers.after(LONGEST_HANDSHAKE_MS, () => {
@@ -80,6 +116,7 @@ function shakeHands(
     connection.isEstablished = true;
     done(connection, null);
   });
+  if (input !== null && input.length > 0) (socket as unknown as TlsSocketInternals)._handle?.receive(input);
 }
 
 /** The members of Node's TLSSocket that are not in its types. */
@@ -87,6 +124,7 @@ interface TlsSocketInternals {
   connecting: boolean;
   _handle: {
     verifyError(): (Error & { code: string }) | null;
+    receive(input: Buffer): void;
     readStart(): void;
     readStop(): void;
     /** Called when the client's first message has arrived. */

@@ -10,6 +10,7 @@
  * are served in turn, and one that comes after a thousand others waits for few of them.
  */
 import type { Timers } from '../../platform.js';
+import type { AcceptBurst } from '../accept-burst.js';
 import { HandshakeBrake } from './handshake-brake.js';
 
 /** More would only make a turn of the event loop longer, because each handshake needs this process's time. */
@@ -19,13 +20,20 @@ const MOST_AT_ONCE = 2;
  * message, which arrives with the connection. The rest depends on the distance of the client.
  */
 const LONGEST_HOLD_MS = 5;
+/** So many connections whose clients have given up are dropped in the time of one handshake. */
+const MOST_DROPPED = 32;
 
 /** Begins a handshake. The function that it gets is called when the handshake is over. */
 type Begin = (leave: () => void) => void;
 
+interface Entry {
+  readonly begin: Begin;
+  readonly dropIfClosed: () => boolean;
+}
+
 /** The waiting handshakes of a host. */
 interface Waiting {
-  readonly begins: Begin[];
+  readonly entries: Entry[];
   isNewestNext: boolean;
 }
 
@@ -36,17 +44,37 @@ export class HandshakeQueue {
   /** By host. The host whose turn it is comes first. */
   private readonly waiting = new Map<string, Waiting>();
 
-  constructor(readonly timers: Timers) {}
+  constructor(
+    readonly timers: Timers,
+    private readonly burst: AcceptBurst | null = null,
+  ) {
+    burst?.consumers.push(() => {
+      this.startWaiting();
+      return false;
+    });
+  }
 
-  /** Calls `begin` when it is its turn. */
-  enter(host: string, begin: Begin): void {
-    if (this.underWay < MOST_AT_ONCE) {
+  /**
+   * Calls `begin` when it is its turn.
+   * @param dropIfClosed called after a wait; returns true if the client has gone, and needs no handshake
+   */
+  enter(host: string, begin: Begin, dropIfClosed = (): boolean => false): void {
+    if (this.hasRoom) {
       this.start(begin);
       return;
     }
     const sameHost = this.waiting.get(host);
-    if (sameHost === undefined) this.waiting.set(host, { begins: [begin], isNewestNext: false });
-    else sameHost.begins.push(begin);
+    if (sameHost === undefined)
+      this.waiting.set(host, { entries: [{ begin, dropIfClosed }], isNewestNext: false });
+    else sameHost.entries.push({ begin, dropIfClosed });
+  }
+
+  private get hasRoom(): boolean {
+    return this.underWay < MOST_AT_ONCE && this.burst?.isHolding !== true;
+  }
+
+  private startWaiting(): void {
+    while (this.hasRoom && this.waiting.size > 0) this.startNext();
   }
 
   private start(begin: Begin): void {
@@ -57,7 +85,7 @@ export class HandshakeQueue {
       isOver = true;
       timer.cancel();
       this.underWay--;
-      this.startNext();
+      this.startWaiting();
     };
     const timer = this.timers.after(LONGEST_HOLD_MS, leave);
     begin(leave);
@@ -65,12 +93,14 @@ export class HandshakeQueue {
 
   private startNext(): void {
     for (const [host, sameHost] of this.waiting) {
-      const { begins, isNewestNext } = sameHost;
-      const next = isNewestNext ? begins.pop() : begins.shift();
+      const { entries, isNewestNext } = sameHost;
+      const take = (): Entry | undefined => (isNewestNext ? entries.pop() : entries.shift());
+      let next = take();
+      for (let count = 0; count < MOST_DROPPED && next?.dropIfClosed() === true; count++) next = take();
       sameHost.isNewestNext = !isNewestNext;
       this.waiting.delete(host);
-      if (begins.length > 0) this.waiting.set(host, sameHost);
-      if (next !== undefined) this.start(next);
+      if (entries.length > 0) this.waiting.set(host, sameHost);
+      if (next !== undefined) this.start(next.begin);
       return;
     }
   }
