@@ -46,6 +46,12 @@ export class WaitTimer {
     private readonly queue: CommandQueue,
   ) {}
 
+  /** How long the newest commands have waited; NaN if that is not known. */
+  get newestWaitMs(): number {
+    if (this.length === 0 || this.length === MOST_ARRIVALS) return NaN;
+    return this.clock.monotonicMs() - this.timesMs[(this.first + this.length - 1) % MOST_ARRIVALS];
+  }
+
   noteArrival(): void {
     const { queue, timesMs } = this;
     const isNew = this.length < MOST_ARRIVALS;

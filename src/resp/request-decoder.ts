@@ -23,7 +23,7 @@ export const enum Decoded {
   /** The input violates the protocol. `errorText` has the reason. */
   Error,
   /**
-   * A complete command with an argument that exceeds the longest string; it is empty in the request. The caller must refuse the
+   * A complete command with an argument that exceeds the longest string or the free memory; it is empty in the request. The caller must refuse the
    * command with `errorText`. Decoding can continue with the next command.
    */
   TooLong,
@@ -38,6 +38,8 @@ const LONGEST_BULK_UNAUTHENTICATED_BYTES = 16384;
 const CHUNK_BYTES = 64 * 1024;
 /** The first limit for the buffer of a large command, so that an announced length takes no memory before its bytes arrive. */
 const FIRST_RESERVE_BYTES = 2 * 1024 * 1024;
+/** The free memory is checked while an argument of this size arrives. */
+const LARGE_BULK_BYTES = 1024 * 1024;
 const LONGEST_COMMAND_BYTES = LONGEST_BUFFER_BYTES - 16 * CHUNK_BYTES;
 
 /** The first two bytes of a TLS connection. No command begins with them. */
@@ -70,6 +72,8 @@ export class RequestDecoder {
   authenticated = true;
   /** The value of `proto-max-bulk-len`. */
   maxBulkBytes = 512 * 1024 * 1024;
+  /** The error for an argument of this size if the memory does not allow it; otherwise null. */
+  refusalOfBulk: ((bytes: number) => string | null) | null = null;
   /** The bytes of all commands returned so far, exactly as received. Replication offsets count these. */
   consumedBytes = 0;
 
@@ -159,9 +163,7 @@ export class RequestDecoder {
     this.consumedBytes += droppedBytes;
     this.droppedBytes = 0;
     this.skip(request);
-    if (droppedBytes === 0) return Decoded.Command;
-    this.errorText = STRING_TOO_LONG;
-    return Decoded.TooLong;
+    return droppedBytes === 0 ? Decoded.Command : Decoded.TooLong;
   }
 
   /** The position of the next command, for {@link peek}. */
@@ -296,6 +298,7 @@ export class RequestDecoder {
         const header = this.bulkHeader(this.position + this.checkedBytes);
         if (header !== Decoded.Command) return header;
       }
+      if (this.bulkLength >= LARGE_BULK_BYTES) this.checkLargeBulk();
       const start = this.position + this.checkedBytes;
       if (this.bytesToDrop > 0)
         this.bytesToDrop -= this.drop(start, Math.min(this.bytesToDrop, this.end - start));
@@ -318,16 +321,23 @@ export class RequestDecoder {
     if (length > LONGEST_BULK_UNAUTHENTICATED_BYTES && !this.authenticated) {
       return this.fail('unauthenticated bulk length');
     }
-    let after = this.correctLineEnd(end);
     this.bulkLength = length;
-    if (length > LONGEST_STRING_BYTES) {
-      const shorter = writeLatin1(buffer, start, EMPTY_BULK_HEADER);
-      after -= this.drop(shorter, after - shorter);
-      this.bulkLength = 0;
-      this.bytesToDrop = length;
-    }
-    this.checkedBytes = after - this.position;
+    this.checkedBytes = this.correctLineEnd(end) - this.position;
     return Decoded.Command;
+  }
+
+  /** Replaces the arriving bulk string by an empty one if it cannot be kept. Other clients may take the memory at any time. */
+  private checkLargeBulk(): void {
+    const { buffer, bulkLength } = this;
+    const refusal =
+      bulkLength > LONGEST_STRING_BYTES ? STRING_TOO_LONG : (this.refusalOfBulk?.(bulkLength) ?? null);
+    if (refusal === null) return;
+    const headerEnd = this.position + this.checkedBytes;
+    const shorterEnd = writeLatin1(buffer, headerEnd - `$${bulkLength}\r\n`.length, EMPTY_BULK_HEADER);
+    this.checkedBytes -= this.drop(shorterEnd, headerEnd - shorterEnd);
+    this.bulkLength = 0;
+    this.bytesToDrop = bulkLength;
+    this.errorText = refusal;
   }
 
   /** Removes bytes from the input, and returns their number. */

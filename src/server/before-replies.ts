@@ -12,6 +12,8 @@ export enum BeforeRepliesRank {
   KeptMessages = 5,
   /** Writes the commands of this turn to the append-only log, and with `appendfsync always` holds the replies. */
   AppendOnlyLog = 10,
+  /** Notes how long large data have kept this server from reading, before it judges the silence of its peers. */
+  BulkWork = 15,
   /** Writes the replication stream to the replicas' sockets. */
   ReplicationStream = 20,
   /** A master of a durable group writes the replies that enough replicas have confirmed, and holds the others. */

@@ -279,6 +279,7 @@ export class AppendLog implements PropagationSink {
       return false;
     }
     if (buffer.length === 0) return true;
+    server.stalls.noteBytes(buffer.length);
     this.mark();
     if (this.flushDelayMs > 0) server.platform.processes.blockingSleep(this.flushDelayMs);
     try {

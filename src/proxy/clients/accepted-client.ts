@@ -17,6 +17,9 @@ const LINGER_MS = 10_000;
 const SLOWEST_BYTES_PER_MS = 100;
 /** At a stop a client may send further commands before it has read its last replies and the end. */
 const STOP_GRACE_MS = 500;
+/** A client that still wants its replies closes its side right after its last command. One that does so after this wait has timed out. */
+const GIVE_UP_MS = 500;
+const READS: ReadonlySet<Kind> = new Set([Kind.Read, Kind.Scan, Kind.ReadOnlyEval]);
 const HIGHEST_PORT = 65_535;
 /** Limits the memory for the errors to a pipeline, which may have millions of commands. */
 const MAX_MISMATCH_ERRORS = 100_000;
@@ -36,6 +39,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   /** The replies that the connection holds, as they are counted in the proxy's memory. */
   protected unreadBytes = 0;
   private readonly input: PacedInput;
+  private hasGivenUp = false;
   private linger: Timer | null = null;
 
   constructor(
@@ -87,6 +91,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   onEnd(): void {
     this.input.flush();
     this.hasEnded = true;
+    this.hasGivenUp = this.waits.newestWaitMs >= GIVE_UP_MS;
     this.advance();
   }
 
@@ -139,6 +144,15 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   destroy(): void {
     this.release();
     this.connection.destroy();
+  }
+
+  /** The client has timed out, and none of its commands has an effect. An overloaded server skips them if the client is closed. */
+  protected get hasAbandonedReads(): boolean {
+    const { queue } = this;
+    if (!this.hasGivenUp) return false;
+    for (let number = queue.head; number < queue.tail; number++)
+      if (!READS.has(queue.kindOf(number))) return false;
+    return true;
   }
 
   protected takeCommands(chunk: Buffer): void {

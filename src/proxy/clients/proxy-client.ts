@@ -115,6 +115,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     this.output.trim();
     if (this.queue.takeUploadProgress()) this.upstream.usableLeg?.sender.ping();
     this.upstream.tick();
+    if (this.upstream.leg?.watch.isQueued === true && this.hasAbandonedReads) this.close();
     this.advance();
   }
 

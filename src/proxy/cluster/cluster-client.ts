@@ -126,6 +126,11 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.replies.trim();
     if (this.queue.takeUploadProgress()) this.lanes.latest?.upstream.usableLeg?.sender.ping();
     for (const lane of this.lanes.all) lane.tick();
+    if (
+      this.hasAbandonedReads &&
+      this.lanes.all.some(({ upstream }) => upstream.leg?.watch.isQueued === true)
+    )
+      this.close();
     if (this.isClosed) return;
     this.dispatcher.review();
     this.router.tick();

@@ -160,7 +160,8 @@ function isDenial(reply: Reply): reply is ReplyError {
 
 function sightingInLinks(entry: Reply | undefined): Sighting {
   const [word, ...rest] = typeof entry === 'string' ? entry.split(' ') : [];
-  if (word === 'waiting' || word === 'gone') return { is: word };
+  if (word === 'waiting') return { is: word, isQueued: rest[0] === 'queued' };
+  if (word === 'gone') return { is: word };
   if (word === 'open') return { is: word, input: rest.join(' ') };
   return word === 'dismissed' ? { is: word, reason: rest.join(' ') } : { is: 'hidden' };
 }

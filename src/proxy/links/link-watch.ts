@@ -13,6 +13,8 @@ const MOST_QUEUED_TICKS = 60;
 export class LinkWatch {
   /** The seconds without input. */
   quietTicks = 0;
+  /** The server has said that the link's next command waits in its run queue. */
+  isQueued = false;
   private suspicion = NO_SUSPICION;
   private restTicks = 0;
   private slowTicks = 0;
@@ -44,6 +46,7 @@ export class LinkWatch {
     if (this.quietTicks === 0 || expected === null) {
       this.suspicion = NO_SUSPICION;
       this.restTicks = 0;
+      this.isQueued = false;
     } else if (this.restTicks > 0) {
       this.restTicks--;
     } else if (!this.isAsking) {
@@ -75,6 +78,7 @@ export class LinkWatch {
       const { input } = this.suspicion;
       if (sighting.is === 'open' && input !== null && sighting.input !== input) link.carrier?.noteArrival();
       this.suspicion = judged;
+      this.isQueued = sighting.is === 'waiting' && sighting.isQueued === true;
       if (sighting.is === 'waiting') this.restTicks = REST_TICKS;
     });
   }

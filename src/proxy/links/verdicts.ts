@@ -2,8 +2,8 @@
 
 /** A server's view of one link, which the proxy asks for on its own connection. */
 export type Sighting =
-  /** The link's command is blocked or paused, or its reply is held back. */
-  | { readonly is: 'waiting' }
+  /** The link's command is blocked or paused, or its reply is held back. `isQueued`: it waits because of overload. */
+  | { readonly is: 'waiting'; readonly isQueued?: boolean }
   /** The server has nothing to do for the link. `input` changes when it receives bytes. */
   | { readonly is: 'open'; readonly input: string }
   | { readonly is: 'gone' }

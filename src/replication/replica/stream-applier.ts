@@ -125,6 +125,7 @@ export class StreamApplier {
     server.beginTurn();
     client.lastInteractionMs = server.steadyNowMs;
     const appliedBefore = this.applied;
+    server.stalls.noteBytes(this.received - this.applied);
     client.decoder.feed(chunk);
     // CLIENT PAUSE also stops the stream from changing the dataset. The bytes are kept until the end of the pause.
     if (!server.pause.holdsStream) this.execute();

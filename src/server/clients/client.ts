@@ -291,6 +291,7 @@ export class Client implements ConnectionHandler {
     this.statistics.totalNetInputBytes += chunk.length;
     this.statistics.totalReadsProcessed++;
     this.decoder.maxBulkBytes = this.server.maxBulkBytes;
+    this.server.stalls.noteBytes(this.decoder.unreturnedBytes);
     this.decoder.feed(chunk);
     this.server.beginTurn();
     this.lastInteractionMs = this.server.steadyNowMs;

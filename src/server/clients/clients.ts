@@ -118,6 +118,7 @@ export class Clients {
     }
     server.statistics.totalConnectionsReceived++;
     const client = new Client(server, this.nextId++, connection, server.steadyClock.nowMs());
+    client.decoder.refusalOfBulk = server.memory.refusalOfInput;
     connection.handler = client;
     if (!connection.isLocalSocket) connection.setKeepAlive(server.config.values['tcp-keepalive']);
     this.byId.set(client.id, client);

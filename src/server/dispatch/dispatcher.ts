@@ -436,6 +436,7 @@ export class Dispatcher {
   propagateUnit(client: Client, separate: boolean): void {
     const { server } = this;
     if (client.replay !== null && client.replay.failure !== null) server.propagation.discardUnit();
+    server.stalls.noteBytes(server.propagation.sizeBytes);
     server.propagation.endUnit(separate);
     client.lastWriteOffset = server.replicationOffset;
     client.lastLogPosition = server.logPosition;

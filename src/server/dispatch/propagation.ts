@@ -69,6 +69,10 @@ export class Propagation {
     return this.sinks.length > 0;
   }
 
+  get sinkCount(): number {
+    return this.sinks.length;
+  }
+
   /** The number of commands in the unit. */
   get length(): number {
     return this.count;

@@ -10,6 +10,7 @@ import { PULSE_FILE, STALL_FILE } from '../../failover/stalled-command.js';
 import type { Watchdog } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
 import type { Request } from '../../resp/request.js';
+import { BeforeRepliesRank } from '../before-replies.js';
 import type { Client } from '../clients/client.js';
 import { addressOf, socketAddressOf } from '../clients/clients.js';
 import type { Server } from '../server.js';
@@ -19,6 +20,8 @@ import type { Command } from './command.js';
 const SLOW_MS = 250;
 /** The guard of the process's memory keeps more than this free, so a script that takes less does not exhaust it. */
 const GREEDY_BYTES = 16 * 1024 * 1024;
+/** From this size on, copying or writing data may take long enough to look like a frozen server. */
+const BULK_BYTES = 8 * 1024 * 1024;
 /** As in Redis. */
 const LEAST_PERIOD_MS = 200;
 
@@ -33,6 +36,8 @@ export class StallWatch {
   /** The latest slow command or replay, on the monotonic clock. */
   readonly lastSlow = { durationMs: 0, endMs: -Infinity };
   private beganMs = 0;
+  /** Since when this turn has moved large data; null if it has not. */
+  private bulkSinceMs: number | null = null;
   private digest = 0;
   private watchdog: Watchdog | null = null;
   /** The client whose command is running or suspended. */
@@ -50,6 +55,7 @@ export class StallWatch {
 
   start(): void {
     const { config, platform, log } = this.server;
+    this.server.beforeReplies.add(BeforeRepliesRank.BulkWork, this.endBulk);
     config.follow(['watchdog-period', 'dir'], ({ 'watchdog-period': periodMs }) => {
       this.close();
       if (periodMs === 0) return;
@@ -69,11 +75,28 @@ export class StallWatch {
 
   /** Writes of the log or of the master have ended once before. So they are no stall, however long they take. */
   setReplaying(isReplaying: boolean): void {
-    if (this.watchdog === null || this.client !== null) return;
+    if (this.watchdog === null || this.client !== null || this.bulkSinceMs !== null) return;
     this.watchdog.setPulsing(isReplaying);
     if (isReplaying) this.beganMs = this.server.dispatcher.timing.lastTimeMs;
     else this.noteDuration();
   }
+
+  /** So many bytes are about to be copied or written outside a command. If they are many, the rest of this turn counts as slow work. */
+  noteBytes(bytes: number): void {
+    if (bytes < BULK_BYTES || this.watchdog === null || this.bulkSinceMs !== null) return;
+    const { server } = this;
+    // The command that has made the bytes belongs to the same silence.
+    this.bulkSinceMs = server.steadyClock.toMonotonic(server.steadyNowMs);
+    this.watchdog.setPulsing(true);
+    server.scheduleTurnEnd();
+  }
+
+  private readonly endBulk = (): void => {
+    if (this.bulkSinceMs === null) return;
+    this.noteDuration(this.bulkSinceMs, this.server.platform.clock.monotonicMs());
+    this.bulkSinceMs = null;
+    this.watchdog?.setPulsing(false);
+  };
 
   /** Returns true if {@link end} must follow. */
   begin(client: Client, command: Command, request: Request): boolean {
@@ -148,10 +171,9 @@ export class StallWatch {
     if (!announced.isSlow) send(announced.client, '-');
   }
 
-  private noteDuration(): void {
-    const endMs = this.server.dispatcher.timing.lastTimeMs;
-    if (endMs - this.beganMs < SLOW_MS) return;
-    this.lastSlow.durationMs = endMs - this.beganMs;
+  private noteDuration(beganMs = this.beganMs, endMs = this.server.dispatcher.timing.lastTimeMs): void {
+    if (endMs - beganMs < SLOW_MS) return;
+    this.lastSlow.durationMs = endMs - beganMs;
     this.lastSlow.endMs = endMs;
   }
 

@@ -94,12 +94,13 @@ export class MemoryUsage implements Gate {
     else server.gates.remove(this);
   }
 
-  refusal(client: Client, command: Command): string | null {
+  refusal(client: Client, command: Command, request: Request): string | null {
     const { server } = this;
     if (server.config.values['maxmemory-clients'].amount !== 0) server.clients.evictSurplus(client);
     const hasRoom = this.process.takenBytes < this.withinLimitUpTo || this.makeRoom();
     if (this.process.isNearLimit) this.process.noteCount(this.read());
-    if (hasRoom && !this.process.isFull) return null;
+    if (hasRoom && !this.process.isFull)
+      return request.end - request.start > SMALL_UNIT_BYTES ? this.refusalOfLarge(command, request) : null;
     const { transaction } = client;
     const isRefused =
       command.deniedWhenOutOfMemory ||
@@ -124,6 +125,20 @@ export class MemoryUsage implements Gate {
     const unitBytes = propagation.isActive ? propagation.sizeBytes + requestBytes : 0;
     if (command.isWrite && !command.deniedWhenOutOfMemory && unitBytes <= SMALL_UNIT_BYTES) return null;
     return this.process.hasRoom(requestBytes + unitBytes * COPIES_OF_UNIT) ? null : DOES_NOT_FIT;
+  }
+
+  /** The error for a large argument that is still arriving. A suspended script would take the question for one of its own. */
+  readonly refusalOfInput = (bytes: number): string | null =>
+    this.server.suspension.isActive || this.process.hasRoom(bytes) ? null : DOES_NOT_FIT;
+
+  /** Refuses a large write whose copies would end this process, or that of a replica with as much memory. */
+  private refusalOfLarge(command: Command, request: Request): string | null {
+    if (!command.deniedWhenOutOfMemory) return null;
+    const { propagation, replicationMemory } = this.server;
+    const hasReplicas = replicationMemory().backlogBytes > 0;
+    // The value, the unit, and one for each sink. A replica also keeps the bytes that it has not applied.
+    const copies = 1 + (propagation.isActive ? 1 + propagation.sinkCount : 0) + (hasReplicas ? 1 : 0);
+    return this.process.hasRoom(copies * (request.end - request.start)) ? null : DOES_NOT_FIT;
   }
 
   private isWithinLimit(): boolean {
