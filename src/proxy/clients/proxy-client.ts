@@ -72,10 +72,11 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     this.upstream = new Upstream(this.conversation, this);
   }
 
-  onData(chunk: Buffer): void {
+  onInput(chunk: Buffer): void {
+    if (this.isClosed) return;
     const { queue, upstream } = this;
     if (upstream.phase === 'tunnel') {
-      upstream.leg?.link.output.add(chunk);
+      upstream.leg?.link.writer.continueTunnel(chunk);
     } else if (this.isStopping && (this.dropsInput || !(queue.hasPartial || this.isInTransaction))) {
       this.dropsInput = true;
     } else if (queue.protocolError === null) {
@@ -114,6 +115,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     this.output.trim();
     if (this.queue.takeUploadProgress()) this.upstream.usableLeg?.sender.ping();
     this.upstream.tick();
+    if (this.upstream.leg?.watch.isQueued === true && this.hasAbandonedReads) this.close();
     this.advance();
   }
 

@@ -48,7 +48,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
   ) {
     super(context, connection, onGone);
     const { queue } = this;
-    this.replies = new ReplyOrder(queue, this.output, context, () => this.advance());
+    this.replies = new ReplyOrder(queue, this.output, context, this);
     this.lanes = new Lanes(this, (lane) => this.router.onLaneClosed(lane));
     this.id = ids.add(this.lanes);
     this.dispatcher = new Dispatcher(context, map, queue, this.lanes, this.replies, this.id, () =>
@@ -70,7 +70,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.close();
   }
 
-  onData(chunk: Buffer): void {
+  onInput(chunk: Buffer): void {
     const { queue } = this;
     if (this.isClosed) return;
     if (this.isStopping && (this.dropsInput || !this.expectsMore)) {
@@ -126,6 +126,11 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.replies.trim();
     if (this.queue.takeUploadProgress()) this.lanes.latest?.upstream.usableLeg?.sender.ping();
     for (const lane of this.lanes.all) lane.tick();
+    if (
+      this.hasAbandonedReads &&
+      this.lanes.all.some(({ upstream }) => upstream.leg?.watch.isQueued === true)
+    )
+      this.close();
     if (this.isClosed) return;
     this.dispatcher.review();
     this.router.tick();
