@@ -72,6 +72,9 @@ serviceAccount:
   # An account to use instead.
   existingName: ''
 
+# How long one command may block a master before it is replaced. 0: the default of `--busy-timeout`, 30 seconds.
+busyTimeoutSeconds: 0
+
 # Further directives of redis.conf, one a line. They go into a ConfigMap, so give `user` lines hashed passwords.
 config: ''
 # Further variables of `vedette serve`, such as VEDETTE_DOWN_AFTER, VEDETTE_BACKUP_KEEP or VEDETTE_LOG_FORMAT.

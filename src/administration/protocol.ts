@@ -82,7 +82,7 @@ export interface QuarantinedCall {
 }
 
 export interface CommandLimits {
-  readonly busyTimeoutMs: number;
+  readonly hasBusyTimeout: boolean;
   readonly quarantine: readonly QuarantinedCall[];
 }
 
@@ -126,6 +126,6 @@ export const quarantinedCallShape: Shape<QuarantinedCall> = v.object({
 });
 
 export const commandLimitsShape: Shape<CommandLimits> = v.object({
-  busyTimeoutMs: count,
+  hasBusyTimeout: v.boolean(),
   quarantine: v.array(quarantinedCallShape),
 });

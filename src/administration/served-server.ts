@@ -190,7 +190,7 @@ export class ServedServer implements Administration {
   private takeLimits({ reply }: Client, json: string): void {
     const limits = parseJson(json, commandLimitsShape);
     if (limits === null) return reply.error('ERR Invalid limits');
-    this.server.stalls.busyTimeoutMs = limits.busyTimeoutMs;
+    this.server.stalls.hasBusyTimeout = limits.hasBusyTimeout;
     this.quarantine = limits.quarantine;
     reply.ok();
   }

@@ -260,7 +260,9 @@ export class FailureDetector {
     if (link === null || node.pingSentMs === 0) return Infinity;
     const halfMs = Math.max(Math.floor(this.timeoutMs / 2), SHORTEST_TIMEOUT_MS);
     const silenceEndMs = Math.min(node.dataReceivedMs + halfMs, node.pingSentMs + 2 * this.timeoutMs);
-    return Math.max(link.createdAtMs + this.timeoutMs, node.pingSentMs + halfMs, silenceEndMs) + 1;
+    // A busy node keeps its link, whose break is the first evidence of its death.
+    const overdueMs = this.excusedDeadlineMs(node, node.pingSentMs + halfMs, halfMs);
+    return Math.max(link.createdAtMs + this.timeoutMs, overdueMs, silenceEndMs) + 1;
   }
 
   /** Returns the time of the next sample. */

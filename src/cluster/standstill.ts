@@ -81,7 +81,7 @@ export class Standstill {
   private get isExcused(): boolean {
     const { stalls, standstillAtMs, platform } = this.server;
     const { durationMs, endMs } = stalls.lastSlow;
-    if (stalls.busyTimeoutMs === 0 || this.context.values['min-replicas-to-acknowledge'] === 0) return false;
+    if (!stalls.excusesSlowCommands || this.context.values['min-replicas-to-acknowledge'] === 0) return false;
     const isRecent = endMs > standstillAtMs - this.context.nodeTimeoutMs;
     return isRecent && platform.clock.monotonicMs() - durationMs <= standstillAtMs;
   }

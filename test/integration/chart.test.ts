@@ -228,6 +228,13 @@ describe('the chart', () => {
     expect(variablesOf(memberWith({ stopWaitSeconds: 0 }))).not.toHaveProperty('VEDETTE_STOP_WAIT');
   });
 
+  test('the members get a busy timeout only if the values have one', () => {
+    const timeouts = [{}, { busyTimeoutSeconds: 90 }].map(
+      (values) => variablesOf(podsIn(ofKind(render(values), 'StatefulSet'))[0]).VEDETTE_BUSY_TIMEOUT,
+    );
+    expect(timeouts).toEqual([undefined, '90s']);
+  });
+
   test('lets clients in without a password only on request', () => {
     const [usual, open] = [{}, { clientsWithoutPassword: true }].map((values) =>
       variablesOf(podsIn(ofKind(render(values), 'StatefulSet'))[0]),

@@ -49,3 +49,43 @@ test(
     });
   },
 );
+
+test('a group waits for a slow command, obeys SCRIPT KILL, and refuses an endless script after one master', async () => {
+  const members = new ServedMembers(await freeMemberPort());
+  onTestFinished(() => members.close(), 60_000);
+  const config = join(members.directory, 'debug.conf');
+  writeFileSync(config, 'enable-debug-command yes\n');
+  const numbers = [1, 2, 3];
+  const started = numbers.map((number) =>
+    members.start(number, numbers, '--config', config, '--busy-timeout', '12s'),
+  );
+  for (const number of numbers) await members.untilReady(number);
+  const connect = (number: number): Redis => {
+    const client = new Redis({
+      host: members.hostOf(number),
+      port: members.port,
+      password: 'secret',
+      retryStrategy: null,
+    });
+    onTestFinished(() => client.disconnect());
+    return client;
+  };
+  const client = connect(2);
+  const masterRun = async () => /run_id:(\w+)/.exec(await client.info('server'))![1];
+  const firstRun = await masterRun();
+
+  expect(await client.call('DEBUG', 'SLEEP', '6')).toBe('OK');
+  const killed = expect(client.eval('while true do end', 0)).rejects.toThrow(/killed by user/);
+  await expect.poll(() => started.map(({ log }) => log).join(), PATIENTLY).toContain("is stuck in 'eval'");
+  expect(await connect(3).script('KILL')).toBe('OK');
+  await killed;
+  expect(await masterRun()).toBe(firstRun);
+
+  const script = "redis.call('INCR', 'n') while ARGV[1] == 'endless' do end";
+  await expect(client.eval(script, 0, 'endless')).rejects.toThrow(/^STALLED The server was lost/);
+  await expect(connect(3).eval(script, 0, 'endless')).rejects.toThrow(
+    /^STALLED .* longer than --busy-timeout/,
+  );
+  await client.eval(script, 0, 'short');
+  expect(await client.get('n')).toBe('1');
+});

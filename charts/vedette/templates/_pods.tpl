@@ -66,6 +66,9 @@ securityContext:
 {{- else -}}
 {{- $_ := set $texts "VEDETTE_MEMBERS" (include "vedette.members" $root) -}}
 {{- end -}}
+{{- with $root.Values.busyTimeoutSeconds -}}
+{{- $_ := set $texts "VEDETTE_BUSY_TIMEOUT" (printf "%ds" (int .)) -}}
+{{- end -}}
 {{- $sources := last . -}}
 {{- range $name, $value := merge $texts $root.Values.env -}}
 {{- $_ := set $sources $name (dict "value" (kindIs "string" $value | ternary $value (toJson $value))) -}}

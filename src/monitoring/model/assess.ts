@@ -58,7 +58,7 @@ export function assess(answers: Readings, cli: readonly string[]): Status {
     findings,
     causes,
     outlook,
-    served: served?.rows(members),
+    served: served?.rows(members, readings.overloads),
     backup,
   };
 }

@@ -78,7 +78,7 @@ export class ServedMembers {
   }
 
   /** @param instances the rows of the servers and sentinels */
-  rows(instances: readonly MemberStatus[]): ServedMemberStatus[] {
+  rows(instances: readonly MemberStatus[], overloads?: ReadonlyMap<string, unknown>): ServedMemberStatus[] {
     const byKey = new Map(instances.map((row) => [`${row.address} ${row.id}`, row]));
     const rows = this.all.map((member): ServedMemberStatus => {
       const own = member.parts.flatMap(({ address, id }) => byKey.get(`${address} ${id}`) ?? []);
@@ -86,15 +86,17 @@ export class ServedMembers {
       const sentinel = own.find(({ role }) => role === 'sentinel');
       const { answer = null } = member.parts.find((part) => this.kindOf(part) === 'server') ?? {};
       const hasFault = member.state === 'disk fails' || member.state === 'load fails';
+      const isOverloaded = member.state === 'ready' && overloads?.has(server?.address ?? '') === true;
       const differ =
         !hasFault &&
+        !isOverloaded &&
         sentinel?.state === 'up' &&
         (server?.state === 'down' || server?.state === 'unreachable');
       return {
         name: member.name,
         role: this.roleOf(member, server),
         group: server?.group ?? null,
-        state: this.stateOf(member, server ?? sentinel),
+        state: isOverloaded ? 'overloaded' : this.stateOf(member, server ?? sentinel),
         wait: member.wait ?? null,
         parts: differ
           ? [

@@ -86,7 +86,8 @@ export interface ServedMemberStatus {
   readonly role: 'master' | 'replica' | 'witness' | 'spare' | null;
   readonly group: string | null;
   /** `hanging`: its parts answer, and its own process does not. `idle`: it runs no parts. */
-  readonly state: MemberState | 'hanging' | 'stopping' | 'idle' | 'not ready' | 'disk fails' | 'load fails';
+  readonly state:
+    MemberState | 'overloaded' | 'hanging' | 'stopping' | 'idle' | 'not ready' | 'disk fails' | 'load fails';
   readonly progress: string | null;
   readonly wait: WaitStatus | null;
   /** Empty unless the member answers and its server does not. `sentinel` is its port for Sentinel clients. */

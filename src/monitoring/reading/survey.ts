@@ -73,8 +73,8 @@ export class Survey extends EventEmitter<SurveyEvents> {
 
   get readings(): Readings {
     const byAddress = new Map<string, Reading>();
-    const stalls = this.target.stalls?.();
-    const overloads = this.target.overloads?.();
+    const stalls = this.byAnnouncedAddress(this.target.stalls?.());
+    const overloads = this.byAnnouncedAddress(this.target.overloads?.());
     for (const [address, { reading }] of this.probes) {
       if (reading !== null)
         byAddress.set(address, explained(reading, stalls?.get(address), overloads?.has(address) === true));
@@ -163,6 +163,21 @@ export class Survey extends EventEmitter<SurveyEvents> {
         (kind) => [roster.addressOf(name, kind), kind] as const,
       ),
     );
+  }
+
+  /** Members know each other by name, and the nodes of a cluster by numeric address. */
+  private byAnnouncedAddress<Value>(
+    byName?: ReadonlyMap<string, Value>,
+  ): ReadonlyMap<string, Value> | undefined {
+    if (byName === undefined || byName.size === 0) return byName;
+    const announced = new Map<string, string>();
+    for (const { reading } of this.probes.values()) {
+      for (const { address, hostname, flags } of reading?.answer?.cluster?.nodes.values() ?? []) {
+        if (address !== null && hostname !== undefined && !flags.has('myself') && !flags.has('fail'))
+          announced.set(formatAddress({ host: hostname, port: address.port }), formatAddress(address));
+      }
+    }
+    return new Map([...byName].map(([name, value]) => [announced.get(name) ?? name, value]));
   }
 
   private namedBy({ masters, cluster, info }: Answer): Map<string, MemberKind> {

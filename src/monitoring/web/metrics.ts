@@ -172,7 +172,7 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
   }
   for (const { name: addr, state, addresses } of status.served ?? []) {
     const answers = addresses.every((address) => readings.byAddress.get(address)?.answer);
-    const works = answers && !FAULTS.includes(state);
+    const works = state === 'overloaded' || (answers && !FAULTS.includes(state));
     scrape.add('vedette_member_up', 'The member answers with all its parts, and its files work.', works, {
       addr,
     });

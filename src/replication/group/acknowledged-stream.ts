@@ -273,7 +273,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   /** With a busy timeout, the oldest reply does not age while the replicas are busy or work through a backlog. */
   private get waitingSinceMs(): number {
     const { heldReplies, stalls } = this.server;
-    if (stalls.busyTimeoutMs === 0) return heldReplies.oldestMs;
+    if (!stalls.excusesSlowCommands) return heldReplies.oldestMs;
     const sinceMs = Math.max(heldReplies.oldestMs, heldReplies.awaitsLog ? -Infinity : this.progressedAtMs);
     return Math.max(sinceMs, this.group.excusedUntilMs?.(sinceMs) ?? -Infinity);
   }

@@ -30,7 +30,7 @@ export class BusyPeers {
    */
   excusedUntilMs(peer: string | undefined, silentSinceMs: number): number {
     const { stalls, steadyClock } = this.server;
-    if (stalls.busyTimeoutMs === 0) return -Infinity;
+    if (!stalls.excusesSlowCommands) return -Infinity;
     const reportedAtMs = this.reportedAtMs.get(peer ?? '') ?? -Infinity;
     const { durationMs, endMs } = stalls.lastSlow;
     const shiftedMs = Math.max(silentSinceMs, reportedAtMs) + Math.ceil(durationMs);

@@ -152,9 +152,12 @@ export class ServerWatch {
     this.replacedAtMs = isReplaced ? Math.min(this.replacedAtMs, nowMs) : Infinity;
     const { busyTimeoutMs } = this.settings;
     if (this.elapsedMs >= (busyTimeoutMs ?? Infinity)) this.overdueAtMs = Math.min(this.overdueAtMs, nowMs);
-    const mustKill = nowMs >= this.killAtMs(mates);
-    const hasCostServer = busyTimeoutMs === undefined && this.isWorking && (isReplaced || mustKill);
-    if (this.isOverdue || hasCostServer) this.quarantine.add(command);
+    const blocksGroup = this.wasMaster && mates.length > 0;
+    const mustKill = nowMs >= this.killAtMs(blocksGroup);
+    // With a busy timeout, a master that is replaced earlier has had another fault.
+    const costsServer =
+      busyTimeoutMs === undefined ? isReplaced || mustKill : this.isOverdue && (blocksGroup || mustKill);
+    if (costsServer && this.isWorking) this.quarantine.add(command);
     if (!mustKill) return;
     const { process } = this;
     this.process = null;
@@ -170,8 +173,7 @@ export class ServerWatch {
     return this.pulse?.elapsedMs ?? 0;
   }
 
-  private killAtMs(mates: readonly Report[]): number {
-    const blocksGroup = this.wasMaster && mates.length > 0;
+  private killAtMs(blocksGroup: boolean): number {
     const stuckAtMs = this.noticedAtMs + (blocksGroup ? LONGEST_PAUSE_MS : LONGEST_STALL_MS);
     const replacedAtMs = this.replacedAtMs + REPLACED_STALL_MS;
     if (this.settings.busyTimeoutMs === undefined || this.pulse === null)

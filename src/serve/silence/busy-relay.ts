@@ -43,8 +43,8 @@ export class BusyRelay {
       (report) =>
         report.quarantine?.filter(({ isTentative }) => !isTentative || mates.includes(report)) ?? [],
     );
-    const limits: CommandLimits = { busyTimeoutMs: this.settings.busyTimeoutMs ?? 0, quarantine };
-    this.hasSentLimits ||= limits.busyTimeoutMs > 0 || quarantine.length > 0;
+    const limits: CommandLimits = { hasBusyTimeout: this.settings.busyTimeoutMs !== undefined, quarantine };
+    this.hasSentLimits ||= limits.hasBusyTimeout || quarantine.length > 0;
     if (this.hasSentLimits) server.ensure('limits', [MEMBER_COMMAND, 'LIMITS', JSON.stringify(limits)]);
   }
 

@@ -31,8 +31,8 @@ const SETUP_COMMANDS: ReadonlySet<string> = new Set(
 );
 
 export class StallWatch {
-  /** The member's `--busy-timeout`; 0 if slow commands get no more time than any other silence. */
-  busyTimeoutMs = 0;
+  /** Set by the member of this server. */
+  hasBusyTimeout = false;
   /** The latest slow command or replay, on the monotonic clock. */
   readonly lastSlow = { durationMs: 0, endMs: -Infinity };
   private beganMs = 0;
@@ -52,6 +52,11 @@ export class StallWatch {
     null;
 
   constructor(private readonly server: Server) {}
+
+  /** The members give a slow command more time than any other silence. They know of it only from the watchdog. */
+  get excusesSlowCommands(): boolean {
+    return this.hasBusyTimeout && this.watchdog !== null;
+  }
 
   start(): void {
     const { config, platform, log } = this.server;

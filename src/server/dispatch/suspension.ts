@@ -58,7 +58,7 @@ export class Suspension implements Gate {
   get thresholdMs(): number {
     const { config, stalls, role } = this.server;
     const replyThresholdMs = config.values['busy-reply-threshold'];
-    const isEarly = stalls.busyTimeoutMs > 0 && role === 'master';
+    const isEarly = stalls.excusesSlowCommands && role === 'master';
     return isEarly ? Math.min(replyThresholdMs, EARLY_SUSPENSION_MS) : replyThresholdMs;
   }
 
@@ -123,7 +123,7 @@ export class Suspension implements Gate {
 
   refusal(client: Client, command: Command, request: Request): string | null {
     if (command.allowedWhenBusy) return null;
-    if (PROBING_USERS.has(client.user.name) && this.server.stalls.busyTimeoutMs > 0)
+    if (PROBING_USERS.has(client.user.name) && this.server.stalls.excusesSlowCommands)
       return isHarmless(command, request) ? null : this.busyText;
     return this.isRefusing ? this.busyText : null;
   }

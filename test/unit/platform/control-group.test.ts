@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { controlGroupLimitBytes } from '../../../src/platform/node/control-group.js';
+import { controlGroupLimitBytes, controlGroupQuotaCores } from '../../../src/platform/node/control-group.js';
 
 const V1 = '/sys/fs/cgroup/memory';
 const V2 = '/sys/fs/cgroup';
@@ -24,4 +24,23 @@ test.each<[string, string, Record<string, string>, number]>([
 ])('the memory limit with %s', (_name, groups, files, limitBytes) => {
   const read = (path: string): string => (path === '/proc/self/cgroup' ? groups : (files[path] ?? ''));
   expect(controlGroupLimitBytes(read)).toBe(limitBytes);
+});
+
+test.each<[string, string, Record<string, string>, number]>([
+  ['no quota', '0::/\n', { [`${V2}/cpu.max`]: 'max 100000\n' }, Infinity],
+  ['a group above', '0::/a/b\n', { [`${V2}/a/cpu.max`]: '25000 100000\n' }, 0.25],
+  [
+    'version 1',
+    '3:cpu,cpuacct:/c\n',
+    {
+      [`${V2}/cpu/c/cpu.cfs_quota_us`]: '50000\n',
+      [`${V2}/cpu/c/cpu.cfs_period_us`]: '100000\n',
+      [`${V2}/cpu/cpu.cfs_quota_us`]: '-1\n',
+    },
+    0.5,
+  ],
+])('the CPU quota is read with %s', (_, groups, files, cores) => {
+  expect(
+    controlGroupQuotaCores((path) => (path === '/proc/self/cgroup' ? groups : (files[path] ?? ''))),
+  ).toBe(cores);
 });

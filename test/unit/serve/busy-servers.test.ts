@@ -23,6 +23,8 @@ const GROUP: ServedOptions = { members: ['a', 'b', 'c'], downAfterMs: 3000, watc
 const WITNESS: ServedOptions = { ...GROUP, members: ['a', 'b'], witnesses: ['c'] };
 const CLUSTER: ServedOptions = { ...GROUP, members: 'abcdefghi'.split(''), isCluster: true };
 const LIMIT_MS = 90_000;
+/** The timeout, and a pre-vote that waits for the silent master. */
+const TIMEOUT_FAILOVER_MS = 3600;
 const COUNTER = `{${LOAD_TAG}}counter`;
 const ENDLESS_KEY = costlyKey(LOAD_TAG, 3_600_000);
 const ENDLESS_READ = ['LRANGE', ENDLESS_KEY, '0', '0'];
@@ -102,6 +104,11 @@ test('each of several slow commands of one client has the whole busy timeout', (
   expect([replies.map((reply) => reply()), world.masters]).toEqual([[[], [], []], ['a']]);
 });
 
+test('a single member completes a command beyond the busy timeout, also a second time', () => {
+  const { ask } = connect(charged({ ...GROUP, members: ['a'], busyTimeoutMs: 4000 }), 'a');
+  expect([1, 2].map(() => ask('LRANGE', costlyKey(LOAD_TAG, 6000), '0', '0'))).toEqual([[], []]);
+});
+
 test('a busy timeout above the timeouts of replication and of a stuck server holds', () => {
   const world = formed({ ...GROUP, busyTimeoutMs: 90_000 });
   const load = new FiniteLoad(world, 'b', 'slow write', 80_000);
@@ -110,16 +117,18 @@ test('a busy timeout above the timeouts of replication and of a stuck server hol
 });
 
 describe.each([
-  ['a group', GROUP, 3200],
-  ['a cluster', CLUSTER, 3600],
-])('in %s', (_, options, frozenMs) => {
+  ['a group', GROUP],
+  ['a cluster', CLUSTER],
+])('in %s', (_, options) => {
   test.each<[string, number, (world: ServedWorld, host: string) => void]>([
-    ['dead process', 500, (world, host) => world.killPart(host, 'server')],
+    ['dead process', 250, (world, host) => world.killPart(host, 'server')],
     ['silent machine', 700, (world, host) => world.losePower(host)],
-    ['frozen server', frozenMs, (world, host) => serverProcess(world, host).pause()],
+    ['frozen server', TIMEOUT_FAILOVER_MS, (world, host) => serverProcess(world, host).pause()],
   ])('a %s is replaced within %i ms in the middle of a slow command', (_fault, limitMs, inflict) => {
     const world = charged(options);
     const { masters } = world;
+    // The nodes of a new cluster are still settling their config epochs.
+    world.advance(2000);
     connect(world, 'b').send(...ENDLESS_READ);
     world.advance(6000);
     expect(world.masters).toEqual(masters);
@@ -167,14 +176,7 @@ describe.each([
     world.advance(afterMs);
     const readings = await readingsAt(world, 'b');
     const status = assess(readings, ['vedette-cli']);
-    console.log(
-      name,
-      status.health,
-      headlineOf(status, 0),
-      status.causes.map((c) => [c.severity, c.title, c.members, c.reason, c.commands].join('|')),
-      status.served?.map((r) => r.role + ' ' + r.state).join(),
-      [...readings.byAddress.keys()].join(),
-    );
+    expect(status.served?.map(({ state }) => state)).toContain('overloaded');
     expect(headlineOf(status, 0)[0]).toMatch(/^A server is overloaded/);
     expect(status.causes[0].reason).toMatch(reason);
     expect(await scrapeTopology(status, readings).text()).toMatch(
@@ -219,7 +221,7 @@ test("other clients get BUSY after the operator's busy-reply-threshold", () => {
 
 test.each<[string, Partial<ServedOptions>, number]>([
   ['--busy-timeout', { busyTimeoutMs: 5000 }, 6000],
-  ['--down-after', { watchesMachines: false }, 3300],
+  ['--down-after', { watchesMachines: false }, TIMEOUT_FAILOVER_MS],
 ])(
   'a call that exceeds %s is refused for a while, but not with other arguments or from another user',
   (setting, times, limitMs) => {

@@ -19,6 +19,10 @@ function outage({ groups, readings, topology }: Scene): string {
       ? 'Some slots take no writes.'
       : `Clients find no ${isCluster ? 'node' : 'master'}.`;
   }
+  if (
+    stopped.every(({ master }) => master.answer === null && readings.overloads?.has(master.address) === true)
+  )
+    return `Commands${isCluster ? ` for ${namesOf(stopped, isCluster)}` : ''} wait for the master.`;
   const successors = stopped.flatMap((group) => {
     const { master, replicas, limits, verdict } = group;
     // In durable mode a copy that is away, or the master's own, may have writes that the best replica lacks.
