@@ -17,7 +17,7 @@ import { fileURLToPath } from 'node:url';
 import { makeLocalCertificates } from '../../dist/platform/node/certificates/local-certificates.js';
 import { ServedMembers } from '../support/served-members.mjs';
 import { encode } from './support/connection.mjs';
-import { printTable, readOptions, until, using } from './support/harness.mjs';
+import { cpuNs, printTable, readOptions, until, using } from './support/harness.mjs';
 
 const options = readOptions({ clients: 3000, timeout: 1000, limit: 60, tls: false, program: '' });
 const PORT = 7379;
@@ -102,6 +102,8 @@ async function measure(members) {
   await once(probe, 'data');
   const clients = fork(fileURLToPath(import.meta.url), process.argv.slice(2));
   try {
+    const { child } = started[MEMBERS.findIndex((number) => members.hostOf(number) === target.host)];
+    const beforeNs = cpuNs(child);
     clients.send(target);
     const reported = once(clients, 'message');
     let longestMs = 0;
@@ -113,7 +115,8 @@ async function measure(members) {
     }
     const [counts] = await reported;
     const failovers = masters().length - before.length;
-    printTable('Reconnect storm', [{ ...counts, 'slowest PING, ms': longestMs, failovers }]);
+    const cpu = { 'member CPU, s': (cpuNs(child) - beforeNs) / 1e9, 'clients CPU, s': cpuNs(clients) / 1e9 };
+    printTable('Reconnect storm', [{ ...counts, 'slowest PING, ms': longestMs, failovers, ...cpu }]);
   } finally {
     clients.kill();
     probe.destroy();

@@ -301,3 +301,19 @@ test('a cipher of TLS 1.3 in the older list has no effect on TLS 1.3', () => {
   const settings = { ciphers: 'TLS_AES_256_GCM_SHA384:ECDHE+AESGCM', cipherSuites: 'TLS_AES_128_GCM_SHA256' };
   expect(cipherOption(settings)).toBe('TLS_AES_128_GCM_SHA256:ECDHE+AESGCM');
 });
+
+test('in a burst the clients that have gone are reported, and all others are served', async () => {
+  const { address, accepted, failures } = await listen();
+  const clients = Array.from({ length: 40 }, () => {
+    plainConnect(address as HostAndPort)
+      .end()
+      .resume();
+    return open(address);
+  });
+  await until(() => accepted.length === 40 && failures.length === 40);
+  for (const { connection } of [...accepted, ...clients]) connection.destroy();
+  expect(clients.every(({ connected }) => connected)).toBe(true);
+  expect(new Set(failures.map(({ message }) => message))).toEqual(
+    new Set(['the client closed the connection during the TLS handshake']),
+  );
+});

@@ -272,3 +272,20 @@ test.each(['', 'for i = 1, 200000 do end'])(
     expect(client.call('ping')).toBe('PONG');
   },
 );
+
+test('a large write is refused before it runs if its copies do not fit', () => {
+  limit(256, 210);
+  expect(client.call('set', 'k', 'x'.repeat(12 * MB))).toEqual(DOES_NOT_FIT);
+  expect(client.call('exists', 'k')).toBe(0);
+  expect(client.call('set', 'k', 'x'.repeat(4 * MB))).toBe('OK');
+});
+
+test('a large argument is dropped as it arrives when memory runs short, and the connection goes on', () => {
+  const half = 'x'.repeat(4 * MB);
+  client.sendBytes(`*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$${8 * MB}\r\n${half}`);
+  limit(256, 232);
+  client.sendBytes(half);
+  expect(client.client.decoder.heldBytes).toBe(0);
+  client.sendBytes('\r\nEXISTS k\r\n');
+  expect(client.replies()).toEqual([DOES_NOT_FIT, 0]);
+});
