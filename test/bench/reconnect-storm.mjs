@@ -25,8 +25,9 @@ const MEMBERS = [1, 2, 3];
 const WRITE_INTERVAL_MS = 1000;
 const PING_INTERVAL_MS = 10;
 const DAY_MS = 86_400_000;
-/** The clients share one process, which must read its sockets between their attempts. */
+/** The clients share one process. It makes fewer attempts after a slow turn, or it would cause the timeouts itself. */
 const ATTEMPTS_PER_TURN = 20;
+const SLOW_TURN_MS = 10;
 
 /** Returns a function that connects and sends the login. */
 function connectorFor({ host, password, ca }) {
@@ -70,8 +71,11 @@ function storm(target) {
       unconnected++;
     });
   };
+  let turnEndMs = startMs;
   setInterval(() => {
-    for (let count = 0; count < ATTEMPTS_PER_TURN && unconnected > 0; count++, unconnected--) attempt();
+    const attempts = performance.now() - turnEndMs < SLOW_TURN_MS ? ATTEMPTS_PER_TURN : 1;
+    for (let count = 0; count < attempts && unconnected > 0; count++, unconnected--) attempt();
+    turnEndMs = performance.now();
   }, 1);
   setTimeout(report, options.limit * 1000);
 }
