@@ -1,6 +1,5 @@
 /** The load of a server, for the view of its member. */
 import { describeOrigin } from '../server/dispatch/stall-watch.js';
-import type { InfoWriter } from '../server/info.js';
 import type { Server } from '../server/server.js';
 
 /** Several periods of a CPU quota. */
@@ -13,14 +12,17 @@ export class LoadFacts {
 
   constructor(private readonly server: Server) {}
 
-  write(info: InfoWriter): void {
+  read(): Record<string, string | number> {
     const { overload } = this.server.runQueue;
     this.sampleCpu();
-    info.field('used_cores', this.usedCores.toFixed(3));
-    if (overload === null) return;
-    info.field('overload_command', overload.command);
-    info.field('overload_client', describeOrigin(overload.client));
-    info.field('overload_since_ms', overload.sinceMs);
+    return {
+      used_cores: this.usedCores.toFixed(3),
+      ...(overload && {
+        overload_command: overload.command,
+        overload_client: describeOrigin(overload.client),
+        overload_since_ms: overload.sinceMs,
+      }),
+    };
   }
 
   private sampleCpu(): void {

@@ -96,7 +96,7 @@ export class MemberView {
     info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
-    this.load.write(info);
+    for (const [name, value] of Object.entries(this.load.read())) info.field(name, value);
     return this.server.info.render(['replication']) + info.toString();
   }
 

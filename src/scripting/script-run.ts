@@ -23,6 +23,8 @@ import type { ScriptOrigin } from './shard-guard.js';
 const WORK_PER_CLOCK_READ = 20_000;
 /** The longest slice of a suspended script. Other clients get their replies between two slices. */
 const SLICE_MS = 10;
+/** While other clients wait for the script anyway, fewer pauses let it end sooner. */
+const HOLDING_SLICE_MS = 50;
 /** The pause between two slices. It is not zero, so that time also passes in a simulation. */
 const SLICE_PAUSE_MS = 1;
 /** This much work counts as a millisecond, so that a script also becomes slow under a clock that stands still. */
@@ -251,8 +253,9 @@ export class ScriptRun implements ScriptSlots {
     if (server.suspension.isClosed) return;
     const { clock } = server.platform;
     server.beginTurn();
-    const endMs = clock.monotonicMs() + SLICE_MS;
-    for (let work = 0; work < SLICE_MS * WORK_PER_MS; work += WORK_PER_CLOCK_READ) {
+    const sliceMs = server.suspension.isRefusing ? SLICE_MS : HOLDING_SLICE_MS;
+    const endMs = clock.monotonicMs() + sliceMs;
+    for (let work = 0; work < sliceMs * WORK_PER_MS; work += WORK_PER_CLOCK_READ) {
       if (this.advanceSuspended()) {
         this.recordTime();
         server.suspension.end(this.client);

@@ -83,9 +83,11 @@ function nodeDefaults({ downAfterMs, list }: MemberSettings): string[] {
 /** The proxies must know a stalled command before the failover. Other clients wait for its end instead of getting BUSY. */
 function stallLines({ downAfterMs, busyTimeoutMs = 0, list }: MemberSettings): string[] {
   const limitMs = Math.max(downAfterMs, busyTimeoutMs);
+  // At that limit a group of two restarts its master, but only a larger one can elect another.
+  const holdsClients = list.names.length > (busyTimeoutMs > 0 ? 1 : 2);
   return [
     `watchdog-period ${Math.min(LONGEST_WATCHDOG_PERIOD_MS, Math.ceil(downAfterMs / 4))}`,
-    ...(list.names.length > 2 ? [`busy-reply-threshold ${limitMs + FAILOVER_MARGIN_MS}`] : []),
+    ...(holdsClients ? [`busy-reply-threshold ${limitMs + FAILOVER_MARGIN_MS}`] : []),
     ...(busyTimeoutMs > DEFAULT_BUSY_TIMEOUT_MS
       ? [`repl-timeout ${Math.ceil((2 * busyTimeoutMs) / 1000)}`]
       : []),

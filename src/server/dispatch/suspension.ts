@@ -32,7 +32,7 @@ export class Suspension implements Gate {
   busyText = 'BUSY Redis is busy running a script.';
   private active = false;
   /** Other clients get -BUSY instead of waiting. */
-  private isRefusing = false;
+  isRefusing = false;
   private readonly held = new Set<Client>();
   private closed = false;
   /** The rest of the transaction in which the suspended command runs. */

@@ -14,6 +14,7 @@ import {
   LOAD_TAG,
   type FiniteLoadName,
 } from '../../../src/simulator/serve/finite-loads.js';
+import { makeHarmful } from '../../../src/simulator/faults/harmful-commands.js';
 import { ServedClient } from '../../../src/simulator/serve/served-client.js';
 import { PASSWORD, type ServedOptions, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { readingsAt } from '../../simulation/verdict/served-experiment.js';
@@ -25,6 +26,8 @@ const CLUSTER: ServedOptions = { ...GROUP, members: 'abcdefghi'.split(''), isClu
 const LIMIT_MS = 90_000;
 /** The timeout, and a pre-vote that waits for the silent master. */
 const TIMEOUT_FAILOVER_MS = 3600;
+/** The nodes of a new cluster still change their config epochs. */
+const SETTLING_MS = 2000;
 const COUNTER = `{${LOAD_TAG}}counter`;
 const ENDLESS_KEY = costlyKey(LOAD_TAG, 3_600_000);
 const ENDLESS_READ = ['LRANGE', ENDLESS_KEY, '0', '0'];
@@ -127,8 +130,7 @@ describe.each([
   ])('a %s is replaced within %i ms in the middle of a slow command', (_fault, limitMs, inflict) => {
     const world = charged(options);
     const { masters } = world;
-    // The nodes of a new cluster are still settling their config epochs.
-    world.advance(2000);
+    world.advance(SETTLING_MS);
     connect(world, 'b').send(...ENDLESS_READ);
     world.advance(6000);
     expect(world.masters).toEqual(masters);
@@ -186,6 +188,33 @@ describe.each([
     world.advance(1500);
     expect((await readingsAt(world, 'b')).overloads?.size).toBe(0);
   });
+});
+
+test('a slow write gets its result if its master dies while the replicas replay it', () => {
+  const world = charged(GROUP);
+  const result = connect(world, 'b').send('MSET', costlyKey(LOAD_TAG, 8000), 'value');
+  world.advance(10_000);
+  world.losePower('a');
+  // The replicas read the last heartbeats only after the replay, and their timeout begins then.
+  expect(durationMs(world, result)).toBeLessThan(6000 + TIMEOUT_FAILOVER_MS);
+  expect(result()).toBe('OK');
+});
+
+test('a command that keeps all masters of a cluster busy runs once on each', () => {
+  const world = formed(CLUSTER);
+  const { masters } = world;
+  world.advance(SETTLING_MS);
+  let runs = 0;
+  for (const host of CLUSTER.members)
+    makeHarmful(
+      world.serverOf(host)!.server,
+      'keys',
+      () => undefined,
+      () => runs++,
+    );
+  const { ask } = connect(world, 'b');
+  expect([ask('KEYS', 'slow:7000'), runs]).toEqual([[], 3]);
+  expect(world.masters).toEqual(masters);
 });
 
 test('SCRIPT KILL and a slow write work through a proxy without a member', () => {
