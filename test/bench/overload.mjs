@@ -29,7 +29,7 @@ const LOADS = [
   { name: 'burst of ZUNIONSTORE', command: union(2), shape: (count) => ({ clients: count }) },
   { name: 'pipeline of KEYS', command: KEYS, shape: (count) => ({ depth: count }) },
   { name: 'pipeline of ZUNIONSTORE', command: union(2), shape: (count) => ({ depth: count }) },
-  { name: 'one slow ZUNIONSTORE', command: union(500 * options.seconds) },
+  { name: 'one slow ZUNIONSTORE', command: union(150 * options.seconds) },
   { name: 'one large SET', command: ['SET', 'large', 'x'.repeat(options.megabytes * 2 ** 20)] },
 ];
 

@@ -139,7 +139,9 @@ export class CommandBuffer implements LogSection {
     const needed = this.used + count;
     if (needed <= this.capacity) return;
     const doubled = Math.min(this.capacity * 2, LONGEST_BUFFER_BYTES);
-    const larger = allocateBytes(Math.max(needed, doubled));
+    // The mark after a large command must not cause another copy.
+    const padded = Math.min(needed + INITIAL_BYTES, LONGEST_BUFFER_BYTES);
+    const larger = allocateBytes(Math.max(needed, padded, doubled));
     this.bytes.copy(larger, 0, 0, this.used);
     this.bytes = larger;
     this.capacity = larger.length;

@@ -11,10 +11,8 @@ import type { Server } from '../../server/server.js';
 import type { Replicas } from '../master/replicas.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
 import type { AcknowledgedStream } from './acknowledged-stream.js';
+import { SLOW_WRITE_SAMPLE_MS, SLOW_WRITE_WINDOW_MS } from './times.js';
 
-/** The slow writes that may wait behind the one that the replicas are replaying, by their time on the master. */
-const WINDOW_MS = 30;
-const SAMPLE_MS = 4;
 /** A voter outside the quorum may be so many of the largest writes behind it, because one write can exceed any limit. */
 const EXEMPT_WRITES = 2;
 
@@ -52,7 +50,7 @@ export class Backpressure {
     const isMaster = server.role === 'master' && server.heldReplies.sparesPlainReplies;
     if (isMaster) this.largestAppendBytes = Math.max(this.largestAppendBytes, offset - this.knownOffset);
     this.knownOffset = offset;
-    if (slowWriteMs - this.sampledMs >= SAMPLE_MS) {
+    if (slowWriteMs - this.sampledMs >= SLOW_WRITE_SAMPLE_MS) {
       this.sampledMs = slowWriteMs;
       samples.pushBack({ offset, slowWriteMs });
     }
@@ -67,7 +65,7 @@ export class Backpressure {
   private exceedsWindow(offset: number): boolean {
     const { samples } = this;
     while (samples.length > 0 && samples.at(0).offset <= offset) samples.popFront();
-    if (samples.length > 0 && this.sampledMs - samples.at(0).slowWriteMs > WINDOW_MS) return true;
+    if (samples.length > 0 && this.sampledMs - samples.at(0).slowWriteMs > SLOW_WRITE_WINDOW_MS) return true;
     return this.stream.lastWriteOffset - offset > this.server.knobs.streamWindowBytes;
   }
 

@@ -1,4 +1,4 @@
-/** The times of a master's batches and of its lease, whose length is `durable-lease`. failover/durable/times.ts has all others. */
+/** The times of a master's batches, of its backpressure and of its lease, whose length is `durable-lease`. failover/durable/times.ts has all others. */
 
 /** Two samples of the stream are at least so far apart, so that a busy master keeps few of them. */
 export const SAMPLE_INTERVAL_MS = 10;
@@ -10,3 +10,7 @@ export const REQUEST_INTERVAL_MS = 50;
 export const BATCH_MS = 20;
 /** When a reply has waited this long, the next write goes to all replicas. */
 export const LATE_REPLY_MS = BATCH_MS / 10;
+/** The slow writes that may wait behind the one that the replicas are replaying, by their time on the master (backpressure.ts). */
+export const SLOW_WRITE_WINDOW_MS = 30;
+/** Slow writes are accounted for in steps of at least this time. */
+export const SLOW_WRITE_SAMPLE_MS = 4;

@@ -208,8 +208,9 @@ export class RunQueue {
   };
 }
 
-/** Logins, health checks, votes and all that members send. Sentinels and proxies have no special login, so the command decides. */
+/** Logins, health checks, votes and all that members send except moving slots. Sentinels and proxies have no special login, so the command decides. */
 function isControl(client: Client, command: Command | undefined, request: Request): boolean {
-  if (client.isHidden || command === undefined || command.allowedWhenBusy) return true;
+  if ((client.isHidden && !client.isImportingSlots) || command === undefined || command.allowedWhenBusy)
+    return true;
   return command.parent?.name === 'session' || !tellsOfData(client, command, request);
 }

@@ -136,8 +136,8 @@ export class MemoryUsage implements Gate {
     if (!command.deniedWhenOutOfMemory) return null;
     const { propagation, replicationMemory } = this.server;
     const hasReplicas = replicationMemory().backlogBytes > 0;
-    // The value, the unit, and one for each sink. A replica also keeps the bytes that it has not applied.
-    const copies = 1 + (propagation.isActive ? 1 + propagation.sinkCount : 0) + (hasReplicas ? 1 : 0);
+    // The value, the unit, and one for each sink. A replica also keeps the bytes that it has not applied, and the queue of their transaction.
+    const copies = 1 + (propagation.isActive ? 1 + propagation.sinkCount : 0) + (hasReplicas ? 2 : 0);
     return this.process.hasRoom(copies * (request.end - request.start)) ? null : DOES_NOT_FIT;
   }
 
