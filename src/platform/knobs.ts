@@ -59,9 +59,13 @@ const DEFAULTS = {
   clientEarlyFlushBytes: 64 * KIB,
   /** The server stops reading from a waiting client above this amount of unexecuted input. */
   clientReadAheadBytes: MIB,
+  /** The same for a client in the run queue. Thousands may be there at the same time. */
+  clientQueuedReadAheadBytes: 16 * KIB,
 
   // Replication.
 
+  /** A durable group's master runs no data command while its write quorum has more than this left to apply. */
+  streamWindowBytes: 16 * MIB,
   /** A larger batch of the stream saves nothing more. */
   streamBatchBytes: 32 * KIB,
   /** The largest write of the stream to a socket. */

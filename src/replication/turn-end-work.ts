@@ -49,7 +49,8 @@ export class TurnEndWork {
   readonly writeStream = (): void => {
     const { server, replication } = this;
     const { replicas, history, acknowledged, role } = replication;
-    if (this.needsSnapshotCheck) {
+    // A snapshot must not contain half of a script.
+    if (this.needsSnapshotCheck && !server.suspension.isActive) {
       this.needsSnapshotCheck = false;
       replication.fullSync.check();
     }
@@ -61,6 +62,7 @@ export class TurnEndWork {
     if (this.hasProgress) replication.group.onProgress();
     acknowledged.appendRequest(this.hasNewStreamBytes);
     replicas.disconnectAnswered();
+    replication.backpressure.update();
     if (this.hasNewStreamBytes) {
       this.hasNewStreamBytes = false;
       replication.batches.feed();

@@ -23,6 +23,8 @@ import type { ScriptOrigin } from './shard-guard.js';
 const WORK_PER_CLOCK_READ = 20_000;
 /** The longest slice of a suspended script. Other clients get their replies between two slices. */
 const SLICE_MS = 10;
+/** While other clients wait for the script anyway, fewer pauses let it end sooner. */
+const HOLDING_SLICE_MS = 50;
 /** The pause between two slices. It is not zero, so that time also passes in a simulation. */
 const SLICE_PAUSE_MS = 1;
 /** This much work counts as a millisecond, so that a script also becomes slow under a clock that stands still. */
@@ -47,7 +49,7 @@ export interface ScriptRunParts {
 
 export class ScriptRun implements ScriptSlots {
   hasWritten = false;
-  /** The script took longer than the threshold, so other clients get -BUSY. */
+  /** The script took longer than the threshold, so it runs in slices. */
   isSuspended = false;
   /** In cluster mode the slot of the keys that the script has used; -1 before the first key. */
   slot = -1;
@@ -86,7 +88,8 @@ export class ScriptRun implements ScriptSlots {
     engine.machine.start(target, args);
     client.server.memory.process.requester = this;
     this.noteRequest(0);
-    const thresholdMs = client.server.config.values['busy-reply-threshold'];
+    client.server.stalls.noteScript(this.parts.name);
+    const { thresholdMs } = client.server.suspension;
     while (!this.advance()) {
       client.server.stalls.check();
       const isSlow = this.elapsedMs >= thresholdMs || this.work > thresholdMs * WORK_PER_MS;
@@ -241,6 +244,7 @@ export class ScriptRun implements ScriptSlots {
 
   private continueLater(): void {
     this.client.server.dispatcher.timing.endSlice(this.client);
+    this.client.server.suspension.noteElapsed(this.elapsedMs);
     this.client.server.platform.timers.after(SLICE_PAUSE_MS, () => this.runSlice());
   }
 
@@ -249,8 +253,9 @@ export class ScriptRun implements ScriptSlots {
     if (server.suspension.isClosed) return;
     const { clock } = server.platform;
     server.beginTurn();
-    const endMs = clock.monotonicMs() + SLICE_MS;
-    for (let work = 0; work < SLICE_MS * WORK_PER_MS; work += WORK_PER_CLOCK_READ) {
+    const sliceMs = server.suspension.isRefusing ? SLICE_MS : HOLDING_SLICE_MS;
+    const endMs = clock.monotonicMs() + sliceMs;
+    for (let work = 0; work < sliceMs * WORK_PER_MS; work += WORK_PER_CLOCK_READ) {
       if (this.advanceSuspended()) {
         this.recordTime();
         server.suspension.end(this.client);

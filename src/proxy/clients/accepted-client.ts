@@ -6,6 +6,7 @@ import { Kind } from '../commands/kinds.js';
 import type { ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
 import { REPLY_MISMATCH } from '../own-replies.js';
+import { PacedInput, type InputOwner } from '../paced-input.js';
 import { CommandQueue } from '../state/command-queue.js';
 import { WaitTimer } from '../waits.js';
 
@@ -16,11 +17,14 @@ const LINGER_MS = 10_000;
 const SLOWEST_BYTES_PER_MS = 100;
 /** At a stop a client may send further commands before it has read its last replies and the end. */
 const STOP_GRACE_MS = 500;
+/** A client that still wants its replies closes its side right after its last command. One that does so after this wait has timed out. */
+const GIVE_UP_MS = 500;
+const READS: ReadonlySet<Kind> = new Set([Kind.Read, Kind.Scan, Kind.ReadOnlyEval]);
 const HIGHEST_PORT = 65_535;
 /** Limits the memory for the errors to a pipeline, which may have millions of commands. */
 const MAX_MISMATCH_ERRORS = 100_000;
 
-export abstract class AcceptedClient implements ConnectionHandler {
+export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   readonly name: string;
   isClosed = false;
   /** The client has sent all that it will send. */
@@ -34,6 +38,8 @@ export abstract class AcceptedClient implements ConnectionHandler {
   protected isPaused = false;
   /** The replies that the connection holds, as they are counted in the proxy's memory. */
   protected unreadBytes = 0;
+  private readonly input: PacedInput;
+  private hasGivenUp = false;
   private linger: Timer | null = null;
 
   constructor(
@@ -48,6 +54,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
     this.queue = new CommandQueue(context.memory, context.knobs.proxyLastQueuePosition);
     this.output = new Output(connection, context.memory);
     this.waits = new WaitTimer(context.platform.clock, context.waits, this.queue);
+    this.input = new PacedInput(context.clientInputs, connection, this);
     connection.handler = this;
     connection.setKeepAlive(KEEP_ALIVE_SECONDS);
   }
@@ -56,7 +63,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
     return this.connection.bufferedBytes > 0;
   }
 
-  abstract onData(chunk: Buffer): void;
+  abstract onInput(chunk: Buffer): void;
 
   abstract onRouteChange(): void;
 
@@ -73,16 +80,23 @@ export abstract class AcceptedClient implements ConnectionHandler {
 
   onConnect(): void {}
 
+  onData(chunk: Buffer): void {
+    this.input.push(chunk);
+  }
+
   onDrain(): void {
     this.advance();
   }
 
   onEnd(): void {
+    this.input.flush();
     this.hasEnded = true;
+    this.hasGivenUp = this.waits.newestWaitMs >= GIVE_UP_MS;
     this.advance();
   }
 
   onClose(): void {
+    this.input.flush();
     this.release();
     this.linger?.cancel();
     this.countUnread(0);
@@ -91,6 +105,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
 
   /** Closes the connection when the commands that have arrived have their replies. An open transaction may be completed. */
   stop(): void {
+    this.input.flush();
     this.isStopping = true;
     this.advance();
   }
@@ -131,6 +146,15 @@ export abstract class AcceptedClient implements ConnectionHandler {
     this.connection.destroy();
   }
 
+  /** The client has timed out, and none of its commands has an effect. An overloaded server skips them if the client is closed. */
+  protected get hasAbandonedReads(): boolean {
+    const { queue } = this;
+    if (!this.hasGivenUp) return false;
+    for (let number = queue.head; number < queue.tail; number++)
+      if (!READS.has(queue.kindOf(number))) return false;
+    return true;
+  }
+
   protected takeCommands(chunk: Buffer): void {
     const { queue } = this;
     const { tail } = queue;
@@ -143,8 +167,7 @@ export abstract class AcceptedClient implements ConnectionHandler {
   protected setPaused(isPaused: boolean): void {
     if (isPaused === this.isPaused) return;
     this.isPaused = isPaused;
-    if (isPaused) this.connection.pause();
-    else this.connection.resume();
+    this.input.setPaused(isPaused);
   }
 
   protected countUnread(bytes: number): void {

@@ -9,14 +9,19 @@
 import { PULSE_FILE, STALL_FILE } from '../../failover/stalled-command.js';
 import type { Watchdog } from '../../platform/platform.js';
 import { systemErrorText } from '../../platform/system-errors.js';
+import type { Request } from '../../resp/request.js';
+import { BeforeRepliesRank } from '../before-replies.js';
 import type { Client } from '../clients/client.js';
 import { addressOf, socketAddressOf } from '../clients/clients.js';
 import type { Server } from '../server.js';
+import { commandDigest, isEval, withScript } from './command-digest.js';
 import type { Command } from './command.js';
 
 const SLOW_MS = 250;
 /** The guard of the process's memory keeps more than this free, so a script that takes less does not exhaust it. */
 const GREEDY_BYTES = 16 * 1024 * 1024;
+/** From this size on, copying or writing data may take long enough to look like a frozen server. */
+const BULK_BYTES = 8 * 1024 * 1024;
 /** As in Redis. */
 const LEAST_PERIOD_MS = 200;
 
@@ -26,6 +31,14 @@ const SETUP_COMMANDS: ReadonlySet<string> = new Set(
 );
 
 export class StallWatch {
+  /** Set by the member of this server. */
+  hasBusyTimeout = false;
+  /** The latest slow command or replay, on the monotonic clock. */
+  readonly lastSlow = { durationMs: 0, endMs: -Infinity };
+  private beganMs = 0;
+  /** Since when this turn has moved large data; null if it has not. */
+  private bulkSinceMs: number | null = null;
+  private digest = 0;
   private watchdog: Watchdog | null = null;
   /** The client whose command is running or suspended. */
   private client: Client | null = null;
@@ -40,8 +53,14 @@ export class StallWatch {
 
   constructor(private readonly server: Server) {}
 
+  /** The members give a slow command more time than any other silence. They know of it only from the watchdog. */
+  get excusesSlowCommands(): boolean {
+    return this.hasBusyTimeout && this.watchdog !== null;
+  }
+
   start(): void {
     const { config, platform, log } = this.server;
+    this.server.beforeReplies.add(BeforeRepliesRank.BulkWork, this.endBulk);
     config.follow(['watchdog-period', 'dir'], ({ 'watchdog-period': periodMs }) => {
       this.close();
       if (periodMs === 0) return;
@@ -61,11 +80,31 @@ export class StallWatch {
 
   /** Writes of the log or of the master have ended once before. So they are no stall, however long they take. */
   setReplaying(isReplaying: boolean): void {
-    this.watchdog?.setPulsing(isReplaying);
+    if (this.watchdog === null || this.client !== null || this.bulkSinceMs !== null) return;
+    this.watchdog.setPulsing(isReplaying);
+    if (isReplaying) this.beganMs = this.server.dispatcher.timing.lastTimeMs;
+    else this.noteDuration();
   }
 
+  /** So many bytes are about to be copied or written outside a command. If they are many, the rest of this turn counts as slow work. */
+  noteBytes(bytes: number): void {
+    if (bytes < BULK_BYTES || this.watchdog === null || this.bulkSinceMs !== null) return;
+    const { server } = this;
+    // The command that has made the bytes belongs to the same silence.
+    this.bulkSinceMs = server.steadyClock.toMonotonic(server.steadyNowMs);
+    this.watchdog.setPulsing(true);
+    server.scheduleTurnEnd();
+  }
+
+  private readonly endBulk = (): void => {
+    if (this.bulkSinceMs === null) return;
+    this.noteDuration(this.bulkSinceMs, this.server.platform.clock.monotonicMs());
+    this.bulkSinceMs = null;
+    this.watchdog?.setPulsing(false);
+  };
+
   /** Returns true if {@link end} must follow. */
-  begin(client: Client, command: Command): boolean {
+  begin(client: Client, command: Command, request: Request): boolean {
     const { watchdog } = this;
     const isProxied = client.proxiedAddress !== null;
     if ((watchdog === null && !isProxied) || this.client !== null) return false;
@@ -74,13 +113,20 @@ export class StallWatch {
     this.name = (command.parent ?? command).name;
     this.slowAtMs = isProxied ? this.server.platform.clock.monotonicMs() + SLOW_MS : Infinity;
     this.isDangerous = false;
+    this.beganMs = this.server.dispatcher.timing.lastTimeMs;
     watchdog?.enter(command.fullName, (client.label ??= `${client.id} ${describeOrigin(client)}`));
+    watchdog?.setDigest((this.digest = commandDigest(client, command, request)));
     if (client.suspectCommands > 0 && !SETUP_COMMANDS.has(this.name)) {
       client.suspectCommands--;
       this.isDangerous = true;
       this.announce(client, false);
     }
     return true;
+  }
+
+  /** A script with this SHA-1 begins. */
+  noteScript(sha: string): void {
+    if (this.client !== null && isEval(this.name)) this.watchdog?.setDigest(withScript(this.digest, sha));
   }
 
   /** Called now and then by a command that takes long. */
@@ -116,6 +162,7 @@ export class StallWatch {
   end(): void {
     if (this.server.suspension.isActive) return;
     this.check();
+    if (this.client !== null) this.noteDuration();
     this.watchdog?.leave();
     this.client = null;
     this.slowAtMs = Infinity;
@@ -127,6 +174,12 @@ export class StallWatch {
     if (announced === null) return;
     this.announced = null;
     if (!announced.isSlow) send(announced.client, '-');
+  }
+
+  private noteDuration(beganMs = this.beganMs, endMs = this.server.dispatcher.timing.lastTimeMs): void {
+    if (endMs - beganMs < SLOW_MS) return;
+    this.lastSlow.durationMs = endMs - beganMs;
+    this.lastSlow.endMs = endMs;
   }
 
   private announce(client: Client, isSlow: boolean): void {
