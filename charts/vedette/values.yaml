@@ -49,6 +49,8 @@ password:
   key: password
 # Lets clients in without a login. Members, orders and the metrics still need the password. See also `networkPolicy`.
 clientsWithoutPassword: false
+# Lets Sentinel clients find the master without a login. The data still need one.
+discoveryWithoutPassword: false
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. All connections then use TLS. Choose it at the installation.
@@ -71,6 +73,9 @@ serviceAccount:
   annotations: {}
   # An account to use instead.
   existingName: ''
+
+# How long one command may block a master before it is replaced. 0: the default of `--busy-timeout`, 30 seconds.
+busyTimeoutSeconds: 0
 
 # Further directives of redis.conf, one a line. They go into a ConfigMap, so give `user` lines hashed passwords.
 config: ''

@@ -4,6 +4,7 @@
  * `MEMBER VIEW ms` is postponed until the view differs from the last one on its connection, or for that time at most. The reply
  * has the number of changes so far, the fields in the form of INFO, the record, and news of the slow log. Commands behind it run in the same turn.
  */
+import { formatAddress } from '../client/address.js';
 import { formatRecord } from '../failover/durable/group-record.js';
 import type { Timer } from '../platform/platform.js';
 import { writeGroupFields } from '../replication/group/group-section.js';
@@ -12,6 +13,7 @@ import type { Request } from '../resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { InfoWriter } from '../server/info.js';
 import type { Server } from '../server/server.js';
+import { LoadFacts } from './load-facts.js';
 import { SlowLogFeed } from './slow-log-feed.js';
 
 /** The offset moves with each write, so it only travels along. */
@@ -21,6 +23,7 @@ export class MemberView {
   /** Set in cluster mode. The member asks for the nodes behind this command. */
   cluster: { readonly fingerprint: string } | null = null;
   private revision = 0;
+  private readonly load: LoadFacts;
   private readonly slowLog: SlowLogFeed;
   /** Null after a step of the group, or when time has passed. */
   private knownGroupState: string | null = null;
@@ -31,6 +34,7 @@ export class MemberView {
     private readonly server: Server,
     private readonly replication: Replication,
   ) {
+    this.load = new LoadFacts(server);
     this.slowLog = new SlowLogFeed(server);
     replication.group.stepListeners.push(() => this.check());
     server.cronTasks.push(() => {
@@ -83,6 +87,8 @@ export class MemberView {
     const status = this.server.persistenceStatus;
     const info = new InfoWriter();
     info.field('run_id', this.server.runId);
+    info.field('promised_to', this.replication.group.promised.owner);
+    info.field('replicas_of_members', this.replicasOfMembers.join());
     info.field('loading', status.loading?.isAsync === false);
     if (status.loading !== null) {
       info.field('loading_total_bytes', status.loading.totalBytes);
@@ -93,7 +99,15 @@ export class MemberView {
     info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
     info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
     for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
+    for (const [name, value] of Object.entries(this.load.read())) info.field(name, value);
     return this.server.info.render(['replication']) + info.toString();
+  }
+
+  /** A member's login hides its connection. That also identifies a member that is joining or leaving, and is in no list. */
+  private get replicasOfMembers(): string[] {
+    return [...this.replication.replicas.all()]
+      .filter(({ client }) => client.isHidden)
+      .map(({ address, port }) => formatAddress({ host: address, port }));
   }
 
   /** INFO does not have these. They only travel along, and end no wait. */
@@ -137,6 +151,7 @@ export class MemberView {
       group.hasStarted,
       this.cluster?.fingerprint,
       this.slowLog.revision,
+      this.server.runQueue.overload === null,
     ].join();
   }
 }

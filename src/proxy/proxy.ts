@@ -1,5 +1,5 @@
 /** A proxy: its ports, its clients, and the routes that lead them to the servers of one Sentinel group or of one cluster. */
-import type { HostAndPort } from '../client/address.js';
+import { formatAddress, type HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
 import type { StalledCommand } from '../failover/stalled-command.js';
 import type { Logger } from '../log/logger.js';
@@ -16,6 +16,7 @@ import type { ProxyError } from './errors.js';
 import { FailureLog } from './failure-log.js';
 import { Pacer } from './links/pacer.js';
 import { TOO_MANY_CLIENTS } from './own-replies.js';
+import { InputQueue } from './paced-input.js';
 import { Ports, type Port } from './ports.js';
 import { ScriptStore } from './script-store.js';
 import { LinkPool } from './servers/link-pool.js';
@@ -78,8 +79,11 @@ export class Proxy {
       memory: { usedBytes: 0, plentyBytes: complete.maxTotalBytes / 16 },
       scripts: new ScriptStore(),
       links: new LinkPool(),
+      clientInputs: new InputQueue(platform),
+      linkInputs: new InputQueue(platform),
       idleReturns: new Pacer(platform.timers),
       clientsById: new Map(),
+      busyAtMs: new Map(),
       termsWithoutSessions: new WeakSet(),
     };
     this.failureLog = new FailureLog(this.counters, log);
@@ -171,6 +175,11 @@ export class Proxy {
     for (const client of this.clients) client.noteStall(server, stall);
   }
 
+  /** A server runs a slow command, so its silence does not mean that the connections to it are dead. */
+  noteBusy(server: HostAndPort): void {
+    this.context.busyAtMs.set(formatAddress(server), this.context.platform.clock.monotonicMs());
+  }
+
   /** The cluster was set up anew at the same addresses. */
   forgetCluster(): void {
     if (this.servers instanceof ShardMap) this.servers.forgetCluster();
@@ -228,7 +237,7 @@ export class Proxy {
     clients.add(client);
     counters.clients = clients.size;
     counters.connections++;
-    // A TLS handshake may end after the port was closed.
+    // A TLS handshake, or a wait in a reconnect storm, may end after the port was closed.
     if (this.phase !== 'running' || this.isRefusing) client.destroy();
     else if (clients.size > context.settings.maxClients) client.close(TOO_MANY_CLIENTS);
     else client.advance();

@@ -37,6 +37,7 @@ import { shutdownHandOver, type HandOverWay } from './hand-over/shutdown-hand-ov
 import { replicationShutdownWait } from './master/shutdown-wait.js';
 import { DatasetOrigins } from './master/dataset-origin.js';
 import { FullSync } from './master/full-sync.js';
+import { Backpressure } from './group/backpressure.js';
 import { History } from './history.js';
 import { replicationMemory } from './memory.js';
 import { replicationSection } from './info-section.js';
@@ -48,6 +49,7 @@ import { datasetAt, type Rewind } from './rewind/rewind.js';
 import { ServerRole, type ClusterNode, type DatasetDefect, type DatasetEvent } from './server-role.js';
 import { StreamBatches } from './master/stream-batches.js';
 import { SyncService } from './master/sync-service.js';
+import type { MisdirectedClients } from './misdirected-clients.js';
 import { PeriodicWork } from './periodic-work.js';
 import { TranslatedHistory } from './translated-history.js';
 import { TurnEndWork } from './turn-end-work.js';
@@ -81,6 +83,7 @@ export class Replication {
   readonly group: DurableGroup;
   /** Replies of a durable group's master wait for it. */
   readonly acknowledged: AcknowledgedStream;
+  readonly backpressure: Backpressure;
   readonly origins: DatasetOrigins;
   /** As a replica this server may keep its data instead of copying those of an empty master. */
   readonly guard: MasterGuard;
@@ -133,6 +136,7 @@ export class Replication {
       },
     });
     this.acknowledged = new AcknowledgedStream(server, this.history, this.replicas);
+    this.backpressure = new Backpressure(server, this.history.stream, this.replicas, this.acknowledged);
     this.waiters = new AckWaiters(server, this.replicas, persistence.aof, () => turnEnd.requestAcks());
     server.divergenceListeners.push(() => {
       // The writes of a replica's own clients are not in its stream.
@@ -142,7 +146,7 @@ export class Replication {
     });
     persistence.aof.durableListeners.push(() => turnEnd.noteProgress());
     persistence.aof.openListeners.push(() => this.ownRole.effects.updateSink());
-    const announcement = new Announcement(server);
+    const announcement = new Announcement(server, this.misdirectedClients);
     server.closeListeners.push(() => announcement.cancel());
     const roleChanger = this.roleChanger(announcement);
     this.failover = new CoordinatedFailover(server, this.replicas, roleChanger);
@@ -183,6 +187,10 @@ export class Replication {
     this.register();
     // The role must be known before the dataset is loaded, because a replica does not delete expired keys.
     if (server.config.values.replicaof !== null) this.ownRole.effects.beginReplica();
+  }
+
+  get misdirectedClients(): MisdirectedClients {
+    return this.ownRole.effects.misdirectedClients;
   }
 
   /** This server's role as a replica; null for a master. */

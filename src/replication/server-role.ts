@@ -167,6 +167,7 @@ export class ServerRole {
     const group = this.context.group();
     const wasMaster = this.replicaRole === null;
     if (wasMaster) {
+      server.administration?.beforeDemotion?.();
       server.log.notice(
         'Before turning into a replica, using my own master parameters to synthesize a cached master: ' +
           'I may be able to synchronize with the new master with just a partial transfer.',
@@ -191,6 +192,7 @@ export class ServerRole {
     if (isSameMaster) this.context.guard.noteMoved();
     else this.context.guard.begin(false);
     this.startRole(target, resume, staleSinceMs);
+    if (wasMaster) this.effects.misdirectedClients.onDemoted();
     if (wasMaster && group.isEnabled) this.formerClients.onDemoted();
   }
 

@@ -7,7 +7,12 @@ import { LoginSource, type LoginFlags } from '../cli/logins.js';
 import { parseAddress } from '../client/address.js';
 import type { Platform } from '../platform/platform.js';
 import { readMembersFile } from '../serve/addresses/members-file.js';
-import { addressOf, parseMemberName, type MemberName } from '../serve/model/member-list.js';
+import {
+  addressOf,
+  HIGHEST_MEMBER_PORT,
+  parseMemberName,
+  type MemberName,
+} from '../serve/model/member-list.js';
 import { changeLog } from './change-log.js';
 import {
   bracketed,
@@ -29,11 +34,15 @@ interface AddressFlags extends LoginFlags {
 const ADDRESS_OPTIONS = ['sentinel', 'cluster', 'server'];
 const TARGET_OPTIONS = [...ADDRESS_OPTIONS, 'toFile'];
 
-/** @param named the kind of instance that `-h` names. A member is the command's argument. */
+/**
+ * @param named the kind of instance that `-h` names. A member is the command's argument.
+ * @param acceptsSentinels an address whose port is too high for a member is taken for a sentinel's
+ */
 export function addAddressOptions(
   command: Command,
   platform: Platform,
   named: 'member' | 'sentinel',
+  acceptsSentinels = false,
 ): Command {
   const given: GivenAddress[] = [];
   if (named === 'member')
@@ -56,7 +65,9 @@ export function addAddressOptions(
     command.on(`option:${name}`, (text: string) => given.push(givenAddress(text)));
   return command.hook('preAction', () => {
     const hasTarget = TARGET_OPTIONS.some((name) => command.getOptionValue(name) !== undefined);
-    const addresses = hasTarget ? given : (useTyped(command, named) ?? useListed(command, platform, named));
+    const addresses = hasTarget
+      ? given
+      : (useTyped(command, named, acceptsSentinels) ?? useListed(command, platform, named));
     if (addresses.some(({ hasTls }) => hasTls)) command.setOptionValue('tls', true);
     useDefaultAuthority(command, platform);
     if (command.name() === 'restore' && addresses.some(({ database }) => database))
@@ -72,14 +83,23 @@ export function membersOf(command: Command): MemberName[] {
 }
 
 /** Null if the command line names nothing. */
-function useTyped(command: Command, named: 'member' | 'sentinel'): GivenAddress[] | null {
+function useTyped(
+  command: Command,
+  named: 'member' | 'sentinel',
+  acceptsSentinels: boolean,
+): GivenAddress[] | null {
   const { h: host, p: port, u: url } = command.opts<AddressFlags>();
   const texts = [command.args.at(0), url, host && bracketed(host)].filter((text) => text !== undefined);
   if (texts.length === 0 && port === undefined) return null;
   if (texts.length > 1) command.error('error: a member is named twice; leave out -h or -u');
   const addresses = givenAddresses(texts.at(0) ?? LOCAL_HOST);
   if (addresses.length === 0) command.error('error: the address is empty');
-  if (named === 'member') command.args = addresses.map(({ address }) => parseMemberName(address, port));
+  const areSentinels =
+    acceptsSentinels &&
+    addresses.some(({ address }) => (parseAddress(address, port)?.port ?? 0) > HIGHEST_MEMBER_PORT);
+  command.args = [];
+  if (named === 'member' && !areSentinels)
+    command.args = addresses.map(({ address }) => parseMemberName(address, port));
   else
     command.setOptionValue(
       'sentinel',

@@ -172,10 +172,15 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
   }
   for (const { name: addr, state, addresses } of status.served ?? []) {
     const answers = addresses.every((address) => readings.byAddress.get(address)?.answer);
-    const works = answers && !FAULTS.includes(state);
+    const works = state === 'overloaded' || (answers && !FAULTS.includes(state));
     scrape.add('vedette_member_up', 'The member answers with all its parts, and its files work.', works, {
       addr,
     });
+  }
+  for (const [addr, { cause, command, client }] of readings.overloads ?? []) {
+    // With its port each connection would make a new series.
+    const labels = { addr, cause, command, client: client.replace(/:[0-9]+( .*)?$/, '') };
+    scrape.add('vedette_overloaded', 'The clients of the server wait, mostly for this command.', 1, labels);
   }
   for (const { address: addr, lagBytes } of status.members) {
     const answer = readings.byAddress.get(addr)?.answer ?? null;

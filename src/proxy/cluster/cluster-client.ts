@@ -70,7 +70,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.close();
   }
 
-  onData(chunk: Buffer): void {
+  onInput(chunk: Buffer): void {
     const { queue } = this;
     if (this.isClosed) return;
     if (this.isStopping && (this.dropsInput || !this.expectsMore)) {
@@ -126,6 +126,11 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.replies.trim();
     if (this.queue.takeUploadProgress()) this.lanes.latest?.upstream.usableLeg?.sender.ping();
     for (const lane of this.lanes.all) lane.tick();
+    if (
+      this.hasAbandonedReads &&
+      this.lanes.all.some(({ upstream }) => upstream.leg?.watch.isQueued === true)
+    )
+      this.close();
     if (this.isClosed) return;
     this.dispatcher.review();
     this.router.tick();

@@ -47,9 +47,13 @@ export interface MemberSettings extends AccessSettings {
   readonly shardLabel: string;
   /** `--clients-without-password` */
   readonly isOpenToClients?: boolean;
+  /** `--discovery-without-password` */
+  readonly isDiscoveryOpen?: boolean;
   /** `--refuse-when-cut-off` */
   readonly refusesWhenCutOff?: boolean;
   readonly downAfterMs: number;
+  /** How long one command may run. Absent if it has no more time than any other silence. */
+  readonly busyTimeoutMs?: number;
   /** Without `--down-after` a master whose whole machine is silent is replaced sooner (silence/). */
   readonly watchesMachines?: boolean;
   readonly maxMemoryBytes: number;

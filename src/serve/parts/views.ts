@@ -9,6 +9,7 @@ import { parseRecord, type GroupRecord } from '../../failover/durable/group-reco
 import { parseTerm } from '../../failover/durable/term.js';
 import { readWait } from '../../failover/durable/wait.js';
 import { listedReplicas } from '../../monitoring/reading/member-text.js';
+import type { OverloadReport } from '../../monitoring/model/overload.js';
 import { parseJson } from '../../platform/json-shapes.js';
 import { isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
 import type { ServerView, ServerWait } from '../model/report.js';
@@ -99,6 +100,12 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
   return { shared, revision: Number(revision), info, record, replicas, nodes, slowLog };
 }
 
+export function queueOverloadIn(info: InfoFields): OverloadReport | undefined {
+  const [command, client] = [info.get('overload_command'), info.get('overload_client')];
+  if (command === undefined || client === undefined) return undefined;
+  return { cause: 'queue', command, client, sinceMs: Number(info.get('overload_since_ms')) };
+}
+
 /** The view of any server, from its reply to INFO. */
 export function readInfo(reply: Reply): ServerView | null {
   return readServer([[0, reply]])?.shared ?? null;
@@ -110,8 +117,11 @@ export function outsideReplicasOf(
   members: readonly MemberName[],
 ): HostAndPort[] | undefined {
   const known = [...members, ...(shared.recorded ?? [])];
+  const ofMembers = info.get('replicas_of_members')?.split(',') ?? [];
   const outside = [...listedReplicas(info)]
-    .flatMap(([text, fields]) => (fields.get('state') === 'online' ? (parseAddress(text) ?? []) : []))
+    .flatMap(([text, fields]) =>
+      fields.get('state') === 'refusing' || ofMembers.includes(text) ? [] : (parseAddress(text) ?? []),
+    )
     .filter((address) => !known.includes(nameAt(address, 'server')));
   return outside.length === 0 ? undefined : outside;
 }

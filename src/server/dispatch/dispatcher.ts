@@ -182,7 +182,7 @@ export class Dispatcher {
       !command.isTimedInRuns ||
       client.suspectCommands > 0 ||
       request.end - request.start > QUICK_REQUEST_BYTES;
-    const isWatched = mayStall && server.stalls.begin(client, command);
+    const isWatched = mayStall && server.stalls.begin(client, command, request);
     if (server.heldReplies.sparesPlainReplies) this.executeForGroup(client, command, request);
     else this.execute(client, command, request);
     if (isWatched) server.stalls.end();
@@ -436,6 +436,7 @@ export class Dispatcher {
   propagateUnit(client: Client, separate: boolean): void {
     const { server } = this;
     if (client.replay !== null && client.replay.failure !== null) server.propagation.discardUnit();
+    server.stalls.noteBytes(server.propagation.sizeBytes);
     server.propagation.endUnit(separate);
     client.lastWriteOffset = server.replicationOffset;
     client.lastLogPosition = server.logPosition;

@@ -20,6 +20,7 @@ import type {
 } from '../../serve/model/settings.js';
 import { passwordHash, passwordToken } from '../../serve/model/users.js';
 import { askMember, type Order } from '../../serve/peers/protocol.js';
+import { DEFAULT_BUSY_TIMEOUT_MS } from '../../serve/times.js';
 import type { ClockPlan } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { SimulatedWorld } from '../world/simulated-world.js';
@@ -47,6 +48,7 @@ export interface ServedOptions {
   /** Whether `--bind` names the machine's address. Otherwise the member listens on all. */
   readonly bindsOwnAddress?: boolean;
   readonly isOpenToClients?: boolean;
+  readonly isDiscoveryOpen?: boolean;
   readonly refusesWhenCutOff?: boolean;
   readonly maxMemoryBytes?: number;
   readonly zone?: string;
@@ -55,6 +57,8 @@ export interface ServedOptions {
   readonly downAfterMs?: number;
   /** As without `--down-after`. */
   readonly watchesMachines?: boolean;
+  /** By default as for the flag: 30 s with `watchesMachines`, and none without. */
+  readonly busyTimeoutMs?: number;
   readonly directives?: readonly string[];
   /** The machine of `--replicate-from`. */
   readonly source?: string;
@@ -307,11 +311,14 @@ export class ServedWorld {
       machineAddresses: [process.host.address],
       directory: DIRECTORY,
       isOpenToClients: options.isOpenToClients,
+      isDiscoveryOpen: options.isDiscoveryOpen,
       refusesWhenCutOff: options.refusesWhenCutOff,
       zone: options.zone ?? '',
       shardLabel: options.shardLabel ?? '',
       downAfterMs: options.downAfterMs ?? 1000,
       watchesMachines: options.watchesMachines,
+      busyTimeoutMs:
+        options.busyTimeoutMs ?? (options.watchesMachines === true ? DEFAULT_BUSY_TIMEOUT_MS : undefined),
       maxMemoryBytes: options.maxMemoryBytes ?? 2 ** 30,
       isMaxMemoryGiven: options.maxMemoryBytes !== undefined,
       tlsFiles: null,
