@@ -34,6 +34,8 @@ const RANGES: Readonly<Record<KnobName, readonly [least: number, most: number]>>
   'message-backlog-size': [16 * KIB, 32 * KIB],
   clientEarlyFlushBytes: [8, 4 * KIB],
   clientReadAheadBytes: [16, 4 * KIB],
+  clientQueuedReadAheadBytes: [16, KIB],
+  streamWindowBytes: [4 * KIB, 64 * KIB],
   streamBatchBytes: [1, KIB],
   streamPieceBytes: [64, 4 * KIB],
   streamInterleavedBytes: [1, 256],
