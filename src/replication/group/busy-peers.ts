@@ -3,9 +3,7 @@
  * has read nothing. That only delays suspicion. It extends no lease and acknowledges nothing, so safety does not depend on it.
  */
 import type { Server } from '../../server/server.js';
-
-/** Longer than any timeout that counts from a report. */
-const REPORT_MEMORY_MS = 3_600_000;
+import { BUSY_REPORT_MEMORY_MS } from './times.js';
 
 export class BusyPeers {
   /** By member name or node id. All times here are on the steady clock. */
@@ -19,7 +17,8 @@ export class BusyPeers {
   noteReport(peers: readonly string[], ageMs: number): void {
     const { reportedAtMs } = this;
     const nowMs = this.server.steadyClock.nowMs();
-    for (const [peer, atMs] of reportedAtMs) if (nowMs - atMs > REPORT_MEMORY_MS) reportedAtMs.delete(peer);
+    for (const [peer, atMs] of reportedAtMs)
+      if (nowMs - atMs > BUSY_REPORT_MEMORY_MS) reportedAtMs.delete(peer);
     for (const peer of peers) reportedAtMs.set(peer, nowMs - ageMs);
     this.onReport();
   }

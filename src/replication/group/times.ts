@@ -14,3 +14,5 @@ export const LATE_REPLY_MS = BATCH_MS / 10;
 export const SLOW_WRITE_WINDOW_MS = 30;
 /** Slow writes are accounted for in steps of at least this time. */
 export const SLOW_WRITE_SAMPLE_MS = 4;
+/** The report that a peer is busy is kept for longer than any timeout that counts from it. */
+export const BUSY_REPORT_MEMORY_MS = 3_600_000;

@@ -251,7 +251,10 @@ export class ServerProcess {
     const isStarting = error !== null && 'code' in error && error.code === 'ECONNREFUSED';
     if (error === null) this.lastComplaint = this.view === null ? this.lastComplaint : '';
     else if (isWorking)
-      this.complain('The server runs or replays a slow command, and answers afterwards.', 'notice');
+      this.complain(
+        'The server replays slow writes or runs a slow command, and answers afterwards.',
+        'notice',
+      );
     else if (!isStarting)
       this.complain(
         `The server does not answer: ${reasonOf(error)}`,
