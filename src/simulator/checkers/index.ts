@@ -98,8 +98,8 @@ export function installCheckers(scene: Scene): void {
   checkLinearizable(scene);
   checkBlockedReads(scene);
   checkAbandonedWrites(scene);
-  checkEachCommandOnce(scene);
   checkSplitReplies(scene);
+  checkEachCommandOnce(scene);
   checkReplyTags(scene);
   checkEachMessageOnce(scene);
   checkAvailability(scene);
