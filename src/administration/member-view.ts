@@ -87,8 +87,7 @@ export class MemberView {
     const status = this.server.persistenceStatus;
     const info = new InfoWriter();
     info.field('run_id', this.server.runId);
-    info.field('promised_to', this.replication.group.promised.owner);
-    info.field('replicas_of_members', this.replicasOfMembers.join());
+    for (const [name, value] of Object.entries(this.discoveryFacts)) info.field(name, value);
     info.field('loading', status.loading?.isAsync === false);
     if (status.loading !== null) {
       info.field('loading_total_bytes', status.loading.totalBytes);
@@ -103,11 +102,14 @@ export class MemberView {
     return this.server.info.render(['replication']) + info.toString();
   }
 
-  /** A member's login hides its connection. That also identifies a member that is joining or leaving, and is in no list. */
-  private get replicasOfMembers(): string[] {
-    return [...this.replication.replicas.all()]
+  /** For the port for Sentinel clients; INFO does not have these. */
+  private get discoveryFacts(): Record<string, string> {
+    const { group, replicas } = this.replication;
+    // A member's login hides its connection. That also identifies a member that is joining or leaving, and is in no list.
+    const ofMembers = [...replicas.all()]
       .filter(({ client }) => client.isHidden)
       .map(({ address, port }) => formatAddress({ host: address, port }));
+    return { promised_to: group.promised.owner, replicas_of_members: ofMembers.join() };
   }
 
   /** INFO does not have these. They only travel along, and end no wait. */
