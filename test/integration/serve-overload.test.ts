@@ -8,11 +8,10 @@ import { ServedMembers } from '../support/served-members.mjs';
 
 const MEMBERS = [1, 2, 3];
 const CLIENTS = 200;
-/** Takes 25 ms on any machine, so that the burst lasts longer than a master may be silent. */
+/** Takes 25 ms of CPU time on any machine, so that the burst lasts longer than a master may be silent. */
 const SLOW_INCREMENT = `
-  local function now() local time = redis.call('TIME') return time[1] * 1e6 + time[2] end
-  local finish = now() + 25000
-  while now() < finish do end
+  local finish = os.clock() + 0.025
+  while os.clock() < finish do end
   return redis.call('INCR', KEYS[1])`;
 
 // Other systems have only one loopback address.
