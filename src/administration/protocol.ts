@@ -2,6 +2,7 @@
  * The command with which a member talks to its own server.
  *
  * - `MEMBER TELL json` carries an {@link Instruction}, and the reply is a {@link ServerStatus}. An instruction may be repeated.
+ * - `MEMBER ANNOUNCED masters` says that the ports for Sentinel clients name other masters than before.
  * - `MEMBER WAIT revision` replies when the status has another revision, at the next TELL on its connection, or after `LONGEST_WAIT_MS`.
  * - `MEMBER SILENT address` says that the machine of the master or only replica at this address is silent. An empty address takes that back.
  * - `MEMBER BUSY json` carries a {@link BusyNotice}, and `MEMBER LIMITS json` the {@link CommandLimits}.

@@ -48,6 +48,7 @@ export interface ServedOptions {
   /** Whether `--bind` names the machine's address. Otherwise the member listens on all. */
   readonly bindsOwnAddress?: boolean;
   readonly isOpenToClients?: boolean;
+  readonly isDiscoveryOpen?: boolean;
   readonly refusesWhenCutOff?: boolean;
   readonly maxMemoryBytes?: number;
   readonly zone?: string;
@@ -126,6 +127,7 @@ export class ServedWorld {
     try {
       const member = new Member(this.surroundingsOf(host, process), this.settingsOf(host, machine), end);
       machine.member = member;
+      this.parts.proxyOwners.set(host, member);
       process.processes.onSignal('SIGTERM', () => member.stop());
       member.start();
     } catch (error) {
@@ -141,6 +143,7 @@ export class ServedWorld {
     const front = new Front(this.surroundingsOf(host, process), access, parseMemberName(host), () =>
       process.exit(0),
     );
+    this.parts.proxyOwners.set(host, front);
     front.start();
     return front;
   }
@@ -308,6 +311,7 @@ export class ServedWorld {
       machineAddresses: [process.host.address],
       directory: DIRECTORY,
       isOpenToClients: options.isOpenToClients,
+      isDiscoveryOpen: options.isDiscoveryOpen,
       refusesWhenCutOff: options.refusesWhenCutOff,
       zone: options.zone ?? '',
       shardLabel: options.shardLabel ?? '',

@@ -9,18 +9,33 @@ import { drawTimes, serversOf, withFaults, type Family } from './family.js';
 
 export const proxy: Family = {
   name: 'proxy',
-  // Only on request, because its clients make a run slower.
-  share: 0,
+  // Its clients make a run several times slower.
+  share: 0.2,
   add(plan, random) {
     if (plan.kind === 'replication') return plan;
     const faults = Array.from({ length: between(random, 2, 8) }, () => drawFault(random, plan));
     if (plan.kind === 'cluster') pushAll(faults, drawBreaksInMoves(random, plan));
     return withFaults(
-      { ...plan, proxyClients: between(random, 1, 3), subscribers: 'may be closed', hasBlockedReader: true },
+      {
+        ...(plan.kind === 'cluster' && random.chance(0.5) ? withDurableShards(plan) : plan),
+        proxyClients: between(random, 1, 3),
+        subscribers: 'may be closed',
+        hasBlockedReader: true,
+        hasBurstClient: true,
+        // Short pauses meet more races in one run, and long ones leave time for more seeds.
+        proxyThinkMs: random.chance(0.15) ? plan.workload.thinkMs : Math.ceil(plan.chaosMs / 80),
+      },
       faults,
     );
   },
 };
+
+/** Subscribers outlast a failover only if every shard is durable. */
+function withDurableShards(plan: ClusterPlan): ClusterPlan {
+  const { topology, durability } = plan;
+  const replicas = topology.replicas.map((count) => Math.max(count, durability?.acknowledgements ?? 0));
+  return { ...plan, topology: { ...topology, replicas } };
+}
 
 function drawFault(random: SeededRandom, plan: SentinelPlan | ClusterPlan): Fault {
   const times = drawTimes(random, plan);
