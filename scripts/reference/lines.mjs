@@ -84,7 +84,7 @@ export const LINES = {
     ],
     STALLED: [
       'no effect',
-      'proxy: the server was lost [while it ran the command](proxy.md#a-command-that-stalls-the-master); a transaction gets `EXECABORT`',
+      'member: the same call has recently [exceeded `--busy-timeout`](member.md#a-server-that-is-stuck); proxy: the server was lost [while it ran the command](proxy.md#a-command-that-stalls-the-master); a transaction gets `EXECABORT`',
     ],
     INCOMPLETE: [
       'unknown',
