@@ -3,6 +3,7 @@ import { encodeCommand } from '../../resp/command-writer.js';
 import { withServerCursor } from '../commands/cursors.js';
 import { Kind } from '../commands/kinds.js';
 import { replyModeIn } from '../commands/reply-mode.js';
+import { markerFor, unsubscribedChannelOf } from '../commands/shard-unsubscribe.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import type { Conversation } from '../state/conversation.js';
 import { withReceiverId, type Place } from '../state/tracking.js';
@@ -25,6 +26,13 @@ export function rewritten(
       const receiver = peer.receiverNamedIn(args);
       if (receiver === null) return null;
       return encodeCommand(withReceiverId(args, receiver === peer ? link : receiver.place));
+    }
+    case Kind.Subscription: {
+      const { lane, state } = conversation;
+      // Only nodes end subscriptions by themselves, and not those of a feed.
+      const channel = lane === null || state.place !== null ? null : unsubscribedChannelOf(command);
+      if (channel === null) return null;
+      return encodeCommand(['sunsubscribe', channel, markerFor(channel, state.subscriptions.ssubscribe)]);
     }
     case Kind.ReplyMode:
       return replyModeIn(argumentsOf(command)) === undefined ? null : REPLY_ON;

@@ -164,6 +164,21 @@ describe('in front of a cluster the client is disconnected', () => {
   });
 });
 
+it.each([2, 3])('a SUNSUBSCRIBE that crosses the move of its slot shifts no reply in RESP%i', (protocol) => {
+  const cluster = new ProxiedCluster({ replicas: 0 });
+  const client = cluster.connect();
+  client.pipeline(`HELLO ${protocol}`, 'MSET {f}1 one {f}2 two', 'SSUBSCRIBE b');
+  const heal = cluster.network.partitionOneWay(['proxy'], ['m1']);
+  client.send('SUNSUBSCRIBE b', 'GET {f}1', 'GET {f}2');
+  cluster.world.advance(5);
+  cluster.moveWhole('b', 'm2');
+  cluster.world.until(() => cluster.ownerOf('b') === 'm2');
+  cluster.world.advance(5);
+  heal();
+  expect(client.take(3).slice(1)).toEqual(['one', 'two']);
+  expect(client.pipeline('GET {f}1', 'SPUBLISH b text')).toEqual(['one', 0]);
+});
+
 it('a sequence agrees with a plain list of all commands', () => {
   const step = fc.tuple(fc.constantFrom('client', 'rewritten', 'own', 'reply', 'reply'), fc.nat(50));
   fc.assert(

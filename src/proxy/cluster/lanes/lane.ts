@@ -5,6 +5,7 @@
 import { encodeCommand } from '../../../resp/command-writer.js';
 import { isBlocking, Kind } from '../../commands/kinds.js';
 import { isScriptCall, mayFollowEffect, refusalOf, RefusalJudge } from '../../commands/refusals.js';
+import { unsubscribedChannelOf } from '../../commands/shard-unsubscribe.js';
 import type { ProxyContext } from '../../context.js';
 import { argumentsOf } from '../../framing/command-scanner.js';
 import { errorTextOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
@@ -257,7 +258,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     const ended = this.isForcedUnsubscription(bytes) ? confirmationIn(bytes)?.channel : undefined;
     if (ended === undefined) return this.owner.onMessage(this, bytes);
     if (ended !== null) this.state.subscriptions.ssubscribe.delete(ended);
-    this.owner.onShardChannelsLost();
+    if (ended !== this.unsubscribingChannel) this.owner.onShardChannelsLost();
   }
 
   onNewLink(): void {
@@ -274,21 +275,30 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   }
 
   isForcedUnsubscription(reply: Buffer): boolean {
-    const { queue, state } = this;
+    const { state } = this;
     // A node leaves a feed its shard channels when their slots move.
     if (state.place !== null) return false;
     const type: ReplyType = reply[0];
-    const mayBeOne = type === ReplyType.Push || (type === ReplyType.Array && state.isSubscribed);
+    const leaving = this.unsubscribingChannel;
+    const mayBeOne =
+      type === ReplyType.Push || (type === ReplyType.Array && (state.isSubscribed || leaving !== null));
     const confirmation = mayBeOne ? confirmationIn(reply) : null;
     if (confirmation?.family !== 'ssubscribe' || confirmation.isSubscribed) return false;
-    if (queue.head === queue.sent || queue.kindOf(queue.head) !== Kind.Subscription) return true;
-    const [name, channel] = argumentsOf(queue.bytesOf(queue.head));
-    return name !== 'sunsubscribe' || channel !== confirmation.channel;
+    // Only the confirmation of its marker answers a SUNSUBSCRIBE (commands/shard-unsubscribe.ts).
+    const { channel } = confirmation;
+    return leaving === null || channel === leaving || state.subscriptions.ssubscribe.has(channel ?? '');
   }
 
   /** A client that is busy with other shards is not idle. */
   outlasts(purpose: string): boolean {
     return IDLE_PURPOSE.test(purpose) && !this.owner.isLatest(this);
+  }
+
+  /** The channel of the SUNSUBSCRIBE that the next reply is for; null if it is for something else. */
+  private get unsubscribingChannel(): string | null {
+    const { queue } = this;
+    if (queue.head === queue.sent || queue.kindOf(queue.head) !== Kind.Subscription) return null;
+    return unsubscribedChannelOf(queue.bytesOf(queue.head));
   }
 
   private get fenceCommand(): Buffer {
