@@ -58,3 +58,8 @@ export function isLinkLocal(address: string): boolean {
 export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }
+
+/** A connection to this host stays on the machine that opens it. */
+export function leadsToOwnMachine(host: string): boolean {
+  return isLoopbackHost(host) || isWildcard(host);
+}

@@ -1,7 +1,7 @@
 /** Predicts the failover of a master by its sentinels. Each sentinel may be elected, so each one's choice is made. Pure. */
 import { PASSED, type CheckResult } from '../../failover/checks.js';
 import { rankReplicas, type Ranking, type ReplicaFacts } from '../../failover/replica-ranking.js';
-import { isLoopbackHost } from '../../platform/numeric-address.js';
+import { leadsToOwnMachine } from '../../platform/numeric-address.js';
 import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
 import type { SentinelView } from '../reading/reading.js';
 import {
@@ -143,7 +143,7 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
 function hasOtherAddress(voter: Peer, { name, fields }: SentinelView): boolean {
   const own = viewOf(voter, name)?.fields;
   if (own === undefined || own.get('runid') !== fields.get('runid')) return false;
-  return isLoopbackHost(own.get('ip') ?? '') !== isLoopbackHost(fields.get('ip') ?? '');
+  return leadsToOwnMachine(own.get('ip') ?? '') !== leadsToOwnMachine(fields.get('ip') ?? '');
 }
 
 /** A member of a durable group follows a new master without an order, except in release 0.1.0. */

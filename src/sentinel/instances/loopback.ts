@@ -1,10 +1,10 @@
 /** A loopback address leads to another server on each machine, so a sentinel must not give one to a remote replica. */
-import { isLoopbackHost } from '../../platform/numeric-address.js';
+import { leadsToOwnMachine } from '../../platform/numeric-address.js';
 import type { InstanceAddress } from './address.js';
 import type { Instance } from './instance.js';
 
 export function isLoopback({ host, ip }: InstanceAddress): boolean {
-  return isLoopbackHost(ip === '' ? host : ip);
+  return leadsToOwnMachine(ip === '' ? host : ip);
 }
 
 /** A connection within one machine has the same address at both ends. False while there is no connection. */
@@ -18,5 +18,5 @@ export function isUnreachableFrom(
   target: InstanceAddress,
   byName: boolean,
 ): boolean {
-  return (byName ? isLoopbackHost(target.host) : isLoopback(target)) && isRemote(server);
+  return (byName ? leadsToOwnMachine(target.host) : isLoopback(target)) && isRemote(server);
 }

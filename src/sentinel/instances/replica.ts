@@ -1,7 +1,7 @@
 /** A replica of a monitored master. */
 import type { Testimony } from '../../failover/early-suspicion.js';
 import type { DurableData, ReplicaFacts } from '../../failover/replica-ranking.js';
-import { isLoopbackHost } from '../../platform/numeric-address.js';
+import { leadsToOwnMachine } from '../../platform/numeric-address.js';
 import { toLowerAscii } from '../../resp/ascii.js';
 import { replicationIdsOf } from './group-lineage.js';
 import { addressOf, isAddress, joinHostPort, type InstanceAddress } from './address.js';
@@ -86,7 +86,7 @@ export class Replica extends ServerInstance {
   /** Another candidate is on another machine, and could not follow this one at its loopback address. */
   get isUnreachableForOthers(): boolean {
     return (
-      isLoopbackHost(this.host) &&
+      leadsToOwnMachine(this.host) &&
       [...this.master.replicas.values()].some(
         (other) => isRemote(other) && !other.suspected && other.priority !== 0,
       )

@@ -2,6 +2,8 @@
 import { expect, test } from 'vitest';
 import { assess } from '../../../src/monitoring/model/assess.js';
 import { Survey } from '../../../src/monitoring/reading/survey.js';
+import { addressOf as instanceAt } from '../../../src/sentinel/instances/address.js';
+import { isUnreachableFrom } from '../../../src/sentinel/instances/loopback.js';
 import { basicServerLines } from '../../../src/simulator/world/simulated-sentinels.js';
 import { printed } from '../../support/printed-status.js';
 import { SENTINEL_PORT, SentinelWorld } from '../../support/sentinel-world.js';
@@ -125,3 +127,12 @@ test('a sentinel that finds itself among the known ones names the copied lines',
   }));
   expect(warningsAt(world, 'b')).toEqual([expect.stringMatching(/is this sentinel itself.*copied/)]);
 });
+
+test.each(['0.0.0.0', '::'])(
+  'the wildcard %s is as useless to a remote replica as a loopback address',
+  (ip) => {
+    const remote = { address: instanceAt('10.0.0.2', 6379), link: { isUp: true, localAddress: '10.0.0.1' } };
+    for (const byName of [false, true])
+      expect(isUnreachableFrom(remote as never, instanceAt(ip, 6379), byName)).toBe(true);
+  },
+);

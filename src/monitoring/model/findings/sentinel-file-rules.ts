@@ -1,15 +1,16 @@
 /** Findings about common mistakes in `sentinel.conf`. */
+import { leadsToOwnMachine } from '../../../platform/numeric-address.js';
 import { listed } from '../../format.js';
-import { addressIn } from '../../reading/member-text.js';
+import { addressIn, partsOf } from '../../reading/member-text.js';
 import { viewOf } from '../sentinel-views.js';
-import { compareAddresses, LOOPBACK, machineOf } from '../topology.js';
+import { compareAddresses } from '../topology.js';
 import type { Observation, Rule, Scene } from './rule.js';
 import { advice } from './shell.js';
 
 export const SENTINEL_FILE_RULES: readonly Rule[] = [loopbackMasters, copiedFiles];
 
 function isLoopback(address: string): boolean {
-  return machineOf({ address }) === LOOPBACK;
+  return leadsToOwnMachine(partsOf(address).host);
 }
 
 function* loopbackMasters({ groups }: Scene): Iterable<Observation> {
