@@ -49,6 +49,8 @@ export interface MemberSettings extends AccessSettings {
   readonly isOpenToClients?: boolean;
   /** `--discovery-without-password` */
   readonly isDiscoveryOpen?: boolean;
+  /** For INFO and SLAVEOF at the replicas that belong to no member. */
+  readonly externalReplicaLogin?: Credentials;
   /** `--refuse-when-cut-off` */
   readonly refusesWhenCutOff?: boolean;
   readonly downAfterMs: number;

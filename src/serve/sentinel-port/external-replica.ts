@@ -1,6 +1,6 @@
 /**
  * One replica that belongs to no member: its state from INFO, and the order to follow a master.
- * The connection has no login, because any user with the right to replicate can announce an address, and would learn it.
+ * It never gets a login of the group, because any user with the right to replicate can announce an address, and would learn it.
  */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import { KeptConnection } from '../../client/kept-connection.js';
@@ -47,7 +47,7 @@ export class ExternalReplica {
     this.connection = new KeptConnection(
       { timers: platform.timers, network },
       this.address,
-      {},
+      context.settings.externalReplicaLogin ?? {},
       COMMAND_TIMEOUT_MS,
     );
     this.probe();
@@ -106,7 +106,13 @@ export class ExternalReplica {
   private probe(): void {
     this.timer?.cancel();
     this.timer = null;
-    this.connection.open().ask(['INFO'], (_error, reply) => this.take(reply), COMMAND_TIMEOUT_MS);
+    this.connection
+      .open()
+      .ask(
+        ['INFO'],
+        (error, reply) => this.take(error instanceof ReplyError ? error : reply),
+        COMMAND_TIMEOUT_MS,
+      );
   }
 
   private take(reply: Reply): void {
@@ -132,15 +138,16 @@ export class ExternalReplica {
     if (listedBy === null || source === null || this.hasCheckedAlias || !isConnected) return;
     this.hasCheckedAlias = true;
     // After a restart with an unchanged file it uses its first address again.
-    if (!this.aliases.has(listedBy) || nameAt(source, 'server') !== listedBy) this.aliases.set(listedBy, formatAddress(source));
+    if (!this.aliases.has(listedBy) || nameAt(source, 'server') !== listedBy)
+      this.aliases.set(listedBy, formatAddress(source));
   }
 
   private warnIfRefused(reply: Reply): void {
     if (!(reply instanceof ReplyError) || ['BUSY', 'LOADING', this.lastWarning].includes(reply.code)) return;
     this.lastWarning = reply.code;
     this.context.log.warning(
-      `The external replica ${this.name} will not follow a failover. Members send it INFO and SLAVEOF without a login, ` +
-        `and it replies: ${reply.message.slice(0, 100)}`,
+      `The external replica ${this.name} will not follow a failover. It must accept INFO and SLAVEOF from the members ` +
+        `(see --external-replica-password), but replies: ${reply.message.slice(0, 100)}`,
     );
   }
 }

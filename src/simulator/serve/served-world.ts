@@ -49,6 +49,7 @@ export interface ServedOptions {
   readonly bindsOwnAddress?: boolean;
   readonly isOpenToClients?: boolean;
   readonly isDiscoveryOpen?: boolean;
+  readonly externalReplicaLogin?: MemberSettings['externalReplicaLogin'];
   readonly refusesWhenCutOff?: boolean;
   readonly maxMemoryBytes?: number;
   readonly zone?: string;
@@ -312,6 +313,7 @@ export class ServedWorld {
       directory: DIRECTORY,
       isOpenToClients: options.isOpenToClients,
       isDiscoveryOpen: options.isDiscoveryOpen,
+      externalReplicaLogin: options.externalReplicaLogin,
       refusesWhenCutOff: options.refusesWhenCutOff,
       zone: options.zone ?? '',
       shardLabel: options.shardLabel ?? '',

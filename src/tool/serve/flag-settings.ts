@@ -173,6 +173,7 @@ export function memberSettings(
     machineName: flags.machine,
     isOpenToClients: flags.clientsWithoutPassword,
     isDiscoveryOpen: flags.discoveryWithoutPassword,
+    externalReplicaLogin: credentialsFromText(flags.externalReplicaUser, flags.externalReplicaPassword, true),
     refusesWhenCutOff: flags.refuseWhenCutOff,
     shardLabel: flags.shard ?? '',
     downAfterMs: flags.downAfter ?? DEFAULT_DOWN_AFTER_MS,

@@ -36,6 +36,8 @@ export interface ServeFlags {
   readonly passwordFile?: string;
   readonly clientsWithoutPassword?: true;
   readonly discoveryWithoutPassword?: true;
+  readonly externalReplicaUser?: string;
+  readonly externalReplicaPassword?: string;
   readonly cert?: string;
   readonly certKey?: string;
   readonly cacert?: string;
@@ -171,6 +173,8 @@ function optionGroups(): Record<string, Option[]> {
         'let clients in without a login; members, orders and the page still need the password',
       ),
       new Option('--discovery-without-password', 'let Sentinel clients find the master without a login'),
+      new Option('--external-replica-password <text>', 'the login for repointing replicas outside the group'),
+      new Option('--external-replica-user <name>', 'its user (default: default)'),
       new Option('--cert <file>', "use TLS for all connections, with this member's certificate"),
       new Option('--cert-key <file>', 'its private key'),
       new Option('--cacert <file>', "the authority of the members' certificates"),

@@ -135,3 +135,18 @@ test('one that refuses the members is named in the log, gets no login, and block
   ).toEqual(['replica x:6379 will not follow', 'replica y:6379 will not follow']);
   expect(world.parts.service('x').server.statistics.aclDeniedAuth).toBe(0);
 });
+
+test('with a login for them, protected and open ones follow, and a wrong password is named', () => {
+  const options = { ...THREE, externalReplicaLogin: { password: 'word', isOptional: true } as const };
+  const world = withReplicas(
+    { x: ['requirepass word'], y: ['requirepass other'], z: [] },
+    formed(options, new ServedWorld({}, 'notice')),
+  );
+  world.kill('a');
+  const master = successor(world);
+  call(world, master, 'SET', 'key', 'new');
+  world.advance(3000);
+  const hasKey = (host: string) => world.parts.service(host).server.keyspace.databases[0].exists('key');
+  expect(['x', 'y', 'z'].map(hasKey)).toEqual([true, false, true]);
+  expect(world.machine(master).process.output.join('\n')).toMatch(/y:6379 will not follow.*WRONGPASS/);
+});

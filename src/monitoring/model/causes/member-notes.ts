@@ -67,7 +67,7 @@ function outsidersIn({ topology: { outsiders = [] } }: Scene): Draft[] {
   const unlinked = {
     title: 'An external replica has no link to the master',
     reason:
-      'It serves stale data meanwhile. The members repoint it only if it accepts INFO and SLAVEOF without a login.',
+      'It serves stale data meanwhile. If it needs a login, the members repoint it only with --external-replica-password.',
     command: null,
   };
   return [
