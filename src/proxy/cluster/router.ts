@@ -280,7 +280,7 @@ export class Router {
     if (this.replyMode === 'skip') this.replyMode = 'on';
     const mode = kind === Kind.Reset ? 'on' : kind === Kind.ReplyMode && runs ? replyModeIn(args) : undefined;
     if (mode !== undefined && !(mode === 'skip' && this.replyMode === 'off')) this.replyMode = mode;
-    const isMuted = mode === undefined ? wasMuted && kind !== Kind.Subscription : this.replyMode !== 'on';
+    const isMuted = mode === undefined ? wasMuted : this.replyMode !== 'on';
     if (isMuted) this.routing.replies.mute(number);
   }
 

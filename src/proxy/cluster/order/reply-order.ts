@@ -1,7 +1,9 @@
 /** Gives a client the replies of all shards in the order of its commands, and the messages between them. */
 import type { Timer } from '../../../platform/platform.js';
+import { Kind } from '../../commands/kinds.js';
 import type { ProxyContext } from '../../context.js';
 import type { Output } from '../../framing/output.js';
+import { isErrorReply } from '../../framing/reply-scanner.js';
 import type { CommandQueue } from '../../state/command-queue.js';
 import { EarlyReplies } from './early-replies.js';
 import { Fifo } from './fifo.js';
@@ -117,7 +119,7 @@ export class ReplyOrder {
 
   private deliver(bytes: Buffer, start: number, end: number): void {
     const { queue, muted, messages, output } = this;
-    const isMuted = muted?.delete(queue.head) === true;
+    const isMuted = muted?.delete(queue.head) === true && !this.isConfirmation(bytes, start);
     if (end > start && !isMuted) output.add(bytes, start, end);
     queue.shift();
     while (messages.length > 0 && messages.at(0).after < queue.head) {
@@ -125,6 +127,12 @@ export class ReplyOrder {
       this.count(-message.length);
       output.add(message);
     }
+  }
+
+  /** CLIENT REPLY mutes the errors of SUBSCRIBE and its relatives, but not their confirmations. */
+  private isConfirmation(bytes: Buffer, start: number): boolean {
+    const { queue } = this;
+    return queue.kindOf(queue.head) === Kind.Subscription && !isErrorReply(bytes.subarray(start));
   }
 
   /** Counts messages, and the pieces of a reply that wait for the others. */

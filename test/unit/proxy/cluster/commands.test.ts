@@ -310,6 +310,21 @@ describe('a connection', () => {
     expect(client.take(4)).toEqual(['OK', ['1', '2'], 'OK']);
   });
 
+  it.each([
+    ['CLIENT REPLY SKIP; SUBSCRIBE denied', 0],
+    ['CLIENT REPLY SKIP; PSUBSCRIBE denied*', 0],
+    ['CLIENT REPLY SKIP; SSUBSCRIBE {b}denied', 0],
+    ['CLIENT REPLY OFF; SUBSCRIBE; CLIENT REPLY ON', 1],
+    ['CLIENT REPLY OFF; MULTI; SUBSCRIBE allowed; DISCARD; CLIENT REPLY ON', 1],
+    ['CLIENT REPLY OFF; SUBSCRIBE allowed; UNSUBSCRIBE; CLIENT REPLY ON', 3],
+  ])('mutes the errors of subscriptions, but not their confirmations: %s', (commands, replyCount) => {
+    for (const name of ['m1', 'm2', 'm3'])
+      cluster.world.call(name, 'ACL', 'SETUSER', 'default', 'resetchannels', '&allowed');
+    client.pipeline('HELLO 3', 'SET a value');
+    client.send(...commands.split('; '), 'GET a');
+    expect(client.take(replyCount + 1).at(-1)).toBe('value');
+  });
+
   it('has one id, by which it is listed, unblocked and killed', () => {
     const other = cluster.connect();
     const [, id] = other.pipeline('MGET a b c', 'CLIENT ID') as [unknown, number];
