@@ -1,6 +1,7 @@
 /** The safety of elections: votes, ranks and restarts. */
 import { describe, expect, it } from 'vitest';
 import type { KnownNode } from '../../../src/cluster/view/node.js';
+import { LAST_EPOCH } from '../../../src/failover/epoch.js';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
 describe('votes', () => {
@@ -28,6 +29,19 @@ describe('votes', () => {
     const { view } = cluster.cluster('r1-1');
     expect(view.lastVoteEpoch).toBe(view.myself.configEpoch);
     expect(cluster.file('r1-1')).toContain(`lastVoteEpoch ${view.myself.configEpoch}`);
+  });
+
+  it('are not requested after the last epoch', () => {
+    const cluster = ClusterWorld.of(3, 1);
+    cluster.cluster('r1-1').view.ledger.observe(LAST_EPOCH);
+    cluster.kill('m1');
+    cluster.until(() =>
+      cluster.reportedEvents.some(
+        ({ event }) => event.kind === 'held-back' && event.reason.cause === 'epochs-exhausted',
+      ),
+    );
+    cluster.advance(1000);
+    expect(cluster.eventsOf('vote-cast')).toEqual([]);
   });
 
   it('are on disk before they are published', () => {

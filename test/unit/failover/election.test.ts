@@ -7,7 +7,7 @@ import type {
   ElectionFacts,
   Elector,
 } from '../../../src/failover/election-steps.js';
-import { toEpoch } from '../../../src/failover/epoch.js';
+import { LAST_EPOCH, toEpoch } from '../../../src/failover/epoch.js';
 import { toNodeId } from '../../../src/failover/identity.js';
 import { VoteLedger } from '../../../src/failover/vote-ledger.js';
 
@@ -434,4 +434,12 @@ describe('in TILT mode', () => {
     expect(bench.answer('b', 'a', 1, 3, suspended)).toEqual([]);
     expect(bench.step('look', 4, DOWN)).toEqual(['elected 1', 'lead 1']);
   });
+});
+
+it('no election begins after the last epoch, and the reason is reported once', () => {
+  const bench = new Bench();
+  bench.ledger.observe(LAST_EPOCH);
+  expect(bench.step('look', 100, DOWN)).toContain('held back: epochs-exhausted');
+  expect(bench.step('look', 60_000, DOWN)).toEqual([]);
+  expect(bench.ledger.voteOn('m').candidate).toBeNull();
 });

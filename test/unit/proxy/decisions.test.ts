@@ -5,7 +5,13 @@ import { kindOfName } from '../../../src/proxy/commands/names.js';
 import { RefusalJudge } from '../../../src/proxy/commands/refusals.js';
 import { BLOCKED_BY_DISK } from '../../../src/replication/group/acknowledgement-gate.js';
 import { ElementStarts } from '../../../src/proxy/framing/element-starts.js';
-import { decideFates, type CommandInFlight, type Fact } from '../../../src/proxy/in-flight/fates.js';
+import {
+  decideFates,
+  failuresOf,
+  type CommandInFlight,
+  type Fact,
+  type Fate,
+} from '../../../src/proxy/in-flight/fates.js';
 import {
   judgeSilence,
   NO_SUSPICION,
@@ -18,6 +24,7 @@ import {
 import { encodeRequest } from '../../support/resp.js';
 
 const kindOf = (name: string): Kind => kindOfName(Buffer.from(name), 0, name.length);
+const codesOf = (fates: Fate[]): string => fates.map((fate) => fate.toString().split(/\s/)[0]).join(' ');
 const line = (text: string): Buffer => Buffer.from(`${text}\r\n`);
 
 describe('the fate of commands in flight', () => {
@@ -59,7 +66,21 @@ describe('the fate of commands in flight', () => {
     ['incr settled, incr not run', 'settled again'],
   ])('%s: %s', (commands, expected) => {
     const fates = decideFates(commands.split(', ').map(inFlight), null);
-    expect(fates.map((fate) => fate.toString().split(/\s/)[0]).join(' ')).toBe(expected);
+    expect(codesOf(fates)).toBe(expected);
+  });
+
+  it.each([
+    ['multi not run, incr not run, exec not run', '+OK +QUEUED -EXECABORT'],
+    ['multi not run, get not run', 'again again'],
+  ])('%s, with the last one blamed for a stall: %s', (text, expected) => {
+    const commands = text
+      .split(', ')
+      .map((each, index, all) => ({ ...inFlight(each), isBlamed: index === all.length - 1 }));
+    expect(codesOf(decideFates(commands, null))).toBe(expected);
+  });
+
+  it('lets QUIT succeed among commands that are given up', () => {
+    expect(codesOf(failuresOf([Kind.Write, Kind.Quit], false, line('-MASTERDOWN')))).toBe('-MASTERDOWN +OK');
   });
 
   it('counts the commands that were queued before', () => {

@@ -70,3 +70,40 @@ describe('when the waiting commands reach the limit without a master', () => {
     expect(client.call('INCR count')).toBe(1);
   });
 });
+
+test('a transaction above the limit is discarded as a whole when its link breaks', () => {
+  const group = new ProxiedGroup({ maxClientBytes: LIMIT_BYTES });
+  const client = group.connect();
+  client.send('MULTI', 'INCR count', ['SET', 'large', 'x'.repeat(2 * LIMIT_BYTES)]);
+  expect(client.take(3)).toEqual(['OK', 'QUEUED', 'QUEUED']);
+  group.breakLinks();
+  group.world.advance(50);
+
+  expect(client.pipeline('INCR count', 'EXEC', 'EXISTS count large')).toMatchObject([
+    'QUEUED',
+    { text: expect.stringMatching(/^EXECABORT .* no room to keep the transaction/) as unknown },
+    0,
+  ]);
+});
+
+test.each(['SUBSCRIBE', 'BLPOP', 'AUTH', 'HELLO'])('%s above the limit ends the connection', (name) => {
+  const client = new ProxiedGroup({ maxClientBytes: LIMIT_BYTES }).connect();
+  client.connection.write(encodeCommand([name, 'x'.repeat(2 * LIMIT_BYTES), '0']).subarray(0, -100));
+
+  expect(client.take(2)).toMatchObject([{ text: 'ERR Protocol error: too big request for the proxy' }]);
+  expect(client.isClosed).toBe(true);
+});
+
+test('a write in flight gets UNCONFIRMED if the limit is reached before a master can tell its outcome', () => {
+  const group = new ProxiedGroup({ maxClientBytes: LIMIT_BYTES });
+  const client = group.connect();
+  expect(client.call('INCR count')).toBe(1);
+  group.world.member(MASTER).process.pause();
+  client.send('INCR count');
+  group.world.advance(10);
+  group.world.member(MASTER).kill();
+  group.world.advance(50);
+  client.connection.write(setOf(LIMIT_BYTES));
+
+  expect(codesOf(client, 2)).toEqual(['UNCONFIRMED', 'MASTERDOWN']);
+});

@@ -166,6 +166,26 @@ it('a write whose reply was too large gets an error, and a later one that has no
   expect(group.failOver()).toEqual(['UNCONFIRMED', '1', 2]);
 });
 
+it('a read whose reply was too large is not repeated after a later write', () => {
+  const group = new Group('session-max-reply-bytes 50');
+  group.call(`SET k ${'x'.repeat(100)}`);
+  group.sendWithoutReplies('GET k', 'SET k new');
+  expect(group.failOver()).toEqual(['TRYAGAIN', 'OK']);
+});
+
+it('a client is disconnected if a transaction with SELECT has an unknown outcome', () => {
+  const group = new Group('session-max-memory 0');
+  group.sendWithoutReplies('MULTI', 'SELECT 1', 'INCR n', 'EXEC');
+  expect([...group.failOver(), ...group.call()]).toEqual(['OK', 'QUEUED', 'QUEUED', 'UNCONFIRMED', 'closed']);
+});
+
+it('the EXEC of a failed transaction has a known outcome without a session', () => {
+  const group = new Group('session-max-memory 0');
+  group.call('MULTI', 'INCR n', 'WATCH');
+  group.sendWithoutReplies('EXEC');
+  expect(group.failOver()).toEqual(['EXECABORT']);
+});
+
 it('without a session reads are sent again, and writes get an error', () => {
   const group = new Group('session-max-memory 0');
   group.sendWithoutReplies('GET k', 'INCR n');

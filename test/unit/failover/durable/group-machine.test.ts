@@ -3,11 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { formatAnswer, type GroupAnswer } from '../../../../src/failover/durable/answer.js';
 import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
 import type { AskResult, ReplicaLink, Start } from '../../../../src/failover/durable/steps.js';
+import { STALL_MS } from '../../../../src/failover/durable/times.js';
 import { answerOf, DrivenMachine, startReplica } from '../../../support/driven-machine.js';
 import { memberId } from '../../../support/durable-world.js';
 
 const SAVED = { kind: 'persisted', error: null } as const;
 const FAILED = { kind: 'persisted', error: 'No space left on device' } as const;
+const CANNOT_SAVE = 'this server cannot write its durable-group-file or its log';
 const LATER_TERM = { number: 5, owner: memberId(2) };
 
 describe('a replica with its own timer', () => {
@@ -38,6 +40,14 @@ describe('a voter', () => {
     expect(replica.send(SAVED).actions).toMatchObject([{ do: 'vote', answer: { promised: LATER_TERM } }]);
   });
 
+  it('refuses when the write of its promise hangs', () => {
+    const replica = startReplica();
+    replica.send({ kind: 'vote-requested', request: 1, term: LATER_TERM });
+    replica.nowMs += STALL_MS;
+    replica.send({ kind: 'look' });
+    expect(replica.actions('vote')).toMatchObject([{ request: 1, answer: null }]);
+  });
+
   it('refuses while the promise is not on disk, also when it is asked again', () => {
     const replica = startReplica();
     replica.send({ kind: 'vote-requested', request: 1, term: LATER_TERM });
@@ -63,6 +73,39 @@ describe('a candidate', () => {
     const result = { ...answerOf(2, replica.record), promised: vote.term };
     replica.send({ kind: 'answered', poll: vote.poll, address: vote.address, result });
     expect(replica.actions('campaign-ended')).toMatchObject([{ refusal: null }]);
+  });
+
+  it.each([
+    [{ isLogStalled: true }, CANNOT_SAVE],
+    [{ isClusterNode: true, isOnlyClusterNode: true }, 'cluster'],
+  ])('asks nobody with %j', (facts, reason) => {
+    const replica = startReplica();
+    replica.send({ kind: 'campaign', request: 1, cause: 'ordered' }, facts);
+    expect(replica.actions('ask')).toEqual([]);
+    expect(replica.actions('campaign-ended')[0].refusal).toContain(reason);
+  });
+
+  it('loses despite enough votes if it cannot save its own promise', () => {
+    const replica = startReplica();
+    replica.send({ kind: 'campaign', request: 1, cause: 'ordered' });
+    replica.answer('other', answerOf(2, replica.record));
+    const [{ term }] = replica.actions('ask');
+    replica.answer('other', { ...answerOf(2, replica.record), promised: term });
+    expect(replica.actions('campaign-ended')).toEqual([]);
+    replica.send(FAILED);
+    expect(replica.actions('campaign-ended')).toMatchObject([{ refusal: CANNOT_SAVE }]);
+  });
+
+  it('does not depose a master if too few members could save their votes', () => {
+    const replica = startReplica();
+    replica.send({ kind: 'campaign', request: 1, cause: 'master-failed' }, { isClusterNode: true });
+    for (const { poll, address } of replica.actions('ask')) {
+      const isMaster = address.host === 'master';
+      const result = { ...answerOf(isMaster ? 0 : 2, replica.record), isMaster, cannotSave: true };
+      replica.send({ kind: 'answered', poll, address, result });
+    }
+    expect(replica.actions('campaign-ended')[0].refusal).toContain('too few members can write');
+    expect(replica.machine.member.promised).toEqual(replica.record.term);
   });
 
   it('waits for members that are all slow, and gives up a silent one after twice their time', () => {

@@ -93,6 +93,19 @@ describe('A record of a durable group is committed', () => {
     expect(isSafe([A, B, C], 2, [], [C])).toBe(false);
   });
 
+  it('when the heir of a retired member has it, unless that heir counts already', () => {
+    const isSafeWith = (heir: MemberId, informed: MemberId[]) =>
+      isCommitted(record([A, B, C], { acknowledgements: 2 }), {
+        informed: new Set(informed),
+        heirs: new Map([[C, heir]]),
+        retired: new Set(),
+        formerIds: [],
+      });
+    expect(isSafeWith(id('d'), [B, id('d')])).toBe(true);
+    expect(isSafeWith(id('d'), [B])).toBe(false);
+    expect(isSafeWith(B, [B])).toBe(false);
+  });
+
   it('not when a replaced member may have made another one master before', () => {
     expect(isSafe([A, B, C], 1, [], [C])).toBe(false);
   });
