@@ -98,7 +98,7 @@ test.each<[string, Variables, object]>([
 
 test.each([
   ['status redis://:hidden@a:port', 'nor a valid URL'],
-  ['backup --to x redis://:hidden@a:65000', 'a:65000'],
+  ['group changes redis://:hidden@a:65000', 'a:65000'],
   ['status me:hidden@a', 'nor a valid URL'],
   ['status --sentinel redis://:hidden@a:99999', 'host:port'],
   ['status redis://:hidden@a,redis://:hidden2@b', 'different logins'],
