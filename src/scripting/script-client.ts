@@ -212,6 +212,8 @@ function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | 
     case GateRank.Misconfiguration:
     case GateRank.NotEnoughReplicas:
     case GateRank.ReadOnlyReplica:
+      // A replica never refuses PUBLISH, but its gate disconnects a publisher that was looking for the master.
+      if (rank === GateRank.ReadOnlyReplica && command.isPubSub) return null;
       // A script that has written goes on to its end, although these conditions may have changed meanwhile.
       return command.isWrite && !run.hasWritten ? null : 'ignore';
   }

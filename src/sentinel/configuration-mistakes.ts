@@ -1,6 +1,8 @@
 /** Detects two common mistakes in `sentinel.conf`: a loopback address for the master, and generated lines from another machine. */
+import { leadsToOwnMachine } from '../platform/numeric-address.js';
 import type { Hello } from './hello.js';
 import { joinHostPort } from './instances/address.js';
+import type { InfoReport } from './instances/info-report.js';
 import { isLoopback, isRemote, isUnreachableFrom } from './instances/loopback.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';
@@ -76,6 +78,16 @@ export class ConfigurationMistakes {
           ? "Another sentinel announces a loopback address, or the 'sentinel known-sentinel' lines were copied from another file. "
           : "The configuration file was probably copied from another machine with its 'sentinel known-sentinel' lines. ") +
         'The entry counts towards the majority until SENTINEL RESET.',
+    );
+  }
+
+  /** Called with each INFO of a master. One with known replicas has been a master, and was only demoted. */
+  checkMaster({ name, address, replicas }: MonitoredMaster, { masterHost, masterPort }: InfoReport): void {
+    if (masterHost === null || masterPort === null || replicas.size > 0) return;
+    if (!isLoopback(address) || leadsToOwnMachine(masterHost)) return;
+    this.#warn(
+      `This sentinel knows the master ${name} by the loopback address ${joinHostPort(address.host, address.port)}, but that server ` +
+        `is a replica of ${joinHostPort(masterHost, masterPort)}. Give 'sentinel monitor' the master's address.`,
     );
   }
 

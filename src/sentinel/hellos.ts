@@ -275,5 +275,8 @@ export class Hellos {
 /** At a loopback address the sentinels of other machines would find themselves instead of this one. */
 function ownHost({ link: { localAddress } }: WatchedInstance, master: MonitoredMaster): string {
   if (!isLoopbackHost(localAddress)) return localAddress;
-  return [master, ...master.replicas.values()].find(isRemote)?.link.localAddress ?? localAddress;
+  return (
+    [master, ...master.replicas.values(), ...master.peers.values()].find(isRemote)?.link.localAddress ??
+    localAddress
+  );
 }

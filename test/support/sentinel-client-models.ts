@@ -4,12 +4,12 @@ import { ReplyError } from '../../src/client/reply.js';
 import type { VirtualProcess, VirtualWorld } from '../../src/platform/virtual/index.js';
 
 const LIBRARIES = {
-  /** Asks a sentinel only when its one connection has closed. */
-  Lettuce: { subscribes: false, cachesAddress: false, closesOnReadOnly: false },
+  /** Asks a sentinel only when its one connection has closed, and always the first one that accepts its handshake. */
+  Lettuce: { subscriptions: 0, cachesAddress: false, closesOnReadOnly: false },
   /** Its pool keeps the address until `+switch-master`, or until it has to subscribe again. */
-  Jedis: { subscribes: true, cachesAddress: true, closesOnReadOnly: false },
+  Jedis: { subscriptions: Infinity, cachesAddress: true, closesOnReadOnly: false },
   /** Asks for each new connection, and drops connections at `+switch-master` and after READONLY. */
-  'go-redis': { subscribes: true, cachesAddress: false, closesOnReadOnly: true },
+  'go-redis': { subscriptions: 1, cachesAddress: false, closesOnReadOnly: true },
 };
 type Library = keyof typeof LIBRARIES;
 const WRITE_PERIOD_MS = 200;
@@ -25,19 +25,19 @@ export class ModelClient {
   /** One client of each library for each sentinel. */
   static startAll(world: VirtualWorld, sentinels: readonly string[], password?: string): ModelClient[] {
     return (Object.keys(LIBRARIES) as Library[]).flatMap((library) =>
-      sentinels.map((sentinel) => new ModelClient(world, library, sentinel, password)),
+      sentinels.map((sentinel) => new ModelClient(world, library, [sentinel], password)),
     );
   }
 
   constructor(
     private readonly world: VirtualWorld,
     private readonly library: Library,
-    private readonly sentinel: string,
+    private readonly sentinels: readonly string[],
     private readonly password: string | undefined,
   ) {
-    this.name = `${library}-at-${sentinel}`;
+    this.name = `${library}-at-${sentinels.join('-')}`;
     this.process = world.createProcess(this.name);
-    if (LIBRARIES[library].subscribes) this.subscribe();
+    for (const sentinel of sentinels.slice(0, LIBRARIES[library].subscriptions)) this.subscribe(sentinel);
     this.connect();
     this.process.timers.every(WRITE_PERIOD_MS, () => this.write());
   }
@@ -46,12 +46,17 @@ export class ModelClient {
     return new ClientConnection(this.process, { address: { host, port }, password: this.password });
   }
 
-  private askSentinel(then: () => void): void {
-    const connection = this.open(this.sentinel, 26379);
+  private askSentinel(then: () => void, index = 0): void {
+    const connection = this.open(this.sentinels[index % this.sentinels.length], 26379);
+    let next = index + 1;
+    if (this.library === 'Lettuce')
+      connection.ask(['HELLO', '2'], (_error, reply) => {
+        if (Array.isArray(reply)) next = 0;
+      });
     connection.ask(['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster'], (_error, reply) => {
       connection.close();
       if (!Array.isArray(reply))
-        return void this.process.timers.after(RETRY_MS, () => this.askSentinel(then));
+        return void this.process.timers.after(RETRY_MS, () => this.askSentinel(then, next));
       this.switchTo(String(reply[0]), Number(reply[1]));
       then();
     });
@@ -63,15 +68,15 @@ export class ModelClient {
     if (hasChanged) this.connection?.close();
   }
 
-  private subscribe(): void {
-    const connection = this.open(this.sentinel, 26379);
+  private subscribe(sentinel: string): void {
+    const connection = this.open(sentinel, 26379);
     connection.on('ready', () => this.askSentinel(() => connection.subscribe(['+switch-master'])));
     connection.on('message', (reply) => {
       if (!Array.isArray(reply) || reply[0] !== 'message') return;
       const [host, port] = String(reply[2]).split(' ').slice(3);
       this.switchTo(host, Number(port));
     });
-    connection.on('close', () => this.process.timers.after(RETRY_MS, () => this.subscribe()));
+    connection.on('close', () => this.process.timers.after(RETRY_MS, () => this.subscribe(sentinel)));
   }
 
   private connect(): void {

@@ -4,7 +4,7 @@ import type { ClientPlatform } from '../../client/connection.js';
 import type { Credentials } from '../../client/credentials.js';
 import { DiscoveryError } from '../../client/discovery.js';
 import { MasterDiscovery } from '../../client/master-discovery.js';
-import { fieldsOf } from '../../client/reply.js';
+import { fieldsOf, ReplyError } from '../../client/reply.js';
 import type { Platform } from '../../platform/platform.js';
 import { textFromBytes } from '../../resp/ascii.js';
 import { BackupError } from '../errors.js';
@@ -109,10 +109,23 @@ function groupMaster(servers: Servers, source: Source, name: string): Pick<Maste
     optionalLogin: true,
     clientName: text(serverCredentials.clientName),
   });
+  let latestEpoch = 0;
+  discovery.on('master', ({ configEpoch }) => (latestEpoch = configEpoch));
   discovery.start();
+  /** Members without a majority name no master to applications. The last one may have the only copy, so a backup still needs it. */
+  const lastMaster = async (error: unknown): Promise<{ address: HostAndPort }> => {
+    const cutOff = (error instanceof DiscoveryError ? error.refusals : [])
+      .filter((refusal) => refusal.error instanceof ReplyError && refusal.error.code === 'IDONTKNOW')
+      .map((refusal) => refusal.source);
+    if (cutOff.length === 0) throw error;
+    const masters = await monitoredMasters(servers.platform, { ...source, seeds: cutOff });
+    const fields = masters.find((each) => text(each.get('name')) === name);
+    if (fields === undefined || Number(fields.get('config-epoch')) < latestEpoch) throw error;
+    return { address: { host: fields.get('ip') ?? '', port: Number(fields.get('port')) } };
+  };
   const read = async (): Promise<ServerState[]> => {
     try {
-      const { address } = discovery.master ?? (await discovery.resolve());
+      const { address } = discovery.master ?? (await discovery.resolve().catch(lastMaster));
       const master = await readServer(servers, address);
       if (!master.isMaster) throw sourceError(address, 'it is no master any more');
       return [master];
@@ -195,21 +208,25 @@ function distinct(addresses: readonly HostAndPort[]): HostAndPort[] {
   return [...new Map(addresses.map((address) => [formatAddress(address), address])).values()];
 }
 
-async function onlyName(
+async function onlyName(platform: ClientPlatform, source: Source): Promise<string> {
+  const names = (await monitoredMasters(platform, source)).map((fields) =>
+    textFromBytes(fields.get('name') ?? ''),
+  );
+  if (names.length === 1) return names[0];
+  const reason = names.length === 0 ? 'no master.' : `${names.join(', ')}. Choose one with --name.`;
+  throw new BackupError('SOURCE', `The sentinels monitor ${reason}`);
+}
+
+async function monitoredMasters(
   platform: ClientPlatform,
   { seeds, sentinelCredentials, timeoutMs }: Source,
-): Promise<string> {
+): Promise<ReadonlyMap<string, string>[]> {
   const network = platform.sentinelNetwork ?? platform.network;
   const sentinels = new Servers({ timers: platform.timers, network }, sentinelCredentials, timeoutMs);
   try {
     const attempts = seeds.map((seed) => sentinels.call(seed, ['SENTINEL', 'MASTERS']));
     const [masters] = (await answersOf(attempts)).at(0) ?? (await attempts[0]);
-    const names = (Array.isArray(masters) ? masters : []).map((master) =>
-      textFromBytes(fieldsOf(master)?.get('name') ?? ''),
-    );
-    if (names.length === 1) return names[0];
-    const reason = names.length === 0 ? 'no master.' : `${names.join(', ')}. Choose one with --name.`;
-    throw new BackupError('SOURCE', `The sentinels monitor ${reason}`);
+    return (Array.isArray(masters) ? masters : []).flatMap((master) => fieldsOf(master) ?? []);
   } finally {
     sentinels.close();
   }

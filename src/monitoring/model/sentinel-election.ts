@@ -13,7 +13,7 @@ import {
   type Doubt,
   type Election,
 } from './election.js';
-import { isPingRefused, isReached, viewOf } from './sentinel-views.js';
+import { isLocalReplica, isPingRefused, isReached, viewOf } from './sentinel-views.js';
 import { isVedette, majorityOf, type Candidate, type Group, type Peer } from './topology.js';
 import { acknowledgementsAt, refusesPing } from './writes.js';
 
@@ -142,7 +142,8 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
 /** Sentinels ask each other about an address, so one that knows the master only by a loopback address does not answer for it. */
 function hasOtherAddress(voter: Peer, { name, fields }: SentinelView): boolean {
   const own = viewOf(voter, name)?.fields;
-  if (own === undefined || own.get('runid') !== fields.get('runid')) return false;
+  if (own === undefined) return false;
+  if (own.get('runid') !== fields.get('runid') && ![own, fields].some(isLocalReplica)) return false;
   return leadsToOwnMachine(own.get('ip') ?? '') !== leadsToOwnMachine(fields.get('ip') ?? '');
 }
 

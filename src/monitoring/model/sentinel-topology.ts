@@ -3,7 +3,14 @@ import { maxOf } from '../../platform/arrays.js';
 import { addressIn, listedReplicas, numberIn, type Fields } from '../reading/member-text.js';
 import type { Answer, Readings, SentinelView } from '../reading/reading.js';
 import { candidateOf } from './replica-facts.js';
-import { flagsOf, isPingRefused, isReached, viewOf, SUSPECTS_MASTER } from './sentinel-views.js';
+import {
+  flagsOf,
+  isLocalReplica,
+  isPingRefused,
+  isReached,
+  viewOf,
+  SUSPECTS_MASTER,
+} from './sentinel-views.js';
 import {
   answersById,
   commonest,
@@ -144,8 +151,12 @@ function groupOf(
   const latest = watchers.filter((watcher) => epochOf(watcher) === latestEpoch);
   const masterAddress = commonest(latest.map(({ view }) => view.master))!;
   const opinions = new Map<string, Opinion[]>([[masterAddress, []]]);
+  const listed = watchers.flatMap(({ view }) => view.replicas);
+  const isAlias = (fields: Fields): boolean =>
+    isLocalReplica(fields) &&
+    listed.some((each) => each.get('runid') === fields.get('runid') && addressIn(each) !== addressIn(fields));
   for (const { sentinel, view } of watchers) {
-    for (const fields of [view.fields, ...view.replicas]) {
+    for (const fields of isAlias(view.fields) ? view.replicas : [view.fields, ...view.replicas]) {
       const opinion = { fields, atMs: sentinel.answer!.atMs };
       opinions.set(addressIn(fields), [...(opinions.get(addressIn(fields)) ?? []), opinion]);
     }

@@ -1,4 +1,5 @@
 /** Reads the fields that a sentinel has for a master, a replica or another sentinel. Pure. */
+import { leadsToOwnMachine } from '../../platform/numeric-address.js';
 import { numberIn, type Fields } from '../reading/member-text.js';
 import type { SentinelView } from '../reading/reading.js';
 import type { Peer } from './topology.js';
@@ -17,6 +18,11 @@ export function viewOf({ answer }: Peer, name: string): SentinelView | undefined
 
 export function flagsOf(fields: Fields): string[] {
   return (fields.get('flags') ?? '').split(',');
+}
+
+/** Whether a sentinel's fields for a master describe a replica at a loopback address. */
+export function isLocalReplica(fields: Fields): boolean {
+  return fields.get('role-reported') === 'slave' && leadsToOwnMachine(fields.get('ip') ?? '');
 }
 
 export function isReached(fields: Fields): boolean {

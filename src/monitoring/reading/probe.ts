@@ -87,10 +87,11 @@ export class Probe {
     });
     const login = loginCommand({ username: credentials.username, clientName }, credentials.password);
     // The next command shows a wrong password. A member that needs none refuses AUTH, and can be read all the same.
-    const closeIfFull = (_error: Error | null, reply: Reply): void => {
-      if (reply instanceof ReplyError && FULL.test(reply.message)) connection.close(reply);
+    const closeIfRefused = (_error: Error | null, reply: Reply): void => {
+      if (reply instanceof ReplyError && (reply.code === 'DENIED' || FULL.test(reply.message)))
+        connection.close(reply);
     };
-    if (login !== null) connection.ask(login, closeIfFull);
+    if (login !== null) connection.ask(login, closeIfRefused);
     return connection;
   }
 

@@ -181,6 +181,7 @@ export class ReportHandler {
       for (const { host, port } of report.replicas)
         this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
     }
+    this.sentinel.mistakes.checkMaster(master, report);
     if (master.durable?.state === 'leading') master.ledGroup = master.durable.group;
     if (report.role === 'replica') this.#findSuccessor(master, report, roleBefore);
     if (master.durable?.state === 'not-leading') this.#findMembers(master, master);

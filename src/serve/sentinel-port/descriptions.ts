@@ -24,7 +24,7 @@ export function fieldsOf(group: ShownGroup, instance: ShownInstance): Fields {
   const confirmedSinceMs = role === 'master' ? group.confirmedSinceMs : null;
   const silentMs = group.ageOf(silentSinceMs);
   const flags = [
-    downSinceMs !== null && 's_down',
+    (downSinceMs !== null || (role === 'master' && group.isCutOff)) && 's_down',
     confirmedSinceMs !== null && 'o_down',
     role === 'replica' ? 'slave' : role,
     silentSinceMs !== null && 'disconnected',
@@ -158,7 +158,8 @@ export function infoSectionOf(group: ShownGroup): InfoSection {
     inAll: true,
     write: (info) => {
       const { reference, master, confirmedSinceMs, allReplicas, sentinels } = group;
-      const status = confirmedSinceMs !== null ? 'odown' : master.downSinceMs !== null ? 'sdown' : 'ok';
+      const isDown = master.downSinceMs !== null || group.isCutOff;
+      const status = confirmedSinceMs !== null ? 'odown' : isDown ? 'sdown' : 'ok';
       info.field('sentinel_masters', 1);
       info.field('sentinel_tilt', false);
       info.field('sentinel_tilt_since_seconds', -1);

@@ -28,6 +28,7 @@ import { FAILOVER_MARGIN_MS } from '../times.js';
 import type { Announcer } from './announcer.js';
 import { portCommands } from './commands.js';
 import type { PortContext } from './context.js';
+import { cutOffRefusal } from './cut-off-refusals.js';
 import { infoSectionOf } from './descriptions.js';
 import { DiscoveryUsers } from './discovery-users.js';
 import { ExternalReplicas } from './external-replicas.js';
@@ -97,6 +98,7 @@ export class SentinelPort {
       isOpenToClients: context.settings.isOpenToClients === true,
       intercept: (client, command, request) =>
         this.discoveryUsers.refusalFor(client, command) ??
+        (group.isCutOff && !isOwnPart(client) ? cutOffRefusal(command, context.settings) : null) ??
         (command.isAdmin && !isOwnPart(client) && (refusalOf(client, command, request) ?? false)),
       hides: () => false,
       acknowledge: (_client, _kind, _names, writeReply) => writeReply(),

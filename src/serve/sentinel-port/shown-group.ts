@@ -91,6 +91,14 @@ export class ShownGroup {
     return this.referenceOf(this.master);
   }
 
+  /** This member knows no working master, and the members that it does not reach are enough to have elected another one. */
+  get isCutOff(): boolean {
+    const { outlook } = this;
+    if (outlook.hasMajority || outlook.list.names.length <= 2) return false;
+    const master = outlook.reportOf(this.master.name);
+    return master === undefined ? outlook.isLeaderless : master.server?.counts !== true;
+  }
+
   ageOf(sinceMs: number | null): number {
     return sinceMs === null ? 0 : Math.round(this.nowMs - sinceMs);
   }

@@ -91,6 +91,20 @@ test('a sentinel never gives remote replicas a loopback address, and names the m
   for (const host of 'bc') expect(world.call(`server-${host}`, 'ROLE')).toContain(world.address('a'));
 });
 
+test.each(['b', 'bc', 'abc'])(
+  'a loopback address that leads to a replica is named (at %s)',
+  async (hosts) => {
+    const world = started((host) => (hosts.includes(host) ? { master: '127.0.0.1' } : {}));
+    expect(warningsAt(world, 'b').join()).toContain(`is a replica of ${world.address('a')}:6379`);
+    for (const host of 'ab') {
+      const text = await statusAt(world, host);
+      expect(text).toContain('which is a replica on its own machine');
+      expect(text).not.toMatch(/HEALTHY|firewall/);
+      world.advance(30_000);
+    }
+  },
+);
+
 test('the former master is not known twice after a failover', () => {
   const world = withLoopback();
   world.call('sentinel-b', 'SENTINEL', 'FAILOVER', 'mymaster');

@@ -1,5 +1,6 @@
 /** Replicas that belong to no member follow the group's master. The time is virtual. */
 import { expect, test } from 'vitest';
+import { assess } from '../../../src/monitoring/model/assess.js';
 import { ServedWorld } from '../../../src/simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 import {
@@ -9,6 +10,7 @@ import {
   sentinelCall,
   untilFollowing,
 } from '../../support/served-discovery.js';
+import { readingsAt } from '../../simulation/verdict/served-experiment.js';
 
 function withReplicas(replicas: Record<string, string[]>, world = formed()): ServedWorld {
   for (const [host, directives] of Object.entries(replicas)) addExternalReplica(world, host, ...directives);
@@ -149,4 +151,16 @@ test('with a login for them, protected and open ones follow, and a wrong passwor
   const hasKey = (host: string) => world.parts.service(host).server.keyspace.databases[0].exists('key');
   expect(['x', 'y', 'z'].map(hasKey)).toEqual([true, false, true]);
   expect(world.machine(master).process.output.join('\n')).toMatch(/y:6379 will not follow.*WRONGPASS/);
+});
+
+test('the status names those that refuse the members, before and after a failover', async () => {
+  const world = withReplicas({ x: ['requirepass word'], y: ['protected-mode yes'], z: [] });
+  const named = async () => {
+    world.advance(5000);
+    const { causes } = assess(await readingsAt(world, 'b'), ['vedette-cli']);
+    return causes.find(({ title }) => title.includes('cannot repoint'))?.members;
+  };
+  expect(await named()).toEqual(['x:6379', 'y:6379']);
+  world.kill('a');
+  expect(await named()).toEqual(['x:6379', 'y:6379']);
 });

@@ -2,9 +2,12 @@
 import { expect, test } from 'vitest';
 import { MISTAKES } from '../../../src/simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
+import { MemoryPlace } from '../../support/memory-place.js';
+import { SimulatedBackups } from '../../support/simulated-backups.js';
 import { ModelClient, strandedAmong } from '../../support/sentinel-client-models.js';
-import { connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
-import { sentinelCall } from '../../support/served-discovery.js';
+import { connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
+import { column, sentinelCall } from '../../support/served-discovery.js';
+import { readingsAt } from '../../simulation/verdict/served-experiment.js';
 
 function atServer(world: ServedWorld, host: string) {
   const send = connect(world, host, 16379);
@@ -43,6 +46,58 @@ test.each(Object.keys(DEMOTIONS))('all clients write again after %s', (demotion)
   expect(strandedAmong(world.virtualWorld, clients)).toEqual([]);
 });
 
+test.each([
+  { members: ['a', 'b', 'c'], minority: 1, refusesWhenCutOff: false },
+  { members: ['a', 'b', 'c'], minority: 1, refusesWhenCutOff: true },
+  { members: ['a', 'b', 'c', 'd', 'e'], minority: 2, refusesWhenCutOff: true },
+])('clients leave a master that is cut off from the majority: %j', ({ minority, ...options }) => {
+  const world = formed(options);
+  const { members, refusesWhenCutOff } = options;
+  const clients = (['Jedis', 'go-redis', 'Lettuce'] as const)
+    .filter((library) => refusesWhenCutOff || library !== 'Lettuce')
+    .map((library) => new ModelClient(world.virtualWorld, library, members, PASSWORD));
+  expect(strandedAmong(world.virtualWorld, clients)).toEqual([]);
+  const subscriber = atServer(world, 'a');
+  subscriber('SUBSCRIBE', 'news');
+  const heal = world.virtualWorld.network.partition(members.slice(0, minority), members.slice(minority));
+  world.advance(10_000);
+  expect(strandedAmong(world.virtualWorld, clients)).toEqual([]);
+  expect(subscriber('PING')).toMatch(/closed/i);
+  expect(column(sentinelCall(world, 'a', 'MASTERS'), 'flags')).toEqual(['s_down,master']);
+  expect(sentinelCall(world, 'a', 'MASTER mymaster') === 'LOADING').toBe(refusesWhenCutOff);
+  heal();
+  world.advance(8000);
+  expect(sentinelCall(world, 'a', 'GET-MASTER-ADDR-BY-NAME mymaster')).toEqual([world.masters[0], '16379']);
+});
+
+test.each(['a', 'b'])(
+  'the last member, %s, has a status, and names itself after accept-loss',
+  async (last) => {
+    const world = formed({ ...THREE, refusesWhenCutOff: true });
+    for (const host of THREE.members) if (host !== last) world.kill(host);
+    world.advance(10_000);
+    expect(sentinelCall(world, last, 'GET-MASTER-ADDR-BY-NAME mymaster')).toBe('IDONTKNOW');
+    const readings = await readingsAt(world, last);
+    expect(readings.byAddress.get(`${last}:26379`)?.answer?.masters[0].master).toBe('a:16379');
+    expect(world.order(last, 'accept-loss')).toBeNull();
+    world.advance(3000);
+    expect(atServer(world, last)('SET', 'key', '1')).toMatch(/^(NOREPLICAS|NOTLEADING)$/);
+    world.start('c');
+    untilReady(world, [last, 'c']);
+    expect(sentinelCall(world, last, 'GET-MASTER-ADDR-BY-NAME mymaster')).toEqual([last, '16379']);
+  },
+);
+
+test('a master without a majority can be backed up through its port for Sentinel clients', async () => {
+  const world = formed({ ...THREE, refusesWhenCutOff: true });
+  for (const host of 'bc') world.kill(host);
+  world.advance(10_000);
+  const backups = new SimulatedBackups(world.virtualWorld, new MemoryPlace(), { password: PASSWORD });
+  await expect(
+    backups.backUp({ mode: 'sentinel', seeds: [{ host: 'a', port: 26379 }] }),
+  ).resolves.toBeDefined();
+});
+
 test('a port does not name a master that it knows to be handing over', () => {
   const world = formed();
   const ask = connect(world, 'a', 26379);
@@ -65,6 +120,8 @@ test('a former master disconnects early clients at their first write, and keeps 
     ['EVAL', 'return redis.call("SET", "key", 1)', '0'],
     ['EVAL', '#!lua\nreturn 1', '0'],
     ['PUBLISH', 'news', 'text'],
+    ['EVAL', 'return redis.call("PUBLISH", "news", 1)', '0'],
+    ['EVAL', 'return redis.call("SPUBLISH", "news", 1)', '0'],
   ];
   const writers = writes.map(() => atServer(world, 'a'));
   world.advance(20_000);
@@ -72,6 +129,8 @@ test('a former master disconnects early clients at their first write, and keeps 
     'READONLY',
     'READONLY',
     'READONLY',
+    0,
+    0,
     0,
   ]);
   for (const send of writers) expect(send('PING')).toMatch(/closed/i);

@@ -1,10 +1,12 @@
 /** Adds what the members of `vedette serve` know themselves to the causes that are seen from outside. Pure. */
 import { counted, enumerated, joinedSentences } from '../../format.js';
+import { addressIn } from '../../reading/member-text.js';
 import type { MemberNote } from '../../reading/reading.js';
 import { advice } from '../findings/shell.js';
 import { LIST_SETTING } from '../findings/member-rules.js';
 import { serversOf, type Scene } from '../findings/rule.js';
 import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../only-copy.js';
+import { flagsOf } from '../sentinel-views.js';
 import type { ServedMembers } from '../served-members.js';
 import type { FindingCode } from '../status.js';
 import { brokenLinksIn, brokenVotesIn } from './broken-links.js';
@@ -57,7 +59,7 @@ function onlyCopiesIn({ groups }: Scene, served: ServedMembers): MemberNote[] {
   });
 }
 
-function outsidersIn({ topology: { outsiders = [] } }: Scene): Draft[] {
+function outsidersIn({ topology: { outsiders = [], ports = [] } }: Scene): Draft[] {
   const members = outsiders.filter(({ isAlive }) => isAlive).map(({ address }) => address);
   const title = 'A server outside the list copies the data';
   const reason = 'It does not count as a copy, and cannot become the master.';
@@ -66,13 +68,25 @@ function outsidersIn({ topology: { outsiders = [] } }: Scene): Draft[] {
     .map(({ address }) => address);
   const unlinked = {
     title: 'An external replica has no link to the master',
+    reason: 'It serves stale data meanwhile.',
+    command: null,
+  };
+  const listed = ports.flatMap(({ answer }) => answer?.masters.at(0)?.replicas ?? []);
+  const unreached = members.filter((address) => {
+    const opinions = listed.filter((fields) => addressIn(fields) === address);
+    return opinions.length > 0 && opinions.every((fields) => flagsOf(fields).includes('s_down'));
+  });
+  const unmanaged = {
+    title: 'The members cannot repoint an external replica',
     reason:
-      'It serves stale data meanwhile. If it needs a login, the members repoint it only with --external-replica-password.',
+      'It runs, but refuses them or is out of their reach, so it serves stale data after a failover. If it has a password, give ' +
+      'that to each member with --external-replica-password. Otherwise it needs "protected-mode no".',
     command: null,
   };
   return [
     { ...draftOfNote({ title, reason, command: null }), members },
     { ...draftOfNote(unlinked), members: stale },
+    { ...draftOfNote(unmanaged), members: unreached },
   ].filter((draft) => draft.members.length > 0);
 }
 

@@ -15,6 +15,7 @@ import {
   type Rule,
   type Scene,
 } from './rule.js';
+import { isLoopback } from './sentinel-file-rules.js';
 import { advice, PASSWORD, type Shell, type Step } from './shell.js';
 import { leftOverIn } from './voter-rules.js';
 
@@ -81,11 +82,21 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
     } else if (isAlive ? problem !== null || isSuspected : isLinkedUnder(member, groups)) {
       const from =
         problem === null ? 'Most voters do not reach it' : `This program does not reach it (${problem.text})`;
+      const remedy =
+        isLoopback(member.address) &&
+        groups.some(
+          ({ electors, master, voters }) =>
+            electors === 'sentinels' &&
+            (isSentinel || member === master) &&
+            [master, ...voters].some(({ address }) => !isLoopback(address)),
+        )
+          ? 'A sentinel announces a loopback address if its line "sentinel monitor" has one. Check that line on each machine.'
+          : 'Check the firewall, and the address and port that it announces.';
       yield {
         ...common,
         code: 'unreachable-address',
         title: 'An announced address cannot be reached',
-        reason: `${from}, although it runs. Check the firewall, and the address and port that it announces.`,
+        reason: `${from}, although it runs. ${remedy}`,
         commands: [shell.announce(member, announce)],
       };
     } else if (!isAlive && !told.has(member.id || member.address)) {

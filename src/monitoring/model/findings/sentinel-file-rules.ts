@@ -2,14 +2,14 @@
 import { leadsToOwnMachine } from '../../../platform/numeric-address.js';
 import { listed } from '../../format.js';
 import { addressIn, partsOf } from '../../reading/member-text.js';
-import { viewOf } from '../sentinel-views.js';
+import { isLocalReplica, viewOf } from '../sentinel-views.js';
 import { compareAddresses } from '../topology.js';
 import type { Observation, Rule, Scene } from './rule.js';
 import { advice } from './shell.js';
 
 export const SENTINEL_FILE_RULES: readonly Rule[] = [loopbackMasters, copiedFiles];
 
-function isLoopback(address: string): boolean {
+export function isLoopback(address: string): boolean {
   return leadsToOwnMachine(partsOf(address).host);
 }
 
@@ -23,14 +23,19 @@ function* loopbackMasters({ groups }: Scene): Iterable<Observation> {
         addressIn(view.fields) !== master.address &&
         master.id !== '' &&
         view.fields.get('runid') === master.id;
-      if (!isAlias && view.replicas.every((fields) => isLoopback(addressIn(fields)))) continue;
-      const address = isAlias ? master.address : 'an address that all machines reach';
+      const isReplica =
+        isLocalReplica(view.fields) && [master, ...voters].some(({ address }) => !isLoopback(address));
+      if (!isAlias && !isReplica && view.replicas.every((fields) => isLoopback(addressIn(fields)))) continue;
+      const address =
+        (isAlias || isReplica) && !isLoopback(master.address)
+          ? master.address
+          : 'an address of the master that all machines reach';
       yield {
         code: 'loopback-address',
-        severity: 'advice',
+        severity: isReplica ? 'at-risk' : 'advice',
         title: 'A sentinel knows the master by a loopback address',
         members: [sentinel.address],
-        reason: `It sends clients to ${view.master}, which other machines cannot use, and it does not vote with sentinels that know ${name} by another address.`,
+        reason: `It sends clients to ${view.master}, which ${isReplica ? 'is a replica on its own machine' : 'other machines cannot use'}, and it does not vote with sentinels that know ${name} by another address.`,
         commands: [
           advice(
             `Stop it, put ${address} into the line "sentinel monitor ${name}" of its file, and start it again.`,

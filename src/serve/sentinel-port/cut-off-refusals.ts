@@ -1,0 +1,24 @@
+/**
+ * The errors by which a member that is cut off sends libraries on to the next sentinel. AUTH, SENTINEL MASTERS and SENTINEL FAILOVER
+ * are never refused, because operators and `vedette status` need them when a group has lost its majority.
+ */
+import type { Command } from '../../server/dispatch/command.js';
+import type { MemberSettings } from '../model/settings.js';
+
+const REASON = 'This member is cut off from its group, and cannot tell which server is the master';
+
+export function cutOffRefusal({ fullName }: Command, { refusesWhenCutOff }: MemberSettings): string | null {
+  switch (fullName) {
+    // Predis tries another sentinel only after this code.
+    case 'sentinel|get-master-addr-by-name':
+    case 'sentinel|get-primary-addr-by-name':
+      return `IDONTKNOW ${REASON}`;
+    // Lettuce moves on only if its handshake fails, and node-redis if SENTINEL MASTER does. Operators' tools send these too.
+    case 'hello':
+    case 'sentinel|master':
+    case 'sentinel|primary':
+      return refusesWhenCutOff === true ? `LOADING ${REASON}` : null;
+    default:
+      return null;
+  }
+}
