@@ -85,7 +85,7 @@ export class ProcessTable implements Processes {
     return new VirtualWatchdog(this.owner, options);
   }
 
-  /** Always zero, because simulated code takes no CPU time. */
+  /** Only the simulated cost of commands counts. */
   cpuSeconds(): { user: number; system: number } {
     return { user: this.owner.cpuMs / 1000, system: 0 };
   }

@@ -82,6 +82,7 @@ export class SentinelPort {
       events,
       external,
       timers: platform.timers,
+      refusesWhenCutOff: context.settings.refusesWhenCutOff === true,
       answeredAtMs: (name: MemberName) => context.answeredAtMs(name),
       idOf: (name: MemberName) => this.idOf(name),
     };
@@ -98,7 +99,7 @@ export class SentinelPort {
       isOpenToClients: context.settings.isOpenToClients === true,
       intercept: (client, command, request) =>
         this.discoveryUsers.refusalFor(client, command) ??
-        (group.isCutOff && !isOwnPart(client) ? cutOffRefusal(command, context.settings) : null) ??
+        (group.isCutOff && !isOwnPart(client) ? cutOffRefusal(command) : null) ??
         (command.isAdmin && !isOwnPart(client) && (refusalOf(client, command, request) ?? false)),
       hides: () => false,
       acknowledge: (_client, _kind, _names, writeReply) => writeReply(),

@@ -45,6 +45,7 @@ export interface Instance extends ShownInstance {
 interface ShownGroupParts {
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly refusesWhenCutOff: boolean;
   readonly settings: MasterSettings;
   readonly events: SentinelEventPublisher;
   readonly external: ExternalReplicas;
@@ -91,10 +92,10 @@ export class ShownGroup {
     return this.referenceOf(this.master);
   }
 
-  /** This member knows no working master, and the members that it does not reach are enough to have elected another one. */
+  /** With `--refuse-when-cut-off`: this member knows no working master, and the members that it does not reach may have elected one. */
   get isCutOff(): boolean {
     const { outlook } = this;
-    if (outlook.hasMajority || outlook.list.names.length <= 2) return false;
+    if (!this.parts.refusesWhenCutOff || outlook.hasMajority || outlook.list.names.length <= 2) return false;
     const master = outlook.reportOf(this.master.name);
     return master === undefined ? outlook.isLeaderless : master.server?.counts !== true;
   }

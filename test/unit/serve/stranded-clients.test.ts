@@ -47,15 +47,14 @@ test.each(Object.keys(DEMOTIONS))('all clients write again after %s', (demotion)
 });
 
 test.each([
-  { members: ['a', 'b', 'c'], minority: 1, refusesWhenCutOff: false },
   { members: ['a', 'b', 'c'], minority: 1, refusesWhenCutOff: true },
   { members: ['a', 'b', 'c', 'd', 'e'], minority: 2, refusesWhenCutOff: true },
 ])('clients leave a master that is cut off from the majority: %j', ({ minority, ...options }) => {
   const world = formed(options);
-  const { members, refusesWhenCutOff } = options;
-  const clients = (['Jedis', 'go-redis', 'Lettuce'] as const)
-    .filter((library) => refusesWhenCutOff || library !== 'Lettuce')
-    .map((library) => new ModelClient(world.virtualWorld, library, members, PASSWORD));
+  const { members } = options;
+  const clients = (['Jedis', 'go-redis', 'Lettuce'] as const).map(
+    (library) => new ModelClient(world.virtualWorld, library, members, PASSWORD),
+  );
   expect(strandedAmong(world.virtualWorld, clients)).toEqual([]);
   const subscriber = atServer(world, 'a');
   subscriber('SUBSCRIBE', 'news');
@@ -64,7 +63,7 @@ test.each([
   expect(strandedAmong(world.virtualWorld, clients)).toEqual([]);
   expect(subscriber('PING')).toMatch(/closed/i);
   expect(column(sentinelCall(world, 'a', 'MASTERS'), 'flags')).toEqual(['s_down,master']);
-  expect(sentinelCall(world, 'a', 'MASTER mymaster') === 'LOADING').toBe(refusesWhenCutOff);
+  expect(sentinelCall(world, 'a', 'MASTER mymaster')).toBe('LOADING');
   heal();
   world.advance(8000);
   expect(sentinelCall(world, 'a', 'GET-MASTER-ADDR-BY-NAME mymaster')).toEqual([world.masters[0], '16379']);
@@ -87,6 +86,13 @@ test.each(['a', 'b'])(
     expect(sentinelCall(world, last, 'GET-MASTER-ADDR-BY-NAME mymaster')).toEqual([last, '16379']);
   },
 );
+
+test('by default a member without a majority keeps naming the last master', () => {
+  const world = formed();
+  for (const host of 'bc') world.kill(host);
+  world.advance(10_000);
+  expect(sentinelCall(world, 'a', 'GET-MASTER-ADDR-BY-NAME mymaster')).toEqual(['a', '16379']);
+});
 
 test('a master without a majority can be backed up through its port for Sentinel clients', async () => {
   const world = formed({ ...THREE, refusesWhenCutOff: true });
