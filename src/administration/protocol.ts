@@ -75,6 +75,8 @@ export interface BusyNotice {
 export interface QuarantinedCall {
   readonly command: string;
   readonly digest: number;
+  /** Equal for calls that differ only in their arguments or database. */
+  readonly family: number;
   /** The flag whose limit it has exceeded. */
   readonly setting: string;
   readonly durationSeconds: number;
@@ -121,6 +123,7 @@ export const busyNoticeShape: Shape<BusyNotice> = v.object({ peers: v.array(text
 export const quarantinedCallShape: Shape<QuarantinedCall> = v.object({
   command: text,
   digest: v.number(),
+  family: v.number(),
   setting: text,
   durationSeconds: count,
   isTentative: v.boolean(),

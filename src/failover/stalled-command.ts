@@ -13,14 +13,18 @@ export interface StalledCommand {
   readonly client: string;
   /** Identifies the call and its user (server/dispatch/command-digest.ts). */
   readonly digest?: number;
+  /** Identifies the script, function or command and its user. */
+  readonly family?: number;
 }
 
 /** Null for a file that is still being written. */
 export function parseStall(text: string): StalledCommand | null {
-  const match = /^([!-~]+) ([0-9]{1,15}) ([ -~]+?)(?: #(-?[0-9]{1,10}))?\n$/.exec(text);
+  const match = /^([!-~]+) ([0-9]{1,15}) ([ -~]+?)(?: #(-?[0-9]{1,10})\/(-?[0-9]{1,10}))?\n$/.exec(text);
   if (match === null) return null;
-  const digest = match[4] === undefined ? undefined : Number(match[4]);
-  return { command: match[1], clientId: Number(match[2]), client: match[3], digest };
+  const stalled = { command: match[1], clientId: Number(match[2]), client: match[3] };
+  return match[4] === undefined
+    ? stalled
+    : { ...stalled, digest: Number(match[4]), family: Number(match[5]) };
 }
 
 export interface WorkPulse {

@@ -397,17 +397,17 @@ export interface ChildExit {
 export interface Watchdog {
   /** Work begins. The two byte strings describe it. */
   enter(what: string, forWhom: string): void;
-  /** Identifies the present work by a 32-bit integer. */
-  setDigest(digest: number): void;
+  /** Identifies the present work, and its family of similar work, by 32-bit integers. */
+  setDigests(digest: number, family: number): void;
   leave(): void;
-  /** Work begins or ends that may take any time. */
+  /** Work begins or ends that may take any time. Work with a description takes precedence. */
   setPulsing(isPulsing: boolean): void;
   close(): void;
 }
 
 export interface WatchdogOptions {
   /**
-   * An absolute path. The file has the line `what forWhom #digest` while one piece of work has lasted for the period. It stays if the
+   * An absolute path. The file has the line `what forWhom #digest/family` while one piece of work has lasted for the period. It stays if the
    * process ends during the work.
    */
   readonly path: string;

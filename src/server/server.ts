@@ -377,7 +377,9 @@ export class Server {
       return;
     }
     this.propagation.endSharedUnit();
+    this.stalls.endSlice();
     this.beforeReplies.run();
+    this.stalls.resumeSlice();
     client.flush();
     client.flushScheduled = false;
     this.clients.checkOutputLimit(client);

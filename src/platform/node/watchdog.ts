@@ -37,7 +37,7 @@ Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { par
         fs.rmSync(pulsePath, { force: true });
       }
       if (looks === ${LOOKS_PER_PERIOD} && command !== ${IDLE})
-        fs.writeFileSync(path, text(0) + ' ' + text(1) + ' #' + state[4] + '\\n', 'latin1');
+        fs.writeFileSync(path, text(0) + ' ' + text(1) + ' #' + state[4] + '/' + state[5] + '\\n', 'latin1');
       else if (wasWritten && looks === 0) fs.rmSync(path, { force: true });
     } catch (error) {
       if (looks <= ${LOOKS_PER_PERIOD}) parentPort.postMessage(error);
@@ -47,8 +47,8 @@ Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { par
 `;
 
 export class ThreadWatchdog implements Watchdog {
-  /** The number of the present work, the lengths of its two texts, the number of the work without a description, and the digest. */
-  private readonly state = new Int32Array(new SharedArrayBuffer(5 * Int32Array.BYTES_PER_ELEMENT));
+  /** The number of the present work, the lengths of its two texts, the number of the work without a description, and the two digests. */
+  private readonly state = new Int32Array(new SharedArrayBuffer(6 * Int32Array.BYTES_PER_ELEMENT));
   private readonly texts = Buffer.from(new SharedArrayBuffer(2 * TEXT_BYTES));
   private readonly thread: Worker;
   private what = '';
@@ -82,8 +82,9 @@ export class ThreadWatchdog implements Watchdog {
     state[0] = this.nextNumber();
   }
 
-  setDigest(digest: number): void {
+  setDigests(digest: number, family: number): void {
     this.state[4] = digest;
+    this.state[5] = family;
   }
 
   leave(): void {
@@ -105,7 +106,7 @@ export class ThreadWatchdog implements Watchdog {
   private readonly onExit = (code: number): void => {
     if (code !== 0 && this.state[0] !== IDLE)
       this.useFile((path) =>
-        writeFileSync(path, `${this.what} ${this.forWhom} #${this.state[4]}\n`, 'latin1'),
+        writeFileSync(path, `${this.what} ${this.forWhom} #${this.state[4]}/${this.state[5]}\n`, 'latin1'),
       );
   };
 

@@ -10,13 +10,14 @@ interface Work {
   readonly number: number;
   readonly description: string | null;
   readonly beganMs: number;
-  digest: number;
+  digests: string;
   /** A busy process is ahead of the world, so the end is known before the checks happen. */
   endMs: number;
 }
 
 export class VirtualWatchdog implements Watchdog {
   private running: { readonly work: Work; readonly firstCheck: ProcessEvent } | null = null;
+  private isPulsing = false;
   private pulsingSinceMs = 0;
   private count = 0;
 
@@ -26,16 +27,18 @@ export class VirtualWatchdog implements Watchdog {
   ) {}
 
   enter(what: string, forWhom: string): void {
+    this.settlePulses();
     const work = this.newWork(`${what} ${forWhom}`, this.owner.nowMs, Infinity);
     this.running = { work, firstCheck: this.watch(work) };
   }
 
-  setDigest(digest: number): void {
-    if (this.running !== null) this.running.work.digest = digest;
+  setDigests(digest: number, family: number): void {
+    if (this.running !== null) this.running.work.digests = `${digest}/${family}`;
   }
 
   leave(): void {
     const { owner, running } = this;
+    this.settlePulses();
     this.running = null;
     if (running === null) return;
     running.work.endMs = owner.nowMs;
@@ -44,15 +47,21 @@ export class VirtualWatchdog implements Watchdog {
   }
 
   setPulsing(isPulsing: boolean): void {
-    const { nowMs } = this.owner;
-    if (isPulsing) this.pulsingSinceMs = nowMs;
-    if (!this.hasPulsedSince(this.pulsingSinceMs)) return;
-    this.watch(this.newWork(null, this.pulsingSinceMs, nowMs));
-    this.removeFilesAfterWork();
+    this.settlePulses();
+    this.isPulsing = isPulsing;
   }
 
   close(): void {
     this.leave();
+  }
+
+  /** Schedules the pulses of the work without a description up to now. */
+  private settlePulses(): void {
+    const beganMs = this.pulsingSinceMs;
+    this.pulsingSinceMs = this.owner.nowMs;
+    if (!this.isPulsing || this.running !== null || !this.hasPulsedSince(beganMs)) return;
+    this.watch(this.newWork(null, beganMs, this.owner.nowMs));
+    this.removeFilesAfterWork();
   }
 
   private get checkMs(): number {
@@ -60,7 +69,7 @@ export class VirtualWatchdog implements Watchdog {
   }
 
   private newWork(description: string | null, beganMs: number, endMs: number): Work {
-    return { number: ++this.count, description, beganMs, digest: 0, endMs };
+    return { number: ++this.count, description, beganMs, digests: '0/0', endMs };
   }
 
   private hasPulsedSince(beganMs: number): boolean {
@@ -80,7 +89,7 @@ export class VirtualWatchdog implements Watchdog {
     if (isPaused) return;
     host.disk.put(this.options.pulsePath, `${work.number} ${Math.round(checks * this.checkMs)}\n`);
     if (checks === CHECKS_PER_PERIOD && work.description !== null)
-      host.disk.put(this.options.path, `${work.description} #${work.digest}\n`);
+      host.disk.put(this.options.path, `${work.description} #${work.digests}\n`);
   }
 
   private removeFilesAfterWork(): void {

@@ -34,11 +34,11 @@ export class QuarantineList {
     this.entries.push({ call, untilMs: this.clock.monotonicMs() + 1000 * call.durationSeconds });
   }
 
-  private callOf({ command, digest }: StalledCommand, isTentative: boolean): QuarantinedCall | null {
-    if (digest === undefined) return null;
+  private callOf({ command, digest, family }: StalledCommand, isTentative: boolean): QuarantinedCall | null {
+    if (digest === undefined || family === undefined) return null;
     const { busyTimeoutMs, downAfterMs } = this.settings;
     const durationMs = Math.max(PROCEDURE_MS, DURATION_FACTOR * (busyTimeoutMs ?? downAfterMs));
     const setting = busyTimeoutMs === undefined ? '--down-after' : '--busy-timeout';
-    return { command, digest, setting, durationSeconds: Math.ceil(durationMs / 1000), isTentative };
+    return { command, digest, family, setting, durationSeconds: Math.ceil(durationMs / 1000), isTentative };
   }
 }

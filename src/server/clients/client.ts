@@ -403,6 +403,7 @@ export class Client implements ConnectionHandler {
     const { dispatcher, runQueue } = server;
     const { timing } = dispatcher;
     runQueue.beginSlice(this);
+    server.stalls.beginSlice();
     if (isResuming) this.processPostponed();
     const pipeline = Pipeline.take();
     while (this.mayProceed()) {
@@ -425,6 +426,7 @@ export class Client implements ConnectionHandler {
     }
     this.endInput();
     pipeline.release();
+    server.stalls.endSlice();
     runQueue.endSlice(this);
     if (this.lane !== null) this.queuedAtTurn = runQueue.turns;
     this.processing = false;
@@ -548,6 +550,8 @@ export class Client implements ConnectionHandler {
   }
 
   private countOutput(bytes: number): void {
+    // TLS encrypts all of it before the write returns.
+    this.server.stalls.noteBytes(bytes);
     this.totalBytesOut += bytes;
     this.statistics.totalNetOutputBytes += bytes;
     this.statistics.totalWritesProcessed++;

@@ -15,12 +15,27 @@ export function isEval(name: string): boolean {
   return name === 'evalsha' || name === 'eval' || name === 'evalsha_ro' || name === 'eval_ro';
 }
 
+export function textDigest(text: string): number {
+  return mixText(0, text, text.length);
+}
+
+/**
+ * Identifies a family of calls: those of one user to one script, function or command, with any arguments.
+ * @param userDigest the {@link textDigest} of the user's name
+ */
+export function familyDigest(userDigest: number, { name, nameDigest }: Command, request: Request): number {
+  if (isEval(name)) return userDigest;
+  if (name !== 'fcall' && name !== 'fcall_ro') return mix(userDigest, nameDigest);
+  return mixBytes(userDigest, request.buffer, request.endOf(0), request.endOf(1));
+}
+
 export function commandDigest(
-  { user, database, transaction }: Client,
+  userDigest: number,
+  { database, transaction }: Client,
   { name }: Command,
   request: Request,
 ): number {
-  const seed = mixText(database.index, user.name, user.name.length);
+  const seed = mix(userDigest, database.index);
   if (transaction !== null && name === 'exec') return transaction.digest(seed);
   return mixBytes(seed, request.buffer, request.endOf(isEval(name) ? 1 : 0), request.end);
 }

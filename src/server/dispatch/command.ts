@@ -5,6 +5,7 @@
 import type { Request } from '../../resp/request.js';
 import type { Client } from '../clients/client.js';
 import { LatencyHistogram } from '../statistics/latency-histogram.js';
+import { textDigest } from './command-digest.js';
 import { KeyFinder } from './key-finding.js';
 import type { LongArgument } from './long-arguments.js';
 
@@ -176,6 +177,7 @@ export class Command {
   readonly name: string;
   /** `config|get` for a subcommand, the name otherwise. */
   readonly fullName: string;
+  readonly nameDigest: number;
   readonly parent: Command | null;
   readonly arity: number;
   readonly handler: CommandHandler | null;
@@ -240,6 +242,7 @@ export class Command {
     this.id = takeId();
     this.name = spec.name;
     this.fullName = parent === null ? spec.name : `${parent.name}|${spec.name}`;
+    this.nameDigest = textDigest(this.fullName);
     this.arity = spec.arity;
     this.handler = spec.handler ?? null;
     this.keys = new KeyFinder(spec, false);

@@ -35,7 +35,7 @@ const ALLOWED_IN_PUBSUB = new Set([
 /** The memory that a command may leave on the heap beyond its arguments, for example as a consumer of a stream. */
 const COMMAND_BYTES = 128;
 /** With more arguments even a command that is quick for each of them may take long. */
-const QUICK_REQUEST_BYTES = 1024 * 1024;
+export const QUICK_REQUEST_BYTES = 1024 * 1024;
 
 export class Dispatcher {
   /** Nesting of executions: EXEC and scripts run commands inside a command. */

@@ -14,7 +14,7 @@ import { BeforeRepliesRank } from '../before-replies.js';
 import type { Client } from '../clients/client.js';
 import { addressOf, socketAddressOf } from '../clients/clients.js';
 import type { Server } from '../server.js';
-import { commandDigest, isEval, withScript } from './command-digest.js';
+import { commandDigest, familyDigest, isEval, textDigest, withScript } from './command-digest.js';
 import type { Command } from './command.js';
 
 const SLOW_MS = 250;
@@ -38,7 +38,12 @@ export class StallWatch {
   private beganMs = 0;
   /** Since when this turn has moved large data; null if it has not. */
   private bulkSinceMs: number | null = null;
+  private sliceBeganMs = 0;
+  private userDigest = 0;
   private digest = 0;
+  private family = 0;
+  /** The running command, which may be part of a transaction, is EVAL or one of its variants. */
+  private runsEval = false;
   private watchdog: Watchdog | null = null;
   /** The client whose command is running or suspended. */
   private client: Client | null = null;
@@ -86,6 +91,25 @@ export class StallWatch {
     else this.noteDuration();
   }
 
+  /**
+   * A client's input is about to be executed. Even a constant-time command may copy a huge value. Watching each of them would cost too
+   * much, so the slice counts as one piece of work.
+   */
+  beginSlice(): void {
+    this.sliceBeganMs = this.server.dispatcher.timing.lastTimeMs;
+    this.resumeSlice();
+  }
+
+  resumeSlice(): void {
+    if (this.bulkSinceMs === null) this.watchdog?.setPulsing(true);
+  }
+
+  /** Also called before the log is written within a slice, because a blocked disk must not look like work. */
+  endSlice(): void {
+    if (this.bulkSinceMs === null) this.watchdog?.setPulsing(false);
+    if (this.server.dispatcher.timing.lastTimeMs > this.lastSlow.endMs) this.noteDuration(this.sliceBeganMs);
+  }
+
   /** So many bytes are about to be copied or written outside a command. If they are many, the rest of this turn counts as slow work. */
   noteBytes(bytes: number): void {
     if (bytes < BULK_BYTES || this.watchdog === null || this.bulkSinceMs !== null) return;
@@ -115,7 +139,11 @@ export class StallWatch {
     this.isDangerous = false;
     this.beganMs = this.server.dispatcher.timing.lastTimeMs;
     watchdog?.enter(command.fullName, (client.label ??= `${client.id} ${describeOrigin(client)}`));
-    watchdog?.setDigest((this.digest = commandDigest(client, command, request)));
+    if (watchdog !== null) {
+      this.userDigest = textDigest(client.user.name);
+      this.digest = commandDigest(this.userDigest, client, command, request);
+      this.noteFamily(client, command, request);
+    }
     if (client.suspectCommands > 0 && !SETUP_COMMANDS.has(this.name)) {
       client.suspectCommands--;
       this.isDangerous = true;
@@ -124,9 +152,19 @@ export class StallWatch {
     return true;
   }
 
+  /** A transaction belongs to the family of the command that it is running. */
+  noteFamily(client: Client, command: Command, request: Request): void {
+    if (this.watchdog === null || client !== this.client) return;
+    this.runsEval = isEval(command.name);
+    this.family = familyDigest(this.userDigest, command, request);
+    this.watchdog.setDigests(this.digest, this.family);
+  }
+
   /** A script with this SHA-1 begins. */
   noteScript(sha: string): void {
-    if (this.client !== null && isEval(this.name)) this.watchdog?.setDigest(withScript(this.digest, sha));
+    if (this.client === null || !this.runsEval) return;
+    const digest = this.name === 'exec' ? this.digest : withScript(this.digest, sha);
+    this.watchdog?.setDigests(digest, withScript(this.family, sha));
   }
 
   /** Called now and then by a command that takes long. */

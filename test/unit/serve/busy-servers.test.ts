@@ -34,6 +34,7 @@ const ENDLESS_READ = ['LRANGE', ENDLESS_KEY, '0', '0'];
 const LOOP = "while true do redis.call('LRANGE', KEYS[1], 0, 0) for i = 1, 20000 do end end";
 const LOOP_KEYS = ['2', costlyKey(LOAD_TAG, 50), COUNTER];
 const WRITING_LOOP = `redis.call('INCR', KEYS[2]) ${LOOP}`;
+const COSTLY_SCRIPT = "redis.call('INCR', 'calls') return redis.call('LRANGE', KEYS[1], 0, 0)";
 
 function charged(options: ServedOptions): ServedWorld {
   const world = formed(options);
@@ -270,6 +271,66 @@ test.each<[string, Partial<ServedOptions>, number]>([
     expect(ask(...ENDLESS_READ)).toEqual([]);
   },
 );
+
+test.each([
+  ['a group', GROUP],
+  ['a cluster', CLUSTER],
+])('constant-time commands that are slow, as on a huge value, change no master of %s', (_, options) => {
+  const world = formed(options);
+  const { masters } = world;
+  world.advance(SETTLING_MS);
+  for (const host of options.members)
+    for (const name of ['append', 'get', 'getdel'])
+      makeHarmful(world.serverOf(host)!.server, name, () => undefined);
+  const { ask } = connect(world, 'b');
+  const [key, value] = ['slow:8000', 'x'.repeat(200_000)];
+  expect([ask('APPEND', key, value), world.masters]).toEqual([value.length, masters]);
+  for (const name of ['GET', 'GETDEL'])
+    expect([ask(name, key) === value, world.masters]).toEqual([true, masters]);
+});
+
+test.each<[string, Partial<ServedOptions>, (key: string) => string[][]]>([
+  ['script', { busyTimeoutMs: 4000 }, (key) => [['EVAL', COSTLY_SCRIPT, '1', key]]],
+  ['function', { busyTimeoutMs: 4000 }, (key) => [['FCALL', 'costly', '1', key]]],
+  [
+    'script in a transaction',
+    { busyTimeoutMs: 4000 },
+    (key) => [['MULTI'], ['EVAL', COSTLY_SCRIPT, '1', key], ['EXEC']],
+  ],
+  ['command under --down-after', { watchesMachines: false }, (key) => [['LRANGE', key, '0', '0']]],
+])('a %s that has cost two masters is refused with any arguments', (_, times, commandsFor) => {
+  const world = formed({ ...GROUP, ...times });
+  const [{ ask }, other] = [connect(world, 'b'), connect(world, 'c')];
+  ask('ACL', 'SETUSER', 'other', 'on', '>word', '~*', '+@all');
+  expect(other.ask('AUTH', 'other', 'word')).toBe('OK');
+  ask(
+    'FUNCTION',
+    'LOAD',
+    `#!lua name=jobs
+     redis.register_function('costly', function(KEYS) ${COSTLY_SCRIPT} end)
+     redis.register_function('cheap', function() return 1 end)`,
+  );
+  const call = (key: string, asker = ask): string =>
+    JSON.stringify(commandsFor(key).map((words) => asker(...words)));
+  const success = call('harmless');
+  for (const attempt of [1, 2]) {
+    world.advance(5000);
+    untilReady(world, GROUP.members);
+    expect(call('harmless')).toBe(success);
+    chargeCosts(world.serverOf(world.masters[0])!.server);
+    expect(call(costlyKey(LOAD_TAG, 3_600_000 + attempt))).toMatch(/STALLED The server was lost/);
+  }
+  expect(call('harmless')).toMatch(/STALLED .* with any arguments/);
+  expect(call('harmless', other.ask)).toBe(success);
+  expect([ask('FCALL', 'cheap', '0'), ask('MULTI'), ask('EVAL', 'return 1', '0'), ask('EXEC')]).toEqual([
+    1,
+    'OK',
+    'QUEUED',
+    [1],
+  ]);
+  world.advance(60_000);
+  expect(call('harmless')).toBe(success);
+});
 
 test('the quarantine of a transaction spares other transactions', () => {
   const world = charged({ ...GROUP, busyTimeoutMs: 4000 });
