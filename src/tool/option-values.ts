@@ -2,6 +2,7 @@
 import { InvalidArgumentError } from 'commander';
 import { durationMs } from '../cli/durations.js';
 import { parseAddress, type HostAndPort } from '../client/address.js';
+import { parseMemorySize } from '../config/memory-units.js';
 import { LAST_PORT } from '../topologies/ports/ports.js';
 import { STOCK_NAMES } from '../topologies/stock-programs.js';
 import { givenAddress } from './given-address.js';
@@ -68,4 +69,10 @@ export function addressesWithPort(
     if (address === null) throw new InvalidArgumentError('It must be host:port, or a URL.');
     return [...earlier, address];
   };
+}
+
+export function memorySize(text: string): number {
+  const bytes = parseMemorySize(text);
+  if (!(bytes >= 1)) throw new InvalidArgumentError('It must be a size such as 65536, 512kb or 32mb.');
+  return bytes;
 }

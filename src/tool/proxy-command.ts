@@ -1,9 +1,8 @@
 /** `vedette proxy`: one address that always reaches the master of a Sentinel group, or the masters of a cluster. */
-import { InvalidArgumentError, Option, type Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { loginOptions, LoginSource, type LoginFlags, type Logins } from '../cli/logins.js';
 import type { HostAndPort } from '../client/address.js';
 import type { Password } from '../client/credentials.js';
-import { parseMemorySize } from '../config/memory-units.js';
 import { createLogger, type LogFormat, type LogLevel } from '../log/logger.js';
 import type { Platform } from '../platform/platform.js';
 import type { ProxyError } from '../proxy/errors.js';
@@ -15,6 +14,7 @@ import { addLoginOptions } from './login-flags.js';
 import {
   addressesWithPort,
   countFrom,
+  memorySize,
   millisecondsFrom,
   portNumber,
   SENTINEL_PORT,
@@ -172,10 +172,4 @@ function settingsOf(flags: ProxyFlags, logins: Logins<Password>, command: Comman
     closeSubscribers: flags.closeSubscribers === 'yes',
     ...loginOptions(logins),
   };
-}
-
-function memorySize(text: string): number {
-  const bytes = parseMemorySize(text);
-  if (!(bytes >= 1)) throw new InvalidArgumentError('It must be a size such as 65536, 512kb or 32mb.');
-  return bytes;
 }

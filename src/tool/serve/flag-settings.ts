@@ -125,6 +125,7 @@ function proxySettings({
   replicaPort,
   maxReplicaLag,
   maxWait,
+  maxClientBytes,
   busyTimeout,
   cacert,
 }: ServeFlags): ProxySettings {
@@ -140,6 +141,7 @@ function proxySettings({
     maxReplicaLagMs: maxReplicaLag,
     // A slow write runs twice: on the master, and then on its replicas.
     maxWaitMs: maxWait ?? (busyTimeout && Math.max(DEFAULTS.maxWaitMs, 2 * busyTimeout)),
+    maxClientBytes,
     usesHostNames: cacert !== undefined,
   };
 }

@@ -6,7 +6,7 @@ import type { Platform } from '../../platform/platform.js';
 import { DEFAULTS, LEAST_REPLICA_LAG_MS } from '../../proxy/settings.js';
 import { CLIENT_PORT } from '../../serve/model/member-list.js';
 import { commonLogin, givenAddress, givenAddresses } from '../given-address.js';
-import { isNo, millisecondsFrom, parseDuration, portNumber } from '../option-values.js';
+import { isNo, memorySize, millisecondsFrom, parseDuration, portNumber } from '../option-values.js';
 import { publicKeysOption } from '../backup/key-flags.js';
 
 export interface ServeFlags {
@@ -30,6 +30,7 @@ export interface ServeFlags {
   readonly replicaPort?: number;
   readonly maxReplicaLag?: number;
   readonly maxWait?: number;
+  readonly maxClientBytes?: number;
   readonly refuseWhenCutOff?: true;
   readonly stopWait?: number;
   readonly password?: string;
@@ -148,6 +149,10 @@ function optionGroups(): Record<string, Option[]> {
         '--max-wait <time>',
         `how long commands wait for a master (default: ${DEFAULTS.maxWaitMs / 1000}s, or twice --busy-timeout if that is longer)`,
       ).argParser(millisecondsFrom(1)),
+      new Option(
+        '--max-client-bytes <size>',
+        "the proxy's buffer for one client; with --cluster also the largest command or transaction (default: 32mb)",
+      ).argParser(memorySize),
       new Option(
         '--refuse-when-cut-off',
         'a member that is cut off from the others ends connections, and refuses new ones',
