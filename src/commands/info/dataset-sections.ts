@@ -20,7 +20,7 @@ export function memorySection(server: Server): InfoSection {
 
 function writeMemory(server: Server, info: InfoWriter): void {
   const { memory, platform, config, keyspace, clients } = server;
-  clients.measure();
+  clients.totals.refreshMemory();
   const used = memory.read();
   const resident = platform.memory.residentBytes();
   const machine = platform.memory.machineBytes();
@@ -76,7 +76,7 @@ function writeMemory(server: Server, info: InfoWriter): void {
   info.field('mem_replication_backlog', backlogBytes);
   info.field('mem_total_replication_buffers', backlogBytes + beyondBacklogBytes);
   info.field('mem_clients_slaves', beyondBacklogBytes);
-  info.field('mem_clients_normal', clients.outputBytes('normal') + clients.outputBytes('pubsub'));
+  info.field('mem_clients_normal', clients.totals.read().outputBytes);
   info.field('mem_cluster_links', server.clusterUsage().memoryBytes);
   info.field('mem_aof_buffer', server.persistenceStatus.aofBufferedBytes);
   // The process does not use jemalloc, so its statistics are missing.

@@ -71,16 +71,12 @@ export function clientsSection(server: Server): InfoSection {
     inAll: true,
     write: (info) => {
       const { ownTraffic } = server.clients;
-      const clients = [...server.clients.all()].filter((client) => !ownTraffic.has(client));
-      const waiting = clients.filter(({ blocked }) => blocked !== null);
-      info.field('connected_clients', clients.filter(({ kind }) => kind !== 'replica').length);
+      const totals = server.clients.totals.read();
+      info.field('connected_clients', server.clients.count - ownTraffic.count(() => true) - totals.replicas);
       info.field('cluster_connections', server.clusterUsage().connections);
       info.field('maxclients', server.config.values.maxclients);
-      info.field('client_recent_max_input_buffer', largest(clients.map(({ decoder }) => decoder.heldBytes)));
-      info.field(
-        'client_recent_max_output_buffer',
-        largest(clients.map((client) => client.pendingOutputBytes)),
-      );
+      info.field('client_recent_max_input_buffer', totals.maxInputBytes);
+      info.field('client_recent_max_output_buffer', totals.maxOutputBytes);
       info.field(
         'blocked_clients',
         server.blocking.blockedClients +
@@ -89,25 +85,18 @@ export function clientsSection(server: Server): InfoSection {
           ownTraffic.count(({ blocked }) => blocked !== null),
       );
       info.field('tracking_clients', server.tracking.clientCount);
-      info.field('pubsub_clients', clients.filter(({ subscriptions }) => subscriptions !== null).length);
-      info.field('watching_clients', clients.filter(({ watched }) => watched !== null).length);
-      info.field(
-        'clients_in_timeout_table',
-        waiting.filter(({ blocked }) => (blocked?.timer ?? null) !== null).length,
-      );
+      info.field('pubsub_clients', totals.subscribers);
+      info.field('watching_clients', totals.watchers);
+      info.field('clients_in_timeout_table', totals.blockedWithTimeout);
       info.field('total_watched_keys', server.watching.keyCount);
       info.field('total_blocking_keys', server.blocking.waitedKeyCount);
       info.field('total_blocking_keys_on_nokey', server.blocking.waitedForDeletionCount);
-      const applications = server.clients.applications.count();
+      const { applications } = totals;
       if (applications === null) return;
       info.field('application_clients', applications.clients);
       info.field('application_commands', applications.commands);
     },
   };
-}
-
-function largest(numbers: readonly number[]): number {
-  return numbers.reduce((most, number) => Math.max(most, number), 0);
 }
 
 export function cpuSection(server: Server): InfoSection {

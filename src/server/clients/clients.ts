@@ -8,6 +8,7 @@ import { Admission } from './admission.js';
 import { Applications } from './applications.js';
 import { Client, type ClientKind } from './client.js';
 import { memoryOfClient } from './client-memory.js';
+import { ClientTotals } from './client-totals.js';
 import type { Server } from '../server.js';
 import { OwnTraffic } from './own-traffic.js';
 
@@ -47,6 +48,7 @@ export class Clients {
   readonly applications: Applications;
   readonly sources: ClientSources;
   readonly ownTraffic: OwnTraffic;
+  readonly totals: ClientTotals;
   private nextId = 1;
   /** Why the server has ended connections on purpose, by their ids, oldest first. */
   private readonly dismissals = new Map<number, string>();
@@ -58,6 +60,7 @@ export class Clients {
     this.applications = new Applications(server);
     this.sources = new ClientSources(server, (client) => addressOf(client.connection, 'remote'));
     this.ownTraffic = new OwnTraffic(server);
+    this.totals = new ClientTotals(server);
   }
 
   get count(): number {

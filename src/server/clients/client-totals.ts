@@ -1,0 +1,60 @@
+/**
+ * The figures of INFO that need a pass over all clients. Many libraries send INFO when they connect, so a pass for each call would make
+ * a reconnect storm quadratic. With many clients a recent result is reused.
+ */
+import type { Server } from '../server.js';
+import type { Applications } from './applications.js';
+
+const MANY_CLIENTS = 500;
+const MAX_AGE_MS = 100;
+
+/** Only `outputBytes` includes the group's own connections. */
+class Totals {
+  replicas = 0;
+  subscribers = 0;
+  watchers = 0;
+  blockedWithTimeout = 0;
+  maxInputBytes = 0;
+  maxOutputBytes = 0;
+  outputBytes = 0;
+
+  constructor(readonly applications: ReturnType<Applications['count']>) {}
+}
+
+export class ClientTotals {
+  private totals = new Totals(null);
+  private countedAtMs = -Infinity;
+  private measuredAtMs = -Infinity;
+
+  constructor(private readonly server: Server) {}
+
+  read(): Readonly<Totals> {
+    if (this.isReusable(this.countedAtMs)) return this.totals;
+    const { clients, steadyNowMs } = this.server;
+    const totals = new Totals(clients.applications.count());
+    for (const client of clients.all()) {
+      const { kind, pendingOutputBytes } = client;
+      if (kind === 'normal' || kind === 'pubsub') totals.outputBytes += pendingOutputBytes;
+      if (clients.ownTraffic.has(client)) continue;
+      if (kind === 'replica') totals.replicas++;
+      if (client.subscriptions !== null) totals.subscribers++;
+      if (client.watched !== null) totals.watchers++;
+      if ((client.blocked?.timer ?? null) !== null) totals.blockedWithTimeout++;
+      totals.maxInputBytes = Math.max(totals.maxInputBytes, client.decoder.heldBytes);
+      totals.maxOutputBytes = Math.max(totals.maxOutputBytes, pendingOutputBytes);
+    }
+    this.countedAtMs = steadyNowMs;
+    return (this.totals = totals);
+  }
+
+  refreshMemory(): void {
+    if (this.isReusable(this.measuredAtMs)) return;
+    this.measuredAtMs = this.server.steadyNowMs;
+    this.server.clients.measure();
+  }
+
+  private isReusable(takenAtMs: number): boolean {
+    const { clients, steadyNowMs } = this.server;
+    return clients.count >= MANY_CLIENTS && steadyNowMs - takenAtMs < MAX_AGE_MS;
+  }
+}
