@@ -48,7 +48,6 @@ it('a signal between the load and the opening of the log makes the writes of a k
   const { server } = stopped.test;
   let hasExited = false;
   server.shutdown.exit = () => (hasExited = true);
-  server.start();
   stopped.persistence.loadAtStart(() => undefined);
   world.runUntil(() => server.pause.purposes.includes('opening the log'), 1000);
   expect(stopped.persistence.aof.isOpen).toBe(false);
