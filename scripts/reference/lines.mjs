@@ -84,11 +84,15 @@ export const LINES = {
     ],
     STALLED: [
       'no effect',
-      'member: the same call has recently [exceeded `--busy-timeout`](member.md#a-server-that-is-stuck); proxy: the server was lost [while it ran the command](proxy.md#a-command-that-stalls-the-master); a transaction gets `EXECABORT`',
+      'member: the same call, or two calls of the same script or command, recently [exceeded `--busy-timeout`](member.md#a-server-that-is-stuck); proxy: the server was lost [while it ran the command](proxy.md#a-command-that-stalls-the-master); a transaction gets `EXECABORT`',
     ],
     INCOMPLETE: [
       'unknown',
       '`vedette serve`: a change of users or settings has not reached a majority, or not every shard',
+    ],
+    IDONTKNOW: [
+      'no',
+      'port 26379 of a member that is [cut off](member.md#a-member-that-is-cut-off); ask another one',
     ],
     REMOVED: ['no', "the members' secret has changed without this member; only a member gets this"],
     PARTIAL: [
