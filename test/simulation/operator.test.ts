@@ -81,7 +81,8 @@ describe('the families', () => {
   );
 
   it.each(SERVED_FAMILIES)('$name changes the plans of vedette serve', ({ name }) => {
-    const served = ['1', '2', '3'].map(drawServedPlan);
+    const prerequisites = name === 'finite-loads' ? ['default-times'] : [];
+    const served = ['1', '2', '3'].map((seed) => withServedOperator(drawServedPlan(seed), prerequisites));
     expect(served.map((plan) => withServedOperator(plan, [name]))).not.toEqual(served);
   });
 
