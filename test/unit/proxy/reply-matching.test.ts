@@ -6,8 +6,9 @@ import { ReplyOrder } from '../../../src/proxy/cluster/order/reply-order.js';
 import type { Output } from '../../../src/proxy/framing/output.js';
 import { CommandSequence } from '../../../src/proxy/links/command-sequence.js';
 import { LinkWriter } from '../../../src/proxy/links/link-writer.js';
+import { matchOutcome } from '../../../src/proxy/sessions/outcome-check.js';
 import { CommandQueue } from '../../../src/proxy/state/command-queue.js';
-import { tagOf } from '../../../src/resp/reply-tags.js';
+import { NO_TAG, tagOf } from '../../../src/resp/reply-tags.js';
 import { GateRank } from '../../../src/server/dispatch/gates.js';
 import { patch, type Patch } from '../../simulation/mutations/patch.js';
 import { ProxiedCluster, type VirtualClient } from '../../support/proxied-cluster.js';
@@ -177,6 +178,20 @@ it.each([2, 3])('a SUNSUBSCRIBE that crosses the move of its slot shifts no repl
   heal();
   expect(client.take(3).slice(1)).toEqual(['one', 'two']);
   expect(client.pipeline('GET {f}1', 'SPUBLISH b text')).toEqual(['one', 0]);
+});
+
+it('without tags, an outcome with too many commands or replies is a mismatch', () => {
+  const queue = new CommandQueue({ usedBytes: 0 });
+  const sequence = new CommandSequence(queue);
+  queue.append(encodeRequest(['INCR', 'n']));
+  sequence.addClientCommands(1);
+  const replies = [Buffer.from(':1\r\n')];
+  const match = (last: number) => matchOutcome(sequence, { last, writes: 1, replies, tags: [NO_TAG] });
+  expect([match(0), match(1), match(2)]).toEqual([
+    { mismatch: 'the master has 1 replies for 0 commands' },
+    { executedEnd: 1, replies },
+    { mismatch: 'the master has run 2 commands of 1' },
+  ]);
 });
 
 it('a sequence agrees with a plain list of all commands', () => {
