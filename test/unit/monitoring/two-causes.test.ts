@@ -149,6 +149,7 @@ test('a replica outside the list is no member, and changes no finding about the 
   expect(causes.map(({ title }) => title)).toEqual([
     'c is down',
     'A server outside the list copies the data',
+    'The members cannot repoint an external replica',
   ]);
 });
 
