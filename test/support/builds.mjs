@@ -56,7 +56,8 @@ export async function buildCommit(commit, folder) {
 /** The folder of a release, by default the last one. It is built at the first call, and kept for later runs. */
 export async function builtRelease(name) {
   const commit = await findCommit(name);
-  const folder = join(ROOT, 'node_modules', '.cache', 'vedette', `release-${commit}`);
+  // Not in node_modules/.cache: below node_modules, a release's bundler takes its sources for a library.
+  const folder = join(ROOT, '.oracles', `vedette-${commit}`);
   if (existsSync(folder)) return folder;
   // Several test files may build it at the same time.
   const unfinished = `${folder}.${process.pid}`;
