@@ -18,11 +18,11 @@ const worksInTestRunners = {
     return {
       MemberExpression(node) {
         if (node.object.name !== 'process' || node.property.name !== 'nextTick') return;
-        context.report({ node, message: 'Use soon() of src/platform/node/event-loop.ts.' });
+        context.report({ node, message: 'Use soon() of src/base/platform/node/event-loop.ts.' });
       },
       BinaryExpression(node) {
         if (node.operator !== 'instanceof' || node.right.name !== 'Error') return;
-        context.report({ node, message: 'Use isError() of src/platform/is-error.ts.' });
+        context.report({ node, message: 'Use isError() of src/base/platform/is-error.ts.' });
       },
     };
   },
@@ -73,7 +73,7 @@ function appliesList({ callee: { object, property }, arguments: [receiver, ...ot
 const noSpreadArguments = {
   create(context) {
     const message =
-      'A long list overflows the stack. Pass the array, loop over it, or use src/platform/arrays.ts.';
+      'A long list overflows the stack. Pass the array, loop over it, or use src/base/platform/arrays.ts.';
     const check = (node) => {
       const lists = node.arguments
         .filter(({ type }) => type === 'SpreadElement')

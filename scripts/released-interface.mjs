@@ -11,8 +11,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import RedisParser from 'redis-parser';
 import ts from 'typescript';
-import { createNodePlatform } from '../dist/platform/node/index.js';
-import { runVedette } from '../dist/tool/program.js';
+import { createNodePlatform } from '../dist/base/platform/node/index.js';
+import { runVedette } from '../dist/apps/vedette/program.js';
 import { releaseFolder, ROOT } from './released-folder.mjs';
 import { describeSites } from './released-routes.mjs';
 
@@ -30,7 +30,7 @@ const HELP_COMMANDS = [
 const MODULES = {
   main: join(ROOT, 'src', 'index.ts'),
   client: join(ROOT, 'src', 'client', 'index.ts'),
-  status: join(ROOT, 'src', 'monitoring', 'model', 'status.ts'),
+  status: join(ROOT, 'src', 'operations', 'monitoring', 'model', 'status.ts'),
 };
 
 export async function describeInterface() {
@@ -182,7 +182,7 @@ async function describeExecutable([name, ...args]) {
 
 async function describeServer() {
   // A pattern does not match hidden directives.
-  const { DIRECTIVES } = await import('../dist/config/directives/index.js');
+  const { DIRECTIVES } = await import('../dist/base/config/directives/index.js');
   const allDirectives = `CONFIG GET * ${Object.keys(DIRECTIVES).join(' ')}`;
   return withInstance([], async (ask) => ({
     commands: describeCommands(await ask('COMMAND')),

@@ -1,9 +1,9 @@
 /** Describes what a member of `vedette serve` and a proxy offer over HTTP. released-interface.mjs calls it. */
 import { join } from 'node:path';
-import { createNodePlatform } from '../dist/platform/node/index.js';
-import { MemberPool } from '../dist/topologies/member-pool.js';
-import { ReservedPorts } from '../dist/topologies/ports/reserved-ports.js';
-import { waitUntil } from '../dist/topologies/wait.js';
+import { createNodePlatform } from '../dist/base/platform/node/index.js';
+import { MemberPool } from '../dist/apps/topologies/member-pool.js';
+import { ReservedPorts } from '../dist/apps/topologies/ports/reserved-ports.js';
+import { waitUntil } from '../dist/apps/topologies/wait.js';
 import { ServedMembers } from '../test/support/served-members.mjs';
 import { ROOT } from './released-folder.mjs';
 

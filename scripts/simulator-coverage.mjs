@@ -20,7 +20,7 @@ import { transformSync } from 'esbuild';
 import { createInstrumenter } from 'istanbul-lib-instrument';
 import { root } from './build/dist.mjs';
 
-const DIRECTORIES = ['proxy', 'sharing', 'sessions', 'replication', 'failover'];
+const DIRECTORIES = ['proxy', 'base/multiplexing', 'instance/sessions', 'replication', 'failover'];
 /** The arguments of `npm run simulate` after `--kind`. */
 const BATCHES = [
   'sentinel --durable promised --operator random,proxy',
@@ -71,8 +71,8 @@ function instrument(path) {
 
 async function simulate() {
   const load = (path) => import(pathToFileURL(join(copy, 'dist', path)).href);
-  const { runSimulator } = await load('simulator/program.js');
-  const { createNodePlatform } = await load('platform/node/index.js');
+  const { runSimulator } = await load('apps/simulator/program.js');
+  const { createNodePlatform } = await load('base/platform/node/index.js');
   for (const batch of BATCHES) {
     const args = ['--kind', ...batch.split(' '), '--seeds', seeds, '--from', from, '--no-shrink'];
     let output = '';

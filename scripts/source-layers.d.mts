@@ -1,4 +1,3 @@
-export const LAYERS: readonly (readonly string[])[];
-export function folderOf(path: string): string | null;
-export function layerOf(folder: string): number;
+export const LAYERS: Readonly<Record<string, readonly (readonly string[])[]>>;
+export function layerOf(parent: string, name: string): number;
 export function importProblem(file: string, specifier: string): string | null;

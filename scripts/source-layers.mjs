@@ -1,86 +1,75 @@
-/** The layers of src/, from the lowest to the highest. A folder may import itself and folders of lower layers. */
+/** The layers of src/. A module may import from its own directory and from lower layers. */
 import { dirname, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const SOURCE = fileURLToPath(new URL('../src', import.meta.url));
 
-export const LAYERS = [
-  ['platform'],
-  ['failover'],
-  ['resp'],
-  ['log'],
-  ['config'],
-  ['client', 'sharing'],
-  ['proxy'],
-  ['kernels'],
-  ['rdb'],
-  ['keyspace'],
-  ['value-types'],
-  ['server'],
-  ['commands'],
-  ['scripting'],
-  ['persistence'],
-  ['replication'],
-  ['migration', 'sessions', 'administration'],
-  ['sentinel', 'cluster'],
-  ['launch'],
-  ['cli', 'check', 'monitoring'],
-  ['backup'],
-  ['topologies', 'page', 'serve'],
-  ['tool', 'simulator'],
-  ['embedding'],
-  ['index.ts'],
-];
+/** The layers inside a directory, lowest first. Its unlisted files compose these layers, and are above all of them. */
+export const LAYERS = {
+  src: [
+    ['base', 'failover'],
+    ['client', 'data'],
+    ['proxy', 'engine'],
+    ['replication'],
+    ['sentinel', 'cluster'],
+    ['instance'],
+    ['operations'],
+    ['member'],
+    ['apps'],
+  ],
+  'src/base': [['platform'], ['resp'], ['log', 'multiplexing'], ['config']],
+  'src/data': [['kernels'], ['rdb'], ['keyspace'], ['value-types']],
+  'src/engine': [['server'], ['commands'], ['scripting'], ['persistence'], ['key-transfer']],
+  'src/instance': [['sessions', 'administration'], ['launch']],
+  'src/operations': [
+    ['check', 'monitoring'],
+    ['backup', 'dashboard'],
+  ],
+  'src/member': [
+    ['times'],
+    ['model'],
+    ['decisions'],
+    ['addresses', 'directory'],
+    ['components', 'peers'],
+    ['access', 'admission', 'repair'],
+    ['sentinel-port'],
+    ['controllers', 'fitness'],
+    ['silence'],
+  ],
+  'src/apps': [['vedette-cli', 'topologies'], ['vedette', 'simulator'], ['embedding']],
+};
 
-/** The layers inside src/serve/. Its other files compose the member, and are above all of these. */
-const SERVE_LAYERS = [
-  ['times'],
-  ['model'],
-  ['decisions'],
-  ['addresses', 'folder'],
-  ['parts', 'peers'],
-  ['access', 'copies', 'repair'],
-  ['sentinel-port'],
-  ['keepers', 'fitness'],
-  ['silence'],
-];
-
-/** Folders of pure decisions, which import no other folder and no package. */
+/** Directories of pure decisions, which import no other directory and no package. */
 const PURE = ['failover'];
 
-/** The folder directly below src/ that a path belongs to; null outside of src/. */
-export function folderOf(path) {
-  const [folder] = relative(SOURCE, path).split(/[\\/]/);
-  return folder === '..' || folder === '' ? null : folder.replace(/\.js$/, '.ts');
+/** The names on the path from src/ to a file; null outside of src/. */
+function segmentsOf(path) {
+  const segments = relative(SOURCE, path).split(/[\\/]/);
+  return segments[0] === '..' ? null : segments;
 }
 
-export function layerOf(folder) {
-  return LAYERS.findIndex((layer) => layer.includes(folder));
+/** The layer of a file or directory within `parent`; -1 for a directory that has none. */
+export function layerOf(parent, name) {
+  const stem = name.replace(/\.[jt]s$/, '');
+  const layer = LAYERS[parent].findIndex((names) => names.includes(stem));
+  return layer === -1 && stem !== name ? Infinity : layer;
 }
 
 /** The reason why a file may not import a module; null: it may. */
 export function importProblem(file, specifier) {
-  const from = folderOf(file);
+  const from = segmentsOf(file);
   if (from === null) return null;
-  const to = specifier.startsWith('.') ? folderOf(resolve(dirname(file), specifier)) : specifier;
-  if (to === from) return from === 'serve' ? problemInServe(file, resolve(dirname(file), specifier)) : null;
-  if (PURE.includes(from)) return `src/${from} is pure: it imports nothing from outside`;
-  if (!specifier.startsWith('.') || to === null) return null;
-  if (layerOf(to) < layerOf(from)) return null;
-  return `src/${from} may not import src/${to}: dependencies point down (scripts/source-layers.mjs)`;
-}
-
-function problemInServe(file, imported) {
-  const [from, to] = [file, imported].map(placeInServe);
-  const unknown = [from, to].find(({ layer }) => layer === -1);
-  if (unknown !== undefined) return `src/serve/${unknown.name} has no layer (scripts/source-layers.mjs)`;
-  if (from.name === to.name || to.layer < from.layer || from.layer === SERVE_LAYERS.length) return null;
-  return `src/serve/${from.name} may not import src/serve/${to.name}: dependencies point down (scripts/source-layers.mjs)`;
-}
-
-function placeInServe(path) {
-  const [, first, ...below] = relative(SOURCE, path).split(/[\\/]/);
-  const name = first.replace(/\.[jt]s$/, '');
-  const layer = SERVE_LAYERS.findIndex((names) => names.includes(name));
-  return { name, layer: layer === -1 && below.length === 0 ? SERVE_LAYERS.length : layer };
+  const to = specifier.startsWith('.') ? segmentsOf(resolve(dirname(file), specifier)) : null;
+  if (PURE.includes(from[0]) && to?.[0] !== from[0])
+    return `src/${from[0]} is pure: it imports nothing from outside`;
+  if (to === null) return null;
+  const depth = from.findIndex((name, index) => name !== to[index]);
+  const parent = ['src', ...from.slice(0, depth)].join('/');
+  if (!(parent in LAYERS)) return null;
+  const names = [from[depth], to[depth]];
+  const unlisted = names.find((name) => layerOf(parent, name) === -1);
+  if (unlisted !== undefined) return `${parent}/${unlisted} has no layer (scripts/source-layers.mjs)`;
+  const [importing, imported] = names.map((name) => layerOf(parent, name));
+  if (imported < importing || importing === Infinity) return null;
+  return `${parent}/${names[0]} may not import ${parent}/${names[1]}: dependencies point down (scripts/source-layers.mjs)`;
 }

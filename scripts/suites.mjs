@@ -16,29 +16,37 @@ const within = (folder, ...names) =>
 /** Cheap units, and the main paths with real processes. */
 const SHORT = [
   'unit/',
-  ...within('unit/serve', 'layout passwords'),
+  ...within('unit/member', 'layout passwords'),
   ...within('integration', 'readme serve durable-failover cluster-discovery logins leftovers'),
 ];
 
 /** Units that run whole groups in virtual time, or much data. Each file that no name fits is in this suite too. */
 const CHANGE = [
-  ...within('unit', 'backup/ cluster/ embedding/ migration/ proxy/ replication/ sentinel/ sessions/'),
-  ...within('unit', 'value-types/ commands/forms-of-values keyspace/slot-index resp/request-decoder'),
+  ...within(
+    'unit',
+    'cluster/ proxy/ replication/ sentinel/ instance/sessions/ operations/backup/',
+    'apps/embedding/ engine/key-transfer/',
+  ),
+  ...within(
+    'unit',
+    'data/value-types/ data/keyspace/slot-index',
+    'engine/commands/forms-of-values base/resp/request-decoder',
+  ),
   ...within('unit/client', 'discovery cluster-discovery'),
-  ...within('unit/monitoring', 'clocks evidence small-disks load'),
-  ...within('unit/persistence', 'damaged-input aof/log-position'),
-  ...within('unit/scripting', 'sizes'),
-  ...within('unit/serve', 'members'),
-  ...within('unit/server', 'active-expiry compaction peer-text'),
+  ...within('unit/operations/monitoring', 'clocks evidence small-disks load'),
+  ...within('unit/engine/persistence', 'damaged-input aof/log-position'),
+  ...within('unit/engine/scripting', 'sizes'),
+  ...within('unit/member', 'members'),
+  ...within('unit/engine/server', 'active-expiry compaction peer-text'),
 ];
 
 /** The code that decides a reply, an acknowledgement or a vote, or that talks to another release. */
 const DISTRIBUTED = within(
   'src',
-  'proxy/ sharing/ sessions/ client/ cluster/ migration/ sentinel/ failover/ replication/ persistence/',
-  'server/ serve/ administration/ launch/',
+  'proxy/ client/ cluster/ sentinel/ failover/ replication/ instance/ member/',
+  'base/multiplexing/ engine/server/ engine/persistence/ engine/key-transfer/',
 );
-const SIMULATOR = within('src', 'simulator/ platform/virtual/ platform/knobs.ts');
+const SIMULATOR = within('src', 'apps/simulator/ base/platform/virtual/ base/platform/knobs.ts');
 
 /**
  * `guards` has the beginnings of the paths that a part tests in depth. They are among its own files (passed-parts.mjs).
@@ -53,27 +61,27 @@ export const PARTS = {
     guards: [...DISTRIBUTED, ...SIMULATOR, 'scripts/simulate.mjs'],
   },
   members: {
-    tests: ['unit/serve/', ...within('simulation', 'needless-failovers')],
-    guards: ['src/serve/', 'src/administration/'],
+    tests: ['unit/member/', ...within('simulation', 'needless-failovers')],
+    guards: ['src/member/', 'src/instance/administration/'],
   },
   procedures: {
     tests: within('integration', 'serve-procedures serve-containers serve-slips majority'),
-    guards: ['src/tool/serve/'],
+    guards: ['src/apps/vedette/serve/'],
   },
   upgrades: {
     tests: ['upgrade/'],
-    guards: [...DISTRIBUTED, 'src/config/version.ts'],
+    guards: [...DISTRIBUTED, 'src/base/config/version.ts'],
   },
   verdicts: {
     tests: [
       ...within('simulation', 'verdict verdict/ verdict-seeds verdict-served'),
-      ...within('unit/monitoring', 'causes two-causes next-failure waiting-group'),
+      ...within('unit/operations/monitoring', 'causes two-causes next-failure waiting-group'),
     ],
-    guards: ['test/simulation/verdict/', ...within('src/monitoring', 'model/ reading/')],
+    guards: ['test/simulation/verdict/', ...within('src/operations/monitoring', 'model/ reading/')],
   },
   backups: {
     tests: within('integration/backup', 'drill places providers restore whole'),
-    guards: ['src/backup/', 'src/tool/backup/', 'src/platform/node/storage/'],
+    guards: ['src/operations/backup/', 'src/apps/vedette/backup/', 'src/base/platform/node/storage/'],
   },
   tools: {
     tests: within(
@@ -82,17 +90,24 @@ export const PARTS = {
       'cluster-cli-fix cluster-cli-moves',
     ),
     guards: [
-      ...within('src', 'tool/compare/ tool/up/ topologies/ cli/cluster/ monitoring/web/metrics'),
+      ...within('src/apps', 'vedette/compare/ vedette/up/ topologies/ vedette-cli/cluster/'),
+      'src/operations/monitoring/web/metrics',
       ...within('conf', 'alerts.yml grafana-dashboard.json'),
     ],
   },
   inputs: {
     tests: within(
       'unit',
-      'commands/growth/growth config/start-and-run-time',
-      'persistence/rdb/round-trip persistence/snapshot/snapshot-walk',
+      'engine/commands/growth/growth base/config/start-and-run-time',
+      'engine/persistence/rdb/round-trip engine/persistence/snapshot/snapshot-walk',
     ),
-    guards: [...within('src', 'commands/ value-types/ config/ rdb/ persistence/rdb/ persistence/snapshot')],
+    guards: [
+      ...within(
+        'src',
+        'engine/commands/ data/value-types/ base/config/ data/rdb/',
+        'engine/persistence/rdb/ engine/persistence/snapshot',
+      ),
+    ],
   },
   guides: {
     tests: within(
@@ -111,7 +126,7 @@ export const PARTS = {
     tests: within('integration', 'package node-releases oldest-node code-cache workflow missing-programs'),
     guards: [
       ...['package', 'tsconfig.build.json', 'bin/', '.github/', 'test/integration/package/'],
-      ...['setup/', 'src/embedding/worker-server.ts'],
+      ...['setup/', 'src/apps/embedding/worker-server.ts'],
       ...within('scripts', 'build prepare node-releases try-start summary-reporter'),
     ],
   },

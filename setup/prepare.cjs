@@ -1,4 +1,4 @@
-/** Gives a test file the empty server of its worker (src/embedding/worker-server.ts). */
+/** Gives a test file the empty server of its worker (src/apps/embedding/worker-server.ts). */
 'use strict';
 const Module = require('node:module');
 const { join } = require('node:path');

@@ -6,17 +6,17 @@ import { dist, write } from './dist.mjs';
 /** The bundles by their paths in dist/, with their entry modules. */
 const CLI = 'bundles/cli.cjs';
 const EXECUTABLES = {
-  'bundles/server.cjs': 'launch/main.js',
-  'bundles/tool.cjs': 'tool/main.js',
-  'bundles/check.cjs': 'check/main.js',
-  [CLI]: 'cli/main.js',
+  'bundles/server.cjs': 'instance/launch/main.js',
+  'bundles/tool.cjs': 'apps/vedette/main.js',
+  'bundles/check.cjs': 'operations/check/main.js',
+  [CLI]: 'apps/vedette-cli/main.js',
 };
 /** The client's own table of commands needs the whole server code. It is seldom used, so it has a bundle of its own. */
-const OWN_COMMANDS = { entry: 'cli/help/own-commands.js', path: 'bundles/own-commands.cjs' };
+const OWN_COMMANDS = { entry: 'apps/vedette-cli/help/own-commands.js', path: 'bundles/own-commands.cjs' };
 /** AWS's SDK is large, and only requests to S3 need it. */
-const AWS_SDK = { entry: 'platform/node/storage/aws-sdk.js', path: 'bundles/aws-sdk.cjs' };
+const AWS_SDK = { entry: 'base/platform/node/storage/aws-sdk.js', path: 'bundles/aws-sdk.cjs' };
 /** Only encrypted backups need the library of age. */
-const AGE = { entry: 'platform/node/storage/age-library.js', path: 'bundles/age-library.cjs' };
+const AGE = { entry: 'base/platform/node/storage/age-library.js', path: 'bundles/age-library.cjs' };
 const ASIDE = [OWN_COMMANDS, AWS_SDK, AGE];
 
 export async function bundleExecutables() {

@@ -1,11 +1,11 @@
-/** Compiles src/kernels/code/ to WebAssembly with AssemblyScript, and puts the module in the place of dist/kernels/compiled.js. */
+/** Compiles src/data/kernels/code/ to WebAssembly with AssemblyScript, and puts the module in the place of dist/data/kernels/compiled.js. */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { root, write } from './dist.mjs';
 import { noteCopied } from './licences.mjs';
 
-const CODE = join(root, 'src', 'kernels', 'code');
+const CODE = join(root, 'src', 'data', 'kernels', 'code');
 const COMPILER = join(root, 'node_modules', 'assemblyscript', 'package.json');
 const FLAGS = '-O3 --noAssert --runtime stub --enable simd --importMemory --noExportMemory'.split(' ');
 
@@ -24,7 +24,7 @@ export async function compileKernels() {
     mkdirSync(dirname(cached), { recursive: true });
     writeFileSync(cached, code);
   }
-  write('kernels/compiled.js', `export const COMPILED_KERNELS = '${readFileSync(cached, 'base64')}';\n`);
+  write('data/kernels/compiled.js', `export const COMPILED_KERNELS = '${readFileSync(cached, 'base64')}';\n`);
 }
 
 /** The texts by file name. NAME.as takes the place of NAME.ts. */

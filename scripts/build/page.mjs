@@ -5,7 +5,7 @@ import { bundle } from './bundle.mjs';
 import { root, write } from './dist.mjs';
 import { noteCopied } from './licences.mjs';
 
-const SOURCE = join(root, 'src', 'page');
+const SOURCE = join(root, 'src', 'operations', 'dashboard');
 
 export async function bundlePage() {
   const input = {

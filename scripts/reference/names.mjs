@@ -5,14 +5,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { DIRECTIVES } from '../../dist/config/directives/index.js';
-import { scopeOf, wayToChange } from '../../dist/config/scopes.js';
+import { DIRECTIVES } from '../../dist/base/config/directives/index.js';
+import { scopeOf, wayToChange } from '../../dist/base/config/scopes.js';
 import { MASTER_SETTINGS } from '../../dist/sentinel/configuration/master-settings.js';
 
 const SOURCE = fileURLToPath(new URL('../../src', import.meta.url));
 const COMMENT = /^\s*(\/\*|\*|\/\/).*$/gm;
 /** The folders whose code answers no client. */
-const OUTSIDE = /^(check|cli|client|embedding|monitoring|page|platform|simulator|tool|topologies)\//;
+const OUTSIDE = /^(apps|base\/platform|client|operations\/(check|dashboard|monitoring))\//;
 
 function namesIn(isSearched, pattern) {
   const names = readdirSync(SOURCE, { recursive: true })

@@ -11,7 +11,7 @@ const STOCK_NAMES = new Set(
 const ERROR_CLASSES = [
   ['ClientError', 'client/errors.ts'],
   ['ProxyError', 'proxy/errors.ts'],
-  ['LabError', 'topologies/errors.ts'],
+  ['LabError', 'apps/topologies/errors.ts'],
 ];
 
 /** Describes each of Vedette's own names that has no line, and each line whose name is not in the code. */

@@ -1,5 +1,5 @@
 /** Parses and formats `host:port`, and translates addresses for clients behind NAT. */
-import type { Address } from '../platform/platform.js';
+import type { Address } from '../base/platform/platform.js';
 
 export interface HostAndPort {
   readonly host: string;

@@ -11,8 +11,8 @@
  * - A master that has lost all its slots is dropped, whether or not the new owner answers.
  * - Configured nodes stay in the list for ever. Discovered nodes are added.
  */
-import { bytesFromText } from '../resp/ascii.js';
-import { keySlot, SLOT_COUNT } from '../resp/key-slot.js';
+import { bytesFromText } from '../base/resp/ascii.js';
+import { keySlot, SLOT_COUNT } from '../base/resp/key-slot.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 import type { NodeView, SlotRange } from './cluster-nodes.js';
 import { ClusterQuery } from './cluster-query.js';

@@ -2,7 +2,7 @@
  * One round of queries to a cluster. It asks several nodes at the same time, replaces each one that fails by the next
  * node, and ends when enough nodes have answered or no node is left.
  */
-import { isError } from '../platform/is-error.js';
+import { isError } from '../base/platform/is-error.js';
 import type { HostAndPort } from './address.js';
 import type { NodeView } from './cluster-nodes.js';
 import type { Refusal } from './discovery.js';

@@ -5,8 +5,8 @@
  * link to an instance, or a {@link ClientConnection}). Invalid bytes from the peer never throw: they close the link
  * with a {@link ClientError}.
  */
-import type { Address, Connection, ConnectionHandler, Network } from '../platform/platform.js';
-import { encodeCommand } from '../resp/command-writer.js';
+import type { Address, Connection, ConnectionHandler, Network } from '../base/platform/platform.js';
+import { encodeCommand } from '../base/resp/command-writer.js';
 import { ClientError } from './errors.js';
 import { ReplyParser } from './reply-parser.js';
 import { ReplyError, type Reply } from './reply.js';

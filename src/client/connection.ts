@@ -8,7 +8,7 @@
  * ask the sentinels first ({@link MasterDiscovery}).
  */
 import { EventEmitter } from 'eventemitter3';
-import type { Address, Platform, Timer } from '../platform/platform.js';
+import type { Address, Platform, Timer } from '../base/platform/platform.js';
 import { formatAddress } from './address.js';
 import { CommandLink } from './command-link.js';
 import { loginCommand, type Credentials } from './credentials.js';

@@ -1,6 +1,6 @@
 /** The login of a connection. Its password may change while the program runs. */
-import { bytesFromText } from '../resp/ascii.js';
-import { OBSERVER_NAME } from '../resp/observers.js';
+import { bytesFromText } from '../base/resp/ascii.js';
+import { OBSERVER_NAME } from '../base/resp/observers.js';
 import type { OptionReader } from './options.js';
 
 /** Text, or a function that gives the present password. The function is called for each new connection. */

@@ -6,7 +6,7 @@
  * and that work would keep the process too slow for good. The turns cost an idle process a millisecond each, and a starved one as
  * long as it needs to run them.
  */
-import type { Timer, Timers } from '../platform/platform.js';
+import type { Timer, Timers } from '../base/platform/platform.js';
 
 export const TLS_TURNS = 50;
 

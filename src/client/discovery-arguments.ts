@@ -1,6 +1,6 @@
 /** The arguments of a discovery's constructor. */
-import { NodeNetwork } from '../platform/node/network.js';
-import { NodeTimers } from '../platform/node/timers.js';
+import { NodeNetwork } from '../base/platform/node/network.js';
+import { NodeTimers } from '../base/platform/node/timers.js';
 import type { ClientPlatform } from './connection.js';
 
 export type DiscoveryArguments<Options> = [options: Options] | [platform: ClientPlatform, options: Options];

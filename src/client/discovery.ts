@@ -8,7 +8,7 @@
  * The code uses callbacks, so that it runs in simulated time. Only the public methods return promises.
  */
 import { EventEmitter } from 'eventemitter3';
-import type { Timer } from '../platform/platform.js';
+import type { Timer } from '../base/platform/platform.js';
 import { addressTranslation, formatAddress, type AddressMap, type HostAndPort } from './address.js';
 import { FailureFilter } from './failure-filter.js';
 import type { ClientConnection, ClientPlatform } from './connection.js';

@@ -8,7 +8,7 @@ import type {
   ConnectionHandler,
   ConnectOptions,
   Network,
-} from '../platform/platform.js';
+} from '../base/platform/platform.js';
 
 export abstract class ExplainingHandler implements ConnectionHandler {
   protected isConnected = false;

@@ -4,7 +4,7 @@
  *
  * Messages are only hints, because they carry no epoch. The receiver queries the servers and verifies the answer.
  */
-import type { Timer } from '../platform/platform.js';
+import type { Timer } from '../base/platform/platform.js';
 import { formatAddress, type HostAndPort } from './address.js';
 import { ClientConnection, type ClientPlatform } from './connection.js';
 import type { Credentials } from './credentials.js';

@@ -11,7 +11,7 @@
  *   clients. A majority of sentinels that were set up anew is followed.
  * - A newer answer ends the use of the old master at once, before the new master is verified.
  */
-import { bytesFromText } from '../resp/ascii.js';
+import { bytesFromText } from '../base/resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 import type { ClientConnection, ClientPlatform } from './connection.js';
 import { credentialsFromText, passwordOption, type Password, type Credentials } from './credentials.js';

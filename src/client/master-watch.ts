@@ -2,7 +2,7 @@
  * Watches a verified master through one connection. Reports once when the master disconnects, hangs or changes its
  * role.
  */
-import type { Timer } from '../platform/platform.js';
+import type { Timer } from '../base/platform/platform.js';
 import { formatAddress, type HostAndPort } from './address.js';
 import type { ClientConnection, ClientPlatform } from './connection.js';
 import { ClientError } from './errors.js';

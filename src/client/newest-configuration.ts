@@ -7,7 +7,7 @@
  * A majority also has a smaller epoch for a moment after each failover, until the leader's hello arrives. Therefore a majority
  * that names another master needs evidence of a new set-up, or it must last.
  */
-import type { Timer, Timers } from '../platform/platform.js';
+import type { Timer, Timers } from '../base/platform/platform.js';
 import { formatAddress, sameAddress } from './address.js';
 import type { SentinelAnswer } from './sentinel-query.js';
 

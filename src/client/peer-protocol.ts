@@ -3,7 +3,7 @@
  * client on a plain port, and closes the connection of a plain client on a TLS port. For programs that a person uses,
  * which may open one more connection to explain a failure.
  */
-import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../platform/platform.js';
+import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../base/platform/platform.js';
 import type { ClientPlatform } from './connection.js';
 
 const LIMIT_MS = 500;

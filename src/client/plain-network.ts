@@ -2,8 +2,8 @@
  * A network without TLS for programs that a person uses. If a server closes a connection without a reply, it finds out by
  * one more connection whether the server expects TLS, and says so.
  */
-import type { Address, ConnectionHandler, Network } from '../platform/platform.js';
-import { TlsError } from '../platform/tls.js';
+import type { Address, ConnectionHandler, Network } from '../base/platform/platform.js';
+import { TlsError } from '../base/platform/tls.js';
 import type { ClientPlatform } from './connection.js';
 import { ExplainingHandler, withConnect } from './explaining-handler.js';
 import { speaks } from './peer-protocol.js';

@@ -1,6 +1,6 @@
 /**
  * Parses RESP2 replies into plain values with redis-parser, safely for bytes from any peer. Every link between
- * servers uses this parser. redis-parser does not know RESP3, so `resp/reply-reader.ts` reads replies for
+ * servers uses this parser. redis-parser does not know RESP3, so `base/resp/reply-reader.ts` reads replies for
  * `vedette-cli`.
  *
  * Properties of redis-parser that this class handles:
@@ -13,9 +13,9 @@
  *   handles them after {@link ReplyParser.feed} has returned.
  */
 import RedisParser from 'redis-parser';
-import { isError } from '../platform/is-error.js';
-import { bytesFromText } from '../resp/ascii.js';
-import { parseSafeInteger } from '../resp/numbers.js';
+import { isError } from '../base/platform/is-error.js';
+import { bytesFromText } from '../base/resp/ascii.js';
+import { parseSafeInteger } from '../base/resp/numbers.js';
 import { ClientError } from './errors.js';
 import { ReplyError, type Reply } from './reply.js';
 

@@ -3,9 +3,9 @@
  *
  * The connection is kept for the next query; a failure closes it.
  */
-import { isError } from '../platform/is-error.js';
-import { textFromBytes } from '../resp/ascii.js';
-import { parseSafeInteger } from '../resp/numbers.js';
+import { isError } from '../base/platform/is-error.js';
+import { textFromBytes } from '../base/resp/ascii.js';
+import { parseSafeInteger } from '../base/resp/numbers.js';
 import { formatAddress, type HostAndPort } from './address.js';
 import type { ClientPlatform } from './connection.js';
 import type { Credentials } from './credentials.js';

@@ -5,7 +5,7 @@
  * answer in time is skipped; one that answers is asked first next time; the named server must confirm the role
  * of a master. An outdated answer is refused, and then all sentinels are asked, because they may have been set up anew.
  */
-import { textFromBytes } from '../resp/ascii.js';
+import { textFromBytes } from '../base/resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 import type { ClientConnection } from './connection.js';
 import type { Refusal, ResolvedMaster } from './discovery.js';

@@ -5,7 +5,7 @@
  * If the owner itself no longer claims a slot, any claim is accepted, because an operator may have reassigned the
  * slot.
  */
-import { SLOT_COUNT } from '../resp/key-slot.js';
+import { SLOT_COUNT } from '../base/resp/key-slot.js';
 import type { HostAndPort } from './address.js';
 import { rangesOf, type NodeView, type SlotRange } from './cluster-nodes.js';
 

@@ -1,6 +1,6 @@
 /** Tells from the masters' own lines of CLUSTER NODES where the keys of each slot are. Pure. */
 import { rangesOf, type NodeView } from './cluster-nodes.js';
-import { SLOT_COUNT } from '../resp/key-slot.js';
+import { SLOT_COUNT } from '../base/resp/key-slot.js';
 
 /** One byte for each slot; 1 for a member. */
 export type SlotMask = Uint8Array;

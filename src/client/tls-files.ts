@@ -1,7 +1,12 @@
 /** TLS connections of the command-line programs, whose options are those of redis-cli: files by their paths. */
-import type { Disk, Platform } from '../platform/platform.js';
-import { isSystemError, systemErrorText } from '../platform/system-errors.js';
-import { TlsError, type TlsClientSettings, type TlsIdentity, type TlsSettingsPart } from '../platform/tls.js';
+import type { Disk, Platform } from '../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../base/platform/system-errors.js';
+import {
+  TlsError,
+  type TlsClientSettings,
+  type TlsIdentity,
+  type TlsSettingsPart,
+} from '../base/platform/tls.js';
 import { plainNetwork } from './plain-network.js';
 import { tlsNetwork, type TlsAdvice } from './tls-network.js';
 import { watchFiles, type ChangeLog } from './watched-files.js';

@@ -1,6 +1,6 @@
 /** A network whose outgoing connections are TLS connections, so that the code above it needs to know nothing of TLS. */
-import type { Address, ConnectionHandler, Network, Timer } from '../platform/platform.js';
-import { TlsError, type TlsClientSettings, type TlsProblem } from '../platform/tls.js';
+import type { Address, ConnectionHandler, Network, Timer } from '../base/platform/platform.js';
+import { TlsError, type TlsClientSettings, type TlsProblem } from '../base/platform/tls.js';
 import type { ClientPlatform } from './connection.js';
 import { ExplainingHandler, withConnect } from './explaining-handler.js';
 import { speaks } from './peer-protocol.js';

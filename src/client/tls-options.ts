@@ -1,6 +1,6 @@
 /** The TLS options of programs that use the package. */
 import { types } from 'node:util';
-import type { TlsClientSettings, TlsProtocol, TlsServerSettings } from '../platform/tls.js';
+import type { TlsClientSettings, TlsProtocol, TlsServerSettings } from '../base/platform/tls.js';
 import type { ClientPlatform } from './connection.js';
 import { readOptions, text, yesOrNo, type OptionReader, type OptionReaders } from './options.js';
 import { tlsNetwork, type TlsAdvice } from './tls-network.js';

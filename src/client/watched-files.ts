@@ -1,6 +1,6 @@
 /** Secrets and certificates in files that are replaced while a program runs. */
-import type { Logger } from '../log/logger.js';
-import type { Disk } from '../platform/platform.js';
+import type { Logger } from '../base/log/logger.js';
+import type { Disk } from '../base/platform/platform.js';
 
 export type ChangeLog = Pick<Logger, 'notice' | 'warning'>;
 

@@ -4,13 +4,13 @@
  * There is no periodic tick. After every event (a message, a closed link, a command) all due work runs at the end of
  * the same turn of the event loop, and again when the earliest deadline comes.
  */
-import type { DirectiveName } from '../config/directives/index.js';
-import type { Connection } from '../platform/platform.js';
-import { SteadyClock } from '../platform/steady-clock.js';
-import type { Persistence } from '../persistence/persistence.js';
+import type { DirectiveName } from '../base/config/directives/index.js';
+import type { Connection } from '../base/platform/platform.js';
+import { SteadyClock } from '../base/platform/steady-clock.js';
+import type { Persistence } from '../engine/persistence/persistence.js';
 import type { Replication } from '../replication/replication.js';
-import { BeforeRepliesRank } from '../server/before-replies.js';
-import type { Server } from '../server/server.js';
+import { BeforeRepliesRank } from '../engine/server/before-replies.js';
+import type { Server } from '../engine/server/server.js';
 import { Bus, type BusHandler } from './bus/bus.js';
 import type { BusLink } from './bus/link.js';
 import { BusListeners } from './bus/listening.js';

@@ -7,7 +7,7 @@
 import { EarlySuspicion } from '../failover/early-suspicion.js';
 import { toNodeId } from '../failover/identity.js';
 import { RefusedConnections } from '../failover/refused-connections.js';
-import { minOf } from '../platform/arrays.js';
+import { minOf } from '../base/platform/arrays.js';
 import { peerReference, type FailoverEventPublisher } from './events.js';
 import { ReplicaWitness, type WitnessParts } from './replica-witness.js';
 import type { KnownNode } from './view/node.js';

@@ -3,7 +3,7 @@ import type { Candidacy } from '../failover/candidacy.js';
 import type { HoldReason } from '../failover/events.js';
 import { FastCandidacy } from '../failover/fast-candidacy.js';
 import { StandardCandidacy } from '../failover/standard-candidacy.js';
-import type { Randomness } from '../platform/platform.js';
+import type { Randomness } from '../base/platform/platform.js';
 import { describeHold } from './events.js';
 
 export class ElectionAttempt {

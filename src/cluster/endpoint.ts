@@ -4,7 +4,7 @@
  *
  * Reference: Redis Cluster 7.2.
  */
-import type { Client } from '../server/clients/client.js';
+import type { Client } from '../engine/server/clients/client.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { KnownNode } from './view/node.js';
 import { clientPort } from './view/ports.js';

@@ -14,11 +14,11 @@ import {
 import { FailoverHistory } from '../failover/history.js';
 import { toNodeId, type PeerReference } from '../failover/identity.js';
 import { describeRefusal } from '../failover/replica-ranking.js';
-import type { LineLevel } from '../log/levels.js';
-import type { Logger } from '../log/logger.js';
-import type { Clock } from '../platform/platform.js';
-import { FAILOVER_CHANNEL } from '../resp/observers.js';
-import { Origin, type PubSub } from '../server/pubsub.js';
+import type { LineLevel } from '../base/log/levels.js';
+import type { Logger } from '../base/log/logger.js';
+import type { Clock } from '../base/platform/platform.js';
+import { FAILOVER_CHANNEL } from '../base/resp/observers.js';
+import { Origin, type PubSub } from '../engine/server/pubsub.js';
 import { sentinelMessages } from './sentinel-messages.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { KnownNode } from './view/node.js';

@@ -6,8 +6,8 @@
  * PING ends a suspicion.
  */
 import { Agreement, FailureReports } from '../failover/agreement.js';
-import type { Randomness } from '../platform/platform.js';
-import { isConnectionRefused } from '../platform/system-errors.js';
+import type { Randomness } from '../base/platform/platform.js';
+import { isConnectionRefused } from '../base/platform/system-errors.js';
 import type { MasterSilence } from '../replication/group/master-silence.js';
 import type { Bus } from './bus/bus.js';
 import type { DeadMasters } from './dead-masters.js';

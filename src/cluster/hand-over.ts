@@ -11,7 +11,7 @@ import type { HandOverWay } from '../replication/hand-over/shutdown-hand-over.js
 import type { ReplicaSession } from '../replication/master/replica-session.js';
 import { openPeerLink } from '../replication/peer-link.js';
 import type { Replication } from '../replication/replication.js';
-import type { Server } from '../server/server.js';
+import type { Server } from '../engine/server/server.js';
 import type { Bus } from './bus/bus.js';
 import type { ManualFailover } from './manual-failover.js';
 import type { Messenger } from './messenger.js';

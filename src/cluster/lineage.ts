@@ -7,7 +7,7 @@
  * offset is comparable only within the same shard, and there only up to the point at which the new master took over.
  * A replica without data of its shard sends offset 0, because nodes running Redis rank replicas by that number alone.
  */
-import type { Keyspace } from '../keyspace/keyspace.js';
+import type { Keyspace } from '../data/keyspace/keyspace.js';
 import type { Replication } from '../replication/replication.js';
 import type { DatasetEvent } from '../replication/server-role.js';
 import type { NodeContext } from './node-context.js';

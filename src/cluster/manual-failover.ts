@@ -5,8 +5,8 @@
  * election. So no write is lost, and the master need not have failed.
  */
 import type { Replication } from '../replication/replication.js';
-import type { Pause } from '../server/dispatch/pause.js';
-import type { Shutdown } from '../server/shutdown.js';
+import type { Pause } from '../engine/server/dispatch/pause.js';
+import type { Shutdown } from '../engine/server/shutdown.js';
 import type { BusLink } from './bus/link.js';
 import type { MessageHeader } from './bus/message.js';
 import type { ManualFailoverKind } from './cluster-actions.js';

@@ -3,7 +3,7 @@
  * the master to have failed.
  */
 import type { CampaignCause } from '../failover/durable/steps.js';
-import type { Persistence } from '../persistence/persistence.js';
+import type { Persistence } from '../engine/persistence/persistence.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { MasterGuard } from '../replication/replica/master-guard.js';
 import type { FailureDetector } from './failure-detector.js';

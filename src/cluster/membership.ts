@@ -1,7 +1,7 @@
 /** The members of the cluster: handshakes, nodes learned from gossip, addresses, names and forgotten nodes. */
 import { toNodeId, type NodeId } from '../failover/identity.js';
-import { isNumericAddress } from '../platform/numeric-address.js';
-import type { Randomness } from '../platform/platform.js';
+import { isNumericAddress } from '../base/platform/numeric-address.js';
+import type { Randomness } from '../base/platform/platform.js';
 import type { Bus } from './bus/bus.js';
 import type { BusLink } from './bus/link.js';
 import { NodeFlag, type Extensions, type GossipEntry, type MessageHeader } from './bus/message.js';

@@ -3,9 +3,9 @@
  * binding changes that it tells of are on disk.
  */
 import type { NodeId } from '../failover/identity.js';
-import type { Persistence } from '../persistence/persistence.js';
+import type { Persistence } from '../engine/persistence/persistence.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
-import type { Randomness } from '../platform/platform.js';
+import type { Randomness } from '../base/platform/platform.js';
 import type { Bus } from './bus/bus.js';
 import { encodeMessage } from './bus/encoder.js';
 import type { BusLink } from './bus/link.js';
@@ -25,7 +25,7 @@ import { claimedSlots } from './rules/slot-claims.js';
 import type { KnownNode } from './view/node.js';
 import { flagBits } from './view/node-flags.js';
 import type { WorkScheduler } from './work-scheduler.js';
-import type { LogStall } from '../server/log-stall.js';
+import type { LogStall } from '../engine/server/log-stall.js';
 
 const NOBODY: ReadonlySet<NodeId> = new Set();
 /** See {@link Messenger.broadcastPongSoon}. */

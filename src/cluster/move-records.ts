@@ -4,11 +4,11 @@
  *
  * A record is a line of words, of which the first one is its kind. Each state ignores the kinds that it does not know.
  */
-import type { Persistence } from '../persistence/persistence.js';
-import { MOVE_FIELDS, OPEN_IMPORTS_FIELD } from '../persistence/snapshot/snapshot-frame.js';
+import type { Persistence } from '../engine/persistence/persistence.js';
+import { MOVE_FIELDS, OPEN_IMPORTS_FIELD } from '../engine/persistence/snapshot/snapshot-frame.js';
 import { SLOT_RECORD_PREFIX } from '../replication/commands/sync-commands.js';
 import type { Replication } from '../replication/replication.js';
-import type { Server } from '../server/server.js';
+import type { Server } from '../engine/server/server.js';
 import { snapshotRecords } from './stock-moves.js';
 
 /** A state that records describe. */

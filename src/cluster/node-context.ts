@@ -2,10 +2,10 @@
  * The state and services that most parts of a cluster node need: the view, nodes.conf, the log, the settings and the
  * time.
  */
-import type { ConfigValues } from '../config/directives/index.js';
-import type { ServerConfig } from '../config/server-config.js';
-import type { Logger } from '../log/logger.js';
-import type { SteadyClock } from '../platform/steady-clock.js';
+import type { ConfigValues } from '../base/config/directives/index.js';
+import type { ServerConfig } from '../base/config/server-config.js';
+import type { Logger } from '../base/log/logger.js';
+import type { SteadyClock } from '../base/platform/steady-clock.js';
 import type { NodesStore } from './nodes-file/store.js';
 import type { ClusterView } from './view/cluster-view.js';
 

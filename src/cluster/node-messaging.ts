@@ -5,11 +5,11 @@
  * holder never lies below that of an earlier one. So ranges that do not overlap prove an order, and others prove nothing. Epochs count
  * twice, which leaves room for the target of a move between two owners.
  */
-import { KeyspaceEvents } from '../config/keyspace-events.js';
-import type { Entry } from '../keyspace/entry.js';
-import { keySlot } from '../resp/key-slot.js';
-import type { ClusterMessaging } from '../server/cluster-messaging.js';
-import type { Server } from '../server/server.js';
+import { KeyspaceEvents } from '../base/config/keyspace-events.js';
+import type { Entry } from '../data/keyspace/entry.js';
+import { keySlot } from '../base/resp/key-slot.js';
+import type { ClusterMessaging } from '../engine/server/cluster-messaging.js';
+import type { Server } from '../engine/server/server.js';
 import type { ClusterActions } from './cluster-actions.js';
 import { hasSlot, type Slot } from './view/slots.js';
 

@@ -1,7 +1,7 @@
 /** Creates the parts of a cluster node. Each part gets only the ones that it uses, which are created before it. */
-import type { Persistence } from '../persistence/persistence.js';
+import type { Persistence } from '../engine/persistence/persistence.js';
 import type { Replication } from '../replication/replication.js';
-import type { Server } from '../server/server.js';
+import type { Server } from '../engine/server/server.js';
 import type { Bus } from './bus/bus.js';
 import { Candidate } from './candidate.js';
 import type { ClusterActions } from './cluster-actions.js';

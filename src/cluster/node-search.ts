@@ -5,7 +5,7 @@
  * A name may be outdated, or lead to a load balancer. So it is only tried, on a link of its own, and the view changes when
  * the node answers there with its id.
  */
-import { isNumericAddress } from '../platform/numeric-address.js';
+import { isNumericAddress } from '../base/platform/numeric-address.js';
 import type { Bus } from './bus/bus.js';
 import type { BusLink } from './bus/link.js';
 import type { NodeContext } from './node-context.js';

@@ -4,7 +4,7 @@ import type { Epoch } from '../failover/epoch.js';
 import type { FailoverHistory } from '../failover/history.js';
 import { VoteLedger } from '../failover/vote-ledger.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
-import type { Server } from '../server/server.js';
+import type { Server } from '../engine/server/server.js';
 import type { Bus } from './bus/bus.js';
 import type { Candidate } from './candidate.js';
 import type { ClusterActions, LinkReport, ManualFailoverKind, MessageCounts } from './cluster-actions.js';

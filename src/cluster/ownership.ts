@@ -3,7 +3,7 @@
  * on this node. The rules are in rules/slot-claims.ts and rules/demotion.ts.
  */
 import { nextEpoch, type Epoch } from '../failover/epoch.js';
-import type { SlotDeletion } from '../server/memory/slot-deletion.js';
+import type { SlotDeletion } from '../engine/server/memory/slot-deletion.js';
 import type { MessageBody, MessageHeader } from './bus/message.js';
 import { describeNode, type FailoverEventPublisher } from './events.js';
 import type { LeftOverSlots } from './left-over-slots.js';

@@ -2,7 +2,7 @@
  * Receives the messages of the bus: finds the sender, then calls the part of the node that handles each piece of the
  * message. The order of the steps is Redis's.
  */
-import { Origin, type PubSub } from '../server/pubsub.js';
+import { Origin, type PubSub } from '../engine/server/pubsub.js';
 import type { Bus } from './bus/bus.js';
 import { decodeMessage, type Decoded } from './bus/decoder.js';
 import type { BusLink } from './bus/link.js';

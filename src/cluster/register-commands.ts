@@ -1,8 +1,8 @@
 /**
  * Registers the client side of the cluster with a server: commands, redirections, and PUBLISH over the bus.
  */
-import { BeforeRepliesRank } from '../server/before-replies.js';
-import type { Server } from '../server/server.js';
+import { BeforeRepliesRank } from '../engine/server/before-replies.js';
+import type { Server } from '../engine/server/server.js';
 import type { ClusterActions } from './cluster-actions.js';
 import { dropMessages, killLinks } from './commands/debugging.js';
 import { clusterCommands } from './commands/index.js';

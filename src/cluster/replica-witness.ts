@@ -5,7 +5,7 @@
 import { CommandLink } from '../client/command-link.js';
 import { ReplyError, type Reply } from '../client/reply.js';
 import { nextQuestionMs, type Testimony } from '../failover/early-suspicion.js';
-import type { Network } from '../platform/platform.js';
+import type { Network } from '../base/platform/platform.js';
 import { describeNode } from './events.js';
 import type { NodeContext } from './node-context.js';
 import type { KnownNode } from './view/node.js';

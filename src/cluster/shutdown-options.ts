@@ -1,6 +1,6 @@
 /** Valkey's option SAFE of a shutdown, which concerns a master that still has slots at the end. */
-import type { Logger } from '../log/logger.js';
-import type { ShutdownParticipant } from '../server/shutdown.js';
+import type { Logger } from '../base/log/logger.js';
+import type { ShutdownParticipant } from '../engine/server/shutdown.js';
 import type { ClusterView } from './view/cluster-view.js';
 
 export function slotOwnerAtShutdown(view: ClusterView, log: Logger): ShutdownParticipant {

@@ -8,9 +8,9 @@
  * has not sent yet. If a replica has replaced it, it closes those connections instead of sending the replies, because the
  * writes are lost.
  */
-import type { Timer } from '../platform/platform.js';
-import { BeforeRepliesRank } from '../server/before-replies.js';
-import type { Server } from '../server/server.js';
+import type { Timer } from '../base/platform/platform.js';
+import { BeforeRepliesRank } from '../engine/server/before-replies.js';
+import type { Server } from '../engine/server/server.js';
 import type { NodeContext } from './node-context.js';
 import type { StateMonitor } from './state-monitor.js';
 import type { WorkScheduler } from './work-scheduler.js';

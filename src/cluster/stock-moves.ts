@@ -4,9 +4,9 @@
  *
  * These masters delete the keys of a failed import themselves, before or right after they announce its end.
  */
-import { VALKEY_IMPORT_FIELD } from '../persistence/rdb/reader.js';
-import { REDIS_MOVE_FIELD } from '../persistence/snapshot/snapshot-frame.js';
-import { isWord, toLowerAscii } from '../resp/ascii.js';
+import { VALKEY_IMPORT_FIELD } from '../engine/persistence/rdb/reader.js';
+import { REDIS_MOVE_FIELD } from '../engine/persistence/snapshot/snapshot-frame.js';
+import { isWord, toLowerAscii } from '../base/resp/ascii.js';
 
 /** The states of a task of Redis after which nothing more arrives for it. */
 const FINAL_STATES: ReadonlySet<string> = new Set(['completed', 'failed', 'canceled']);

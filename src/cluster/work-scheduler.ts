@@ -2,9 +2,9 @@
  * Runs a node's due work without a tick: at the end of each turn of the event loop in which something happened, and
  * when the earliest deadline comes.
  */
-import { Alarm } from '../platform/alarm.js';
-import type { Platform } from '../platform/platform.js';
-import type { SteadyClock } from '../platform/steady-clock.js';
+import { Alarm } from '../base/platform/alarm.js';
+import type { Platform } from '../base/platform/platform.js';
+import type { SteadyClock } from '../base/platform/steady-clock.js';
 
 export class WorkScheduler {
   private readonly alarm: Alarm;

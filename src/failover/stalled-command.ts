@@ -11,7 +11,7 @@ export interface StalledCommand {
   readonly clientId: number;
   /** The address of the client. A blank and the address of its proxy may follow. */
   readonly client: string;
-  /** Identifies the call and its user (server/dispatch/command-digest.ts). */
+  /** Identifies the call and its user (engine/server/dispatch/command-digest.ts). */
   readonly digest?: number;
   /** Identifies the script, function or command and its user. */
   readonly family?: number;

@@ -28,7 +28,7 @@ type EventOf<Kind> = Extract<FailoverEvent, { kind: Kind }>;
 export interface StepRule<Kind extends StepKind = StepKind> {
   /**
    * The names under which an observer learns of the step: a channel of Sentinel (with + or -), a line in the log of a node
-   * (monitoring/live/cluster-log.ts), or a fault. Each has its words, or null if only verbose output shows it. `{member}`
+   * (operations/monitoring/live/cluster-log.ts), or a fault. Each has its words, or null if only verbose output shows it. `{member}`
    * is the member that the step is about, and `{detail}` is the reason or another detail.
    */
   readonly signs: Readonly<Record<string, string | null>>;

@@ -1,8 +1,8 @@
 /** The objects that the parts of one proxy share. */
 import type { Credentials } from '../client/credentials.js';
-import type { Logger } from '../log/logger.js';
-import type { Knobs } from '../platform/knobs.js';
-import type { Platform } from '../platform/platform.js';
+import type { Logger } from '../base/log/logger.js';
+import type { Knobs } from '../base/platform/knobs.js';
+import type { Platform } from '../base/platform/platform.js';
 import type { ProxyCounters } from './counters.js';
 import type { MemoryAccount } from './framing/byte-queue.js';
 import type { Pacer } from './links/pacer.js';

@@ -1,5 +1,5 @@
 /** Tells the operator of the commands that the proxy has answered with an error of its own. One line stands for many clients. */
-import type { Logger } from '../log/logger.js';
+import type { Logger } from '../base/log/logger.js';
 import type { ProxyCounters } from './counters.js';
 
 export class FailureLog {

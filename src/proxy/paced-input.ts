@@ -2,7 +2,7 @@
  * Bounds the time that a proxy spends on input in one turn of the event loop. Node would read megabytes from each of thousands of sockets
  * before it runs a timer, and the heartbeat of a member is such a timer.
  */
-import type { Connection, Platform } from '../platform/platform.js';
+import type { Connection, Platform } from '../base/platform/platform.js';
 
 /** Input is handled as it arrives for this long in a turn. Input that had to wait gets as much again. */
 const TURN_MS = 10;

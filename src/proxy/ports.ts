@@ -1,7 +1,7 @@
 /** The ports and the Unix socket of a proxy. They can be closed, and opened again. */
 import { formatAddress, type HostAndPort } from '../client/address.js';
-import type { Address, Connection, Listener, ListenOptions } from '../platform/platform.js';
-import { systemErrorText } from '../platform/system-errors.js';
+import type { Address, Connection, Listener, ListenOptions } from '../base/platform/platform.js';
+import { systemErrorText } from '../base/platform/system-errors.js';
 import type { ProxyContext } from './context.js';
 import { ProxyError } from './errors.js';
 

@@ -2,9 +2,9 @@
 import { formatAddress, type HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
 import type { StalledCommand } from '../failover/stalled-command.js';
-import type { Logger } from '../log/logger.js';
-import { knobsOf } from '../platform/knobs.js';
-import type { Connection, Network, Timer } from '../platform/platform.js';
+import type { Logger } from '../base/log/logger.js';
+import { knobsOf } from '../base/platform/knobs.js';
+import type { Connection, Network, Timer } from '../base/platform/platform.js';
 import type { AcceptedClient } from './clients/accepted-client.js';
 import { ProxyClient } from './clients/proxy-client.js';
 import { ClusterClient } from './cluster/cluster-client.js';

@@ -1,6 +1,6 @@
 /** The scripts that servers have accepted through this proxy. A new master gets them, so that EVALSHA goes on working. */
-import type { Platform } from '../platform/platform.js';
-import { BytesSet } from '../resp/bytes-map.js';
+import type { Platform } from '../base/platform/platform.js';
+import { BytesSet } from '../base/resp/bytes-map.js';
 
 const MAX_TOTAL_BYTES = 16 * 1024 * 1024;
 /** A program that makes a new script for each call must not delay a failover. */

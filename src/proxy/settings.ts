@@ -1,8 +1,8 @@
 /** The settings of a proxy. */
 import type { AddressMap, HostAndPort } from '../client/address.js';
 import type { Password } from '../client/credentials.js';
-import { DEFAULT_KNOBS, type Knobs } from '../platform/knobs.js';
-import type { TlsServerSettings } from '../platform/tls.js';
+import { DEFAULT_KNOBS, type Knobs } from '../base/platform/knobs.js';
+import type { TlsServerSettings } from '../base/platform/tls.js';
 
 /** Names and passwords are text, and are sent as UTF-8. */
 export interface ProxyBasics {

@@ -1,5 +1,5 @@
 /** How long the clients of a proxy wait for their replies: from the arrival of a whole command to its reply. */
-import type { Clock } from '../platform/platform.js';
+import type { Clock } from '../base/platform/platform.js';
 import type { CommandQueue } from './state/command-queue.js';
 
 /** The upper limits of the buckets. A further bucket has all longer waits. Members tell each other the counts without these limits. */

@@ -1,6 +1,6 @@
 /** The port that this server names to its master and to the members of its durable group. */
-import { replicationPort } from '../config/client-port.js';
-import type { ConfigValues } from '../config/directives/index.js';
+import { replicationPort } from '../base/config/client-port.js';
+import type { ConfigValues } from '../base/config/directives/index.js';
 
 export function announcedReplicationPort(values: ConfigValues): number {
   return values['replica-announce-port'] || replicationPort(values);

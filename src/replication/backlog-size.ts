@@ -1,5 +1,5 @@
 /** Applies `repl-backlog-size`. With `repl-backlog-follows-maxmemory` it is derived, because the backlog counts as used memory. */
-import type { Server } from '../server/server.js';
+import type { Server } from '../engine/server/server.js';
 
 const LEAST_BYTES = 16 * 1024;
 const MOST_BYTES = 64 * 1024 * 1024;

@@ -5,8 +5,8 @@
  * cursor. A block is dropped when no cursor has to read it and the remaining backlog is still as long as configured.
  * Therefore a slow replica can make the backlog longer than configured, up to the replica's output buffer limit.
  */
-import { allocateBytes, copyBytes, equalBytes } from '../resp/byte-ranges.js';
-import type { Request } from '../resp/request.js';
+import { allocateBytes, copyBytes, equalBytes } from '../base/resp/byte-ranges.js';
+import type { Request } from '../base/resp/request.js';
 import { advance, toOffset, type Offset } from './identity.js';
 
 /** The minimum of `repl-backlog-size`, as in Redis. */

@@ -4,8 +4,8 @@
  * Writes are paused until a replica has acknowledged all of them. Then this server connects to that replica as its master,
  * and its PSYNC asks the replica to promote itself. If the replica refuses, this server becomes the master again.
  */
-import type { Timer } from '../platform/platform.js';
-import type { Server } from '../server/server.js';
+import type { Timer } from '../base/platform/platform.js';
+import type { Server } from '../engine/server/server.js';
 import type { Offset } from './identity.js';
 import type { ReplicaSession } from './master/replica-session.js';
 import type { Replicas } from './master/replicas.js';

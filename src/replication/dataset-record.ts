@@ -4,9 +4,9 @@
  */
 import { isDatasetId } from '../failover/empty-master.js';
 import { parseJsonObject } from '../failover/durable/json-object.js';
-import { systemErrorText } from '../platform/system-errors.js';
-import { textFromBytes } from '../resp/ascii.js';
-import type { Server } from '../server/server.js';
+import { systemErrorText } from '../base/platform/system-errors.js';
+import { textFromBytes } from '../base/resp/ascii.js';
+import type { Server } from '../engine/server/server.js';
 
 const FILE_MODE = 0o644;
 

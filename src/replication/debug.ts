@@ -1,6 +1,6 @@
 /** DEBUG subcommands with which tests cause faults of replication. */
-import { encodeCommands } from '../resp/command-writer.js';
-import type { CommandHandler } from '../server/dispatch/command.js';
+import { encodeCommands } from '../base/resp/command-writer.js';
+import type { CommandHandler } from '../engine/server/dispatch/command.js';
 import type { Replication } from './replication.js';
 
 /** DEBUG subcommands by name. */

@@ -2,9 +2,9 @@
  * The replication history of this server's dataset: replication ids, offset and backlog. Each method is one event that
  * changes them.
  */
-import type { Fork } from '../persistence/aof/backlog-index.js';
+import type { Fork } from '../engine/persistence/aof/backlog-index.js';
 import type { ResumableRange } from '../failover/durable/history-offer.js';
-import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
+import type { StreamPosition } from '../engine/persistence/snapshot/snapshot-frame.js';
 import {
   branchOff,
   forksOf,

@@ -4,7 +4,7 @@
  * The rules are those of PSYNC2. An id names one history. A promotion begins a new history with a new id, and the old id
  * stays valid up to the offset of the promotion.
  */
-import { toLowerAscii } from '../resp/ascii.js';
+import { toLowerAscii } from '../base/resp/ascii.js';
 
 declare const offsetBrand: unique symbol;
 declare const replicationIdBrand: unique symbol;

@@ -1,7 +1,7 @@
 /** The replication section of INFO, with the fields of Redis 7.2 in the same order. */
 import type { MemberAddress } from '../failover/durable/group-record.js';
-import { listedValue, type InfoSection, type InfoWriter } from '../server/info.js';
-import type { Server } from '../server/server.js';
+import { listedValue, type InfoSection, type InfoWriter } from '../engine/server/info.js';
+import type { Server } from '../engine/server/server.js';
 import { writeGroupFields } from './group/group-section.js';
 import { NO_REPLICATION_ID } from './identity.js';
 import type { ReplicaRole } from './replica/replica-role.js';

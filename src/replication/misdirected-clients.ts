@@ -3,10 +3,10 @@
  * ROLE nor ask again while their connection is open. A replica therefore closes such a connection at its first write.
  * Clients that only read stay connected, because they may have chosen a replica.
  */
-import type { Client } from '../server/clients/client.js';
-import { GateRank, type Gate } from '../server/dispatch/gates.js';
-import { HELLO_CHANNEL } from '../server/hello-channel.js';
-import type { Server } from '../server/server.js';
+import type { Client } from '../engine/server/clients/client.js';
+import { GateRank, type Gate } from '../engine/server/dispatch/gates.js';
+import { HELLO_CHANNEL } from '../engine/server/hello-channel.js';
+import type { Server } from '../engine/server/server.js';
 
 /** The time from a sentinel's reply to the client's connection. It covers one lost SYN packet. */
 const CONNECT_MS = 2000;

@@ -5,10 +5,10 @@
  * This server writes the oldest form that has the effect of a write, so its own stream has few of them: the expire times of
  * fields and the additions of Redis 8 to streams. The stream of a master of Redis 8 or Valkey 9 may have all.
  */
-import { dialectOf, isLaterVersion } from '../rdb/dialect.js';
-import { FOOTER_BYTES } from '../rdb/format.js';
-import { quoteBytes, toUpperAscii } from '../resp/ascii.js';
-import { Request } from '../resp/request.js';
+import { dialectOf, isLaterVersion } from '../data/rdb/dialect.js';
+import { FOOTER_BYTES } from '../data/rdb/format.js';
+import { quoteBytes, toUpperAscii } from '../base/resp/ascii.js';
+import { Request } from '../base/resp/request.js';
 import type { LimitedKind } from './master/replica-kind.js';
 
 export interface NewerCommand {

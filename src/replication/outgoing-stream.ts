@@ -7,8 +7,8 @@
  * Without a backlog the stream is not kept, because no replica is connected. A master with an append-only log then adds 1
  * to the offset per command, so that every write still has an offset of its own.
  */
-import { encodeCommands } from '../resp/command-writer.js';
-import type { PropagationSink } from '../server/dispatch/propagation.js';
+import { encodeCommands } from '../base/resp/command-writer.js';
+import type { PropagationSink } from '../engine/server/dispatch/propagation.js';
 import { Backlog } from './backlog.js';
 import { advance, START, type Offset } from './identity.js';
 import { StreamBarriers } from './stream-barriers.js';

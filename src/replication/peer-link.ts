@@ -1,7 +1,7 @@
 /** Connections on which this server sends commands to other servers of its group, and to its sentinels. */
 import { CommandLink, type ReplyCallback } from '../client/command-link.js';
-import type { Address } from '../platform/platform.js';
-import type { Server } from '../server/server.js';
+import type { Address } from '../base/platform/platform.js';
+import type { Server } from '../engine/server/server.js';
 
 export function openLink({ config, tls }: Server, address: Address, onClose: () => void): CommandLink {
   const sourceAddress = config.values['bind-source-addr'];

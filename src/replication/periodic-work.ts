@@ -3,8 +3,8 @@
  * backlog that no replica has used for `repl-backlog-ttl` seconds.
  */
 import { HEARTBEAT_MS } from '../failover/durable/times.js';
-import { CRON_MS } from '../server/cron-timer.js';
-import type { Server } from '../server/server.js';
+import { CRON_MS } from '../engine/server/cron-timer.js';
+import type { Server } from '../engine/server/server.js';
 import type { Replication } from './replication.js';
 
 const SECOND_MS = 1000;

@@ -4,14 +4,14 @@
  * Clients, Sentinel and Cluster decide about the role; this class only carries out their decisions.
  */
 import { bestAddress } from '../failover/durable/addresses.js';
-import type { SnapshotFacts } from '../persistence/loading/keyspace-loader.js';
-import type { Persistence } from '../persistence/persistence.js';
-import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
-import { BeforeRepliesRank } from '../server/before-replies.js';
-import type { Request } from '../resp/request.js';
-import type { Client } from '../server/clients/client.js';
-import { INFO_ORDER } from '../server/info.js';
-import type { Server } from '../server/server.js';
+import type { SnapshotFacts } from '../engine/persistence/loading/keyspace-loader.js';
+import type { Persistence } from '../engine/persistence/persistence.js';
+import type { StreamPosition } from '../engine/persistence/snapshot/snapshot-frame.js';
+import { BeforeRepliesRank } from '../engine/server/before-replies.js';
+import type { Request } from '../base/resp/request.js';
+import type { Client } from '../engine/server/clients/client.js';
+import { INFO_ORDER } from '../engine/server/info.js';
+import type { Server } from '../engine/server/server.js';
 import { followBacklogSize } from './backlog-size.js';
 import { AcknowledgedStream } from './group/acknowledged-stream.js';
 import { AckWaiters } from './master/ack-waiters.js';

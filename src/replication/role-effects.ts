@@ -2,9 +2,9 @@
  * The effects of the role on the rest of the server: which commands are refused, who deletes expired keys, and whether the
  * server's own writes are in its stream.
  */
-import type { Aof } from '../persistence/aof/aof.js';
-import type { Gate } from '../server/dispatch/gates.js';
-import type { Server } from '../server/server.js';
+import type { Aof } from '../engine/persistence/aof/aof.js';
+import type { Gate } from '../engine/server/dispatch/gates.js';
+import type { Server } from '../engine/server/server.js';
 import type { History } from './history.js';
 import type { Replicas } from './master/replicas.js';
 import { MisdirectedClients } from './misdirected-clients.js';

@@ -2,11 +2,11 @@
  * Gates that depend on the role: a read-only replica refuses writes, a stale replica refuses most commands, and a master
  * with too few replicas refuses writes. Each gate is registered only while it can refuse something (see gates.ts).
  */
-import type { ServerConfig } from '../config/server-config.js';
-import type { Client } from '../server/clients/client.js';
-import type { Command } from '../server/dispatch/command.js';
-import { GateRank, type Gate } from '../server/dispatch/gates.js';
-import type { Server } from '../server/server.js';
+import type { ServerConfig } from '../base/config/server-config.js';
+import type { Client } from '../engine/server/clients/client.js';
+import type { Command } from '../engine/server/dispatch/command.js';
+import { GateRank, type Gate } from '../engine/server/dispatch/gates.js';
+import type { Server } from '../engine/server/server.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import type { Replicas } from './master/replicas.js';
 

@@ -3,12 +3,12 @@
  * replicas of this server and to the durable group, and in which order.
  */
 import { storedTerm } from '../failover/durable/history.js';
-import type { SnapshotFacts } from '../persistence/loading/keyspace-loader.js';
-import type { Persistence } from '../persistence/persistence.js';
-import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
-import { Request } from '../resp/request.js';
-import { NO_DATABASE, type PropagationSink } from '../server/dispatch/propagation.js';
-import type { Server } from '../server/server.js';
+import type { SnapshotFacts } from '../engine/persistence/loading/keyspace-loader.js';
+import type { Persistence } from '../engine/persistence/persistence.js';
+import type { StreamPosition } from '../engine/persistence/snapshot/snapshot-frame.js';
+import { Request } from '../base/resp/request.js';
+import { NO_DATABASE, type PropagationSink } from '../engine/server/dispatch/propagation.js';
+import type { Server } from '../engine/server/server.js';
 import type { CoordinatedFailover, FailoverTarget } from './coordinated-failover.js';
 import type { DurableGroup } from './group/durable-group.js';
 import { FormerClients } from './group/former-clients.js';

@@ -2,7 +2,7 @@
  * The places in a stream that some kinds of replicas cannot pass, because they cannot execute the command there
  * (newer-commands.ts). Such a replica is disconnected before it gets the command, and needs a snapshot from after it.
  */
-import { Request } from '../resp/request.js';
+import { Request } from '../base/resp/request.js';
 import { LIMITED_KINDS, type LimitedKind, type ReplicaKind } from './master/replica-kind.js';
 import { NewerCommands } from './newer-commands.js';
 

@@ -5,8 +5,8 @@
  * It exists from the first snapshot for such a replica until none has been connected for `repl-backlog-ttl`, or until the
  * dataset is replaced or this server is promoted.
  */
-import type { StreamPosition } from '../persistence/snapshot/snapshot-frame.js';
-import type { Server } from '../server/server.js';
+import type { StreamPosition } from '../engine/persistence/snapshot/snapshot-frame.js';
+import type { Server } from '../engine/server/server.js';
 import { History } from './history.js';
 import type { Replicas } from './master/replicas.js';
 

@@ -4,7 +4,7 @@
  *
  * Each method notes one kind of work, which is then done once per turn.
  */
-import type { Server } from '../server/server.js';
+import type { Server } from '../engine/server/server.js';
 import type { Replication } from './replication.js';
 
 export class TurnEndWork {

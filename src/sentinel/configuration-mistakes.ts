@@ -1,5 +1,5 @@
 /** Detects two common mistakes in `sentinel.conf`: a loopback address for the master, and generated lines from another machine. */
-import { leadsToOwnMachine } from '../platform/numeric-address.js';
+import { leadsToOwnMachine } from '../base/platform/numeric-address.js';
 import type { Hello } from './hello.js';
 import { joinHostPort } from './instances/address.js';
 import type { InfoReport } from './instances/info-report.js';

@@ -1,9 +1,9 @@
 /** Adds a sentinel to a server: reads its configuration lines, registers its commands and its INFO section. */
-import { replicationPort } from '../config/client-port.js';
-import type { ConfigLine } from '../config/errors.js';
-import { textFromBytes } from '../resp/ascii.js';
-import { INFO_ORDER } from '../server/info.js';
-import type { Server } from '../server/server.js';
+import { replicationPort } from '../base/config/client-port.js';
+import type { ConfigLine } from '../base/config/errors.js';
+import { textFromBytes } from '../base/resp/ascii.js';
+import { INFO_ORDER } from '../engine/server/info.js';
+import type { Server } from '../engine/server/server.js';
 import { sentinelCommands } from './commands/index.js';
 import { configurationLines } from './configuration/configuration-lines.js';
 import { readConfiguration } from './configuration/configuration.js';

@@ -10,9 +10,9 @@ import { logFieldsOf, type FailoverEvent, type FailoverOccurrence } from '../fai
 import { FailoverHistory } from '../failover/history.js';
 import type { NodeId } from '../failover/identity.js';
 import type { VoteLedger } from '../failover/vote-ledger.js';
-import type { LogFields, Logger } from '../log/logger.js';
-import type { Clock } from '../platform/platform.js';
-import type { PubSub } from '../server/pubsub.js';
+import type { LogFields, Logger } from '../base/log/logger.js';
+import type { Clock } from '../base/platform/platform.js';
+import type { PubSub } from '../engine/server/pubsub.js';
 import type { Disclosure } from './configuration/persistent-state.js';
 import {
   describeAbort,

@@ -10,7 +10,7 @@ import type { Epoch } from '../failover/epoch.js';
 import type { AbortReason, FailoverOccurrence, HoldReason, NamedRefusal } from '../failover/events.js';
 import type { PeerReference } from '../failover/identity.js';
 import { describeRefusal } from '../failover/replica-ranking.js';
-import type { LineLevel } from '../log/levels.js';
+import type { LineLevel } from '../base/log/levels.js';
 import { NOTHING, type Disclosure } from './configuration/persistent-state.js';
 
 /** Events that are no steps of a failover. */

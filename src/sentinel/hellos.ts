@@ -2,8 +2,8 @@
  * Sends and receives hello messages. With them the sentinels of a master discover each other and adopt the
  * configuration with the greatest epoch.
  */
-import { isLoopbackHost, isNumericAddress } from '../platform/numeric-address.js';
-import { HELLO_CHANNEL } from '../server/hello-channel.js';
+import { isLoopbackHost, isNumericAddress } from '../base/platform/numeric-address.js';
+import { HELLO_CHANNEL } from '../engine/server/hello-channel.js';
 import { formatHello, parseHello, type Hello } from './hello.js';
 import { addressOf, announcedHost, sameAddress, withIp, type InstanceAddress } from './instances/address.js';
 import type { WatchedInstance } from './instances/instance.js';

@@ -1,5 +1,5 @@
 /** The section `sentinel` of INFO. */
-import { listedValue, type InfoSection } from '../server/info.js';
+import { listedValue, type InfoSection } from '../engine/server/info.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Sentinel } from './sentinel.js';
 

@@ -4,7 +4,7 @@
  * A turn of an overloaded sentinel can take seconds, and replies wait unread meanwhile. By the real time it would suspect healthy
  * instances and replace their connections, which adds to the load. So silence is measured by this clock, which stays behind then.
  */
-import type { Platform } from '../platform/platform.js';
+import type { Platform } from '../base/platform/platform.js';
 
 export class InputClock {
   #readMs = Infinity;

@@ -7,8 +7,8 @@
  * With many instances the alarms get only a short time in each turn of the event loop. A failover needs a dozen turns for its
  * writes and messages, and would take many seconds if each turn also served all PINGs and reconnections.
  */
-import type { Platform } from '../platform/platform.js';
-import { Alarm } from '../platform/alarm.js';
+import type { Platform } from '../base/platform/platform.js';
+import { Alarm } from '../base/platform/alarm.js';
 import type { Instance } from './instances/instance.js';
 
 /** The earlier of two times; null means never. */

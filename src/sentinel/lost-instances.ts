@@ -4,7 +4,7 @@
  * Nobody is forgotten while the master is suspected or replaced, because then every replica and every vote may be needed.
  */
 import { countLeftOver } from '../failover/lost-sentinels.js';
-import { isNumericAddress } from '../platform/numeric-address.js';
+import { isNumericAddress } from '../base/platform/numeric-address.js';
 import { joinHostPort, sameAddress, type InstanceAddress } from './instances/address.js';
 import type { WatchedInstance } from './instances/instance.js';
 import type { MonitoredMaster } from './instances/master.js';

@@ -2,9 +2,9 @@
  * Runs operators' scripts in order from a queue, a few at a time, with a time limit and retries. Scripts are started
  * without a shell, and nothing waits for their result.
  */
-import { minOf } from '../platform/arrays.js';
-import type { ChildExit, Clock, Processes, Timer, Timers } from '../platform/platform.js';
-import { textFromBytes } from '../resp/ascii.js';
+import { minOf } from '../base/platform/arrays.js';
+import type { ChildExit, Clock, Processes, Timer, Timers } from '../base/platform/platform.js';
+import { textFromBytes } from '../base/resp/ascii.js';
 import type { SentinelOccurrence } from './events.js';
 import type { Periods } from './periods.js';
 

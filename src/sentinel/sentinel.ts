@@ -4,16 +4,16 @@
  * This class owns the instances, receives the events of their links, and runs the work that is due for each. The parts in
  * the other files make the decisions. Time, chance, network, disk and processes come from the platform.
  */
-import type { ConfigWriter } from '../config/config-writer.js';
-import type { ServerConfig } from '../config/server-config.js';
+import type { ConfigWriter } from '../base/config/config-writer.js';
+import type { ServerConfig } from '../base/config/server-config.js';
 import { Election } from '../failover/election.js';
 import type { Epoch } from '../failover/epoch.js';
 import { toNodeId, type NodeId } from '../failover/identity.js';
 import { VoteLedger } from '../failover/vote-ledger.js';
-import type { Logger } from '../log/logger.js';
-import type { Network, Platform, Timer } from '../platform/platform.js';
-import type { PubSub } from '../server/pubsub.js';
-import { matchesGlob } from '../resp/glob.js';
+import type { Logger } from '../base/log/logger.js';
+import type { Network, Platform, Timer } from '../base/platform/platform.js';
+import type { PubSub } from '../engine/server/pubsub.js';
+import { matchesGlob } from '../base/resp/glob.js';
 import { addressOf, announcedHost, type InstanceAddress } from './instances/address.js';
 import { DownQueries } from './failover/down-queries.js';
 import { InstanceScheduler, earlier } from './instance-scheduler.js';

@@ -4,7 +4,7 @@
  * After a jump of the clock or a pause of the process, other instances may seem silent although they are not. For some
  * time the sentinel then monitors and votes, but starts nothing.
  */
-import type { Clock } from '../platform/platform.js';
+import type { Clock } from '../base/platform/platform.js';
 import type { Periods } from './periods.js';
 
 /** How often the clock is checked. */

@@ -15,7 +15,7 @@
  * `--fast` sets cluster-down-when-refused and fast elections, and prints the whole times. The defaults are then
  * `--engines vedette --faults kill --node-timeout 30000`.
  */
-import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topology.js';
+import { startClusterTopology } from '../../dist/apps/topologies/cluster/cluster-topology.js';
 import { inflict, lostWrites, readFailoverOptions, runTrials } from './support/failover-trials.mjs';
 import { platform } from './support/harness.mjs';
 import { firstWrite, tagOf, Writer } from './support/write-probe.mjs';

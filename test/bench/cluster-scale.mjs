@@ -7,8 +7,8 @@
  *                                  [--node-timeout 15000]
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { clusterInfo } from '../../dist/topologies/cluster/cluster-readiness.js';
-import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topology.js';
+import { clusterInfo } from '../../dist/apps/topologies/cluster/cluster-readiness.js';
+import { startClusterTopology } from '../../dist/apps/topologies/cluster/cluster-topology.js';
 import { bytesOf, cpuNs, median, platform, printTable, readOptions, sum, using } from './support/harness.mjs';
 import { firstWrite, tagOf } from './support/write-probe.mjs';
 

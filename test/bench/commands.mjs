@@ -7,7 +7,7 @@
  *     [--rounds 3] [--round-ms 25] [--quick] [--json | --markdown]
  *   npm run bench:commands -- --memory [--only hash,long-stream] [--values 1000000]
  */
-import { dataCommands } from '../../dist/commands/index.js';
+import { dataCommands } from '../../dist/engine/commands/index.js';
 import { CaseRunner } from './commands/harness/case-runner.mjs';
 import { MeasuredServer, SETUPS } from './commands/harness/measured-server.mjs';
 import * as report from './commands/harness/report.mjs';

@@ -5,8 +5,8 @@
  *
  *   npm run bench:durable -- [--rounds 3] [--depths 1,16] [--tests set,get] [--clients 50] [--requests N]
  */
-import { durableGroupProblem } from '../../dist/topologies/durability.js';
-import { replicationProblem } from '../../dist/topologies/readiness.js';
+import { durableGroupProblem } from '../../dist/apps/topologies/durability.js';
+import { replicationProblem } from '../../dist/apps/topologies/readiness.js';
 import * as harness from './support/harness.mjs';
 
 const { alternate, median, printTable, readOptions, redisBenchmark, until, withPool } = harness;

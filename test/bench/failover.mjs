@@ -11,7 +11,7 @@
  *
  * `--fast` sets down-when-refused, and prints the whole times. The defaults are then `--engines vedette --faults kill --down-after 30000`.
  */
-import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
+import { startSentinelTopology } from '../../dist/apps/topologies/sentinel-topology.js';
 import { inflict, lostWrites, readFailoverOptions, runTrials } from './support/failover-trials.mjs';
 import { platform } from './support/harness.mjs';
 import { firstWrite, open, Writer } from './support/write-probe.mjs';

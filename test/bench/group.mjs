@@ -7,7 +7,7 @@
  *
  * The three set-ups take turns with each load, from 50 clients on 2000 keys. `--percent` shortens the rounds.
  */
-import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
+import { startSentinelTopology } from '../../dist/apps/topologies/sentinel-topology.js';
 import * as harness from './support/harness.mjs';
 import { startHaproxy, startProxy, startTwemproxy } from './support/proxies.mjs';
 

@@ -5,8 +5,8 @@
  *   npm run bench:lone-client -- --other BIN_DIRECTORY [--sizes 100,50000,1000000] [--tests set,get] [--rounds 7] [--clients 1]
  */
 import { dirname } from 'node:path';
-import { executablePath } from '../../dist/topologies/programs.js';
-import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
+import { executablePath } from '../../dist/apps/topologies/programs.js';
+import { startSentinelTopology } from '../../dist/apps/topologies/sentinel-topology.js';
 import {
   alternate,
   cpuNs,

@@ -7,7 +7,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
+import { startSentinelTopology } from '../../dist/apps/topologies/sentinel-topology.js';
 import { cpuNs, platform, readOptions, until, using, withPool } from './support/harness.mjs';
 import { startProxy } from './support/proxies.mjs';
 

@@ -10,7 +10,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { programOf } from '../../dist/topologies/programs.js';
+import { programOf } from '../../dist/apps/topologies/programs.js';
 import { cpuNs, engineOf, printTable, readOptions, withPool } from './support/harness.mjs';
 import { ImitatedServer } from './support/imitated-servers.mjs';
 

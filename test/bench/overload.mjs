@@ -8,7 +8,7 @@
  */
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
+import { startSentinelTopology } from '../../dist/apps/topologies/sentinel-topology.js';
 import { ServedMembers } from '../support/served-members.mjs';
 import { Connection, encode } from './support/connection.mjs';
 import { engineOf, percentiles, platform, printTable, readOptions, sum, using } from './support/harness.mjs';

@@ -7,8 +7,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { startProxy } from '../../dist/embedding/start-proxy.js';
-import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
+import { startProxy } from '../../dist/apps/embedding/start-proxy.js';
+import { startSentinelTopology } from '../../dist/apps/topologies/sentinel-topology.js';
 import { median, platform, readOptions } from './support/harness.mjs';
 
 /** Sentinels wait for their timeout if masters die more often than this. */

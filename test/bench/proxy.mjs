@@ -17,10 +17,10 @@
 import { readdirSync, readlinkSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { keySlot } from '../../dist/resp/key-slot.js';
-import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topology.js';
-import { executablePath } from '../../dist/topologies/programs.js';
-import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
+import { keySlot } from '../../dist/base/resp/key-slot.js';
+import { startClusterTopology } from '../../dist/apps/topologies/cluster/cluster-topology.js';
+import { executablePath } from '../../dist/apps/topologies/programs.js';
+import { startSentinelTopology } from '../../dist/apps/topologies/sentinel-topology.js';
 import * as harness from './support/harness.mjs';
 import { startClusterProxy, startHaproxy, startProxy } from './support/proxies.mjs';
 

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as tls from 'node:tls';
 import { fileURLToPath } from 'node:url';
-import { makeLocalCertificates } from '../../dist/platform/node/certificates/local-certificates.js';
+import { makeLocalCertificates } from '../../dist/base/platform/node/certificates/local-certificates.js';
 import { ServedMembers } from '../support/served-members.mjs';
 import { encode } from './support/connection.mjs';
 import { cpuNs, printTable, readOptions, until, using } from './support/harness.mjs';

@@ -12,10 +12,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
-import { keySlot } from '../../dist/resp/key-slot.js';
-import { formCluster } from '../../dist/topologies/cluster/cluster-formation.js';
-import { clusterProblem } from '../../dist/topologies/cluster/cluster-readiness.js';
-import { executablePath } from '../../dist/topologies/programs.js';
+import { keySlot } from '../../dist/base/resp/key-slot.js';
+import { formCluster } from '../../dist/apps/topologies/cluster/cluster-formation.js';
+import { clusterProblem } from '../../dist/apps/topologies/cluster/cluster-readiness.js';
+import { executablePath } from '../../dist/apps/topologies/programs.js';
 import * as harness from './support/harness.mjs';
 
 const { cpuNs, endedChildrenCpuNs, percentiles, platform, readOptions, run, sum, until, withPool } = harness;

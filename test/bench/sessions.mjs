@@ -6,7 +6,7 @@
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { encodeCommand } from '../../dist/resp/command-writer.js';
+import { encodeCommand } from '../../dist/base/resp/command-writer.js';
 import { alternate, mainThreadCpuNs, median, printTable, readOptions, withPool } from './support/harness.mjs';
 
 const PLUS = 43;

@@ -14,7 +14,7 @@
 import { fork } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, createSecureContext } from 'node:tls';
-import { startSentinelTopology } from '../../dist/topologies/sentinel-topology.js';
+import { startSentinelTopology } from '../../dist/apps/topologies/sentinel-topology.js';
 import { percentiles, platform, printTable, readOptions, until } from './support/harness.mjs';
 
 const LIMIT_MS = 120_000;

@@ -8,8 +8,8 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { chromium } from 'playwright-core';
-import { startClusterTopology } from '../../dist/topologies/cluster/cluster-topology.js';
-import { executablePath } from '../../dist/topologies/programs.js';
+import { startClusterTopology } from '../../dist/apps/topologies/cluster/cluster-topology.js';
+import { executablePath } from '../../dist/apps/topologies/programs.js';
 import { cpuNs, platform, using } from './support/harness.mjs';
 
 const MASTERS = 50;

@@ -4,7 +4,7 @@
  * VEDETTE_CRASH_ROUNDS sets their number.
  */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { CLOSED, RawClient } from '../support/raw-client.js';
 import { RealServers } from '../support/real-servers.js';
 

@@ -7,8 +7,8 @@
  * acknowledged long enough ago. Each seed gives another schedule; VEDETTE_CRASH_SEEDS sets their number.
  */
 import { describe, expect, it } from 'vitest';
-import { VirtualWorld } from '../../src/platform/virtual/index.js';
-import { SeededRandom } from '../../src/platform/virtual/seeded-random.js';
+import { VirtualWorld } from '../../src/base/platform/virtual/index.js';
+import { SeededRandom } from '../../src/base/platform/virtual/seeded-random.js';
 import { LoggedServer } from '../support/logged-server.js';
 import { ErrorReply } from '../support/resp.js';
 

@@ -4,8 +4,8 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import {
   compareClis,
   runOurs,

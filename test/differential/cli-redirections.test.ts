@@ -1,6 +1,6 @@
 /** `vedette-cli -c` and `redis-cli -c` follow MOVED and ASK and report it in interactive sessions. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { runRedisCli, runVedetteCli, type CliResult, type CliRun } from '../support/cluster-cli.js';
 import { needs } from '../support/programs.js';
 import { idOf, RealCluster } from '../support/real-cluster.js';

@@ -5,9 +5,9 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
-import { waitUntil } from '../../src/topologies/wait.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { needs } from '../support/programs.js';
 import { PseudoTerminal } from '../support/pseudo-terminal.js';
 import { RealServers } from '../support/real-servers.js';
@@ -93,7 +93,7 @@ async function runSession(
   await server.call('CONFIG', 'RESETSTAT');
   const home = `${servers.directory}/${program}-${platform.random.hex(4)}`;
   mkdirSync(home, { recursive: true });
-  // redis-cli has the hints of 7.0 and vedette-cli those of 7.2. test/unit/cli/help tests the hints.
+  // redis-cli has the hints of 7.0 and vedette-cli those of 7.2. test/unit/apps/vedette-cli/help tests the hints.
   writeFileSync(`${home}/preferences`, ':set nohints\n');
   const command = program === 'redis-cli' ? [program] : [process.execPath, vedetteCli];
   const terminal = new PseudoTerminal([...command, '-p', String(server.address.port), ...args], {

@@ -1,6 +1,6 @@
 /** vedette-cli and redis-cli must give the same output and exit status for the same arguments and input. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { compareClis, runOurs, runStock, type CliResult } from '../support/cli-comparison.js';
 import { needs } from '../support/programs.js';
 import { RealServers } from '../support/real-servers.js';

@@ -7,8 +7,8 @@
 import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { DIRECTIVES } from '../../src/config/directives/index.js';
-import type { Directive } from '../../src/config/directive.js';
+import { DIRECTIVES } from '../../src/base/config/directives/index.js';
+import type { Directive } from '../../src/base/config/directive.js';
 import { ORACLES, oracleProgram } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';

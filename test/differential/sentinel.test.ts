@@ -4,8 +4,8 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ReplyError, type Reply } from '../../src/client/reply.js';
-import { startSentinelTopology, type SentinelTopology } from '../../src/topologies/sentinel-topology.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import { startSentinelTopology, type SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { ORACLES, oracleEngine } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
 import { expectSame, isDeliberate } from './differences.js';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { parseCommandLine } from '../../src/cli/options.js';
+import { parseCommandLine } from '../../src/apps/vedette-cli/options.js';
 import { shellBlocks, textOf } from '../support/documentation.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 import { SteadyWriter } from '../support/steady-writer.js';

@@ -1,9 +1,9 @@
 /** `vedette-cli -t` with servers that stop talking. */
 import { createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { runCli } from '../../src/cli/program.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import type { Timer, Timers } from '../../src/platform/platform.js';
+import { runCli } from '../../src/apps/vedette-cli/program.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import type { Timer, Timers } from '../../src/base/platform/platform.js';
 import { freePort } from '../support/ports.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 

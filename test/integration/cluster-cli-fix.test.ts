@@ -1,9 +1,9 @@
 /** The subcommand `fix`: open slots, slots without an owner, and slots with two owners. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
-import { waitUntil } from '../../src/topologies/wait.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { runVedetteCli, type CliResult } from '../support/cluster-cli.js';
 import { needs } from '../support/programs.js';
 import { addressOf, idOf, ownLine, RealCluster } from '../support/real-cluster.js';

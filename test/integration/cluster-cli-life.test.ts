@@ -1,6 +1,6 @@
 /** Creates, changes and reduces a cluster with a password, using only `vedette-cli`. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { runVedetteCli, type CliResult, type CliRun } from '../support/cluster-cli.js';
 import { needs } from '../support/programs.js';
 import { addressOf, idOf, nodeLines, ownLine, RealCluster } from '../support/real-cluster.js';

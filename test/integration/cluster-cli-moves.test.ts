@@ -1,7 +1,7 @@
 /** Moving slots with their keys: every key arrives exactly once, and failures are reported. */
 import { Cluster as IoCluster } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { runVedetteCli, type CliResult, type CliRun } from '../support/cluster-cli.js';
 import { needs } from '../support/programs.js';
 import { addressOf, idOf, ownLine, RealCluster } from '../support/real-cluster.js';

@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { Cluster as IoRedisCluster } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { keySlot } from '../../src/resp/key-slot.js';
+import { keySlot } from '../../src/base/resp/key-slot.js';
 import { needs } from '../support/programs.js';
 import { RunningCluster } from '../support/running-cluster.js';
 import { OUR_SERVER } from '../support/running-server.js';

@@ -1,7 +1,7 @@
 /** Clusters of this server with Redis 8.8 and with Valkey 9.1: slots move, and replicas follow. */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { keySlot } from '../../src/resp/key-slot.js';
-import type { Member } from '../../src/topologies/member.js';
+import { keySlot } from '../../src/base/resp/key-slot.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { runRedisCli, runVedetteCli } from '../support/cluster-cli.js';
 import { CURRENT_ORACLES, oracleEngine } from '../support/oracles.js';
 import { send, sendAll } from '../support/procedures.js';

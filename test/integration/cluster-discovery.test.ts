@@ -2,10 +2,13 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { formatAddress } from '../../src/client/address.js';
 import { ClusterDiscovery } from '../../src/client/cluster-discovery.js';
-import { startClusterTopology, type ClusterTopology } from '../../src/topologies/cluster/cluster-topology.js';
-import { runVedette } from '../../src/tool/program.js';
-import { waitUntil } from '../../src/topologies/wait.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import {
+  startClusterTopology,
+  type ClusterTopology,
+} from '../../src/apps/topologies/cluster/cluster-topology.js';
+import { runVedette } from '../../src/apps/vedette/program.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 
 const LIMIT_MS = 45_000;

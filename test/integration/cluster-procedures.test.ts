@@ -1,7 +1,7 @@
 /** Follows the procedures for clusters that have no block of commands, with real processes, while a client writes. */
 import { Cluster } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { runVedetteCli } from '../support/cluster-cli.js';
 import { freePort } from '../support/ports.js';
 import { quotesOf, send, waitFor } from '../support/procedures.js';

@@ -1,18 +1,18 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { ReplyError } from '../../src/client/reply.js';
-import { LocalObserver } from '../../src/monitoring/live/local-observer.js';
-import { delay } from '../../src/platform/delay.js';
-import { clusterInfo } from '../../src/topologies/cluster/cluster-readiness.js';
+import { LocalObserver } from '../../src/operations/monitoring/live/local-observer.js';
+import { delay } from '../../src/base/platform/delay.js';
+import { clusterInfo } from '../../src/apps/topologies/cluster/cluster-readiness.js';
 import {
   startClusterTopology,
   type ClusterTopology,
   type ClusterTopologySettings,
-} from '../../src/topologies/cluster/cluster-topology.js';
-import type { Member } from '../../src/topologies/member.js';
-import { isPortFree } from '../../src/topologies/ports/ports.js';
-import { repeatEngine } from '../../src/topologies/topology.js';
-import { waitUntil } from '../../src/topologies/wait.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+} from '../../src/apps/topologies/cluster/cluster-topology.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import { isPortFree } from '../../src/apps/topologies/ports/ports.js';
+import { repeatEngine } from '../../src/apps/topologies/topology.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { clusterEngines } from '../support/cluster-engines.js';
 import { needsEngines } from '../support/programs.js';
 

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { cpSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { ROOT } from '../support/documentation.js';
 import { CURRENT_ORACLES, oracleEngine, oracleProgram, type Oracle } from '../support/oracles.js';
 import { LIMIT_MS, send, sendAll } from '../support/procedures.js';

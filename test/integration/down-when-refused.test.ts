@@ -2,15 +2,15 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { fieldsOf } from '../../src/client/reply.js';
 import { startCluster, startSentinelTopology as startEmbedded } from '../../src/index.js';
-import { delay } from '../../src/platform/delay.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { startClusterTopology } from '../../src/topologies/cluster/cluster-topology.js';
-import type { Member } from '../../src/topologies/member.js';
-import type { Engine } from '../../src/topologies/programs.js';
-import { repeatEngine } from '../../src/topologies/topology.js';
-import { replicationProblem } from '../../src/topologies/readiness.js';
-import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
-import { waitUntil } from '../../src/topologies/wait.js';
+import { delay } from '../../src/base/platform/delay.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { startClusterTopology } from '../../src/apps/topologies/cluster/cluster-topology.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import type { Engine } from '../../src/apps/topologies/programs.js';
+import { repeatEngine } from '../../src/apps/topologies/topology.js';
+import { replicationProblem } from '../../src/apps/topologies/readiness.js';
+import { startSentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
 import { needsEngines } from '../support/programs.js';
 
 const platform = createNodePlatform();

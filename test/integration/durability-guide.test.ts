@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, test } from 'vitest';
 import { startSentinelTopology } from '../../src/index.js';
-import { parseResults } from '../../src/tool/compare/results-file.js';
+import { parseResults } from '../../src/apps/vedette/compare/results-file.js';
 import { exampleOf, GuideProject, shellBlocks } from '../support/documentation.js';
 import { freeFirstPort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';

@@ -2,10 +2,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, expect, test } from 'vitest';
 import type { ClientConnection } from '../../src/client/connection.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import type { Member } from '../../src/topologies/member.js';
-import { startSentinelTopology, type SentinelTopology } from '../../src/topologies/sentinel-topology.js';
-import { waitUntil } from '../../src/topologies/wait.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import { startSentinelTopology, type SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
 
 const platform = createNodePlatform();
 const ours = 'vedette';

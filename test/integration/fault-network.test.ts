@@ -1,9 +1,9 @@
 import { createServer, connect, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { delay } from '../../src/platform/delay.js';
-import { FaultNetwork, type LinkRule } from '../../src/topologies/fault-network.js';
-import { waitUntil } from '../../src/topologies/wait.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import { delay } from '../../src/base/platform/delay.js';
+import { FaultNetwork, type LinkRule } from '../../src/apps/topologies/fault-network.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { freePort } from '../support/ports.js';
 
 const platform = createNodePlatform();

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { describe, expect, onTestFinished, test } from 'vitest';
 
-const SOURCE = join(import.meta.dirname, '../../src/platform/node/folder-lock.ts');
+const SOURCE = join(import.meta.dirname, '../../src/base/platform/node/folder-lock.ts');
 
 // The other systems lock a file when it is opened.
 describe.skipIf(process.platform !== 'linux')('without the program flock', () => {

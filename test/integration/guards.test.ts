@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { startClusterTopology } from '../../src/topologies/cluster/cluster-topology.js';
-import type { Member } from '../../src/topologies/member.js';
-import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { startClusterTopology } from '../../src/apps/topologies/cluster/cluster-topology.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import { startSentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import {
   LIMIT_MS,
   quotesOf,

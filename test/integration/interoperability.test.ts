@@ -1,10 +1,10 @@
 /** Redis and Vedette in one topology: discovery, failover and the return of the old master work in every combination. */
 import { afterEach, describe, expect, test } from 'vitest';
-import { startSentinelTopology, type SentinelTopology } from '../../src/topologies/sentinel-topology.js';
-import type { Member } from '../../src/topologies/member.js';
-import type { Engine } from '../../src/topologies/programs.js';
-import { waitUntil } from '../../src/topologies/wait.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import { startSentinelTopology, type SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import type { Engine } from '../../src/apps/topologies/programs.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { needsEngines } from '../support/programs.js';
 
 const platform = createNodePlatform();

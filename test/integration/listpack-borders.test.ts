@@ -1,7 +1,7 @@
 /** Elements at every border of a length, and streams with emptied nodes, between this server and stock servers. */
 import { cpSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { oracleEngine, ORACLES } from '../support/oracles.js';
 import { LIMIT_MS, send, sendAll } from '../support/procedures.js';
 import { follow, RealServers, settle, until } from '../support/real-servers.js';

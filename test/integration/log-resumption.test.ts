@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { needs } from '../support/programs.js';
 import { digest, follow, RealServers, settle, syncCounts, until } from '../support/real-servers.js';
 import { pauseWriter } from '../support/steady-writer.js';

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import { executablePath } from '../../src/topologies/programs.js';
+import { executablePath } from '../../src/apps/topologies/programs.js';
 
 test('a command whose output is lost says so, and fails', () => {
   const readOnly = openSync(devNull, 'r');

@@ -1,7 +1,7 @@
 /** MIGRATE between real processes of Vedette and Redis, with keys of every type and with concurrent writes. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Member } from '../../src/topologies/member.js';
-import type { Engine } from '../../src/topologies/programs.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import type { Engine } from '../../src/apps/topologies/programs.js';
 import { needs } from '../support/programs.js';
 import { RealServers, until } from '../support/real-servers.js';
 

@@ -4,7 +4,11 @@ import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 
 const ROOT = resolve(import.meta.dirname, '../..');
-const ONE_FILE = ['node_modules/vitest/vitest.mjs', 'run', 'test/unit/platform/local-certificates.test.ts'];
+const ONE_FILE = [
+  'node_modules/vitest/vitest.mjs',
+  'run',
+  'test/unit/base/platform/local-certificates.test.ts',
+];
 const MISSING = 'Not run without openssl: 2 tests. To get it: apt-get install openssl';
 
 test.each([

@@ -8,10 +8,10 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { startSentinelTopology, type SentinelTopology } from '../../src/topologies/sentinel-topology.js';
-import { waitUntil } from '../../src/topologies/wait.js';
-import { textOfReplacedFile } from '../../src/platform/in-place-replacement.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import { startSentinelTopology, type SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
+import { textOfReplacedFile } from '../../src/base/platform/in-place-replacement.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { RealServers } from '../support/real-servers.js';
 import { OUR_SERVER } from '../support/running-server.js';
 

@@ -4,10 +4,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { startClusterTopology } from '../../src/topologies/cluster/cluster-topology.js';
-import { Member } from '../../src/topologies/member.js';
-import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { startClusterTopology } from '../../src/apps/topologies/cluster/cluster-topology.js';
+import { Member } from '../../src/apps/topologies/member.js';
+import { startSentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import { codeBlocks } from '../support/documentation.js';
 import { CURRENT_ORACLES, oracleEngine, oracleProgram } from '../support/oracles.js';
 import { STEP_LIMIT_MS, StepRunner, successorOf, terminate } from '../support/page-steps.js';

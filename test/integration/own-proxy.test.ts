@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { startProxy } from '../../src/index.js';
-import { makeLocalCertificates } from '../../src/platform/node/certificates/local-certificates.js';
+import { makeLocalCertificates } from '../../src/base/platform/node/certificates/local-certificates.js';
 import { freeMemberPort, freePort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform, startCluster } from '../../src/index.js';
-import { MemberPool } from '../../src/topologies/member-pool.js';
+import { MemberPool } from '../../src/apps/topologies/member-pool.js';
 import { startCommand } from '../support/commands.js';
 import { GuideProject, ROOT, shellBlocks } from '../support/documentation.js';
 

@@ -1,8 +1,8 @@
 /** Replication between real processes: Vedette with Redis in both roles, and Vedette with itself. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { needsEngines } from '../support/programs.js';
-import type { Member } from '../../src/topologies/member.js';
-import type { Engine } from '../../src/topologies/programs.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import type { Engine } from '../../src/apps/topologies/programs.js';
 import { digest, follow, offset, RealServers, settle, syncCounts, until } from '../support/real-servers.js';
 
 let servers: RealServers;

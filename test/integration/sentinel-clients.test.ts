@@ -2,9 +2,9 @@
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
 import { afterEach, describe, expect, test } from 'vitest';
-import { startSentinelTopology, type SentinelTopology } from '../../src/topologies/sentinel-topology.js';
-import { waitUntil } from '../../src/topologies/wait.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import { startSentinelTopology, type SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 
 const platform = createNodePlatform();
 const LIMIT_MS = 45_000;

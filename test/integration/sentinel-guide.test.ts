@@ -6,9 +6,9 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { fieldsOf } from '../../src/client/reply.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { Member } from '../../src/topologies/member.js';
-import type { Engine } from '../../src/topologies/programs.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { Member } from '../../src/apps/topologies/member.js';
+import type { Engine } from '../../src/apps/topologies/programs.js';
 import { codeBlocks, GuideProject, ROOT, shellBlocks } from '../support/documentation.js';
 import { freePort } from '../support/ports.js';
 import {

@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ClientConnection } from '../../src/client/connection.js';
-import { isPortFree } from '../../src/topologies/ports/ports.js';
+import { isPortFree } from '../../src/apps/topologies/ports/ports.js';
 import {
   startSentinelTopology,
   type SentinelTopology,
   type SentinelTopologySettings,
-} from '../../src/topologies/sentinel-topology.js';
-import { waitUntil } from '../../src/topologies/wait.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+} from '../../src/apps/topologies/sentinel-topology.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { freeFirstPort } from '../support/ports.js';
 import { needsEngines } from '../support/programs.js';
 

@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { runCli } from '../../src/cli/program.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { runVedette } from '../../src/tool/program.js';
+import { runCli } from '../../src/apps/vedette-cli/program.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { runVedette } from '../../src/apps/vedette/program.js';
 import { freeMemberPort } from '../support/ports.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 import { ServedMembers } from '../support/served-members.mjs';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { Cluster, type RedisOptions } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform } from '../../src/index.js';
-import { makeLocalCertificates } from '../../src/platform/node/certificates/local-certificates.js';
-import { MemberPool } from '../../src/topologies/member-pool.js';
+import { makeLocalCertificates } from '../../src/base/platform/node/certificates/local-certificates.js';
+import { MemberPool } from '../../src/apps/topologies/member-pool.js';
 import {
   clientAt,
   formed,

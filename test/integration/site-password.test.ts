@@ -1,7 +1,7 @@
 /** A scraper that sends a whole password file, as Prometheus does with the chart's Secret. */
 import { expect, onTestFinished, test } from 'vitest';
-import { openSite, respond } from '../../src/monitoring/web/site.js';
-import { VirtualWorld } from '../../src/platform/virtual/index.js';
+import { openSite, respond } from '../../src/operations/monitoring/web/site.js';
+import { VirtualWorld } from '../../src/base/platform/virtual/index.js';
 
 test.each([
   ['right\n', 200],

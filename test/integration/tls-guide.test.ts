@@ -10,10 +10,10 @@ import { withTls } from '../../src/client/tls-options.js';
 import {
   makeLocalCertificates,
   type LocalCertificates,
-} from '../../src/platform/node/certificates/local-certificates.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { Member } from '../../src/topologies/member.js';
-import type { MemberRole } from '../../src/topologies/programs.js';
+} from '../../src/base/platform/node/certificates/local-certificates.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { Member } from '../../src/apps/topologies/member.js';
+import type { MemberRole } from '../../src/apps/topologies/programs.js';
 import { codeBlocks, GuideProject, shellBlocks } from '../support/documentation.js';
 import { freePorts } from '../support/ports.js';
 import { until } from '../support/real-servers.js';

@@ -4,11 +4,11 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import type { Listener } from '../../src/platform/platform.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import type { Listener } from '../../src/base/platform/platform.js';
 import { needs } from '../support/programs.js';
 import { serverSettings } from '../support/tls-settings.js';
-import { RecordingHandler, until } from '../unit/platform/recording-handler.js';
+import { RecordingHandler, until } from '../unit/base/platform/recording-handler.js';
 
 needs('openssl');
 

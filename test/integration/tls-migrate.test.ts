@@ -1,9 +1,12 @@
 /** MIGRATE between cluster nodes that speak nothing but TLS: from Vedette to Vedette, to Redis, and back. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { keySlot } from '../../src/resp/key-slot.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { startClusterTopology, type ClusterTopology } from '../../src/topologies/cluster/cluster-topology.js';
-import type { Member } from '../../src/topologies/member.js';
+import { keySlot } from '../../src/base/resp/key-slot.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import {
+  startClusterTopology,
+  type ClusterTopology,
+} from '../../src/apps/topologies/cluster/cluster-topology.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { needs } from '../support/programs.js';
 
 needs('redis');

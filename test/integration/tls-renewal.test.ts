@@ -15,7 +15,7 @@ import {
   type StartedSentinelTopology,
   type TopologyMember,
 } from '../../src/index.js';
-import { makeLocalCertificates } from '../../src/platform/node/certificates/local-certificates.js';
+import { makeLocalCertificates } from '../../src/base/platform/node/certificates/local-certificates.js';
 import { pauseWriter } from '../support/steady-writer.js';
 
 const DAY_MS = 24 * 3_600_000;

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import {
   makeLocalCertificates,
   type LocalCertificates,
-} from '../../src/platform/node/certificates/local-certificates.js';
+} from '../../src/base/platform/node/certificates/local-certificates.js';
 import { freePort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
 

@@ -1,15 +1,15 @@
 /** The proxy of `vedette up` and of `vedette compare`. */
 import { expect, onTestFinished, test } from 'vitest';
-import { analyse } from '../../src/tool/compare/analysis.js';
-import { settingsOf } from '../../src/tool/compare/command.js';
-import { findEngines } from '../../src/tool/compare/engines.js';
-import { Interruption } from '../../src/tool/compare/interruption.js';
-import { runsOf, valueOf } from '../../src/tool/compare/operations.js';
-import { columnsOf } from '../../src/tool/compare/settings.js';
-import { runTrial } from '../../src/tool/compare/trial.js';
-import { RunningCounter } from '../../src/tool/up/running-counter.js';
-import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
-import { waitUntil } from '../../src/topologies/wait.js';
+import { analyse } from '../../src/apps/vedette/compare/analysis.js';
+import { settingsOf } from '../../src/apps/vedette/compare/command.js';
+import { findEngines } from '../../src/apps/vedette/compare/engines.js';
+import { Interruption } from '../../src/apps/vedette/compare/interruption.js';
+import { runsOf, valueOf } from '../../src/apps/vedette/compare/operations.js';
+import { columnsOf } from '../../src/apps/vedette/compare/settings.js';
+import { runTrial } from '../../src/apps/vedette/compare/trial.js';
+import { RunningCounter } from '../../src/apps/vedette/up/running-counter.js';
+import { startSentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
 import { platformInOneSession } from '../support/one-session.js';
 
 const platform = platformInOneSession();

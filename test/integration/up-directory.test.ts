@@ -4,7 +4,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, write
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { runVedette } from '../../src/tool/program.js';
+import { runVedette } from '../../src/apps/vedette/program.js';
 import { platformInOneSession } from '../support/one-session.js';
 import { freeFirstPort } from '../support/ports.js';
 import { needsEngines } from '../support/programs.js';

@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { runVedette } from '../../src/tool/program.js';
-import { servedPorts } from '../../src/tool/up/served-topology.js';
-import { waitForFreePorts } from '../../src/topologies/topology.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { runVedette } from '../../src/apps/vedette/program.js';
+import { servedPorts } from '../../src/apps/vedette/up/served-topology.js';
+import { waitForFreePorts } from '../../src/apps/topologies/topology.js';
 import { freeMemberPort } from '../support/ports.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 

@@ -1,10 +1,10 @@
 /** The procedures of docs/rolling-restart.md, step by step under writes. Every process restarts, and no acknowledged write is lost. */
 import { Cluster, Redis } from 'ioredis';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { startClusterTopology } from '../../src/topologies/cluster/cluster-topology.js';
-import type { Member } from '../../src/topologies/member.js';
-import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { startClusterTopology } from '../../src/apps/topologies/cluster/cluster-topology.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import { startSentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import { codeBlocks } from '../support/documentation.js';
 import { STEP_LIMIT_MS, StepRunner, successorOf, terminate } from '../support/page-steps.js';
 import { SteadyWriter } from '../support/steady-writer.js';

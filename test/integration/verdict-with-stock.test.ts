@@ -1,8 +1,8 @@
 /** The verdict comes true with stock servers and sentinels, which cannot check a failover themselves. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { Status } from '../../src/monitoring/model/status.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { startSentinelTopology } from '../../src/topologies/sentinel-topology.js';
+import type { Status } from '../../src/operations/monitoring/model/status.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { startSentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import { addressOf, vedette, WAIT } from '../support/monitoring.js';
 import { oracleEngine, ORACLES, type Oracle } from '../support/oracles.js';
 import { needs } from '../support/programs.js';

@@ -1,7 +1,7 @@
 /** Whole slots between real processes: what clients see while vedette-cli moves them, and mixed clusters. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ReplyError } from '../../src/client/reply.js';
-import { keySlot } from '../../src/resp/key-slot.js';
+import { keySlot } from '../../src/base/resp/key-slot.js';
 import { runVedetteCli, type CliResult } from '../support/cluster-cli.js';
 import { needs } from '../support/programs.js';
 import { addressOf, idOf, ownLine, RealCluster } from '../support/real-cluster.js';

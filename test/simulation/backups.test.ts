@@ -1,10 +1,10 @@
 /** A follower archives simulated failovers and reshardings into a place that fails. Each listed moment has the masters' data of its time. */
 import { describe, expect, it } from 'vitest';
-import { BackupError } from '../../src/backup/errors.js';
-import { readCatalog } from '../../src/backup/format/catalog.js';
-import { timelineOf } from '../../src/backup/format/timeline.js';
-import type { SeededRandom } from '../../src/platform/virtual/seeded-random.js';
-import type { SimulatedWorld } from '../../src/simulator/world/simulated-world.js';
+import { BackupError } from '../../src/operations/backup/errors.js';
+import { readCatalog } from '../../src/operations/backup/format/catalog.js';
+import { timelineOf } from '../../src/operations/backup/format/timeline.js';
+import type { SeededRandom } from '../../src/base/platform/virtual/seeded-random.js';
+import type { SimulatedWorld } from '../../src/apps/simulator/world/simulated-world.js';
 import { PORT } from '../support/cluster-world.js';
 import { MemoryPlace } from '../support/memory-place.js';
 import { ReshardingWorld, SLOT, TAG } from '../support/resharding.js';

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { runSimulator } from '../../src/simulator/program.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { runSimulator } from '../../src/apps/simulator/program.js';
 import { shellBlocks } from '../support/documentation.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 

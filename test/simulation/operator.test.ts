@@ -1,17 +1,17 @@
 /** An operator's work in the simulator: the named scenarios, and how families of faults are added to plans. */
 import { describe, expect, it, vi } from 'vitest';
-import { drawDurablePlan } from '../../src/simulator/plan/draw-durable-plan.js';
-import { drawPlan } from '../../src/simulator/plan/draw-plan.js';
-import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
-import { FAMILIES, withOperator, withServedOperator } from '../../src/simulator/plan/families/index.js';
-import { SERVED_FAMILIES } from '../../src/simulator/plan/families/served.js';
-import { RUN_KINDS, type Plan } from '../../src/simulator/plan/plan.js';
-import { outcomeReport } from '../../src/simulator/report/outcome-report.js';
-import { shrink } from '../../src/simulator/report/shrink.js';
-import { run, type RunOutcome } from '../../src/simulator/run/run.js';
-import { durableScenario } from '../../src/simulator/scenarios/durable-scenarios.js';
-import { operatorScenarios } from '../../src/simulator/scenarios/operator-scenarios.js';
-import { at } from '../../src/simulator/scenarios/scenarios.js';
+import { drawDurablePlan } from '../../src/apps/simulator/plan/draw-durable-plan.js';
+import { drawPlan } from '../../src/apps/simulator/plan/draw-plan.js';
+import { drawServedPlan } from '../../src/apps/simulator/plan/draw-served-plan.js';
+import { FAMILIES, withOperator, withServedOperator } from '../../src/apps/simulator/plan/families/index.js';
+import { SERVED_FAMILIES } from '../../src/apps/simulator/plan/families/served.js';
+import { RUN_KINDS, type Plan } from '../../src/apps/simulator/plan/plan.js';
+import { outcomeReport } from '../../src/apps/simulator/report/outcome-report.js';
+import { shrink } from '../../src/apps/simulator/report/shrink.js';
+import { run, type RunOutcome } from '../../src/apps/simulator/run/run.js';
+import { durableScenario } from '../../src/apps/simulator/scenarios/durable-scenarios.js';
+import { operatorScenarios } from '../../src/apps/simulator/scenarios/operator-scenarios.js';
+import { at } from '../../src/apps/simulator/scenarios/scenarios.js';
 import { expectNothingBroken } from '../support/seeds.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.

@@ -1,19 +1,19 @@
 /** Members of `vedette serve` go through the procedures of the manual, and through explicit faults. */
 import { describe, expect, test, vi } from 'vitest';
-import { FOR_GOOD, type Fault, type Procedure } from '../../src/simulator/faults/fault.js';
-import { drawServedPlan } from '../../src/simulator/plan/draw-served-plan.js';
-import { withServedOperator } from '../../src/simulator/plan/families/index.js';
-import type { PlannedMembers, ServedPlan } from '../../src/simulator/plan/plan.js';
-import type { Coverage } from '../../src/simulator/report/coverage.js';
-import { outcomeReport } from '../../src/simulator/report/outcome-report.js';
-import { run } from '../../src/simulator/run/run.js';
-import { at } from '../../src/simulator/scenarios/scenarios.js';
+import { FOR_GOOD, type Fault, type Procedure } from '../../src/apps/simulator/faults/fault.js';
+import { drawServedPlan } from '../../src/apps/simulator/plan/draw-served-plan.js';
+import { withServedOperator } from '../../src/apps/simulator/plan/families/index.js';
+import type { PlannedMembers, ServedPlan } from '../../src/apps/simulator/plan/plan.js';
+import type { Coverage } from '../../src/apps/simulator/report/coverage.js';
+import { outcomeReport } from '../../src/apps/simulator/report/outcome-report.js';
+import { run } from '../../src/apps/simulator/run/run.js';
+import { at } from '../../src/apps/simulator/scenarios/scenarios.js';
 import {
   namedScenario,
   SERVED_SCENARIOS,
   servedScenario,
   type ServedScenarioName,
-} from '../../src/simulator/scenarios/served-scenarios.js';
+} from '../../src/apps/simulator/scenarios/served-scenarios.js';
 import { expectNothingBroken } from '../support/seeds.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.

@@ -1,8 +1,8 @@
 /** Runs redis-cli and vedette-cli with the same arguments and input. */
 import { spawn } from 'node:child_process';
 import { expect } from 'vitest';
-import { runCli } from '../../src/cli/program.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import { runCli } from '../../src/apps/vedette-cli/program.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { ScriptedTerminal, TerminalStopped } from './scripted-terminal.js';
 
 const platform = createNodePlatform();

@@ -1,8 +1,8 @@
 /** Runs vedette-cli in this process and redis-cli as a process, with the same arguments and input. */
 import { spawn } from 'node:child_process';
-import { runCli as runOurCli } from '../../src/cli/program.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import type { Platform } from '../../src/platform/platform.js';
+import { runCli as runOurCli } from '../../src/apps/vedette-cli/program.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import type { Platform } from '../../src/base/platform/platform.js';
 import { oracleProgram, type Oracle } from './oracles.js';
 import { ScriptedTerminal } from './scripted-terminal.js';
 

@@ -4,14 +4,14 @@
  */
 import type { Slot } from '../../src/cluster/view/slots.js';
 import type { FailoverEvent } from '../../src/failover/events.js';
-import type { WorldOptions } from '../../src/platform/virtual/index.js';
+import type { WorldOptions } from '../../src/base/platform/virtual/index.js';
 import {
   NODE_PORT,
   SimulatedCluster,
   type ReportedEvent,
-} from '../../src/simulator/world/simulated-cluster.js';
+} from '../../src/apps/simulator/world/simulated-cluster.js';
 
-export { BUS_PORT } from '../../src/simulator/world/simulated-cluster.js';
+export { BUS_PORT } from '../../src/apps/simulator/world/simulated-cluster.js';
 export const PORT = NODE_PORT;
 
 export class ClusterWorld extends SimulatedCluster {

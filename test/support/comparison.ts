@@ -1,16 +1,16 @@
 /** Observations of invented trials, for tests of the analysis and the reports. */
-import { signOfMessage, stepOf } from '../../src/monitoring/live/signs.js';
-import type { Observation } from '../../src/tool/compare/observation.js';
-import type { Operation } from '../../src/tool/compare/operations.js';
+import { signOfMessage, stepOf } from '../../src/operations/monitoring/live/signs.js';
+import type { Observation } from '../../src/apps/vedette/compare/observation.js';
+import type { Operation } from '../../src/apps/vedette/compare/operations.js';
 import {
   SCHEMA,
   type ColumnResults,
   type CompareResults,
   type TrialResult,
-} from '../../src/tool/compare/results.js';
-import { analyse } from '../../src/tool/compare/analysis.js';
-import { budgetOf } from '../../src/tool/compare/budget.js';
-import type { Durability, ElectionDelay, Fault, Mode } from '../../src/tool/compare/settings.js';
+} from '../../src/apps/vedette/compare/results.js';
+import { analyse } from '../../src/apps/vedette/compare/analysis.js';
+import { budgetOf } from '../../src/apps/vedette/compare/budget.js';
+import type { Durability, ElectionDelay, Fault, Mode } from '../../src/apps/vedette/compare/settings.js';
 
 export const OLD = '127.0.0.1:7000';
 export const NEW = '127.0.0.1:7001';

@@ -8,11 +8,11 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { buildSync } from 'esbuild';
 import { parseAst } from 'rolldown/parseAst';
-import type { ServerConfig } from '../../src/config/server-config.js';
-import type { startService } from '../../src/launch/start-service.js';
-import type { composeDataServer } from '../../src/launch/data-server.js';
-import type { VirtualWorld } from '../../src/platform/virtual/index.js';
-import { hasWeakHash } from '../../src/resp/bytes-map.js';
+import type { ServerConfig } from '../../src/base/config/server-config.js';
+import type { startService } from '../../src/instance/launch/start-service.js';
+import type { composeDataServer } from '../../src/instance/launch/data-server.js';
+import type { VirtualWorld } from '../../src/base/platform/virtual/index.js';
+import { hasWeakHash } from '../../src/base/resp/bytes-map.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const ENTRY = `

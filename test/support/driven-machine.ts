@@ -13,7 +13,7 @@ import type {
   Start,
 } from '../../src/failover/durable/steps.js';
 import { NO_TERM } from '../../src/failover/durable/term.js';
-import { SeededRandom } from '../../src/platform/virtual/index.js';
+import { SeededRandom } from '../../src/base/platform/virtual/index.js';
 import { memberId, recordOf } from './durable-world.js';
 
 const FACTS: ServerFacts = {

@@ -3,7 +3,7 @@ import type { GroupRecord } from '../../src/failover/durable/group-record.js';
 import { requirementsOf } from '../../src/failover/durable/quorum.js';
 import type { MemberId } from '../../src/failover/durable/term.js';
 import type { AcknowledgingGroup } from '../../src/replication/group/acknowledged-stream.js';
-import type { WorldOptions } from '../../src/platform/virtual/index.js';
+import type { WorldOptions } from '../../src/base/platform/virtual/index.js';
 import { ReplicationWorld, type ReplicatedServer } from './replication-world.js';
 
 type Changeable<T> = { -readonly [K in keyof T]: T[K] };

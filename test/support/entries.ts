@@ -1,6 +1,6 @@
 /** Strings in a database without a server. */
-import type { Database } from '../../src/keyspace/database.js';
-import { TypeCode } from '../../src/keyspace/value.js';
+import type { Database } from '../../src/data/keyspace/database.js';
+import { TypeCode } from '../../src/data/keyspace/value.js';
 
 export function storeText(
   database: Database,

@@ -1,6 +1,6 @@
 /** A dataset with keys of every type and encoding. */
 import type { Redis } from 'ioredis';
-import { SeededRandom } from '../../src/platform/virtual/index.js';
+import { SeededRandom } from '../../src/base/platform/virtual/index.js';
 
 /**
  * Writes keys of every type and encoding, small and large.

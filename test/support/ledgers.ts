@@ -1,14 +1,14 @@
 /** The ledgers of three members on virtual disks, without servers and a network, and the properties that they must have. */
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import type { Assignment } from '../../src/administration/changes.js';
-import { createLogger } from '../../src/log/logger.js';
-import { VirtualWorld } from '../../src/platform/virtual/index.js';
-import { ConfigFiles } from '../../src/serve/access/config-files.js';
-import { LedgerExchange } from '../../src/serve/access/ledger-exchange.js';
-import { Ledger } from '../../src/serve/access/ledger.js';
-import { checkedList, parseMemberName } from '../../src/serve/model/member-list.js';
-import type { Report } from '../../src/serve/model/report.js';
+import type { Assignment } from '../../src/instance/administration/changes.js';
+import { createLogger } from '../../src/base/log/logger.js';
+import { VirtualWorld } from '../../src/base/platform/virtual/index.js';
+import { ConfigFiles } from '../../src/member/access/config-files.js';
+import { LedgerExchange } from '../../src/member/access/ledger-exchange.js';
+import { Ledger } from '../../src/member/access/ledger.js';
+import { checkedList, parseMemberName } from '../../src/member/model/member-list.js';
+import type { Report } from '../../src/member/model/report.js';
 
 export const LEDGER_PATH = '/data/member/changes.json';
 const HOSTS = ['a', 'b', 'c'];

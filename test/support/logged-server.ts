@@ -1,8 +1,8 @@
 /** A server with persistence on a virtual machine that can lose power, for tests of the append-only log. */
 import { infoFields } from '../../src/client/info.js';
-import { Persistence } from '../../src/persistence/persistence.js';
-import type { Logger } from '../../src/log/logger.js';
-import type { FileSystem, VirtualProcess, VirtualWorld } from '../../src/platform/virtual/index.js';
+import { Persistence } from '../../src/engine/persistence/persistence.js';
+import type { Logger } from '../../src/base/log/logger.js';
+import type { FileSystem, VirtualProcess, VirtualWorld } from '../../src/base/platform/virtual/index.js';
 import { TestServer, type TestClient } from './test-server.js';
 
 export const LOG_DIRECTORY = '/server/appendonlydir';

@@ -1,16 +1,16 @@
 /** Runs Lua source in a machine without the libraries of Redis, for tests of the language. */
-import { compile } from '../../src/scripting/lua/compiler.js';
-import { LuaError } from '../../src/scripting/lua/error.js';
-import { Closure } from '../../src/scripting/lua/function.js';
-import { Heap } from '../../src/scripting/lua/heap.js';
-import { openBase, plainText } from '../../src/scripting/lua/library/base.js';
-import { openCoroutines } from '../../src/scripting/lua/library/coroutines.js';
-import { openMath, ScriptRandom } from '../../src/scripting/lua/library/math.js';
-import { openStrings } from '../../src/scripting/lua/library/strings.js';
-import { openTables } from '../../src/scripting/lua/library/tables.js';
-import { Machine } from '../../src/scripting/lua/machine.js';
-import { LuaTable } from '../../src/scripting/lua/table.js';
-import type { LuaValue } from '../../src/scripting/lua/value.js';
+import { compile } from '../../src/engine/scripting/lua/compiler.js';
+import { LuaError } from '../../src/engine/scripting/lua/error.js';
+import { Closure } from '../../src/engine/scripting/lua/function.js';
+import { Heap } from '../../src/engine/scripting/lua/heap.js';
+import { openBase, plainText } from '../../src/engine/scripting/lua/library/base.js';
+import { openCoroutines } from '../../src/engine/scripting/lua/library/coroutines.js';
+import { openMath, ScriptRandom } from '../../src/engine/scripting/lua/library/math.js';
+import { openStrings } from '../../src/engine/scripting/lua/library/strings.js';
+import { openTables } from '../../src/engine/scripting/lua/library/tables.js';
+import { Machine } from '../../src/engine/scripting/lua/machine.js';
+import { LuaTable } from '../../src/engine/scripting/lua/table.js';
+import type { LuaValue } from '../../src/engine/scripting/lua/value.js';
 
 export class LuaRunner {
   readonly machine: Machine;

@@ -1,8 +1,8 @@
 /** A place of backups in memory. */
-import { BackupError } from '../../src/backup/errors.js';
-import type { Place } from '../../src/backup/place.js';
-import { NodeHashing } from '../../src/platform/node/hashing.js';
-import type { ByteRange } from '../../src/platform/storage.js';
+import { BackupError } from '../../src/operations/backup/errors.js';
+import type { Place } from '../../src/operations/backup/place.js';
+import { NodeHashing } from '../../src/base/platform/node/hashing.js';
+import type { ByteRange } from '../../src/base/platform/storage.js';
 
 export class MemoryPlace implements Place {
   readonly description = 'memory';

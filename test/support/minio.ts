@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import { MINIO } from '../../scripts/oracles.mjs';
-import { openPlace } from '../../src/backup/place.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { withStorage } from '../../src/platform/node/storage/index.js';
-import type { Platform } from '../../src/platform/platform.js';
+import { openPlace } from '../../src/operations/backup/place.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { withStorage } from '../../src/base/platform/node/storage/index.js';
+import type { Platform } from '../../src/base/platform/platform.js';
 import { freePorts } from './ports.js';
 
 export const BUCKET = 'backups';

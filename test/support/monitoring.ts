@@ -1,7 +1,7 @@
 /** For tests of `vedette status`, `history` and `watch`. */
 import { onTestFinished } from 'vitest';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { runVedette } from '../../src/tool/program.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { runVedette } from '../../src/apps/vedette/program.js';
 import { ScriptedTerminal } from './scripted-terminal.js';
 
 export const WAIT = { timeout: 40_000, interval: 100 };

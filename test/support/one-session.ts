@@ -1,5 +1,5 @@
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import type { Platform } from '../../src/platform/platform.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import type { Platform } from '../../src/base/platform/platform.js';
 
 /**
  * A platform whose children stay in the session of the tests. `vedette up` and `vedette compare` give each member a session of

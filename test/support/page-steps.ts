@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, vi } from 'vitest';
 import { formatAddress } from '../../src/client/address.js';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { GuideProject, type CodeBlock } from './documentation.js';
 
 export const STEP_LIMIT_MS = 60_000;

@@ -3,8 +3,8 @@
  * test file, topology or outgoing connection takes them.
  */
 import { afterAll } from 'vitest';
-import { ReservedPorts } from '../../src/topologies/ports/reserved-ports.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import { ReservedPorts } from '../../src/apps/topologies/ports/reserved-ports.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 
 const reserved = new ReservedPorts(createNodePlatform());
 

@@ -1,8 +1,8 @@
 /** The text of `vedette status` for a model. */
-import type { Status } from '../../src/monitoring/model/status.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { Screen } from '../../src/tool/screen.js';
-import { printStatus } from '../../src/tool/status/status-screen.js';
+import type { Status } from '../../src/operations/monitoring/model/status.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { Screen } from '../../src/apps/vedette/screen.js';
+import { printStatus } from '../../src/apps/vedette/status/status-screen.js';
 import { ScriptedTerminal } from './scripted-terminal.js';
 
 export function printed(status: Status, showsAll = false): string {

@@ -2,9 +2,9 @@
 import { Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
 import { fieldsOf, type Reply } from '../../src/client/reply.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import type { Member } from '../../src/topologies/member.js';
-import { waitUntil } from '../../src/topologies/wait.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
 import { textOf } from './documentation.js';
 import { SteadyWriter } from './steady-writer.js';
 

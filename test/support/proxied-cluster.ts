@@ -1,15 +1,15 @@
 /** A durable cluster in virtual time with a proxy before it, and clients that take the proxy for one server. */
 import type { HostAndPort } from '../../src/client/address.js';
-import { createLogger } from '../../src/log/logger.js';
-import type { Connection } from '../../src/platform/platform.js';
-import type { WorldOptions } from '../../src/platform/virtual/index.js';
+import { createLogger } from '../../src/base/log/logger.js';
+import type { Connection } from '../../src/base/platform/platform.js';
+import type { WorldOptions } from '../../src/base/platform/virtual/index.js';
 import { Proxy } from '../../src/proxy/proxy.js';
 import type { ProxySettings } from '../../src/proxy/settings.js';
-import { keySlot } from '../../src/resp/key-slot.js';
-import { GateRank } from '../../src/server/dispatch/gates.js';
-import { ALL_STEPS, ownerOf, SlotOperator } from '../../src/simulator/run/slot-move.js';
-import { moveWholeSlots } from '../../src/simulator/run/whole-slot-move.js';
-import type { SimulatedWorld } from '../../src/simulator/world/simulated-world.js';
+import { keySlot } from '../../src/base/resp/key-slot.js';
+import { GateRank } from '../../src/engine/server/dispatch/gates.js';
+import { ALL_STEPS, ownerOf, SlotOperator } from '../../src/apps/simulator/run/slot-move.js';
+import { moveWholeSlots } from '../../src/apps/simulator/run/whole-slot-move.js';
+import type { SimulatedWorld } from '../../src/apps/simulator/world/simulated-world.js';
 import { ClusterWorld, PORT } from './cluster-world.js';
 import { encodeRequest, ErrorReply, parseReply, type TestReply } from './resp.js';
 

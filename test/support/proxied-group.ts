@@ -1,12 +1,12 @@
 /** A master, a replica and a sentinel in virtual time, with a proxy before them. */
-import { createLogger } from '../../src/log/logger.js';
+import { createLogger } from '../../src/base/log/logger.js';
 import { Proxy } from '../../src/proxy/proxy.js';
 import type { ProxySettings } from '../../src/proxy/settings.js';
 import {
   MASTER_NAME,
   SENTINEL_PORT,
   SimulatedSentinels,
-} from '../../src/simulator/world/simulated-sentinels.js';
+} from '../../src/apps/simulator/world/simulated-sentinels.js';
 import { VirtualClient } from './proxied-cluster.js';
 
 export const MASTER = 'server-1';

@@ -3,11 +3,11 @@
  * cluster of them with CLUSTER commands, so a test of the cluster manager does not depend on the manager itself.
  */
 import { parseClusterNodes, type NodeView } from '../../src/client/cluster-nodes.js';
-import { formCluster } from '../../src/topologies/cluster/cluster-formation.js';
-import { clusterProblem } from '../../src/topologies/cluster/cluster-readiness.js';
-import type { Member } from '../../src/topologies/member.js';
-import type { Engine } from '../../src/topologies/programs.js';
-import { waitUntil } from '../../src/topologies/wait.js';
+import { formCluster } from '../../src/apps/topologies/cluster/cluster-formation.js';
+import { clusterProblem } from '../../src/apps/topologies/cluster/cluster-readiness.js';
+import type { Member } from '../../src/apps/topologies/member.js';
+import type { Engine } from '../../src/apps/topologies/programs.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
 import { RealServers } from './real-servers.js';
 
 const LIMIT_MS = 30_000;

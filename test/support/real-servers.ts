@@ -3,11 +3,11 @@
  * running-server.ts starts servers whose replies are compared byte for byte.
  */
 import type { Reply } from '../../src/client/reply.js';
-import { MemberPool } from '../../src/topologies/member-pool.js';
-import type { Member, MemberOptions } from '../../src/topologies/member.js';
-import type { Engine } from '../../src/topologies/programs.js';
-import { waitUntil } from '../../src/topologies/wait.js';
-import { createNodePlatform } from '../../src/platform/node/index.js';
+import { MemberPool } from '../../src/apps/topologies/member-pool.js';
+import type { Member, MemberOptions } from '../../src/apps/topologies/member.js';
+import type { Engine } from '../../src/apps/topologies/programs.js';
+import { waitUntil } from '../../src/apps/topologies/wait.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { needsEngines } from './programs.js';
 
 const TIME_LIMIT_MS = 30_000;

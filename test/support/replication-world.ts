@@ -1,21 +1,25 @@
 /** Data servers with replication on virtual machines. Tests call commands directly; the servers use the virtual network. */
-import { dataCommands } from '../../src/commands/index.js';
-import { serverCommands } from '../../src/commands/server-commands.js';
-import { ServerConfig } from '../../src/config/server-config.js';
-import { runToEnd } from '../../src/persistence/rdb/value-writing.js';
-import { createLogger } from '../../src/log/logger.js';
-import type { SnapshotFacts } from '../../src/persistence/loading/keyspace-loader.js';
-import { NO_ACCESS_VALUES } from '../../src/persistence/access-marks.js';
-import { RdbOutput } from '../../src/rdb/output.js';
-import { RdbWriter } from '../../src/persistence/rdb/writer.js';
-import { Migration } from '../../src/migration/migration.js';
-import type { StreamPosition } from '../../src/persistence/snapshot/snapshot-frame.js';
-import { Persistence } from '../../src/persistence/persistence.js';
-import type { Connection, ConnectionHandler, Platform } from '../../src/platform/platform.js';
-import { VirtualWorld, type VirtualProcess, type WorldOptions } from '../../src/platform/virtual/index.js';
+import { dataCommands } from '../../src/engine/commands/index.js';
+import { serverCommands } from '../../src/engine/commands/server-commands.js';
+import { ServerConfig } from '../../src/base/config/server-config.js';
+import { runToEnd } from '../../src/engine/persistence/rdb/value-writing.js';
+import { createLogger } from '../../src/base/log/logger.js';
+import type { SnapshotFacts } from '../../src/engine/persistence/loading/keyspace-loader.js';
+import { NO_ACCESS_VALUES } from '../../src/engine/persistence/access-marks.js';
+import { RdbOutput } from '../../src/data/rdb/output.js';
+import { RdbWriter } from '../../src/engine/persistence/rdb/writer.js';
+import { Migration } from '../../src/engine/key-transfer/migration.js';
+import type { StreamPosition } from '../../src/engine/persistence/snapshot/snapshot-frame.js';
+import { Persistence } from '../../src/engine/persistence/persistence.js';
+import type { Connection, ConnectionHandler, Platform } from '../../src/base/platform/platform.js';
+import {
+  VirtualWorld,
+  type VirtualProcess,
+  type WorldOptions,
+} from '../../src/base/platform/virtual/index.js';
 import { Replication } from '../../src/replication/replication.js';
-import { Scripting } from '../../src/scripting/scripting.js';
-import { Server } from '../../src/server/server.js';
+import { Scripting } from '../../src/engine/scripting/scripting.js';
+import { Server } from '../../src/engine/server/server.js';
 import { encodeRequest, parseReply, type TestReply } from './resp.js';
 
 export const PORT = 6379;

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { ReplyError, type Reply } from '../../src/client/reply.js';
 import { CommandLink } from '../../src/client/command-link.js';
-import { keySlot } from '../../src/resp/key-slot.js';
+import { keySlot } from '../../src/base/resp/key-slot.js';
 import { ClusterWorld, PORT } from './cluster-world.js';
 
 /** The slot of all keys with this tag belongs to m1 at first. */

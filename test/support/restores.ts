@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { formatAddress } from '../../src/client/address.js';
 import { fieldsOf, type Reply } from '../../src/client/reply.js';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { DATASET_REQUEST, datasetOf } from './dataset.js';
 
 export const VEDETTE = resolve(import.meta.dirname, '../../bin/vedette');

@@ -1,11 +1,11 @@
 /** A cluster topology of Vedette or Redis, with a raw client for each node. */
-import { createNodePlatform } from '../../src/platform/node/index.js';
-import { clusterInfo } from '../../src/topologies/cluster/cluster-readiness.js';
+import { createNodePlatform } from '../../src/base/platform/node/index.js';
+import { clusterInfo } from '../../src/apps/topologies/cluster/cluster-readiness.js';
 import {
   BUS_PORT_DISTANCE,
   startClusterTopology,
   type ClusterTopology,
-} from '../../src/topologies/cluster/cluster-topology.js';
+} from '../../src/apps/topologies/cluster/cluster-topology.js';
 import { needsEngines } from './programs.js';
 import { idOf } from './real-cluster.js';
 import { until } from './real-servers.js';

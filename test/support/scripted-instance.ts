@@ -2,10 +2,10 @@
  * A scripted server or sentinel on a virtual machine: it records the commands that it receives and sends the replies
  * that the test defines.
  */
-import type { Connection, ConnectionHandler } from '../../src/platform/platform.js';
-import type { VirtualProcess, VirtualWorld } from '../../src/platform/virtual/index.js';
-import { Decoded, RequestDecoder } from '../../src/resp/request-decoder.js';
-import { Request } from '../../src/resp/request.js';
+import type { Connection, ConnectionHandler } from '../../src/base/platform/platform.js';
+import type { VirtualProcess, VirtualWorld } from '../../src/base/platform/virtual/index.js';
+import { Decoded, RequestDecoder } from '../../src/base/resp/request-decoder.js';
+import { Request } from '../../src/base/resp/request.js';
 
 /** A received command. */
 export interface Received {

@@ -1,5 +1,5 @@
 /** A master on the virtual network that sends what a test wants. */
-import type { Connection } from '../../src/platform/platform.js';
+import type { Connection } from '../../src/base/platform/platform.js';
 import { PORT, type ReplicationWorld } from './replication-world.js';
 
 export const REPLID = 'abcdef0123456789abcdef0123456789abcdef01';

@@ -1,5 +1,5 @@
 /** A terminal controlled by the test, which presses keys, types lines and reads the output. */
-import type { InputFlow, InputListener, LineSource, Terminal } from '../../src/platform/terminal.js';
+import type { InputFlow, InputListener, LineSource, Terminal } from '../../src/base/platform/terminal.js';
 
 /** Thrown inside the program to stop it when its output has the expected text. */
 export class TerminalStopped extends Error {}

@@ -1,7 +1,7 @@
 /** Models of the reconnect logic of libraries that the tests do not run. None of them checks ROLE. The time is virtual. */
 import { ClientConnection } from '../../src/client/connection.js';
 import { ReplyError } from '../../src/client/reply.js';
-import type { VirtualProcess, VirtualWorld } from '../../src/platform/virtual/index.js';
+import type { VirtualProcess, VirtualWorld } from '../../src/base/platform/virtual/index.js';
 
 const LIBRARIES = {
   /** Asks a sentinel only when its one connection has closed, and always the first one that accepts its handshake. */

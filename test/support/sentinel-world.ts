@@ -3,12 +3,12 @@
  * controls the network, the disks and the clock.
  */
 import type { Reply } from '../../src/client/reply.js';
-import type { WorldOptions } from '../../src/platform/virtual/index.js';
+import type { WorldOptions } from '../../src/base/platform/virtual/index.js';
 import {
   MASTER_NAME,
   SimulatedSentinels,
   type SentinelSettings,
-} from '../../src/simulator/world/simulated-sentinels.js';
+} from '../../src/apps/simulator/world/simulated-sentinels.js';
 
 export {
   MASTER_NAME,
@@ -16,7 +16,7 @@ export {
   SERVER_PORT,
   type Published,
   type SentinelSettings,
-} from '../../src/simulator/world/simulated-sentinels.js';
+} from '../../src/apps/simulator/world/simulated-sentinels.js';
 
 export class SentinelWorld extends SimulatedSentinels {
   /** Starts a master, replicas and sentinels, and waits until all sentinels know the whole group. */

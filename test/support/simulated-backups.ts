@@ -1,20 +1,20 @@
 /** Runs the code of backups on a virtual machine of a simulated world. */
 import { setImmediate } from 'node:timers/promises';
-import { Follower, followerSettings, Notes } from '../../src/backup/following/index.js';
-import type { FollowerSettings } from '../../src/backup/following/context.js';
-import { openArchive } from '../../src/backup/format/catalog.js';
-import { joined, type Place } from '../../src/backup/place.js';
-import { archiveSource } from '../../src/backup/restoring/archive-source.js';
-import { walk } from '../../src/backup/restoring/dataset.js';
-import type { RestoreRequest } from '../../src/backup/restoring/request.js';
-import { ServerRestore } from '../../src/backup/restoring/server-restore.js';
-import { findMasters, type Masters, type Source } from '../../src/backup/taking/masters.js';
-import { takeBackup } from '../../src/backup/taking/take-backup.js';
-import type { RawEntry } from '../../src/persistence/rdb/entry-scanner.js';
-import type { Cipher } from '../../src/platform/storage.js';
-import type { VirtualProcess, VirtualWorld } from '../../src/platform/virtual/index.js';
-import { ValueTypeCode } from '../../src/rdb/format.js';
-import { RdbInput } from '../../src/rdb/input.js';
+import { Follower, followerSettings, Notes } from '../../src/operations/backup/following/index.js';
+import type { FollowerSettings } from '../../src/operations/backup/following/context.js';
+import { openArchive } from '../../src/operations/backup/format/catalog.js';
+import { joined, type Place } from '../../src/operations/backup/place.js';
+import { archiveSource } from '../../src/operations/backup/restoring/archive-source.js';
+import { walk } from '../../src/operations/backup/restoring/dataset.js';
+import type { RestoreRequest } from '../../src/operations/backup/restoring/request.js';
+import { ServerRestore } from '../../src/operations/backup/restoring/server-restore.js';
+import { findMasters, type Masters, type Source } from '../../src/operations/backup/taking/masters.js';
+import { takeBackup } from '../../src/operations/backup/taking/take-backup.js';
+import type { RawEntry } from '../../src/engine/persistence/rdb/entry-scanner.js';
+import type { Cipher } from '../../src/base/platform/storage.js';
+import type { VirtualProcess, VirtualWorld } from '../../src/base/platform/virtual/index.js';
+import { ValueTypeCode } from '../../src/data/rdb/format.js';
+import { RdbInput } from '../../src/data/rdb/input.js';
 
 const STEP_MS = 5;
 const LIMIT_MS = 300_000;

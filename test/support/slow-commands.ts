@@ -1,7 +1,7 @@
 /** Gives commands a duration in virtual time, in which code takes none. */
 import { onTestFinished } from 'vitest';
-import type { Client } from '../../src/server/clients/client.js';
-import { Dispatcher } from '../../src/server/dispatch/dispatcher.js';
+import type { Client } from '../../src/engine/server/clients/client.js';
+import { Dispatcher } from '../../src/engine/server/dispatch/dispatcher.js';
 import { patch } from '../simulation/mutations/patch.js';
 
 /** Until the end of the test each call of this command takes that time. Returns the clients of the calls, in their order. */

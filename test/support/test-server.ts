@@ -2,16 +2,16 @@
  * A server without a network, in virtual time, for tests of commands. A client's command is executed at once, and
  * its replies are available when the call returns.
  */
-import { dataCommands } from '../../src/commands/index.js';
-import { addServerSections } from '../../src/commands/info/index.js';
-import { serverCommands } from '../../src/commands/server-commands.js';
-import { ServerConfig } from '../../src/config/server-config.js';
-import type { Logger } from '../../src/log/logger.js';
-import type { Connection, ConnectionHandler } from '../../src/platform/platform.js';
-import { VirtualWorld, type MemoryFigures } from '../../src/platform/virtual/index.js';
-import { splitWords } from '../../src/resp/ascii.js';
-import type { Client } from '../../src/server/clients/client.js';
-import { Server } from '../../src/server/server.js';
+import { dataCommands } from '../../src/engine/commands/index.js';
+import { addServerSections } from '../../src/engine/commands/info/index.js';
+import { serverCommands } from '../../src/engine/commands/server-commands.js';
+import { ServerConfig } from '../../src/base/config/server-config.js';
+import type { Logger } from '../../src/base/log/logger.js';
+import type { Connection, ConnectionHandler } from '../../src/base/platform/platform.js';
+import { VirtualWorld, type MemoryFigures } from '../../src/base/platform/virtual/index.js';
+import { splitWords } from '../../src/base/resp/ascii.js';
+import type { Client } from '../../src/engine/server/clients/client.js';
+import { Server } from '../../src/engine/server/server.js';
 import { encodeRequest, parseReply, showCommand, type TestReply } from './resp.js';
 
 /** The surroundings of a {@link TestServer}, for tests that restart it or make its disk fail. */

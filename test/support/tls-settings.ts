@@ -2,8 +2,8 @@
 import {
   makeLocalCertificates,
   type KeyedCertificate,
-} from '../../src/platform/node/certificates/local-certificates.js';
-import type { TlsClientSettings, TlsIdentity, TlsServerSettings } from '../../src/platform/tls.js';
+} from '../../src/base/platform/node/certificates/local-certificates.js';
+import type { TlsClientSettings, TlsIdentity, TlsServerSettings } from '../../src/base/platform/tls.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 

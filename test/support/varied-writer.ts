@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished } from 'vitest';
 import type { Reply } from '../../src/client/reply.js';
-import type { Member } from '../../src/topologies/member.js';
+import type { Member } from '../../src/apps/topologies/member.js';
 import { DATASET_REQUEST, datasetOf } from './dataset.js';
 import { oracleEngine, type Oracle } from './oracles.js';
 import { RealServers } from './real-servers.js';

@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
-import { assess } from '../../src/monitoring/model/assess.js';
-import type { Status } from '../../src/monitoring/model/status.js';
-import { Survey } from '../../src/monitoring/reading/survey.js';
-import { PASSWORD } from '../../src/simulator/serve/served-world.js';
-import { targetOfMembers } from '../../src/tool/serve/member-target.js';
+import { assess } from '../../src/operations/monitoring/model/assess.js';
+import type { Status } from '../../src/operations/monitoring/model/status.js';
+import { Survey } from '../../src/operations/monitoring/reading/survey.js';
+import { PASSWORD } from '../../src/apps/simulator/serve/served-world.js';
+import { targetOfMembers } from '../../src/apps/vedette/serve/member-target.js';
 import { settled } from '../simulation/verdict/served-experiment.js';
 import { builtRelease } from '../support/builds.mjs';
 import { THREE } from '../support/served-calls.js';

@@ -1,5 +1,5 @@
 /** How long a server may stay silent while a client waits for it, as with the option `-t` of vedette-cli. */
-import type { Timer, Timers } from '../../platform/platform.js';
+import type { Timer, Timers } from '../../base/platform/platform.js';
 
 export class SilenceLimit {
   private timer: Timer | null = null;

@@ -3,11 +3,11 @@
  * than replies, such as a snapshot, a listener gets the received bytes.
  */
 import { formatAddress } from '../address.js';
-import type { Address, Connection, Platform } from '../../platform/platform.js';
-import { systemErrorText } from '../../platform/system-errors.js';
-import { TlsError } from '../../platform/tls.js';
-import { encodeCommand } from '../../resp/command-writer.js';
-import { ReplyReader, type WireReply } from '../../resp/reply-reader.js';
+import type { Address, Connection, Platform } from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+import { TlsError } from '../../base/platform/tls.js';
+import { encodeCommand } from '../../base/resp/command-writer.js';
+import { ReplyReader, type WireReply } from '../../base/resp/reply-reader.js';
 import { SilenceLimit } from './silence-limit.js';
 
 export type ConnectionPlatform = Pick<Platform, 'network' | 'timers'>;

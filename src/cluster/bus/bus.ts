@@ -4,7 +4,7 @@
  *
  * All messages for a link in one turn of the event loop leave in one write at the end of the turn.
  */
-import type { Connection, Network, Timer, Timers } from '../../platform/platform.js';
+import type { Connection, Network, Timer, Timers } from '../../base/platform/platform.js';
 import type { KnownNode } from '../view/node.js';
 import { BusLink, MessageJoiner, type BusLinkHandler } from './link.js';
 

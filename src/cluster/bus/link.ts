@@ -5,7 +5,7 @@
  * together. Messages that were sent before the connection was established follow the one that the handler sends in
  * `onConnected`.
  */
-import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
 import type { KnownNode } from '../view/node.js';
 import { FrameReader } from './frame-reader.js';
 import { MAX_MESSAGE_BYTES } from './layout.js';

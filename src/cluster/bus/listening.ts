@@ -1,10 +1,10 @@
 /** The listening sockets of the bus port, on the addresses of `bind`. */
-import type { ServerConfig } from '../../config/server-config.js';
-import type { Logger } from '../../log/logger.js';
-import type { Connection, Listener, Network, TlsListenOptions } from '../../platform/platform.js';
-import { systemErrorText } from '../../platform/system-errors.js';
-import type { TlsServerSettings } from '../../platform/tls.js';
-import { bytesFromText, textFromBytes } from '../../resp/ascii.js';
+import type { ServerConfig } from '../../base/config/server-config.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { Connection, Listener, Network, TlsListenOptions } from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+import type { TlsServerSettings } from '../../base/platform/tls.js';
+import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 
 /** Errors for a missing address family or address. An entry of `bind` with a `-` in front is skipped then. */
 const LACKING: ReadonlySet<string> = new Set(['EAFNOSUPPORT', 'EPROTONOSUPPORT', 'EADDRNOTAVAIL']);

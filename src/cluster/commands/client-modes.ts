@@ -1,5 +1,5 @@
 /** ASKING, READONLY and READWRITE: modes of one connection. */
-import type { CommandFlag, CommandSpec } from '../../server/dispatch/command.js';
+import type { CommandFlag, CommandSpec } from '../../engine/server/dispatch/command.js';
 
 const MODE_FLAGS: readonly CommandFlag[] = ['fast', 'loading', 'stale'];
 

@@ -1,8 +1,8 @@
 /** DEBUG CLUSTERLINK and DEBUG DROP-CLUSTER-PACKET-FILTER: faults of the bus for tests. */
-import { integerArgument } from '../../commands/arguments.js';
-import { wrongSubcommandUse } from '../../commands/subcommand-use.js';
-import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/clients/client.js';
+import { integerArgument } from '../../engine/commands/arguments.js';
+import { wrongSubcommandUse } from '../../engine/commands/subcommand-use.js';
+import { isWord } from '../../base/resp/ascii.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import { nodeArgument, type SubcommandContext } from './subcommand.js';
 
 const NO_CLUSTER = 'ERR Debug option only available for cluster mode enabled setup!';

@@ -1,7 +1,7 @@
 /** BUMPEPOCH, SET-CONFIG-EPOCH and SAVECONFIG: this node's configuration epoch and its nodes.conf. */
-import { integerArgument } from '../../commands/arguments.js';
+import { integerArgument } from '../../engine/commands/arguments.js';
 import { NO_EPOCH, toEpoch } from '../../failover/epoch.js';
-import type { Client } from '../../server/clients/client.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import {
   CHANGE_FLAGS,
   NONDETERMINISTIC,

@@ -1,6 +1,6 @@
 /** CLUSTER HELP. */
-import { writeHelp } from '../../commands/help.js';
-import type { Client } from '../../server/clients/client.js';
+import { writeHelp } from '../../engine/commands/help.js';
+import type { Client } from '../../engine/server/clients/client.js';
 
 export function clusterHelp(client: Client): void {
   writeHelp(client, 'cluster', [

@@ -1,5 +1,5 @@
 /** CLUSTER with its subcommands, TRIMSLOTS, ASKING, READONLY and READWRITE. */
-import type { CommandHandler, CommandSpec } from '../../server/dispatch/command.js';
+import type { CommandHandler, CommandSpec } from '../../engine/server/dispatch/command.js';
 import { clientModeCommands } from './client-modes.js';
 import { epochSubcommands } from './epochs.js';
 import { clusterHelp } from './help.js';

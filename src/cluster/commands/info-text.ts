@@ -4,7 +4,7 @@
  * Reference: the CLUSTER commands of Redis 7.2. The last line, `cluster_not_failing_over_reason`, is not in Redis,
  * which only logs why a replica does not start an election.
  */
-import { InfoWriter } from '../../server/info.js';
+import { InfoWriter } from '../../engine/server/info.js';
 import type { ClusterActions } from '../cluster-actions.js';
 import type { ClusterView } from '../view/cluster-view.js';
 

@@ -1,6 +1,6 @@
 /** Subcommands that only show this node's view of the cluster: INFO, NODES, REPLICAS, LINKS, ids. */
-import { writeHistory } from '../../commands/failover-history.js';
-import type { Client } from '../../server/clients/client.js';
+import { writeHistory } from '../../engine/commands/failover-history.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import type { ClusterActions } from '../cluster-actions.js';
 import { clusterInfo } from './info-text.js';
 import type { ClusterView } from '../view/cluster-view.js';

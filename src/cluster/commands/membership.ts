@@ -1,11 +1,11 @@
 /** Subcommands that add and remove nodes, and change their roles. */
-import { parseInteger } from '../../commands/arguments.js';
-import { SYNTAX_ERROR } from '../../commands/error-texts.js';
-import { wrongSubcommandUse } from '../../commands/subcommand-use.js';
-import { isNumericAddress } from '../../platform/numeric-address.js';
-import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/clients/client.js';
-import type { Server } from '../../server/server.js';
+import { parseInteger } from '../../engine/commands/arguments.js';
+import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
+import { wrongSubcommandUse } from '../../engine/commands/subcommand-use.js';
+import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import { isWord } from '../../base/resp/ascii.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Server } from '../../engine/server/server.js';
 import { toNodeId } from '../../failover/identity.js';
 import type { ClusterActions, ManualFailoverKind } from '../cluster-actions.js';
 import { BUS_PORT_OFFSET } from '../nodes-file/codec.js';

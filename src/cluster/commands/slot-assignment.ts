@@ -1,6 +1,6 @@
 /** ADDSLOTS, DELSLOTS, their range forms and FLUSHSLOTS: the owners of slots in this node's view. */
-import type { Client } from '../../server/clients/client.js';
-import { wrongArgumentCount } from '../../commands/error-texts.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { wrongArgumentCount } from '../../engine/commands/error-texts.js';
 import type { ClusterActions } from '../cluster-actions.js';
 import type { Slot } from '../view/slots.js';
 import {

@@ -1,8 +1,8 @@
 /** CLUSTER FLUSHSLOT of Valkey and TRIMSLOTS of Redis: delete all keys of slots. Replicas get one deletion for each key. */
-import { integerArgument } from '../../commands/arguments.js';
-import { SYNTAX_ERROR } from '../../commands/error-texts.js';
-import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/clients/client.js';
+import { integerArgument } from '../../engine/commands/arguments.js';
+import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
+import { isWord } from '../../base/resp/ascii.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import { SlotSet, type Slot } from '../view/slots.js';
 import { slotsOfRanges } from './slot-assignment.js';
 import { slotArgument, subcommand, type ClusterSubcommand, type SubcommandContext } from './subcommand.js';

@@ -1,7 +1,7 @@
 /** KEYSLOT, COUNTKEYSINSLOT and GETKEYSINSLOT: slots and the keys in them. */
-import { integerArgument } from '../../commands/arguments.js';
-import { keySlot } from '../../resp/key-slot.js';
-import { writeBulks } from '../../resp/reply-sink.js';
+import { integerArgument } from '../../engine/commands/arguments.js';
+import { keySlot } from '../../base/resp/key-slot.js';
+import { writeBulks } from '../../base/resp/reply-sink.js';
 import { isSlot } from '../view/slots.js';
 import {
   QUERY_FLAGS,

@@ -1,9 +1,9 @@
 /** MIGRATESLOTS, GETSLOTMIGRATIONS and CANCELSLOTMIGRATIONS, and the command with which two masters move slots. */
-import { SYNTAX_ERROR } from '../../commands/error-texts.js';
+import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
 import { parseEpoch } from '../../failover/epoch.js';
-import { isWord, toLowerAscii } from '../../resp/ascii.js';
-import { parseSafeInteger } from '../../resp/numbers.js';
-import type { Client } from '../../server/clients/client.js';
+import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
+import { parseSafeInteger } from '../../base/resp/numbers.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import type { MigrationEntry } from '../slot-migration/migration-parts.js';
 import type { MigrationRequest } from '../slot-migration/slot-migrations.js';
 import { parseRanges } from '../view/slot-ranges.js';

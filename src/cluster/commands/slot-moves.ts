@@ -2,9 +2,9 @@
  * CLUSTER SETSLOT: the steps of a slot's migration from one node to another. CLUSTER SYNCSLOTS: the steps of a move of whole
  * slots between masters of Redis or of Valkey, as their replicas get them.
  */
-import { timeoutMsArgument } from '../../commands/arguments.js';
-import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/clients/client.js';
+import { timeoutMsArgument } from '../../engine/commands/arguments.js';
+import { isWord } from '../../base/resp/ascii.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import { setSlotRecords, syncSlotsRecords } from '../stock-moves.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot } from '../view/slots.js';

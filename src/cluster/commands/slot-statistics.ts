@@ -1,10 +1,10 @@
 /** SLOT-STATS: the number of keys in each slot of this node's shard. It is the only metric that this server has. */
-import { parseInteger } from '../../commands/arguments.js';
-import { SYNTAX_ERROR } from '../../commands/error-texts.js';
-import { wrongSubcommandUse } from '../../commands/subcommand-use.js';
-import { isWord } from '../../resp/ascii.js';
-import { SLOT_COUNT } from '../../resp/key-slot.js';
-import type { Client } from '../../server/clients/client.js';
+import { parseInteger } from '../../engine/commands/arguments.js';
+import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
+import { wrongSubcommandUse } from '../../engine/commands/subcommand-use.js';
+import { isWord } from '../../base/resp/ascii.js';
+import { SLOT_COUNT } from '../../base/resp/key-slot.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import type { Slot } from '../view/slots.js';
 import {
   NONDETERMINISTIC,

@@ -1,10 +1,10 @@
 /** Declarations of CLUSTER's subcommands, and parsers for their arguments. */
-import { parseInteger } from '../../commands/arguments.js';
+import { parseInteger } from '../../engine/commands/arguments.js';
 import { toNodeId } from '../../failover/identity.js';
-import type { SlotIndex } from '../../keyspace/slot-index.js';
-import type { Client } from '../../server/clients/client.js';
-import type { CommandFlag, CommandSpec } from '../../server/dispatch/command.js';
-import type { Server } from '../../server/server.js';
+import type { SlotIndex } from '../../data/keyspace/slot-index.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { CommandFlag, CommandSpec } from '../../engine/server/dispatch/command.js';
+import type { Server } from '../../engine/server/server.js';
 import type { ClusterActions } from '../cluster-actions.js';
 import type { KnownNode } from '../view/node.js';
 import { isSlot, type Slot } from '../view/slots.js';

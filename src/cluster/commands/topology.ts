@@ -3,7 +3,7 @@
  *
  * Reference: the CLUSTER commands of Redis 7.2.
  */
-import type { Client } from '../../server/clients/client.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import { endpointHost, endpointIp, endpointPort, type EndpointType } from '../endpoint.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';

@@ -6,9 +6,9 @@
  * sockets, or if the path is too long for one, there is no lock; the log says so. On Windows the platform makes a named pipe
  * of the path.
  */
-import type { Logger } from '../../log/logger.js';
-import type { ConnectionHandler, Listener, Network } from '../../platform/platform.js';
-import { systemErrorText } from '../../platform/system-errors.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { ConnectionHandler, Listener, Network } from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
 
 export class NodesLock {
   private listener: Listener | null = null;

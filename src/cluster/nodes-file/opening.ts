@@ -3,13 +3,13 @@
  *
  * This comes before the dataset is loaded, because the node's role decides how it is loaded.
  */
-import type { ConfigValues } from '../../config/directives/index.js';
-import type { ServerConfig } from '../../config/server-config.js';
-import type { Logger } from '../../log/logger.js';
-import type { Platform } from '../../platform/platform.js';
-import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
-import { systemErrorText } from '../../platform/system-errors.js';
-import { textFromBytes } from '../../resp/ascii.js';
+import type { ConfigValues } from '../../base/config/directives/index.js';
+import type { ServerConfig } from '../../base/config/server-config.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+import { textFromBytes } from '../../base/resp/ascii.js';
 import { toNodeId } from '../../failover/identity.js';
 import { setBusTls } from '../view/ports.js';
 import { KnownNode } from '../view/node.js';

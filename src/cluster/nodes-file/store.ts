@@ -8,9 +8,9 @@
  * A write with its fsync takes longer than the rest of a slot's migration, and a resharding migrates thousands of
  * slots. So changes that nothing waits for are written a little later, many at once, or with the next urgent one.
  */
-import type { Logger } from '../../log/logger.js';
-import type { Disk, Timer, Timers } from '../../platform/platform.js';
-import { systemErrorText } from '../../platform/system-errors.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { Disk, Timer, Timers } from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
 
 const FILE_MODE = 0o644;
 /**

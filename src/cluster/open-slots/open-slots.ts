@@ -7,8 +7,8 @@
  */
 import type { Epoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/identity.js';
-import type { SlotIndex } from '../../keyspace/slot-index.js';
-import type { Server } from '../../server/server.js';
+import type { SlotIndex } from '../../data/keyspace/slot-index.js';
+import type { Server } from '../../engine/server/server.js';
 import type { Lineage } from '../lineage.js';
 import type { MoveRecords } from '../move-records.js';
 import type { NodeContext } from '../node-context.js';

@@ -10,8 +10,8 @@
  * - `pinned key`, `unpinned key`: see target-copies.ts. The key is in hexadecimal.
  */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
-import { BytesSet } from '../../resp/bytes-map.js';
-import { keySlot } from '../../resp/key-slot.js';
+import { BytesSet } from '../../base/resp/bytes-map.js';
+import { keySlot } from '../../base/resp/key-slot.js';
 import type { RecordedState } from '../move-records.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { isSlot, SlotSet, type Slot } from '../view/slots.js';

@@ -2,9 +2,9 @@
  * The target's side of the removal of copies (target-copies.ts). The owner of a slot may remove them even if the slot is closed here.
  * A removal that was delayed must not hit a key that has really moved since, so a key ends the right of all present connections.
  */
-import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/clients/client.js';
-import { COPY_REMOVAL_TIME } from '../../server/keys/target-copies.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { COPY_REMOVAL_TIME } from '../../engine/server/keys/target-copies.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { Slot } from '../view/slots.js';
 import { senderOf } from './replaced-sender.js';

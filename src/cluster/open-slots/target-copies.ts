@@ -1,7 +1,7 @@
 /**
  * Keys that are on both ends of a move key by key. That happens when the target has stored a key and the source has not deleted
  * it: MIGRATE got no reply, the key has changed on its way, or the source was replaced or restarted in between.
- * The slot is *unsettled* until this node has removed the copies (migration/migration.ts), or has lost the slot.
+ * The slot is *unsettled* until this node has removed the copies (engine/key-transfer/migration.ts), or has lost the slot.
  *
  * Clients use the source's key, so MIGRATE replaces the copy. If a client deleted the key, ASK would lead to the old copy. So a
  * key that changes in an unsettled slot is *pinned*: it counts as a key of this node, whether or not it exists, until MIGRATE has
@@ -9,11 +9,11 @@
  * target can only have keys that have really moved.
  */
 import { toNodeId } from '../../failover/identity.js';
-import { keySlot } from '../../resp/key-slot.js';
-import type { Database } from '../../keyspace/database.js';
-import type { SlotIndex } from '../../keyspace/slot-index.js';
-import type { CopyRemoval, TargetCopies } from '../../server/keys/target-copies.js';
-import type { Server } from '../../server/server.js';
+import { keySlot } from '../../base/resp/key-slot.js';
+import type { Database } from '../../data/keyspace/database.js';
+import type { SlotIndex } from '../../data/keyspace/slot-index.js';
+import type { CopyRemoval, TargetCopies } from '../../engine/server/keys/target-copies.js';
+import type { Server } from '../../engine/server/server.js';
 import type { MoveRecords } from '../move-records.js';
 import type { NodeContext } from '../node-context.js';
 import { shardMasterOf } from '../rules/shard-master.js';

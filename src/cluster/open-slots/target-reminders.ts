@@ -2,7 +2,7 @@
  * Opens migrating slots at their target again after a failover of either end. A successor's dataset can be older than that of
  * the other end. A target that does not import answers each ASK with MOVED, so clients could write no new key.
  */
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 import type { NodeContext } from '../node-context.js';
 import { ImportLink } from '../slot-migration/import-link.js';
 import type { KnownNode } from '../view/node.js';

@@ -5,10 +5,10 @@
  * The check runs at the end of each turn of the event loop in which the view has changed.
  * Reference: Redis Cluster 7.2.
  */
-import { keySlot } from '../../resp/key-slot.js';
-import type { BlockedState } from '../../server/keys/blocking.js';
-import type { Client } from '../../server/clients/client.js';
-import type { Server } from '../../server/server.js';
+import { keySlot } from '../../base/resp/key-slot.js';
+import type { BlockedState } from '../../engine/server/keys/blocking.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Server } from '../../engine/server/server.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { Slot } from '../view/slots.js';
 import { withFence } from './fence.js';

@@ -4,9 +4,9 @@
  *
  * Each such error ends with the connection's mark. A script does not know the mark, so it cannot make an error that the proxy follows.
  */
-import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/clients/client.js';
-import type { Command } from '../../server/dispatch/command.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Command } from '../../engine/server/dispatch/command.js';
 
 const FENCED = 'TRYAGAIN An earlier command was redirected';
 const REDIRECTION = /^(?:MOVED|ASK|TRYAGAIN|CLUSTERDOWN) /;

@@ -6,13 +6,13 @@
  * the usual one, with the keys in one slot that this node owns and is not migrating, costs only checksums and a
  * look-up.
  */
-import { keySlot, SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
-import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/clients/client.js';
-import type { Command } from '../../server/dispatch/command.js';
-import { GateRank, type Gate } from '../../server/dispatch/gates.js';
-import type { ScriptSlots, SlotRules, SlotState } from '../../server/dispatch/slot-rules.js';
-import type { Server } from '../../server/server.js';
+import { keySlot, SLOT_COUNT, slotOfRange } from '../../base/resp/key-slot.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Command } from '../../engine/server/dispatch/command.js';
+import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
+import type { ScriptSlots, SlotRules, SlotState } from '../../engine/server/dispatch/slot-rules.js';
+import type { Server } from '../../engine/server/server.js';
 import { endpointHost, endpointPort } from '../endpoint.js';
 import { RemovalGuard } from '../open-slots/removal-guard.js';
 import { isReplacedSender, REPLACED_SENDER } from '../open-slots/replaced-sender.js';

@@ -5,7 +5,7 @@
  * redirections.ts decides by these facts. A server has one such object for all requests, to avoid an allocation for
  * each.
  */
-import { keySlot } from '../../resp/key-slot.js';
+import { keySlot } from '../../base/resp/key-slot.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot } from '../view/slots.js';

@@ -1,5 +1,5 @@
 /** Whether this replica moves to a master that has lost all its replicas, as in Redis Cluster 7.2. */
-import { maxOf, minOf } from '../../platform/arrays.js';
+import { maxOf, minOf } from '../../base/platform/arrays.js';
 import type { KnownNode } from '../view/node.js';
 import type { ClusterView } from '../view/cluster-view.js';
 

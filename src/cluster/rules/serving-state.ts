@@ -2,7 +2,7 @@
  * `cluster_state` as this node sees it, by the rules of Redis 7.2. The caller provides the time and the timer.
  */
 import type { ClusterView } from '../view/cluster-view.js';
-import { SLOT_COUNT } from '../../resp/key-slot.js';
+import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 
 /**
  * The time after its start during which a master serves no keys, because a replica may have replaced it.

@@ -2,11 +2,11 @@
  * Encodes the commands that create keys at the target of a slot migration, and collects them in large buffers. Small
  * strings are sent as SET, which costs both sides the least. Other values are sent as RESTORE.
  */
-import type { Value } from '../../keyspace/value.js';
-import type { DumpEncoder } from '../../persistence/rdb/dump-payload.js';
-import { writeLatin1 } from '../../resp/byte-ranges.js';
-import { encodeCommands } from '../../resp/command-writer.js';
-import { writeHeader } from '../../resp/number-bytes.js';
+import type { Value } from '../../data/keyspace/value.js';
+import type { DumpEncoder } from '../../engine/persistence/rdb/dump-payload.js';
+import { writeLatin1 } from '../../base/resp/byte-ranges.js';
+import { encodeCommands } from '../../base/resp/command-writer.js';
+import { writeHeader } from '../../base/resp/number-bytes.js';
 
 const BATCH_BYTES = 128 * 1024;
 /** Upper limit for the bytes of a command besides its key and its value. */

@@ -3,9 +3,9 @@
  * so that they reach this node's log and replicas, and wait while this node pauses writes. But expired keys stay visible to
  * them, because the other master decides when a key expires.
  */
-import type { ConnectionHandler } from '../../platform/platform.js';
-import type { OutputBuffer } from '../../resp/output-buffer.js';
-import type { Client } from '../../server/clients/client.js';
+import type { ConnectionHandler } from '../../base/platform/platform.js';
+import type { OutputBuffer } from '../../base/resp/output-buffer.js';
+import type { Client } from '../../engine/server/clients/client.js';
 
 export class ImportInput implements ConnectionHandler {
   constructor(private readonly client: Client) {

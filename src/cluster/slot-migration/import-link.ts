@@ -1,9 +1,9 @@
 /** A connection to another master, for the commands that move slots to it and for their keys. */
 import { ReplyError, type Reply } from '../../client/reply.js';
-import { credentialsOf } from '../../migration/own-credentials.js';
-import { TargetLink, type LinkUser } from '../../migration/target-link.js';
-import { encodeCommand } from '../../resp/command-writer.js';
-import type { Server } from '../../server/server.js';
+import { credentialsOf } from '../../engine/key-transfer/own-credentials.js';
+import { TargetLink, type LinkUser } from '../../engine/key-transfer/target-link.js';
+import { encodeCommand } from '../../base/resp/command-writer.js';
+import type { Server } from '../../engine/server/server.js';
 import type { KnownNode } from '../view/node.js';
 
 export interface ImportLinkOwner {

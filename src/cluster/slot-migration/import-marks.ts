@@ -6,8 +6,8 @@
  * which keys to delete.
  */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
-import type { Keyspace } from '../../keyspace/keyspace.js';
-import { HiddenSlots } from '../../keyspace/hidden-slots.js';
+import type { Keyspace } from '../../data/keyspace/keyspace.js';
+import { HiddenSlots } from '../../data/keyspace/hidden-slots.js';
 import type { RecordedState } from '../move-records.js';
 import type { SlotSet } from '../view/slots.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';

@@ -1,7 +1,7 @@
 /** The parts that both sides of a slot migration use, and the form in which CLUSTER GETSLOTMIGRATIONS shows one. */
-import type { SlotIndex } from '../../keyspace/slot-index.js';
+import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import type { Replication } from '../../replication/replication.js';
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 import type { GroupConfirmation } from '../group-confirmation.js';
 import type { ManualFailover } from '../manual-failover.js';
 import type { Messenger } from '../messenger.js';

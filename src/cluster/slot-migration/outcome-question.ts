@@ -1,7 +1,7 @@
 /** Asks a node over a new connection whether it has the slots of a migration. */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
-import type { Timer } from '../../platform/platform.js';
-import type { Server } from '../../server/server.js';
+import type { Timer } from '../../base/platform/platform.js';
+import type { Server } from '../../engine/server/server.js';
 import type { KnownNode } from '../view/node.js';
 import { ImportLink, type ImportLinkOwner } from './import-link.js';
 

@@ -4,7 +4,7 @@
  * While clients are served, the source asks the target for its progress after every few parts, and stays only a little ahead of
  * the answers. So it works in short steps, and nothing piles up before the target's clients.
  */
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 
 const PARTS_AT_ONCE = 4;
 /** With one question the target would be idle until the next parts arrive. */

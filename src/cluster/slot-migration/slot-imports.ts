@@ -6,7 +6,7 @@
  */
 import type { Epoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/identity.js';
-import type { Client } from '../../server/clients/client.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import type { Slot, SlotSet } from '../view/slots.js';
 import { ForeignKeys } from './foreign-keys.js';
 import { ImportInput } from './import-input.js';

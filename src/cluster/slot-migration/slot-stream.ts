@@ -9,17 +9,17 @@
  * Large values come last in their slot. Some at a time are frozen, and sent piece by piece. The changes of the slot wait
  * meanwhile. The target shows the keys to nobody until it owns the slots, so the order between slots does not matter.
  */
-import type { Database } from '../../keyspace/database.js';
-import type { SlotIndex } from '../../keyspace/slot-index.js';
-import type { KeyTable } from '../../keyspace/store/key-table.js';
-import { LargePayload } from '../../migration/large-payload.js';
-import { DumpEncoder, type DumpOptions } from '../../persistence/rdb/dump-payload.js';
-import { TypeCode } from '../../keyspace/value.js';
-import { needsSteps } from '../../value-types/index.js';
-import { SLOT_COUNT, slotOfRange } from '../../resp/key-slot.js';
-import { Request } from '../../resp/request.js';
-import { NO_DATABASE, type PropagationSink } from '../../server/dispatch/propagation.js';
-import type { Server } from '../../server/server.js';
+import type { Database } from '../../data/keyspace/database.js';
+import type { SlotIndex } from '../../data/keyspace/slot-index.js';
+import type { KeyTable } from '../../data/keyspace/store/key-table.js';
+import { LargePayload } from '../../engine/key-transfer/large-payload.js';
+import { DumpEncoder, type DumpOptions } from '../../engine/persistence/rdb/dump-payload.js';
+import { TypeCode } from '../../data/keyspace/value.js';
+import { needsSteps } from '../../data/value-types/index.js';
+import { SLOT_COUNT, slotOfRange } from '../../base/resp/key-slot.js';
+import { Request } from '../../base/resp/request.js';
+import { NO_DATABASE, type PropagationSink } from '../../engine/server/dispatch/propagation.js';
+import type { Server } from '../../engine/server/server.js';
 import type { SlotSet } from '../view/slots.js';
 import { CommandBatch } from './command-batch.js';
 import { UnsentKeys } from './unsent-keys.js';

@@ -4,8 +4,8 @@
  *
  * A slot can have millions of keys, if they share a hash tag. So nothing here lists them all.
  */
-import type { SlotIndex } from '../../keyspace/slot-index.js';
-import { BytesSet } from '../../resp/bytes-map.js';
+import type { SlotIndex } from '../../data/keyspace/slot-index.js';
+import { BytesSet } from '../../base/resp/bytes-map.js';
 
 /** How many large values are taken at a time, as long as that makes them fewer. */
 const SMALLEST_GROUP = 4;

@@ -2,8 +2,8 @@
  * The moment for which clients wait at the end of a migration. First only writers wait, while the target gets the last
  * changes. When the slots are granted, readers wait too, because the target may serve the slots before this node knows it.
  */
-import type { Timer } from '../../platform/platform.js';
-import type { Server } from '../../server/server.js';
+import type { Timer } from '../../base/platform/platform.js';
+import type { Server } from '../../engine/server/server.js';
 
 /** The pause is ended by its owner. This limit only protects against errors. */
 const LIMIT_MS = 30_000;

@@ -8,7 +8,7 @@
 import type { Epoch } from '../../failover/epoch.js';
 import type { NodeId } from '../../failover/identity.js';
 import { VoteLedger } from '../../failover/vote-ledger.js';
-import { SLOT_COUNT } from '../../resp/key-slot.js';
+import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import type { KnownNode } from './node.js';
 import { SlotPeers } from './slot-peers.js';
 import { SlotSet, type Slot } from './slots.js';

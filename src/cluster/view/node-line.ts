@@ -3,7 +3,7 @@
  *
  * Reference: the CLUSTER commands of Redis 7.2.
  */
-import { pushAll } from '../../platform/arrays.js';
+import { pushAll } from '../../base/platform/arrays.js';
 import type { ClusterView } from './cluster-view.js';
 import { flagWords } from './node-flags.js';
 import type { KnownNode } from './node.js';

@@ -1,5 +1,5 @@
 /** Ranges of slots as text: `0-9 20-20`, as CLUSTER GETSLOTMIGRATIONS shows them. */
-import { parseInteger } from '../../commands/arguments.js';
+import { parseInteger } from '../../engine/commands/arguments.js';
 import { isSlot, SlotSet, type Slot } from './slots.js';
 
 /** Every range has both ends, also one of a single slot. */

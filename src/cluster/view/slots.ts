@@ -3,8 +3,8 @@
  *
  * Reference: the bus of Redis Cluster 7.2.
  */
-import { countBits } from '../../keyspace/count-bits.js';
-import { SLOT_COUNT } from '../../resp/key-slot.js';
+import { countBits } from '../../data/keyspace/count-bits.js';
+import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 
 declare const slotBrand: unique symbol;
 

@@ -1,7 +1,7 @@
 /** The connection of a client to the proxy, with its commands and its output. A subclass leads the commands to a group or a cluster. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
-import type { Connection, ConnectionHandler, Timer } from '../../platform/platform.js';
+import type { Connection, ConnectionHandler, Timer } from '../../base/platform/platform.js';
 import { Kind } from '../commands/kinds.js';
 import type { ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';

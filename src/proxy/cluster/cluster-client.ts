@@ -6,7 +6,7 @@
  */
 import type { HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
-import type { Connection } from '../../platform/platform.js';
+import type { Connection } from '../../base/platform/platform.js';
 import { AcceptedClient } from '../clients/accepted-client.js';
 import { endsTransaction, Kind } from '../commands/kinds.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';

@@ -1,6 +1,6 @@
 /** Takes a client's commands in order, and decides what each becomes: a part for one slot, several parts, a job, or a reply of the proxy. */
-import { toLowerAscii } from '../../resp/ascii.js';
-import { encodeCommand } from '../../resp/command-writer.js';
+import { toLowerAscii } from '../../base/resp/ascii.js';
+import { encodeCommand } from '../../base/resp/command-writer.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
 import { replyModeIn, type ReplyMode } from '../commands/reply-mode.js';
 import { streamEndsIn } from '../commands/stream-ends.js';

@@ -5,7 +5,7 @@
  * again, which is correct because a scan may return a key several times. The tag needs no memory in the proxy, so a scan may
  * continue on any connection and through any proxy. Cursors stay below 2^53, because some clients keep them in a double.
  */
-import { isWord } from '../../resp/ascii.js';
+import { isWord } from '../../base/resp/ascii.js';
 import { beginningOf } from '../framing/reply-scanner.js';
 
 /** The cursors of servers outside a cluster are below this. */

@@ -2,7 +2,7 @@
  * The kinds of the commands of Redis 7.2, and of the data commands that Redis 8 and Valkey have added. A name that is missing here
  * is {@link Kind.Other}, which is always safe: the command is forwarded, and never sent twice.
  */
-import { isWord, toLowerAscii } from '../../resp/ascii.js';
+import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { Kind } from './kinds.js';
 
 /** `name|subcommand` is a subcommand. */

@@ -1,5 +1,5 @@
 /** Recognises the errors with which a server says that it has not executed a command, and that a later attempt may succeed. */
-import { isWord } from '../../resp/ascii.js';
+import { isWord } from '../../base/resp/ascii.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { beginningOf, ReplyType } from '../framing/reply-scanner.js';
 import type { RoleReport } from '../servers/role-report.js';

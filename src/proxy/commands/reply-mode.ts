@@ -1,5 +1,5 @@
 /** CLIENT REPLY. The proxy applies the mode itself, because it needs a reply from the server for each command. */
-import { isWord } from '../../resp/ascii.js';
+import { isWord } from '../../base/resp/ascii.js';
 
 const REPLY_MODES = ['on', 'off', 'skip'] as const;
 

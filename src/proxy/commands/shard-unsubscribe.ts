@@ -3,7 +3,7 @@
  * If both cross, the real reply would go to the next command. So the proxy adds a marker channel to each SUNSUBSCRIBE, and only the
  * marker's confirmation, or an error, answers the command.
  */
-import type { BytesSet } from '../../resp/bytes-map.js';
+import type { BytesSet } from '../../base/resp/bytes-map.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 
 /** Null for any other command. The router sends one SUNSUBSCRIBE for each channel. */

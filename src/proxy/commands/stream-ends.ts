@@ -2,7 +2,7 @@
  * A blocked XREAD is sent again after a break, a failover or a move of its slot. `$` and `+` would then mean a later place, and the client
  * would miss entries. So the proxy first asks for the end of each such stream, and sends an id in their place.
  */
-import { isWord } from '../../resp/ascii.js';
+import { isWord } from '../../base/resp/ascii.js';
 import { elementsOf, isErrorReply } from '../framing/reply-scanner.js';
 import type { CommandQueue } from '../state/command-queue.js';
 import { Kind } from './kinds.js';

@@ -1,6 +1,6 @@
 /** The timeouts of blocking commands. A command that is sent again waits only for the rest of its time. */
-import { toLowerAscii } from '../../resp/ascii.js';
-import { parseDouble } from '../../resp/numbers.js';
+import { toLowerAscii } from '../../base/resp/ascii.js';
+import { parseDouble } from '../../base/resp/numbers.js';
 import { blockTimeoutIndex } from './names.js';
 
 /** A timeout of 0 means for ever, and servers round very short ones to 0. */

@@ -1,5 +1,5 @@
 /** Bytes that are added at one end and dropped at the other. They are contiguous, so a scanner reads them in place. */
-import { allocateBytes, copyBytes } from '../../resp/byte-ranges.js';
+import { allocateBytes, copyBytes } from '../../base/resp/byte-ranges.js';
 
 const NO_BYTES = allocateBytes(0);
 const FIRST_CAPACITY_BYTES = 1024;

@@ -4,7 +4,7 @@
  * It must cut the bytes exactly as a server does, or replies would be given to the wrong commands. So it refuses what Redis
  * refuses, with Redis's texts. Limits that depend on the server's settings are left to the server.
  */
-import { splitWords } from '../../resp/ascii.js';
+import { splitWords } from '../../base/resp/ascii.js';
 import { Kind } from '../commands/kinds.js';
 import { kindOfName, LONGEST_NAME_BYTES } from '../commands/names.js';
 import { endOfLine, INCOMPLETE, INVALID, Scanner } from './scanner.js';

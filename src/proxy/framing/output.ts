@@ -1,6 +1,6 @@
 /** Collects the bytes for one connection and writes them together. Ranges that follow each other are not copied. */
-import type { Connection } from '../../platform/platform.js';
-import { NO_BYTES } from '../../resp/byte-ranges.js';
+import type { Connection } from '../../base/platform/platform.js';
+import { NO_BYTES } from '../../base/resp/byte-ranges.js';
 import { ByteQueue, type MemoryAccount } from './byte-queue.js';
 
 /** The place for a client's replies. */

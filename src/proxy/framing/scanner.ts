@@ -1,5 +1,5 @@
 /** The common part of the scanners, which find the ends of commands and replies without making strings or objects. */
-import { SAFE_DIGITS } from '../../resp/numbers.js';
+import { SAFE_DIGITS } from '../../base/resp/numbers.js';
 
 /** Results of a scan, in the place of a position. */
 export const INCOMPLETE = -1;

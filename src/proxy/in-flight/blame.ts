@@ -2,9 +2,9 @@
  * Finds the command that may have stalled or killed a server, so that the next server is spared. Pure.
  *
  * A command that was merely in flight is never blamed at a Vedette server, which names the one that runs
- * (server/dispatch/stall-watch.ts). Other servers do not. There a command that may be slow is blamed for the second loss.
+ * (engine/server/dispatch/stall-watch.ts). Other servers do not. There a command that may be slow is blamed for the second loss.
  */
-import { toLowerAscii } from '../../resp/ascii.js';
+import { toLowerAscii } from '../../base/resp/ascii.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 
 /** A process that has ended sooner after it has called a command slow was probably killed from outside. */

@@ -4,7 +4,7 @@
  *
  * The client's commands in a session are consecutive in its queue, so only the proxy's own commands need an entry.
  */
-import { NO_TAG, tagOf } from '../../resp/reply-tags.js';
+import { NO_TAG, tagOf } from '../../base/resp/reply-tags.js';
 import type { CommandQueue } from '../state/command-queue.js';
 
 export interface OwnCommand {

@@ -1,5 +1,5 @@
 /** Waits for the outstanding replies of a link that is held or left. */
-import type { Timer } from '../../platform/platform.js';
+import type { Timer } from '../../base/platform/platform.js';
 import { Kind } from '../commands/kinds.js';
 import type { Conversation } from '../state/conversation.js';
 import type { Leg } from './leg.js';

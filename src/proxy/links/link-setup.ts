@@ -2,7 +2,7 @@
  * Prepares a new link for a client, in steps: check the server's protection, log in, settle the commands that were in flight, and
  * make the state of the connection again. A step that has nothing to do takes no time.
  */
-import { PROXY_PING } from '../../resp/observers.js';
+import { PROXY_PING } from '../../base/resp/observers.js';
 import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
 import { resubscribe } from '../messages/resubscription.js';

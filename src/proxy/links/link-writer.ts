@@ -2,8 +2,8 @@
  * Writes all commands of one link, and numbers them as it writes. No other code has the link's output, so no command reaches the
  * server without a sequence number and a receiver for its reply.
  */
-import { encodeCommand } from '../../resp/command-writer.js';
-import { integerLength, writeHeader, writeInteger, writeLineEnd } from '../../resp/number-bytes.js';
+import { encodeCommand } from '../../base/resp/command-writer.js';
+import { integerLength, writeHeader, writeInteger, writeLineEnd } from '../../base/resp/number-bytes.js';
 import type { Output } from '../framing/output.js';
 import type { CommandQueue } from '../state/command-queue.js';
 import { CommandSequence, type OwnCommand } from './command-sequence.js';

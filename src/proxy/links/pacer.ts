@@ -1,5 +1,5 @@
 /** Runs work that no client waits for in small portions, so that commands pass between them. */
-import type { Timer, Timers } from '../../platform/platform.js';
+import type { Timer, Timers } from '../../base/platform/platform.js';
 
 const PORTION = 10;
 const INTERVAL_MS = 10;

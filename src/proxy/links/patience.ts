@@ -1,5 +1,5 @@
 /** How long a client waits: before its next attempt to link, and for a master at all. */
-import type { Timer } from '../../platform/platform.js';
+import type { Timer } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
 
 /** The delays between attempts that bring no progress. The first attempt is made at once. */

@@ -1,5 +1,5 @@
 /** Decides what each reply on a link is: the reply to a client's command, to a request of the proxy, a refusal, or a message. */
-import { describeTag, NO_TAG, readTag, TAG_BYTES } from '../../resp/reply-tags.js';
+import { describeTag, NO_TAG, readTag, TAG_BYTES } from '../../base/resp/reply-tags.js';
 import { Kind } from '../commands/kinds.js';
 import {
   asSimpleError,

@@ -1,5 +1,5 @@
 /** The commands whose arguments depend on the server that gets them. */
-import { encodeCommand } from '../../resp/command-writer.js';
+import { encodeCommand } from '../../base/resp/command-writer.js';
 import { withServerCursor } from '../commands/cursors.js';
 import { Kind } from '../commands/kinds.js';
 import { replyModeIn } from '../commands/reply-mode.js';

@@ -2,9 +2,9 @@
  * Sends a client's commands on one link. Most go as they are. Some depend on the server that gets them, and are changed each time
  * that they are sent: cursors, timeouts, ids of clients, and the EXEC of a transaction that must not run.
  */
-import { isWord } from '../../resp/ascii.js';
-import { encodeCommand } from '../../resp/command-writer.js';
-import { PROXY_PING } from '../../resp/observers.js';
+import { isWord } from '../../base/resp/ascii.js';
+import { encodeCommand } from '../../base/resp/command-writer.js';
+import { PROXY_PING } from '../../base/resp/observers.js';
 import { cursorTagOf } from '../commands/cursors.js';
 import { changesConnection, Effect, effectOf, isBlocking, Kind } from '../commands/kinds.js';
 import { argumentsOf } from '../framing/command-scanner.js';

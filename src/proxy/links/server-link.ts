@@ -1,5 +1,5 @@
 /** One connection of a client to a server. It passes bytes and cuts them into replies, and decides nothing. */
-import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { ByteQueue } from '../framing/byte-queue.js';
 import { Output, type ReplyOutput } from '../framing/output.js';

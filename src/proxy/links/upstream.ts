@@ -1,5 +1,5 @@
 /** Keeps a client linked to the server that its route names: the states of a link, and the steps between them. */
-import type { Timer } from '../../platform/platform.js';
+import type { Timer } from '../../base/platform/platform.js';
 import { Kind } from '../commands/kinds.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
 import { failUpTo, settleInFlight, type LostLink, type SessionReport } from '../in-flight/settlement.js';

@@ -1,11 +1,11 @@
-/** How far a subscriber has got in the messages that a durable master keeps (src/sessions/messages/). */
+/** How far a subscriber has got in the messages that a durable master keeps (src/instance/sessions/messages/). */
 import {
   CHECKPOINT_NOTICE,
   END_NOTICE,
   PLACE_NOTICE,
   RANK_NOTICE,
   UNKEPT_NOTICE,
-} from '../../resp/message-notices.js';
+} from '../../base/resp/message-notices.js';
 import { ReplyType } from '../framing/reply-scanner.js';
 
 const TWO = 50;

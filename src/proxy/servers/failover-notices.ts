@@ -6,7 +6,7 @@ import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';
 import { credentialsFromText } from '../../client/credentials.js';
 import { FailoverSubscriptions, masterInHint } from '../../client/failover-subscriptions.js';
-import { bytesFromText } from '../../resp/ascii.js';
+import { bytesFromText } from '../../base/resp/ascii.js';
 import type { ProxyContext } from '../context.js';
 
 const BEGUN = '+try-failover';

@@ -5,7 +5,7 @@
 import { sameAddress, type HostAndPort } from '../../client/address.js';
 import { ClientConnection, type AnswerCallback } from '../../client/connection.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
-import type { Timer } from '../../platform/platform.js';
+import type { Timer } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
 
 /** The time between two questions to a working leader, and between two rounds without one. */

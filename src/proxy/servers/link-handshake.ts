@@ -2,8 +2,8 @@
  * Logs in on a new connection, and asks the server to take frames on it. No frame is sent before the answer, because a server that refuses
  * would execute the clients' bytes with the proxy's login.
  */
-import type { Connection } from '../../platform/platform.js';
-import { encodeCommands } from '../../resp/command-writer.js';
+import type { Connection } from '../../base/platform/platform.js';
+import { encodeCommands } from '../../base/resp/command-writer.js';
 import type { ProxyContext } from '../context.js';
 
 /** The kernel probes a silent link after two seconds, and gives it up ten seconds later. That also keeps it known to firewalls. */

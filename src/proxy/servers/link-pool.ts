@@ -1,8 +1,8 @@
 /**
  * Makes the connections of clients to servers. At a server that shares links they are virtual connections on one real one
- * (src/sharing/). At any other server each is a socket.
+ * (src/base/multiplexing/). At any other server each is a socket.
  */
-import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
 import { ProxyLink } from './proxy-link.js';
 import type { Term, WatchedServer } from './watched-server.js';

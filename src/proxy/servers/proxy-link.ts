@@ -1,7 +1,7 @@
 /** The proxy's end of a shared link: logs in, asks the server for frames, and decides when the link is written and when it ends. */
-import type { Connection, ConnectionHandler } from '../../platform/platform.js';
-import { SharedLink, type SharedLinkOwner } from '../../sharing/shared-link.js';
-import { SUBFLOW_COUNT } from '../../sharing/subflow.js';
+import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
+import { SharedLink, type SharedLinkOwner } from '../../base/multiplexing/shared-link.js';
+import { SUBFLOW_COUNT } from '../../base/multiplexing/subflow.js';
 import type { ProxyContext } from '../context.js';
 import { PacedInput, type InputOwner } from '../paced-input.js';
 import { LinkHandshake } from './link-handshake.js';

@@ -1,7 +1,7 @@
-/** The proxy's end of a further connection of a shared link (sharing/subflow.ts). The link works without it until it has joined. */
-import type { Connection, ConnectionHandler } from '../../platform/platform.js';
-import type { SharedLink } from '../../sharing/shared-link.js';
-import type { Subflow } from '../../sharing/subflow.js';
+/** The proxy's end of a further connection of a shared link (base/multiplexing/subflow.ts). The link works without it until it has joined. */
+import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
+import type { SharedLink } from '../../base/multiplexing/shared-link.js';
+import type { Subflow } from '../../base/multiplexing/subflow.js';
 import type { ProxyContext } from '../context.js';
 import { PacedInput, type InputOwner } from '../paced-input.js';
 import { LinkHandshake } from './link-handshake.js';

@@ -5,7 +5,7 @@
  * all data of that moment, and its lag is the time since then. So a replica that is frozen or cut off becomes unfit by itself.
  */
 import { addressTranslation, formatAddress, type HostAndPort } from '../../client/address.js';
-import type { Timer } from '../../platform/platform.js';
+import type { Timer } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
 import type { MasterRoute } from './master-route.js';
 import type { RoleReport } from './role-report.js';

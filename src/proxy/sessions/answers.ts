@@ -1,5 +1,5 @@
 /** Reads a master's answers to SESSION OPEN and SESSION RESUME. Any other reply means that there is no session. */
-import { readTag } from '../../resp/reply-tags.js';
+import { readTag } from '../../base/resp/reply-tags.js';
 import { beginningOf, elementsOf, ReplyScanner, ReplyType } from '../framing/reply-scanner.js';
 import type { SessionReport } from '../in-flight/settlement.js';
 

@@ -1,5 +1,5 @@
 /** Verifies a master's stored replies against the commands that the proxy has sent, before any of them is used. */
-import { describeTag, NO_TAG } from '../../resp/reply-tags.js';
+import { describeTag, NO_TAG } from '../../base/resp/reply-tags.js';
 import type { SessionReport } from '../in-flight/settlement.js';
 import type { CommandSequence } from '../links/command-sequence.js';
 import type { Outcome } from './answers.js';

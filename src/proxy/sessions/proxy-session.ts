@@ -1,5 +1,5 @@
 /**
- * A client's session at its master (src/sessions/): opens it before the first write, confirms replies, and asks the next master
+ * A client's session at its master (src/instance/sessions/): opens it before the first write, confirms replies, and asks the next master
  * for the outcome.
  *
  * The client's commands in a session are consecutive (links/command-sequence.ts). So after a command that the proxy answers itself, and

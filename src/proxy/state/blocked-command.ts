@@ -1,5 +1,5 @@
 /** A client's blocking command. It outlives links, so that another link goes on with the same wait. */
-import { encodeCommand } from '../../resp/command-writer.js';
+import { encodeCommand } from '../../base/resp/command-writer.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
 import { followsOwnEntry, hasOpenEnd, streamEndsIn } from '../commands/stream-ends.js';
 import { withRemainingTimeout } from '../commands/timeouts.js';

@@ -1,5 +1,5 @@
 /** The state of a client's connection at its server, as far as the server has confirmed it. Each new link gets this state. */
-import { BytesSet } from '../../resp/bytes-map.js';
+import { BytesSet } from '../../base/resp/bytes-map.js';
 import type { MessagePlace } from '../messages/message-place.js';
 import type { Term } from '../servers/watched-server.js';
 import type { BlockedCommand } from './blocked-command.js';

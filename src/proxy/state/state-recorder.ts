@@ -1,5 +1,5 @@
 /** Records a command's change of the connection's state when its reply arrives. */
-import { isWord, toLowerAscii } from '../../resp/ascii.js';
+import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { withTaggedCursor } from '../commands/cursors.js';
 import { isQueued, Kind } from '../commands/kinds.js';
 import type { ProxyContext } from '../context.js';

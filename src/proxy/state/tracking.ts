@@ -2,7 +2,7 @@
  * Client-side caching over a change of the server. No server knows what a client without a link has cached, so the client is told at once
  * to drop its whole cache. With REDIRECT, the receiver of the invalidations has another id on each new link.
  */
-import { isWord } from '../../resp/ascii.js';
+import { isWord } from '../../base/resp/ascii.js';
 import { encodeReply } from '../own-replies.js';
 import type { Term, WatchedServer } from '../servers/watched-server.js';
 import type { ConnectionState } from './connection-state.js';

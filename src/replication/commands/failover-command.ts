@@ -1,9 +1,9 @@
 /** FAILOVER: parses and checks the command; coordinated-failover.ts carries it out. */
-import { integerArgument } from '../../commands/arguments.js';
-import { SYNTAX_ERROR } from '../../commands/error-texts.js';
-import { isWord } from '../../resp/ascii.js';
-import type { Client } from '../../server/clients/client.js';
-import type { CommandSpec } from '../../server/dispatch/command.js';
+import { integerArgument } from '../../engine/commands/arguments.js';
+import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
+import { isWord } from '../../base/resp/ascii.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { CommandSpec } from '../../engine/server/dispatch/command.js';
 import type { FailoverOptions } from '../coordinated-failover.js';
 import type { Replication } from '../replication.js';
 

@@ -1,10 +1,10 @@
 /** REPLICAOF, SLAVEOF and ROLE: change and show the role of this server. */
-import { integerInRange } from '../../commands/arguments.js';
-import { isWord, toLowerAscii } from '../../resp/ascii.js';
-import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/clients/client.js';
-import { LateReply } from '../../server/clients/late-reply.js';
-import type { CommandSpec } from '../../server/dispatch/command.js';
+import { integerInRange } from '../../engine/commands/arguments.js';
+import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { LateReply } from '../../engine/server/clients/late-reply.js';
+import type { CommandSpec } from '../../engine/server/dispatch/command.js';
 import type { Replication } from '../replication.js';
 
 const PORT_MAX = 65535;

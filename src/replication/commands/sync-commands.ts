@@ -1,12 +1,12 @@
 /** REPLCONF, PSYNC and SYNC: the commands that a replica sends to its master. */
-import { integerArgument, integerInRange } from '../../commands/arguments.js';
-import { SYNTAX_ERROR } from '../../commands/error-texts.js';
-import { LOADING } from '../../persistence/loading.js';
-import type { SnapshotContents } from '../../persistence/replica-snapshots.js';
-import { isWord, splitWords, toLowerAscii } from '../../resp/ascii.js';
-import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/clients/client.js';
-import type { CommandFlag, CommandSpec } from '../../server/dispatch/command.js';
+import { integerArgument, integerInRange } from '../../engine/commands/arguments.js';
+import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
+import { LOADING } from '../../engine/persistence/loading.js';
+import type { SnapshotContents } from '../../engine/persistence/replica-snapshots.js';
+import { isWord, splitWords, toLowerAscii } from '../../base/resp/ascii.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { CommandFlag, CommandSpec } from '../../engine/server/dispatch/command.js';
 import { answerCandidate, applyRecord, introduceMember } from '../group/introduction.js';
 import { saveRole } from '../group/saved-role.js';
 import { toOffset } from '../identity.js';

@@ -1,7 +1,7 @@
 /** WAIT and WAITAOF: block a client until replicas, or disks, have its writes. */
-import { integerArgument, integerInRange, timeoutMsArgument } from '../../commands/arguments.js';
-import type { Client } from '../../server/clients/client.js';
-import type { CommandSpec } from '../../server/dispatch/command.js';
+import { integerArgument, integerInRange, timeoutMsArgument } from '../../engine/commands/arguments.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { CommandSpec } from '../../engine/server/dispatch/command.js';
 import { WAITAOF_WITHOUT_AOF } from '../master/ack-waiters.js';
 import type { Replication } from '../replication.js';
 

@@ -3,10 +3,10 @@
  * after a rewrite has replaced them.
  */
 import { SHORT_ABSENCE_MS, SILENCE_MS } from '../../failover/durable/times.js';
-import type { Aof } from '../../persistence/aof/aof.js';
-import type { Span } from '../../persistence/aof/backlog-index.js';
-import { incrementName, type LogFile } from '../../persistence/aof/manifest.js';
-import type { Server } from '../../server/server.js';
+import type { Aof } from '../../engine/persistence/aof/aof.js';
+import type { Span } from '../../engine/persistence/aof/backlog-index.js';
+import { incrementName, type LogFile } from '../../engine/persistence/aof/manifest.js';
+import type { Server } from '../../engine/server/server.js';
 import type { Backlog, StreamCursor } from '../backlog.js';
 import type { DurableGroup } from '../group/durable-group.js';
 import type { History } from '../history.js';

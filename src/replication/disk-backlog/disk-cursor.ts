@@ -2,10 +2,10 @@
  * The position of a replica that is behind the backlog in memory. It reads the log, one block a turn and only as fast as the
  * replica takes it, until the newer half of the backlog has the next byte.
  */
-import type { Span } from '../../persistence/aof/backlog-index.js';
-import type { FileHandle, Platform } from '../../platform/platform.js';
-import { systemErrorText } from '../../platform/system-errors.js';
-import { NO_BYTES } from '../../resp/byte-ranges.js';
+import type { Span } from '../../engine/persistence/aof/backlog-index.js';
+import type { FileHandle, Platform } from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+import { NO_BYTES } from '../../base/resp/byte-ranges.js';
 import type { Backlog, BacklogCursor, StreamCursor } from '../backlog.js';
 import { toOffset } from '../identity.js';
 import { SpanDecoder } from './span-decoder.js';

@@ -1,9 +1,9 @@
 /** Turns the bytes of a span into those of the stream. It gives out no byte before the checksum in its mark has confirmed it. Pure. */
-import { EDITS_PREFIX, type Span } from '../../persistence/aof/backlog-index.js';
-import { extendChecksum, formatChecksum } from '../../persistence/aof/checksum.js';
-import { isMark, isMarkWith, offsetOfMark } from '../../persistence/aof/position-marks.js';
-import { allocateBytes, copyBytes, NO_BYTES } from '../../resp/byte-ranges.js';
-import { Request } from '../../resp/request.js';
+import { EDITS_PREFIX, type Span } from '../../engine/persistence/aof/backlog-index.js';
+import { extendChecksum, formatChecksum } from '../../engine/persistence/aof/checksum.js';
+import { isMark, isMarkWith, offsetOfMark } from '../../engine/persistence/aof/position-marks.js';
+import { allocateBytes, copyBytes, NO_BYTES } from '../../base/resp/byte-ranges.js';
+import { Request } from '../../base/resp/request.js';
 import { applyEdits } from './stream-edits.js';
 import { LARGEST_SECTION_BYTES } from './stream-recorder.js';
 

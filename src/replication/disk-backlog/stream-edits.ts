@@ -11,9 +11,9 @@
  * Messages to subscribers are no data, and would multiply the writes to the disk. A replica gets one command of the same length
  * for each, so every offset at which it can stop is also the end of a command at all other servers.
  */
-import { EDITS_PREFIX } from '../../persistence/aof/backlog-index.js';
-import { encodeCommands } from '../../resp/command-writer.js';
-import { Request } from '../../resp/request.js';
+import { EDITS_PREFIX } from '../../engine/persistence/aof/backlog-index.js';
+import { encodeCommands } from '../../base/resp/command-writer.js';
+import { Request } from '../../base/resp/request.js';
 import type { BacklogCursor } from '../backlog.js';
 import { MESSAGE_BACKLOG_RECORD, MESSAGE_RECORD_PREFIX } from '../commands/sync-commands.js';
 import { GETACK, PING } from '../outgoing-stream.js';

@@ -1,13 +1,18 @@
 /**
  * Makes the log a copy of the stream, on a master and on a replica alike. At each mark it compares the new bytes of both, and adds
- * their differences to the log (stream-edits.ts). It also keeps the index (persistence/aof/backlog-index.ts).
+ * their differences to the log (stream-edits.ts). It also keeps the index (engine/persistence/aof/backlog-index.ts).
  *
  * The spans have the stream of this server's history without a gap. Wherever that cannot go on, the index begins anew.
  */
-import { indexLines, spanLine, type BacklogIndex, type Span } from '../../persistence/aof/backlog-index.js';
-import type { LogBacklog, LogSection } from '../../persistence/aof/log-backlog.js';
-import type { StreamPosition } from '../../persistence/snapshot/snapshot-frame.js';
-import type { Knobs } from '../../platform/knobs.js';
+import {
+  indexLines,
+  spanLine,
+  type BacklogIndex,
+  type Span,
+} from '../../engine/persistence/aof/backlog-index.js';
+import type { LogBacklog, LogSection } from '../../engine/persistence/aof/log-backlog.js';
+import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
+import type { Knobs } from '../../base/platform/knobs.js';
 import type { BacklogCursor } from '../backlog.js';
 import type { History } from '../history.js';
 import { toOffset } from '../identity.js';

@@ -9,11 +9,11 @@
  * With `appendfsync always` on the master and on a member, that member counts by the offset of its log on disk.
  */
 import { SHORT_ABSENCE_MS } from '../../failover/durable/times.js';
-import type { Timer } from '../../platform/platform.js';
-import type { Gate } from '../../server/dispatch/gates.js';
-import type { ReplicaConfirmation } from '../../server/clients/held-replies.js';
-import type { Client } from '../../server/clients/client.js';
-import type { Server } from '../../server/server.js';
+import type { Timer } from '../../base/platform/platform.js';
+import type { Gate } from '../../engine/server/dispatch/gates.js';
+import type { ReplicaConfirmation } from '../../engine/server/clients/held-replies.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
 import type { Replicas } from '../master/replicas.js';
 import {

@@ -5,10 +5,10 @@
  * Client libraries ask the sentinels for the master only when they connect. So a master that may have been replaced
  * closes the connection after its refusal.
  */
-import type { Client } from '../../server/clients/client.js';
-import type { Command } from '../../server/dispatch/command.js';
-import { GateRank, type Gate } from '../../server/dispatch/gates.js';
-import { tellsOfData } from '../../server/clients/plain-replies.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Command } from '../../engine/server/dispatch/command.js';
+import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
+import { tellsOfData } from '../../engine/server/clients/plain-replies.js';
 import { NOREPLICAS, writesKeys } from '../role-gates.js';
 import type { MemberOffsets } from './member-offsets.js';
 

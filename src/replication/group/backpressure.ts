@@ -5,9 +5,9 @@
  * other clients. Reads are throttled too, because their replies would only be held. In return, that lag does not count towards a voter's
  * output limit: to drop such a replica would stop all writes.
  */
-import { Deque } from '../../keyspace/store/deque.js';
-import type { Client } from '../../server/clients/client.js';
-import type { Server } from '../../server/server.js';
+import { Deque } from '../../data/keyspace/store/deque.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Server } from '../../engine/server/server.js';
 import type { Replicas } from '../master/replicas.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
 import type { AcknowledgedStream } from './acknowledged-stream.js';

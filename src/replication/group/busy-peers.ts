@@ -2,7 +2,7 @@
  * The silence of other servers that a slow command explains: theirs, which the members report, or this server's own, during which it
  * has read nothing. That only delays suspicion. It extends no lease and acknowledges nothing, so safety does not depend on it.
  */
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 import { BUSY_REPORT_MEMORY_MS } from './times.js';
 
 export class BusyPeers {

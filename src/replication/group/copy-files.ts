@@ -1,8 +1,8 @@
 /** What the files of this server would give it after a restart (failover/durable/log-claim.ts). */
 import type { LogFacts } from '../../failover/durable/steps.js';
-import type { Aof } from '../../persistence/aof/aof.js';
-import type { FileIdentity } from '../../platform/platform.js';
-import type { Server } from '../../server/server.js';
+import type { Aof } from '../../engine/persistence/aof/aof.js';
+import type { FileIdentity } from '../../base/platform/platform.js';
+import type { Server } from '../../engine/server/server.js';
 
 export class CopyFiles {
   private identity: { readonly path: string; readonly value: FileIdentity | null } | null = null;

@@ -2,7 +2,7 @@
  * This server's durable group (`min-replicas-to-acknowledge`), as the rest of the server sees it. The getters read the
  * state machine, and the methods send it events.
  */
-import { LONGEST_LEASE_MS } from '../../config/directives/replication.js';
+import { LONGEST_LEASE_MS } from '../../base/config/directives/replication.js';
 import { hasAddress } from '../../failover/durable/addresses.js';
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { FollowingRefusal } from '../../failover/durable/following.js';
@@ -23,7 +23,7 @@ import type { MemberId, Term } from '../../failover/durable/term.js';
 import { SILENCE_MS } from '../../failover/durable/times.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
 import { waitFor, waitWithoutMaster, type Wait } from '../../failover/durable/wait.js';
-import { systemErrorText } from '../../platform/system-errors.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { AcknowledgingMember } from '../replica/acknowledger.js';
 import type { AcknowledgingGroup } from './acknowledged-stream.js';

@@ -3,11 +3,11 @@
  * master. Otherwise they would read old data here. So must those of a proxy that has not heard of the change yet, although they
  * connect later. In a cluster they are redirected instead.
  */
-import { maxOf } from '../../platform/arrays.js';
-import type { Client } from '../../server/clients/client.js';
-import { GateRank, type Gate } from '../../server/dispatch/gates.js';
-import { tellsOfData } from '../../server/clients/plain-replies.js';
-import type { Server } from '../../server/server.js';
+import { maxOf } from '../../base/platform/arrays.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
+import { tellsOfData } from '../../engine/server/clients/plain-replies.js';
+import type { Server } from '../../engine/server/server.js';
 import { isSentinel } from './acknowledgement-gate.js';
 
 const READONLY = "READONLY You can't write against a read only replica.";

@@ -5,9 +5,9 @@
 import { dirname } from 'node:path';
 import { formatState, parseState, type PersistentState } from '../../failover/durable/persistent-state.js';
 import type { Start } from '../../failover/durable/steps.js';
-import { textOfReplacedFile } from '../../platform/in-place-replacement.js';
-import type { Disk } from '../../platform/platform.js';
-import { systemErrorText } from '../../platform/system-errors.js';
+import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
+import type { Disk } from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
 
 const FILE_MODE = 0o644;
 

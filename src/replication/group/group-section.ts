@@ -9,8 +9,8 @@ import {
 import { answersNeeded, countedCopies } from '../../failover/durable/quorum.js';
 import { formatTerm } from '../../failover/durable/term.js';
 import { formatVoters } from '../../failover/durable/wait.js';
-import { maxOf } from '../../platform/arrays.js';
-import type { InfoWriter } from '../../server/info.js';
+import { maxOf } from '../../base/platform/arrays.js';
+import type { InfoWriter } from '../../engine/server/info.js';
 import type { DurableGroup } from './durable-group.js';
 
 export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster: boolean): void {

@@ -1,15 +1,15 @@
 /** The REPLCONF messages of durable groups: introductions in the handshake, records, and requests for votes. */
-import { replicationPort } from '../../config/client-port.js';
-import { OLD_RELEASE } from '../../config/version.js';
+import { replicationPort } from '../../base/config/client-port.js';
+import { OLD_RELEASE } from '../../base/config/version.js';
 import { listedAddresses } from '../../failover/durable/addresses.js';
 import { formatAnswer, parseAnswer } from '../../failover/durable/answer.js';
 import { describeFollowingRefusal, hasDissolved } from '../../failover/durable/following.js';
 import { parseRecord } from '../../failover/durable/group-record.js';
 import { parseVoteRequest } from '../../failover/durable/voter.js';
-import { LOADING } from '../../persistence/loading.js';
-import type { Client } from '../../server/clients/client.js';
-import { LateReply } from '../../server/clients/late-reply.js';
-import type { Server } from '../../server/server.js';
+import { LOADING } from '../../engine/persistence/loading.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { LateReply } from '../../engine/server/clients/late-reply.js';
+import type { Server } from '../../engine/server/server.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { GroupIntroduction } from '../replica/handshake.js';
 import type { DurableGroup } from './durable-group.js';

@@ -6,7 +6,7 @@
  *
  * Pure: times and offsets go in.
  */
-import { Deque } from '../../keyspace/store/deque.js';
+import { Deque } from '../../data/keyspace/store/deque.js';
 import { RENEWAL_MARGIN_MS, SAMPLE_INTERVAL_MS } from './times.js';
 
 /** The clocks of two machines may differ in speed by this part of the lease. */

@@ -13,9 +13,9 @@ import { storedTerm } from '../../failover/durable/history.js';
 import { onlyCopyOf } from '../../failover/durable/quorum.js';
 import type { AskResult } from '../../failover/durable/steps.js';
 import { formatTerm, type Term } from '../../failover/durable/term.js';
-import type { Aof } from '../../persistence/aof/aof.js';
-import type { Timer } from '../../platform/platform.js';
-import type { Server } from '../../server/server.js';
+import type { Aof } from '../../engine/persistence/aof/aof.js';
+import type { Timer } from '../../base/platform/platform.js';
+import type { Server } from '../../engine/server/server.js';
 import { openPeerLink } from '../peer-link.js';
 
 type AnswerCallback = (result: AskResult, peerHost?: string) => void;

@@ -7,7 +7,7 @@ import { addressesOf, localAddressesOf } from '../../failover/durable/addresses.
 import { answersFor } from '../../failover/durable/answer.js';
 import { allMembers, type GroupMember, type GroupRecord } from '../../failover/durable/group-record.js';
 import { NO_TERM } from '../../failover/durable/term.js';
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 import type { DurableGroup } from './durable-group.js';
 import { MemberLinks } from './member-links.js';
 

@@ -1,7 +1,7 @@
 /** The durable servers that this one refuses because of their release. The log and INFO name them. */
-import { OLD_RELEASE } from '../../config/version.js';
+import { OLD_RELEASE } from '../../base/config/version.js';
 import { formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 import { RecentAddresses } from './recent-addresses.js';
 
 export class OldReleases {

@@ -3,7 +3,7 @@
  * before a shutdown. Otherwise a restarted master would follow its own replica, or a former master would come back as a
  * second one. Clients do not wait for the file, because a durable group settles its roles without it. A shutdown does.
  */
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 
 export function saveRole({ config, configWriter, log, mode, shutdown }: Server): void {
   // A cluster node has its role in nodes.conf.

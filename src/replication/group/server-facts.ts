@@ -1,8 +1,8 @@
 /** Reads from this server the facts that the state machine of its durable group decides by. */
-import { replicationPort } from '../../config/client-port.js';
+import { replicationPort } from '../../base/config/client-port.js';
 import { announcedReplicationPort } from '../announced-port.js';
 import type { ReplicaLink, ServerFacts } from '../../failover/durable/steps.js';
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { MasterLink } from '../replica/master-link.js';

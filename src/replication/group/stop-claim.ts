@@ -1,8 +1,8 @@
 /** At a shutdown the group's file says where the server has stopped. This part must finish after those that save the data. */
 import type { ServerFacts } from '../../failover/durable/steps.js';
 import type { VoterState } from '../../failover/durable/voter-state.js';
-import type { Server } from '../../server/server.js';
-import type { ShutdownParticipant } from '../../server/shutdown.js';
+import type { Server } from '../../engine/server/server.js';
+import type { ShutdownParticipant } from '../../engine/server/shutdown.js';
 
 export class StopClaim implements ShutdownParticipant {
   #stage: ServerFacts['stop'] = null;

@@ -5,11 +5,11 @@
  * After a hand-over the old master keeps its paused clients waiting for that. Each client then finds the new master at
  * its first attempt.
  */
-import type { Timer } from '../../platform/platform.js';
-import { HELLO_CHANNEL } from '../../server/hello-channel.js';
-import type { PubSub } from '../../server/pubsub.js';
+import type { Timer } from '../../base/platform/platform.js';
+import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
+import type { PubSub } from '../../engine/server/pubsub.js';
 import type { MemberAddress } from '../../failover/durable/group-record.js';
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 import type { MisdirectedClients } from '../misdirected-clients.js';
 
 /** Longer than sentinels need to agree. */

@@ -7,9 +7,9 @@
  * or if somebody else is replacing this master already, the master ends as it would without a hand-over.
  */
 import { ReplyError } from '../../client/reply.js';
-import type { Timer } from '../../platform/platform.js';
+import type { Timer } from '../../base/platform/platform.js';
 import type { MemberAddress } from '../../failover/durable/group-record.js';
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 import type { CoordinatedFailover } from '../coordinated-failover.js';
 import type { History } from '../history.js';
 import type { ReplicaSession } from '../master/replica-session.js';

@@ -2,9 +2,9 @@
  * Tells the kind of sentinels that this server cannot reach, from their own connections to it. After the notice of a change,
  * Vedette's sentinels ask for INFO at once. Stock ones go on with their pings.
  */
-import type { Timer } from '../../platform/platform.js';
-import type { Client } from '../../server/clients/client.js';
-import type { Server } from '../../server/server.js';
+import type { Timer } from '../../base/platform/platform.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Server } from '../../engine/server/server.js';
 import { isSentinel } from '../group/acknowledgement-gate.js';
 import { announceChange } from './announcement.js';
 import { ANSWER_MS } from './successors.js';

@@ -7,9 +7,9 @@
  */
 import type { CommandLink } from '../../client/command-link.js';
 import { fieldsOf, ReplyError } from '../../client/reply.js';
-import type { Timer } from '../../platform/platform.js';
+import type { Timer } from '../../base/platform/platform.js';
 import type { MemberAddress } from '../../failover/durable/group-record.js';
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 import { openLink } from '../peer-link.js';
 import type { HeardSentinel } from './announcement.js';
 import { SentinelProbe } from './sentinel-probe.js';

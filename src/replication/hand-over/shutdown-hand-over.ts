@@ -2,8 +2,8 @@
  * A master that is told to shut down hands over to a replica first, so that clients find a new master instead of an error.
  * Any master does so with the option FAILOVER, and that of a durable group also with `shutdown-hand-over`.
  */
-import type { Server } from '../../server/server.js';
-import type { ShutdownOptions, ShutdownParticipant } from '../../server/shutdown.js';
+import type { Server } from '../../engine/server/server.js';
+import type { ShutdownOptions, ShutdownParticipant } from '../../engine/server/shutdown.js';
 
 /** A way to hand over: a cluster has another one than a group with sentinels. */
 export interface HandOverWay {

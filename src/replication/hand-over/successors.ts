@@ -9,7 +9,7 @@ import { infoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 
 import type { MemberAddress } from '../../failover/durable/group-record.js';
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import { openPeerLink } from '../peer-link.js';
 

@@ -4,8 +4,8 @@
  * The waits are checked after every acknowledgement. When clients begin to wait, the master asks its replicas for an
  * acknowledgement once per turn.
  */
-import type { Client } from '../../server/clients/client.js';
-import type { Server } from '../../server/server.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Server } from '../../engine/server/server.js';
 import type { Replicas } from './replicas.js';
 
 interface Wait {

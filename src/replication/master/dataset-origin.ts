@@ -5,9 +5,9 @@ import {
   type DatasetOrigin,
   type OriginQuestion,
 } from '../../failover/empty-master.js';
-import type { Persistence } from '../../persistence/persistence.js';
-import type { Server } from '../../server/server.js';
-import type { Client } from '../../server/clients/client.js';
+import type { Persistence } from '../../engine/persistence/persistence.js';
+import type { Server } from '../../engine/server/server.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import type { DatasetRecord } from '../dataset-record.js';
 import type { History } from '../history.js';
 import type { ReplconfOptions } from './replica-session.js';

@@ -6,12 +6,12 @@
  * end mark. Otherwise the master saves it to the RDB file and sends that file after its length. Replicas that need different
  * versions of the format get one snapshot after the other.
  */
-import type { ReplicaSnapshots, SnapshotJob } from '../../persistence/replica-snapshots.js';
-import type { StreamPosition } from '../../persistence/snapshot/snapshot-frame.js';
-import { minOf } from '../../platform/arrays.js';
-import { UnwritableData } from '../../persistence/snapshot/version-choice.js';
-import type { Timer } from '../../platform/platform.js';
-import type { Server } from '../../server/server.js';
+import type { ReplicaSnapshots, SnapshotJob } from '../../engine/persistence/replica-snapshots.js';
+import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
+import { minOf } from '../../base/platform/arrays.js';
+import { UnwritableData } from '../../engine/persistence/snapshot/version-choice.js';
+import type { Timer } from '../../base/platform/platform.js';
+import type { Server } from '../../engine/server/server.js';
 import type { BacklogCursor } from '../backlog.js';
 import type { History } from '../history.js';
 import { advance, type Offset } from '../identity.js';

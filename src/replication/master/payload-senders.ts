@@ -3,7 +3,7 @@
  * next piece is written after the kernel has accepted the previous one, so that progress is visible and few bytes are
  * buffered.
  */
-import type { FileHandle, Platform } from '../../platform/platform.js';
+import type { FileHandle, Platform } from '../../base/platform/platform.js';
 import type { ReplicaSession, SnapshotSender } from './replica-session.js';
 
 /** Sends a snapshot while it is being taken. */

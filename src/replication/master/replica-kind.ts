@@ -1,5 +1,5 @@
 /** Tells from a replica's handshake which snapshots and commands it understands. Pure. */
-import type { Reader } from '../../persistence/snapshot/version-choice.js';
+import type { Reader } from '../../engine/persistence/snapshot/version-choice.js';
 
 /** The capability by which a replica of this server says that it reads all dialects. */
 export const ALL_DIALECTS_CAPABILITY = 'all-dialects';

@@ -5,9 +5,9 @@
  * from the backlog, not from a reply buffer. Commands of the replica are passed to the client. full-sync.ts decides when
  * a replica gets a snapshot.
  */
-import type { SnapshotContents } from '../../persistence/replica-snapshots.js';
-import type { Connection, ConnectionHandler } from '../../platform/platform.js';
-import type { Client } from '../../server/clients/client.js';
+import type { SnapshotContents } from '../../engine/persistence/replica-snapshots.js';
+import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import type { GroupAnswer } from '../../failover/durable/answer.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import type { BacklogCursor, StreamCursor } from '../backlog.js';

@@ -6,9 +6,9 @@
  * A write that a client saw acknowledged has therefore been handed to the kernel for every online replica, except for the spare ones
  * of a durable group.
  */
-import { toLowerAscii } from '../../resp/ascii.js';
-import type { Client } from '../../server/clients/client.js';
-import type { Server } from '../../server/server.js';
+import { toLowerAscii } from '../../base/resp/ascii.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
 import type { Offset } from '../identity.js';
 import { readerOfKind } from './replica-kind.js';

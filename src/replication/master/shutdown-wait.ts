@@ -1,6 +1,6 @@
 /** Delays a shutdown until the replicas have all writes, and logs the replicas that still lag after the timeout. */
-import type { Server } from '../../server/server.js';
-import type { ShutdownParticipant } from '../../server/shutdown.js';
+import type { Server } from '../../engine/server/server.js';
+import type { ShutdownParticipant } from '../../engine/server/shutdown.js';
 import type { History } from '../history.js';
 import { lagSeconds, type Replicas } from './replicas.js';
 

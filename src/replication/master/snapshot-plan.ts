@@ -1,7 +1,7 @@
 /** Decides in which form a replica gets its snapshot, or that it can get none. */
-import type { ReplicaSnapshots } from '../../persistence/replica-snapshots.js';
-import { UnwritableData, type SnapshotFormat } from '../../persistence/snapshot/version-choice.js';
-import type { BackLengthForm } from '../../rdb/listpack-size.js';
+import type { ReplicaSnapshots } from '../../engine/persistence/replica-snapshots.js';
+import { UnwritableData, type SnapshotFormat } from '../../engine/persistence/snapshot/version-choice.js';
+import type { BackLengthForm } from '../../data/rdb/listpack-size.js';
 import type { History } from '../history.js';
 import { needsValkey } from '../newer-commands.js';
 import { readerOfKind, valkeyVersionOf, type Announcements } from './replica-kind.js';

@@ -6,8 +6,8 @@
  * confirms a write first takes the place of a slower one. So a replica that stalls or dies delays replies by one batch at most.
  * The master still replies only when enough replicas have confirmed the write.
  */
-import type { Timer } from '../../platform/platform.js';
-import type { Server } from '../../server/server.js';
+import type { Timer } from '../../base/platform/platform.js';
+import type { Server } from '../../engine/server/server.js';
 import { BATCH_MS, LATE_REPLY_MS } from '../group/times.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
 import type { Replicas } from './replicas.js';

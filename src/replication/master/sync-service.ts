@@ -1,6 +1,6 @@
 /** Carries out PSYNC and SYNC: makes a client a replica, by a partial or a full resynchronisation. */
-import type { Client } from '../../server/clients/client.js';
-import type { Server } from '../../server/server.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Server } from '../../engine/server/server.js';
 import type { DiskBacklog } from '../disk-backlog/disk-backlog.js';
 import type { FullSync } from './full-sync.js';
 import type { History } from '../history.js';

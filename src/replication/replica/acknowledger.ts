@@ -1,6 +1,6 @@
 /** Writes a replica's REPLCONF ACK, and remembers what it has said. commands/sync-commands.ts explains the words. */
-import type { Connection } from '../../platform/platform.js';
-import { CommandWriter } from '../../resp/command-writer.js';
+import type { Connection } from '../../base/platform/platform.js';
+import { CommandWriter } from '../../base/resp/command-writer.js';
 import type { Offset } from '../identity.js';
 import { batchRank, NO_RANK } from './batch-rank.js';
 import type { StreamApplier } from './stream-applier.js';

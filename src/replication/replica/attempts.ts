@@ -1,5 +1,5 @@
 /** Counts a link's failed attempts since it was last up. They decide when it tries again, and what it logs. */
-import type { Logger } from '../../log/logger.js';
+import type { Logger } from '../../base/log/logger.js';
 import { delayAfterRefusalMs, isRetryQuick, retryDelayMs } from './retry-schedule.js';
 
 export class Attempts {

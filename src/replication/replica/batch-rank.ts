@@ -2,9 +2,9 @@
  * Whether batches (master/stream-batches.ts) would harm this replica. The longest copy wins an election, so a replica may fall behind
  * only beside one that is at least as good a successor.
  */
-import { GREATEST_HANDICAP } from '../../config/directives/replication.js';
+import { GREATEST_HANDICAP } from '../../base/config/directives/replication.js';
 import { LONG_ABSENCE_MS } from '../../failover/durable/times.js';
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 
 /** The replica gets each write at once, and no other one falls behind because of it. */
 export const NO_RANK = -1;

@@ -1,10 +1,10 @@
 /** The steps of a load that concern the rest of the server: discarding the old dataset, and announcing the new one. */
-import type { Keyspace } from '../../keyspace/keyspace.js';
-import { expectGrowth } from '../../keyspace/store/blocks.js';
-import type { KeyspaceLoader } from '../../persistence/loading/keyspace-loader.js';
-import type { Persistence } from '../../persistence/persistence.js';
-import { Progress } from '../../server/progress.js';
-import type { Server } from '../../server/server.js';
+import type { Keyspace } from '../../data/keyspace/keyspace.js';
+import { expectGrowth } from '../../data/keyspace/store/blocks.js';
+import type { KeyspaceLoader } from '../../engine/persistence/loading/keyspace-loader.js';
+import type { Persistence } from '../../engine/persistence/persistence.js';
+import { Progress } from '../../engine/server/progress.js';
+import type { Server } from '../../engine/server/server.js';
 
 /** The parts of the server that a load uses. */
 export interface SnapshotLoadContext {

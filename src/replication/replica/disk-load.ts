@@ -6,16 +6,16 @@
  * checks, so it does not read the file. The file then becomes the base of the append-only log, or without a log the snapshot file.
  */
 import { dirname } from 'node:path';
-import type { DatasetProblem } from '../../persistence/errors.js';
-import type { SnapshotFacts } from '../../persistence/loading/keyspace-loader.js';
-import type { FileLoad } from '../../persistence/loading/file-load.js';
-import { refusalOf, SnapshotCheck } from '../../persistence/loading/snapshot-check.js';
-import { SYNC_INTERVAL_BYTES, syncWhileWriting } from '../../persistence/snapshot/snapshot-file.js';
-import { RdbError } from '../../rdb/errors.js';
-import type { TemporaryFile } from '../../persistence/temporary-files.js';
-import { systemErrorText } from '../../platform/system-errors.js';
+import type { DatasetProblem } from '../../engine/persistence/errors.js';
+import type { SnapshotFacts } from '../../engine/persistence/loading/keyspace-loader.js';
+import type { FileLoad } from '../../engine/persistence/loading/file-load.js';
+import { refusalOf, SnapshotCheck } from '../../engine/persistence/loading/snapshot-check.js';
+import { SYNC_INTERVAL_BYTES, syncWhileWriting } from '../../engine/persistence/snapshot/snapshot-file.js';
+import { RdbError } from '../../data/rdb/errors.js';
+import type { TemporaryFile } from '../../engine/persistence/temporary-files.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';
-import type { Progress } from '../../server/progress.js';
+import type { Progress } from '../../engine/server/progress.js';
 import {
   discardDataset,
   announceDataset,

@@ -3,11 +3,11 @@
  * are kept until the new dataset is complete. With `swapdb` the old one is served meanwhile if both have the same replication
  * id. With `on-empty-db` it is empty.
  */
-import type { KeyspaceLoader } from '../../persistence/loading/keyspace-loader.js';
-import { RdbError } from '../../rdb/errors.js';
-import type { Timer } from '../../platform/platform.js';
+import type { KeyspaceLoader } from '../../engine/persistence/loading/keyspace-loader.js';
+import { RdbError } from '../../data/rdb/errors.js';
+import type { Timer } from '../../base/platform/platform.js';
 import type { AnnouncedPayload, SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';
-import type { Progress } from '../../server/progress.js';
+import type { Progress } from '../../engine/server/progress.js';
 import {
   announceDataset,
   DatasetAside,

@@ -2,9 +2,9 @@
  * The replica's side of the handshake before the stream begins. Pure: takes the master's lines and returns the next step,
  * which the link carries out.
  */
-import { isWord, toLowerAscii } from '../../resp/ascii.js';
-import { parseSafeInteger } from '../../resp/numbers.js';
-import { OWN_USER_PREFIX } from '../../resp/observers.js';
+import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
+import { parseSafeInteger } from '../../base/resp/numbers.js';
+import { OWN_USER_PREFIX } from '../../base/resp/observers.js';
 import { parseReplicationId, type Offset, type ReplicationId } from '../identity.js';
 import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
 import { ALL_DIALECTS_CAPABILITY, SHARED_MARKS_CAPABILITY } from '../master/replica-kind.js';

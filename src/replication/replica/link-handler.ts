@@ -1,5 +1,5 @@
 /** Adds the connection to each event of a link, because a late event of an old connection must not affect the new one. */
-import type { Connection, ConnectionHandler } from '../../platform/platform.js';
+import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
 
 interface LinkEvents {
   onConnected(connection: Connection): void;

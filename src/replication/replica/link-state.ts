@@ -1,5 +1,5 @@
 /** The states of a replica's link to its master, and what each one holds. */
-import type { Connection, Timer } from '../../platform/platform.js';
+import type { Connection, Timer } from '../../base/platform/platform.js';
 import type { Handshake } from './handshake.js';
 import type { SnapshotTransfer } from './snapshot-transfer.js';
 import type { StreamApplier } from './stream-applier.js';

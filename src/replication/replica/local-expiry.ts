@@ -2,11 +2,11 @@
  * Deletes expired keys and fields that clients of a writable replica have written. The master does not know these keys and sends no DEL
  * for them. All other keys of a replica are deleted by the master's DEL.
  */
-import type { Database } from '../../keyspace/database.js';
-import { NEVER, TimeQueue } from '../../keyspace/store/time-queue.js';
-import { BytesMap } from '../../resp/bytes-map.js';
-import type { Server } from '../../server/server.js';
-import { earliestFieldMs, expireEarliest, hasExpiringFields } from '../../value-types/hash/expiry.js';
+import type { Database } from '../../data/keyspace/database.js';
+import { NEVER, TimeQueue } from '../../data/keyspace/store/time-queue.js';
+import { BytesMap } from '../../base/resp/bytes-map.js';
+import type { Server } from '../../engine/server/server.js';
+import { earliestFieldMs, expireEarliest, hasExpiringFields } from '../../data/value-types/hash/expiry.js';
 
 /** The most keys and fields that are checked per database and tick, so that a tick is short. */
 const CHECKS_PER_TICK = 5000;

@@ -6,7 +6,7 @@
  * durable group the members see to this themselves.
  */
 import { formatQuestion, hasLostData, parseOrigin, type DatasetOrigin } from '../../failover/empty-master.js';
-import type { Server } from '../../server/server.js';
+import type { Server } from '../../engine/server/server.js';
 import type { DatasetRecord } from '../dataset-record.js';
 import type { History } from '../history.js';
 import { announceChange } from '../hand-over/announcement.js';

@@ -7,13 +7,17 @@
  * bytes from a master can end the process, or damage the old dataset before the new one is complete.
  */
 import type { CatchUpSource } from '../../failover/durable/steps.js';
-import { isNumericAddress } from '../../platform/numeric-address.js';
-import type { Connection } from '../../platform/platform.js';
-import { isConnectionRefused, isConnectionReset, systemErrorText } from '../../platform/system-errors.js';
-import { encodeCommands } from '../../resp/command-writer.js';
-import type { Server } from '../../server/server.js';
+import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import type { Connection } from '../../base/platform/platform.js';
+import {
+  isConnectionRefused,
+  isConnectionReset,
+  systemErrorText,
+} from '../../base/platform/system-errors.js';
+import { encodeCommands } from '../../base/resp/command-writer.js';
+import type { Server } from '../../engine/server/server.js';
 import type { Offset, ReplicationId } from '../identity.js';
-import type { PayloadFrame } from '../../resp/payload-framing.js';
+import type { PayloadFrame } from '../../base/resp/payload-framing.js';
 import type { Rewind } from '../rewind/rewind.js';
 import { Acknowledger, type AcknowledgingMember } from './acknowledger.js';
 import { Attempts } from './attempts.js';

@@ -6,9 +6,9 @@
  * {@link History}, so they survive a promotion.
  */
 import { announcedReplicationPort } from '../announced-port.js';
-import type { Connection } from '../../platform/platform.js';
-import type { ReplayError } from '../../server/dispatch/replay-watch.js';
-import type { Server } from '../../server/server.js';
+import type { Connection } from '../../base/platform/platform.js';
+import type { ReplayError } from '../../engine/server/dispatch/replay-watch.js';
+import type { Server } from '../../engine/server/server.js';
 import type {
   BeginSnapshotLoad,
   SnapshotLoad,
@@ -28,7 +28,7 @@ import type { AcknowledgingMember } from './acknowledger.js';
 import { MasterLink, type LinkOwner } from './master-link.js';
 import type { AnnouncedPosition, TransferProgress } from './snapshot-transfer.js';
 import type { Replicas } from '../master/replicas.js';
-import type { PayloadFrame } from '../../resp/payload-framing.js';
+import type { PayloadFrame } from '../../base/resp/payload-framing.js';
 import { StreamApplier, type StreamOwner } from './stream-applier.js';
 import type { SpoolDisk } from './stream-spool.js';
 

@@ -2,9 +2,9 @@
  * The interface between the transfer of a snapshot and its load: the transfer passes bytes to the load, and the load calls
  * back when the snapshot has become the dataset. load-method.ts chooses between the implementations.
  */
-import type { ReceivedSnapshot } from '../../persistence/aof/received-base.js';
-import type { PayloadFrame } from '../../resp/payload-framing.js';
-import type { Progress } from '../../server/progress.js';
+import type { ReceivedSnapshot } from '../../engine/persistence/aof/received-base.js';
+import type { PayloadFrame } from '../../base/resp/payload-framing.js';
+import type { Progress } from '../../engine/server/progress.js';
 
 /** The position in the stream as the snapshot contains it. */
 export interface SnapshotLoadResult {

@@ -2,10 +2,10 @@
  * The transfer of one snapshot from the master, during a full resynchronisation: passes the payload to the load, and the bytes
  * of the stream that arrive before the load has finished to a spool.
  */
-import type { Connection } from '../../platform/platform.js';
+import type { Connection } from '../../base/platform/platform.js';
 import type { Offset, ReplicationId } from '../identity.js';
 import { ChannelSplitter, type ChannelSink } from '../interleaving.js';
-import { PayloadFraming, type PayloadFrame, type PayloadSink } from '../../resp/payload-framing.js';
+import { PayloadFraming, type PayloadFrame, type PayloadSink } from '../../base/resp/payload-framing.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { StreamSpool, type SpoolDisk } from './stream-spool.js';
 

@@ -6,15 +6,19 @@
  * suspended and while a large value is read in slices. Commands of the stream get no replies; REPLCONF GETACK makes the
  * replica send an acknowledgement. The applied offset does not pass a command at which the replica stops (replay-watch.ts).
  */
-import { allocateBlock, freeBlock } from '../../keyspace/store/blocks.js';
-import type { Connection } from '../../platform/platform.js';
-import { Decoded } from '../../resp/request-decoder.js';
-import type { Request } from '../../resp/request.js';
-import { LONGEST_STRING_BYTES } from '../../resp/string-limits.js';
-import type { Client } from '../../server/clients/client.js';
-import { Pipeline } from '../../server/dispatch/pipeline.js';
-import { ReplayWatch, type ReplayError, type ReplayOwner } from '../../server/dispatch/replay-watch.js';
-import type { Server } from '../../server/server.js';
+import { allocateBlock, freeBlock } from '../../data/keyspace/store/blocks.js';
+import type { Connection } from '../../base/platform/platform.js';
+import { Decoded } from '../../base/resp/request-decoder.js';
+import type { Request } from '../../base/resp/request.js';
+import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { Pipeline } from '../../engine/server/dispatch/pipeline.js';
+import {
+  ReplayWatch,
+  type ReplayError,
+  type ReplayOwner,
+} from '../../engine/server/dispatch/replay-watch.js';
+import type { Server } from '../../engine/server/server.js';
 import { advance, type Offset } from '../identity.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
 import { UnpersistedWrites } from './unpersisted-writes.js';

@@ -4,9 +4,9 @@
  * because a restart drops them. They are written at once, as the log is: in the background one write would end in each turn of
  * the event loop, which is too few during a load.
  */
-import type { TemporaryFile } from '../../persistence/temporary-files.js';
-import { knobsOf, type Knobs } from '../../platform/knobs.js';
-import type { FileHandle, Platform, Timer } from '../../platform/platform.js';
+import type { TemporaryFile } from '../../engine/persistence/temporary-files.js';
+import { knobsOf, type Knobs } from '../../base/platform/knobs.js';
+import type { FileHandle, Platform, Timer } from '../../base/platform/platform.js';
 
 const BUSY_WAIT_MS = 10;
 

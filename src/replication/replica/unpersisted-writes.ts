@@ -2,10 +2,10 @@
  * Decides whether a replica applies its master's writes while it cannot write to its own disk. It would acknowledge writes
  * that a restart loses, so the process ends. With `replica-ignore-disk-write-errors` it applies them and logs a warning.
  */
-import type { Request } from '../../resp/request.js';
-import type { Client } from '../../server/clients/client.js';
-import { GateRank } from '../../server/dispatch/gates.js';
-import type { Server } from '../../server/server.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { GateRank } from '../../engine/server/dispatch/gates.js';
+import type { Server } from '../../engine/server/server.js';
 
 const WARNING_INTERVAL_MS = 10_000;
 

@@ -1,8 +1,8 @@
 /** The master's side of going back: its reply to REPLCONF HISTORY (failover/durable/history-offer.ts). */
 import { HistoryOffer } from '../../failover/durable/history-offer.js';
 import { RESPONSE_MS, STALL_MS } from '../../failover/durable/times.js';
-import { LOADING } from '../../persistence/loading.js';
-import type { Client } from '../../server/clients/client.js';
+import { LOADING } from '../../engine/persistence/loading.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import type { Replication } from '../replication.js';
 
 /** The reply of a running server that does not lead. */

@@ -6,7 +6,7 @@
  */
 import { HistoryOffer, type Mark } from '../../failover/durable/history-offer.js';
 import type { LoadedDataset } from '../../failover/durable/steps.js';
-import type { StreamPosition } from '../../persistence/snapshot/snapshot-frame.js';
+import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { DurableGroup } from '../group/durable-group.js';
 import { discardDataset, type SnapshotLoadContext } from '../replica/dataset-replacement.js';
 import type { HistoryQuestion } from '../replica/handshake.js';

@@ -1,11 +1,11 @@
 /** Finds out how a log relates to a master's history, and prepares its cut. A starting server and a running one share this. */
 import type { HistoryOffer } from '../../failover/durable/history-offer.js';
-import type { LogDirectory } from '../../persistence/aof/log-directory.js';
-import { LogSearch, type LogPoint } from '../../persistence/aof/log-search.js';
-import { LogTail } from '../../persistence/aof/log-tail.js';
-import type { LogEnd } from '../../persistence/aof/position-marks.js';
-import type { StreamPosition } from '../../persistence/snapshot/snapshot-frame.js';
-import type { Server } from '../../server/server.js';
+import type { LogDirectory } from '../../engine/persistence/aof/log-directory.js';
+import { LogSearch, type LogPoint } from '../../engine/persistence/aof/log-search.js';
+import { LogTail } from '../../engine/persistence/aof/log-tail.js';
+import type { LogEnd } from '../../engine/persistence/aof/position-marks.js';
+import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
+import type { Server } from '../../engine/server/server.js';
 
 export interface Cut {
   readonly kind: 'cut';

@@ -1,7 +1,7 @@
 /** SENTINEL DEBUG and SIMULATE-FAILURE. */
-import { isWord, toUpperAscii } from '../../resp/ascii.js';
-import { parseSafeInteger } from '../../resp/numbers.js';
-import type { Client } from '../../server/clients/client.js';
+import { isWord, toUpperAscii } from '../../base/resp/ascii.js';
+import { parseSafeInteger } from '../../base/resp/numbers.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import { PERIOD_NAMES } from '../periods.js';
 import type { CrashMoment, Sentinel } from '../sentinel.js';
 import { subcommand, type SubcommandGroup } from './subcommand.js';

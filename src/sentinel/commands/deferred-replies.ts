@@ -4,8 +4,8 @@
  * A candidate sends the vote requests for many masters over one connection. If each blocked the connection until its vote is
  * on disk, each would need a write of its own.
  */
-import { pushAll } from '../../platform/arrays.js';
-import type { Client } from '../../server/clients/client.js';
+import { pushAll } from '../../base/platform/arrays.js';
+import type { Client } from '../../engine/server/clients/client.js';
 
 interface Deferred {
   /** The client's output between the previous deferred reply and this one. */

@@ -1,10 +1,10 @@
 /** SENTINEL CONFIG GET and SET: the settings of the sentinel as a whole. */
-import type { ServerConfig } from '../../config/server-config.js';
-import { isWord } from '../../resp/ascii.js';
-import { matchesGlob } from '../../resp/glob.js';
-import { parseSafeInteger } from '../../resp/numbers.js';
-import type { Client } from '../../server/clients/client.js';
-import type { CommandHandler } from '../../server/dispatch/command.js';
+import type { ServerConfig } from '../../base/config/server-config.js';
+import { isWord } from '../../base/resp/ascii.js';
+import { matchesGlob } from '../../base/resp/glob.js';
+import { parseSafeInteger } from '../../base/resp/numbers.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { CommandHandler } from '../../engine/server/dispatch/command.js';
 import type { SentinelOptions } from '../configuration/configuration.js';
 import { okWhenSaved, subcommand, type SubcommandGroup } from './subcommand.js';
 

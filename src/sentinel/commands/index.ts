@@ -1,8 +1,8 @@
 /** The commands that only a sentinel has: SENTINEL with its subcommands, and its own PUBLISH and ROLE. */
-import { writeHelp } from '../../commands/help.js';
-import type { Client } from '../../server/clients/client.js';
-import type { CommandSpec } from '../../server/dispatch/command.js';
-import { HELLO_CHANNEL } from '../../server/hello-channel.js';
+import { writeHelp } from '../../engine/commands/help.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { CommandSpec } from '../../engine/server/dispatch/command.js';
+import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
 import type { Sentinel } from '../sentinel.js';
 import { debuggingSubcommands } from './debugging.js';
 import { failoverSubcommands } from './failover.js';

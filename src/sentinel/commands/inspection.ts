@@ -1,9 +1,9 @@
 /** Subcommands that only show state. */
-import { answerWithChecks } from '../../commands/failover-checks.js';
-import { writeHistory } from '../../commands/failover-history.js';
+import { answerWithChecks } from '../../engine/commands/failover-checks.js';
+import { writeHistory } from '../../engine/commands/failover-history.js';
 import { formatTerm } from '../../failover/durable/term.js';
 import { describeRefusal, type Ranking } from '../../failover/replica-ranking.js';
-import type { Client } from '../../server/clients/client.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import { describeOutlook, type DurableOutlook } from '../failover/durable-outlook.js';
 import { trialsFor } from '../failover/rehearsal.js';
 import { announcedHost } from '../instances/address.js';

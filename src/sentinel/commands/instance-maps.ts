@@ -1,8 +1,8 @@
 /** The maps of SENTINEL MASTER, REPLICAS and SENTINELS, with Redis's names and order of fields. */
 import type { Leadership } from '../../failover/leadership.js';
 import { NO_EPOCH } from '../../failover/epoch.js';
-import { pushAll } from '../../platform/arrays.js';
-import type { ReplySink } from '../../resp/reply-sink.js';
+import { pushAll } from '../../base/platform/arrays.js';
+import type { ReplySink } from '../../base/resp/reply-sink.js';
 import { MASTER_SETTINGS } from '../configuration/master-settings.js';
 import type { WatchedInstance } from '../instances/instance.js';
 import type { MonitoredMaster } from '../instances/master.js';

@@ -1,7 +1,7 @@
 /** Subcommands that change which masters are monitored, and their settings. */
-import { textFromBytes } from '../../resp/ascii.js';
-import { parseSafeInteger } from '../../resp/numbers.js';
-import type { Client } from '../../server/clients/client.js';
+import { textFromBytes } from '../../base/resp/ascii.js';
+import { parseSafeInteger } from '../../base/resp/numbers.js';
+import type { Client } from '../../engine/server/clients/client.js';
 import { addressOf, isAddress, type InstanceAddress } from '../instances/address.js';
 import { applySettings, defaultMasterSettings, type SetContext } from '../configuration/master-settings.js';
 import type { MonitoredMaster } from '../instances/master.js';

@@ -1,6 +1,6 @@
 /** Functions for all subcommands of SENTINEL: their declaration, finding a master, delayed replies. */
-import type { Client } from '../../server/clients/client.js';
-import type { CommandHandler, CommandSpec } from '../../server/dispatch/command.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { CommandHandler, CommandSpec } from '../../engine/server/dispatch/command.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Sentinel } from '../sentinel.js';
 

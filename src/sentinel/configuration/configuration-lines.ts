@@ -1,9 +1,9 @@
 /**
  * Makes the `sentinel ...` lines of a configuration file. Words with special characters are quoted.
  */
-import type { RewriteLine } from '../../config/directive.js';
-import type { OptionLines } from '../../config/rewriter.js';
-import { asWord } from '../../resp/ascii.js';
+import type { RewriteLine } from '../../base/config/directive.js';
+import type { OptionLines } from '../../base/config/rewriter.js';
+import { asWord } from '../../base/resp/ascii.js';
 import { defaultOptions, type MasterConfiguration, type SentinelConfiguration } from './configuration.js';
 import { MASTER_SETTINGS, RENAMED_COMMANDS } from './master-settings.js';
 

@@ -8,9 +8,9 @@
  * published events (event-publisher.ts) and the votes in replies (down-queries.ts). The store compares the content of the
  * message with the content of the file. So a message waits even if the code that changed the state did not ask for a write.
  */
-import type { ConfigWriter } from '../../config/config-writer.js';
-import type { Logger } from '../../log/logger.js';
-import type { Timers } from '../../platform/platform.js';
+import type { ConfigWriter } from '../../base/config/config-writer.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { Timers } from '../../base/platform/platform.js';
 import { holds, NOTHING, type Disclosure, type PersistentState } from './persistent-state.js';
 
 /** Receives whether the state at the time of the request, or a later one, is on disk. */

@@ -4,11 +4,11 @@
  * The running state gives the same value when the file is written (configuration-lines.ts). The order of the lines does
  * not matter, because they are read in three passes: global settings, monitored masters, all others.
  */
-import { ConfigFileError, type ConfigLine } from '../../config/errors.js';
+import { ConfigFileError, type ConfigLine } from '../../base/config/errors.js';
 import { NO_EPOCH, type Epoch } from '../../failover/epoch.js';
 import { toNodeId, type NodeId } from '../../failover/identity.js';
-import { isNumericAddress } from '../../platform/numeric-address.js';
-import { isWord, toLowerAscii } from '../../resp/ascii.js';
+import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import type { Periods } from '../periods.js';
 import { readEpoch, readInteger, readYesOrNo, Refusal } from './line-values.js';
 import {

@@ -1,6 +1,6 @@
 /** Reads the values in the `sentinel ...` lines of a configuration file. */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
-import { isWord } from '../../resp/ascii.js';
+import { isWord } from '../../base/resp/ascii.js';
 
 /** Why a line is refused. configuration.ts adds the place of the line. */
 export class Refusal extends Error {}

@@ -2,8 +2,8 @@
  * The settings of a monitored master, in one table. The reader and the writer of the configuration file, SENTINEL SET,
  * SENTINEL MASTER and the defaults use it, so a new setting needs a field and a row.
  */
-import { isWord, toLowerAscii } from '../../resp/ascii.js';
-import { parseSafeInteger } from '../../resp/numbers.js';
+import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
+import { parseSafeInteger } from '../../base/resp/numbers.js';
 import { defaultPeriods, type Periods } from '../periods.js';
 import { readInteger, readMilliseconds, readYesOrNo, Refusal } from './line-values.js';
 

@@ -6,9 +6,9 @@
  */
 import { CommandLink } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import { fileTrial } from '../../commands/failover-checks.js';
+import { fileTrial } from '../../engine/commands/failover-checks.js';
 import { PASSED, type CheckResult, type Trial } from '../../failover/checks.js';
-import { toLowerAscii } from '../../resp/ascii.js';
+import { toLowerAscii } from '../../base/resp/ascii.js';
 import { joinHostPort } from '../instances/address.js';
 import { serverAuth } from '../instances/links.js';
 import type { MonitoredMaster } from '../instances/master.js';

@@ -6,7 +6,7 @@
  */
 import { ReplyError } from '../../client/reply.js';
 import type { Epoch } from '../../failover/epoch.js';
-import { HELLO_CHANNEL } from '../../server/hello-channel.js';
+import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
 import { NOTHING } from '../configuration/persistent-state.js';
 import { GROUP_CHANGED } from '../hello.js';
 import type { MonitoredMaster } from '../instances/master.js';

@@ -12,12 +12,12 @@ import { ReplyError, type Reply } from '../../client/reply.js';
 import type { PeerRole } from '../../failover/identity.js';
 import { RefusedConnections } from '../../failover/refused-connections.js';
 import { Suspicion } from '../../failover/suspicion.js';
-import type { Logger } from '../../log/logger.js';
-import type { Network, Timers } from '../../platform/platform.js';
-import { isConnectionRefused } from '../../platform/system-errors.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { Network, Timers } from '../../base/platform/platform.js';
+import { isConnectionRefused } from '../../base/platform/system-errors.js';
 import { joinHostPort, type InstanceAddress } from './address.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
-import { HELLO_CHANNEL } from '../../server/hello-channel.js';
+import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
 import { PING_GAP_PER_MASTER_MS, pingGapMs, serverHelloGapMs, type Periods } from '../periods.js';
 import { FollowedAddress, type NameParts } from './followed-address.js';
 

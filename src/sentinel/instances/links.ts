@@ -1,6 +1,6 @@
 /** Makes links to instances, with their credentials. Peers of several masters share one link. */
 import type { NodeId } from '../../failover/identity.js';
-import { toLowerAscii } from '../../resp/ascii.js';
+import { toLowerAscii } from '../../base/resp/ascii.js';
 import { sameAddress, type InstanceAddress } from './address.js';
 import type { MasterSettings } from '../configuration/master-settings.js';
 import { InstanceLink, type LinkParts } from './instance-link.js';

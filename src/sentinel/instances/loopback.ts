@@ -1,5 +1,5 @@
 /** A loopback address leads to another server on each machine, so a sentinel must not give one to a remote replica. */
-import { leadsToOwnMachine } from '../../platform/numeric-address.js';
+import { leadsToOwnMachine } from '../../base/platform/numeric-address.js';
 import type { InstanceAddress } from './address.js';
 import type { Instance } from './instance.js';
 

@@ -1,8 +1,8 @@
 /** A replica of a monitored master. */
 import type { Testimony } from '../../failover/early-suspicion.js';
 import type { DurableData, ReplicaFacts } from '../../failover/replica-ranking.js';
-import { leadsToOwnMachine } from '../../platform/numeric-address.js';
-import { toLowerAscii } from '../../resp/ascii.js';
+import { leadsToOwnMachine } from '../../base/platform/numeric-address.js';
+import { toLowerAscii } from '../../base/resp/ascii.js';
 import { replicationIdsOf } from './group-lineage.js';
 import { addressOf, isAddress, joinHostPort, type InstanceAddress } from './address.js';
 import type { InfoReport } from './info-report.js';

@@ -1,5 +1,5 @@
 /** Three members of `vedette serve`, with the connections that send load through the proxy of the first one. */
-import { ReservedPorts } from '../../../dist/topologies/ports/reserved-ports.js';
+import { ReservedPorts } from '../../../dist/apps/topologies/ports/reserved-ports.js';
 import { ServedMembers } from '../../support/served-members.mjs';
 import { MeasuredServer } from '../commands/harness/measured-server.mjs';
 import { Connection } from '../support/connection.mjs';

@@ -6,8 +6,8 @@
  *   bare-node.mjs master|proxy PORT NEXT_PORT
  */
 import { openSync, writeSync } from 'node:fs';
-import { NO_OWNER_YET } from '../../../dist/platform/node/connection.js';
-import { NodeNetwork } from '../../../dist/platform/node/network.js';
+import { NO_OWNER_YET } from '../../../dist/base/platform/node/connection.js';
+import { NodeNetwork } from '../../../dist/base/platform/node/network.js';
 
 const [role, port, nextPort] = process.argv.slice(2);
 const [ASTERISK, WORDS_OF_SET] = Buffer.from('*5');

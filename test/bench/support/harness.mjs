@@ -2,9 +2,9 @@
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { parseArgs, promisify } from 'node:util';
-import { createNodePlatform } from '../../../dist/platform/node/index.js';
-import { MemberPool } from '../../../dist/topologies/member-pool.js';
-import { waitUntil } from '../../../dist/topologies/wait.js';
+import { createNodePlatform } from '../../../dist/base/platform/node/index.js';
+import { MemberPool } from '../../../dist/apps/topologies/member-pool.js';
+import { waitUntil } from '../../../dist/apps/topologies/wait.js';
 
 export const platform = createNodePlatform();
 export const run = (program, ...args) => promisify(execFile)(program, args.map(String), { maxBuffer: 1e9 });

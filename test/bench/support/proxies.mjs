@@ -1,6 +1,6 @@
 /** Starts a proxy in front of a group, as a member of a pool. */
 import { writeFileSync } from 'node:fs';
-import { executablePath } from '../../../dist/topologies/programs.js';
+import { executablePath } from '../../../dist/apps/topologies/programs.js';
 import { until } from './harness.mjs';
 
 /** Starts the program that `commandAt` returns for a free port, and resolves when it answers. */

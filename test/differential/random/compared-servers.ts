@@ -3,8 +3,8 @@
  * replies and equal datasets.
  */
 import { expect } from 'vitest';
-import { VirtualWorld } from '../../../src/platform/virtual/index.js';
-import { Scripting } from '../../../src/scripting/scripting.js';
+import { VirtualWorld } from '../../../src/base/platform/virtual/index.js';
+import { Scripting } from '../../../src/engine/scripting/scripting.js';
 import { DATASET_REQUEST, datasetOf } from '../../support/dataset.js';
 import { oracleProgram, type Oracle } from '../../support/oracles.js';
 import { parseReply, type TestReply } from '../../support/resp.js';

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { idIn } from '../../../src/backup/format/names.js';
+import { idIn } from '../../../src/operations/backup/format/names.js';
 import { codeBlocks, GuideProject } from '../../support/documentation.js';
 import { freeMemberPort } from '../../support/ports.js';
 import { needs } from '../../support/programs.js';

@@ -4,12 +4,12 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { inParallel } from '../../../src/platform/in-parallel.js';
-import { openPlace, readWhole, type Place } from '../../../src/backup/place.js';
-import { createNodePlatform } from '../../../src/platform/node/index.js';
-import * as sdk from '../../../src/platform/node/storage/aws-sdk.js';
-import { withStorage } from '../../../src/platform/node/storage/index.js';
-import { clientsFor } from '../../../src/platform/node/storage/s3-settings.js';
+import { inParallel } from '../../../src/base/platform/in-parallel.js';
+import { openPlace, readWhole, type Place } from '../../../src/operations/backup/place.js';
+import { createNodePlatform } from '../../../src/base/platform/node/index.js';
+import * as sdk from '../../../src/base/platform/node/storage/aws-sdk.js';
+import { withStorage } from '../../../src/base/platform/node/storage/index.js';
+import { clientsFor } from '../../../src/base/platform/node/storage/s3-settings.js';
 import { BUCKET, Minio } from '../../support/minio.js';
 import { needs } from '../../support/programs.js';
 

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Status } from '../../../src/monitoring/model/status.js';
+import type { Status } from '../../../src/operations/monitoring/model/status.js';
 import { freeMemberPort } from '../../support/ports.js';
 import { OUR_CLI } from '../../support/running-server.js';
 import { ServedMembers } from '../../support/served-members.mjs';

@@ -4,10 +4,10 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { EntryScanner } from '../../../src/persistence/rdb/entry-scanner.js';
-import { keySlot } from '../../../src/resp/key-slot.js';
-import type { Member } from '../../../src/topologies/member.js';
-import type { Engine } from '../../../src/topologies/programs.js';
+import { EntryScanner } from '../../../src/engine/persistence/rdb/entry-scanner.js';
+import { keySlot } from '../../../src/base/resp/key-slot.js';
+import type { Member } from '../../../src/apps/topologies/member.js';
+import type { Engine } from '../../../src/apps/topologies/programs.js';
 import { oracleEngine } from '../../support/oracles.js';
 import { idOf, RealCluster } from '../../support/real-cluster.js';
 import { digest, follow, RealServers, settle, until } from '../../support/real-servers.js';

@@ -8,8 +8,8 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
-import { makeLocalCertificates } from '../../../dist/platform/node/certificates/local-certificates.js';
-import { createNodePlatform } from '../../../dist/platform/node/index.js';
+import { makeLocalCertificates } from '../../../dist/base/platform/node/certificates/local-certificates.js';
+import { createNodePlatform } from '../../../dist/base/platform/node/index.js';
 
 const SERVER = fileURLToPath(new URL('../../../bin/vedette-server', import.meta.url));
 const HOST = '127.0.0.1';

@@ -1,7 +1,7 @@
 /** Readers that are blocked in XREAD behind the proxy miss no entry when real processes fail. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform, startSentinelTopology } from '../../../src/index.js';
-import { startSentinelTopology as startMembers } from '../../../src/topologies/sentinel-topology.js';
+import { startSentinelTopology as startMembers } from '../../../src/apps/topologies/sentinel-topology.js';
 import { oracleEngine, ORACLES } from '../../support/oracles.js';
 import { needs } from '../../support/programs.js';
 import { RawClient } from '../../support/raw-client.js';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { startProxyOn } from '../../../src/embedding/start-proxy.js';
+import { startProxyOn } from '../../../src/apps/embedding/start-proxy.js';
 import {
   createNodePlatform,
   startProxy,

@@ -11,7 +11,7 @@ import { createNodePlatform, startProxy, startSentinelTopology } from '../../../
 import {
   startSentinelTopology as startMembers,
   type SentinelTopology,
-} from '../../../src/topologies/sentinel-topology.js';
+} from '../../../src/apps/topologies/sentinel-topology.js';
 import { exampleOf, GuideProject, shellBlocks } from '../../support/documentation.js';
 import { freePort, freePorts } from '../../support/ports.js';
 import { needs } from '../../support/programs.js';

@@ -1,7 +1,7 @@
 /** Deliberate faults after which the bare servers of a durable group do not get over a burst of faults. */
 import { CatchUp } from '../../../src/failover/durable/catch-up.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
-import { SeededRandom } from '../../../src/platform/virtual/index.js';
+import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
 import { BareGroup } from '../../support/bare-group.js';
 import type { Burst } from '../bursts/plans.js';
 import { BurstRun } from '../bursts/run.js';

@@ -23,11 +23,11 @@ import {
   SECOND_COPY_LOST,
   STRANGER_JOINS,
   VOTER_STAYS_WITH_MASTER,
-} from '../../../src/simulator/scenarios/durable-scenarios.js';
+} from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
 import {
   replicasAtOneAddress,
   unwritableGroupFile,
-} from '../../../src/simulator/scenarios/operator-scenarios.js';
+} from '../../../src/apps/simulator/scenarios/operator-scenarios.js';
 import { patchAnswer, patchFacts, takeRecoveringForWhole } from './durable-patches.js';
 import { testMutations } from './mutation.js';
 import { patch } from './patch.js';

@@ -6,7 +6,7 @@ import { Agreement } from '../../../src/failover/agreement.js';
 import { Election } from '../../../src/failover/election.js';
 import { Leadership } from '../../../src/failover/leadership.js';
 import { VoteLedger } from '../../../src/failover/vote-ledger.js';
-import { FileSystem } from '../../../src/platform/virtual/disk/file-system.js';
+import { FileSystem } from '../../../src/base/platform/virtual/disk/file-system.js';
 import { GroupLineage } from '../../../src/sentinel/instances/group-lineage.js';
 import { ConfigurationStore } from '../../../src/sentinel/configuration/configuration-store.js';
 import {
@@ -15,8 +15,8 @@ import {
   REPLICA_MOVES,
   sentinelScenario,
   otherGroupScenario,
-} from '../../../src/simulator/scenarios/scenarios.js';
-import type { Plan } from '../../../src/simulator/plan/plan.js';
+} from '../../../src/apps/simulator/scenarios/scenarios.js';
+import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
 import { testMutations } from './mutation.js';
 import { patch } from './patch.js';
 

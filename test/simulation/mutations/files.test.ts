@@ -1,23 +1,23 @@
 /** Deliberate faults in the handling of files and of snapshots that a replica cannot load. */
 import { Eligibility } from '../../../src/cluster/eligibility.js';
-import { Rewrites } from '../../../src/persistence/aof/rewrites.js';
-import { DatasetLoss } from '../../../src/persistence/dataset-loss.js';
+import { Rewrites } from '../../../src/engine/persistence/aof/rewrites.js';
+import { DatasetLoss } from '../../../src/engine/persistence/dataset-loss.js';
 import {
   TemporaryFile,
   TemporaryFiles,
   type TemporaryKind,
-} from '../../../src/persistence/temporary-files.js';
-import type { Disk } from '../../../src/platform/platform.js';
-import { encodeCommands } from '../../../src/resp/command-writer.js';
-import type { Server } from '../../../src/server/server.js';
-import { SNAPSHOTTING } from '../../../src/simulator/faults/fault.js';
-import type { Plan } from '../../../src/simulator/plan/plan.js';
+} from '../../../src/engine/persistence/temporary-files.js';
+import type { Disk } from '../../../src/base/platform/platform.js';
+import { encodeCommands } from '../../../src/base/resp/command-writer.js';
+import type { Server } from '../../../src/engine/server/server.js';
+import { SNAPSHOTTING } from '../../../src/apps/simulator/faults/fault.js';
+import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
 import {
   at,
   clusterScenario,
   replicationScenario,
   sentinelScenario,
-} from '../../../src/simulator/scenarios/scenarios.js';
+} from '../../../src/apps/simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, type Patch } from './patch.js';
 

@@ -1,10 +1,10 @@
 /** Deliberate faults in the ledger and in the order of changes. Drawn runs are too short for these, so other checks find them. */
 import fc from 'fast-check';
-import { ChangeLog } from '../../../src/administration/change-log.js';
-import { ChangeQueue } from '../../../src/serve/access/change-queue.js';
-import { ConfigFiles } from '../../../src/serve/access/config-files.js';
-import { Ledger } from '../../../src/serve/access/ledger.js';
-import { PASSWORD } from '../../../src/simulator/serve/served-world.js';
+import { ChangeLog } from '../../../src/instance/administration/change-log.js';
+import { ChangeQueue } from '../../../src/member/access/change-queue.js';
+import { ConfigFiles } from '../../../src/member/access/config-files.js';
+import { Ledger } from '../../../src/member/access/ledger.js';
+import { PASSWORD } from '../../../src/apps/simulator/serve/served-world.js';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { configFollowsModel, ledgersConverge } from '../../support/ledgers.js';
 import { formed, LIMIT_MS, THREE } from '../../support/served-calls.js';

@@ -2,19 +2,19 @@
 import { ShardMap } from '../../../src/proxy/cluster/map/shard-map.js';
 import { MessageOrder } from '../../../src/proxy/cluster/messages/message-order.js';
 import { MessagePlace } from '../../../src/proxy/messages/message-place.js';
-import { Listeners } from '../../../src/sessions/messages/listeners.js';
-import { MessageBacklog } from '../../../src/sessions/messages/message-backlog.js';
-import { MessageKeeper } from '../../../src/sessions/messages/message-keeper.js';
-import type { Fault } from '../../../src/simulator/faults/fault.js';
-import { PROXY } from '../../../src/simulator/plan/server-names.js';
-import { ALL_STEPS } from '../../../src/simulator/run/slot-move.js';
-import { asDurable } from '../../../src/simulator/scenarios/durable-scenarios.js';
+import { Listeners } from '../../../src/instance/sessions/messages/listeners.js';
+import { MessageBacklog } from '../../../src/instance/sessions/messages/message-backlog.js';
+import { MessageKeeper } from '../../../src/instance/sessions/messages/message-keeper.js';
+import type { Fault } from '../../../src/apps/simulator/faults/fault.js';
+import { PROXY } from '../../../src/apps/simulator/plan/server-names.js';
+import { ALL_STEPS } from '../../../src/apps/simulator/run/slot-move.js';
+import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
 import {
   at,
   clusterScenario,
   MOVED_SLOT,
   sentinelScenario,
-} from '../../../src/simulator/scenarios/scenarios.js';
+} from '../../../src/apps/simulator/scenarios/scenarios.js';
 import { testMutations, type Mutation } from './mutation.js';
 import { patch, type Patch } from './patch.js';
 

@@ -1,11 +1,11 @@
 /** Deliberate faults after which a group that could serve does not. */
 import { PassedOverCampaign } from '../../../src/failover/durable/policies/directed.js';
-import { LogStall } from '../../../src/server/log-stall.js';
+import { LogStall } from '../../../src/engine/server/log-stall.js';
 import {
   masterDiskHangs,
   masterFollowsEmptyReplica,
   shardMasterDiskHangs,
-} from '../../../src/simulator/scenarios/operator-scenarios.js';
+} from '../../../src/apps/simulator/scenarios/operator-scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, type Patch } from './patch.js';
 

@@ -1,14 +1,14 @@
 /** Deliberate faults in replication, snapshots and the log. */
-import { AppendLog } from '../../../src/persistence/aof/append-log.js';
-import { CommandBuffer } from '../../../src/persistence/aof/command-buffer.js';
-import { KeyspaceLoader } from '../../../src/persistence/loading/keyspace-loader.js';
-import { SnapshotWalk } from '../../../src/persistence/snapshot/snapshot-walk.js';
-import { FileSystem } from '../../../src/platform/virtual/disk/file-system.js';
+import { AppendLog } from '../../../src/engine/persistence/aof/append-log.js';
+import { CommandBuffer } from '../../../src/engine/persistence/aof/command-buffer.js';
+import { KeyspaceLoader } from '../../../src/engine/persistence/loading/keyspace-loader.js';
+import { SnapshotWalk } from '../../../src/engine/persistence/snapshot/snapshot-walk.js';
+import { FileSystem } from '../../../src/base/platform/virtual/disk/file-system.js';
 import { History } from '../../../src/replication/history.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
-import { Dispatcher } from '../../../src/server/dispatch/dispatcher.js';
-import { at, replicationScenario } from '../../../src/simulator/scenarios/scenarios.js';
-import type { Plan } from '../../../src/simulator/plan/plan.js';
+import { Dispatcher } from '../../../src/engine/server/dispatch/dispatcher.js';
+import { at, replicationScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
 import { testMutations } from './mutation.js';
 import { all, patch } from './patch.js';
 

@@ -2,10 +2,10 @@
 import { CommandSequence } from '../../../src/proxy/links/command-sequence.js';
 import { Sender } from '../../../src/proxy/links/sender.js';
 import { ProxySession } from '../../../src/proxy/sessions/proxy-session.js';
-import { NO_TAG } from '../../../src/resp/reply-tags.js';
-import { ReplyTagger } from '../../../src/sessions/reply-tagger.js';
-import { drawDurablePlan } from '../../../src/simulator/plan/draw-durable-plan.js';
-import { withOperator } from '../../../src/simulator/plan/families/index.js';
+import { NO_TAG } from '../../../src/base/resp/reply-tags.js';
+import { ReplyTagger } from '../../../src/instance/sessions/reply-tagger.js';
+import { drawDurablePlan } from '../../../src/apps/simulator/plan/draw-durable-plan.js';
+import { withOperator } from '../../../src/apps/simulator/plan/families/index.js';
 import { testMutations } from './mutation.js';
 import { all, patch, type Patch } from './patch.js';
 

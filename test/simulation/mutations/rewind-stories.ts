@@ -1,5 +1,5 @@
 /** Faults at exact steps of going back, on bare servers. A story returns the rule that it finds broken, or null. */
-import { encodeCommands } from '../../../src/resp/command-writer.js';
+import { encodeCommands } from '../../../src/base/resp/command-writer.js';
 import { DEAD_WRITE, PartedGroup } from '../../support/parted-group.js';
 
 export type Story = () => string | null;

@@ -1,15 +1,15 @@
 /** Deliberate faults in the way that a copy goes back to the point where the histories part. */
 import { HistoryOffer } from '../../../src/failover/durable/history-offer.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
-import { LogSearch } from '../../../src/persistence/aof/log-search.js';
-import { LogTail } from '../../../src/persistence/aof/log-tail.js';
+import { LogSearch } from '../../../src/engine/persistence/aof/log-search.js';
+import { LogTail } from '../../../src/engine/persistence/aof/log-tail.js';
 import { Rewind } from '../../../src/replication/rewind/rewind.js';
 import { StartInquiry } from '../../../src/replication/rewind/start-inquiry.js';
-import { Sessions } from '../../../src/sessions/sessions.js';
-import { DECIDERS, REPLICAS } from '../../../src/simulator/faults/fault.js';
-import type { Plan } from '../../../src/simulator/plan/plan.js';
-import { asDurable } from '../../../src/simulator/scenarios/durable-scenarios.js';
-import { at, sentinelScenario } from '../../../src/simulator/scenarios/scenarios.js';
+import { Sessions } from '../../../src/instance/sessions/sessions.js';
+import { DECIDERS, REPLICAS } from '../../../src/apps/simulator/faults/fault.js';
+import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
+import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
+import { at, sentinelScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
 import { testMutations, testMutationsWith } from './mutation.js';
 import { all, patch, wrapGetter } from './patch.js';
 import * as stories from './rewind-stories.js';

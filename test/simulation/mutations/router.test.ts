@@ -1,12 +1,12 @@
 /** Deliberate faults in the way on which a proxy sends commands to the shards of a cluster. */
 import { Lane } from '../../../src/proxy/cluster/lanes/lane.js';
 import { Dispatcher } from '../../../src/proxy/cluster/order/dispatcher.js';
-import { encodeCommand } from '../../../src/resp/command-writer.js';
-import type { Fault } from '../../../src/simulator/faults/fault.js';
-import { PROXY } from '../../../src/simulator/plan/server-names.js';
-import { ALL_STEPS } from '../../../src/simulator/run/slot-move.js';
-import { asDurable } from '../../../src/simulator/scenarios/durable-scenarios.js';
-import { at, clusterScenario, MOVED_SLOT } from '../../../src/simulator/scenarios/scenarios.js';
+import { encodeCommand } from '../../../src/base/resp/command-writer.js';
+import type { Fault } from '../../../src/apps/simulator/faults/fault.js';
+import { PROXY } from '../../../src/apps/simulator/plan/server-names.js';
+import { ALL_STEPS } from '../../../src/apps/simulator/run/slot-move.js';
+import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
+import { at, clusterScenario, MOVED_SLOT } from '../../../src/apps/simulator/scenarios/scenarios.js';
 import { testMutations, type Mutation } from './mutation.js';
 import { patch, patchGetter } from './patch.js';
 

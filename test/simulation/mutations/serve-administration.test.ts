@@ -1,15 +1,15 @@
 /** Deliberate faults in the way that `vedette serve` keeps users and settings, and meets the mistakes of operators and clients. */
-import { NO_CHANGES } from '../../../src/administration/changes.js';
-import { ReplicaInquiry } from '../../../src/administration/replica-inquiry.js';
-import { Commit } from '../../../src/serve/access/commit.js';
-import { LedgerFile } from '../../../src/serve/access/ledger-file.js';
-import { Ledger } from '../../../src/serve/access/ledger.js';
-import { Admitter } from '../../../src/serve/copies/admitter.js';
-import { StallWatch } from '../../../src/server/dispatch/stall-watch.js';
-import type { Fault } from '../../../src/simulator/faults/fault.js';
-import type { ServedPlan } from '../../../src/simulator/plan/plan.js';
-import { at } from '../../../src/simulator/scenarios/scenarios.js';
-import { servedScenario } from '../../../src/simulator/scenarios/served-scenarios.js';
+import { NO_CHANGES } from '../../../src/instance/administration/changes.js';
+import { ReplicaInquiry } from '../../../src/instance/administration/replica-inquiry.js';
+import { Commit } from '../../../src/member/access/commit.js';
+import { LedgerFile } from '../../../src/member/access/ledger-file.js';
+import { Ledger } from '../../../src/member/access/ledger.js';
+import { Admitter } from '../../../src/member/admission/admitter.js';
+import { StallWatch } from '../../../src/engine/server/dispatch/stall-watch.js';
+import type { Fault } from '../../../src/apps/simulator/faults/fault.js';
+import type { ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
+import { at } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
 import { all, patch } from './patch.js';
 import { withProcedure } from './served-plans.js';

@@ -3,18 +3,18 @@ import { expect, test } from 'vitest';
 import type { MembershipFacts, Voters } from '../../../src/failover/durable/membership-change.js';
 import { VOTER_POLICY } from '../../../src/failover/durable/policies/voters.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
-import { Departure } from '../../../src/serve/keepers/departure.js';
-import { GroupKeeper } from '../../../src/serve/keepers/group-keeper.js';
-import type { KeeperContext } from '../../../src/serve/keepers/keeper.js';
-import { Peers } from '../../../src/serve/peers/peers.js';
-import { Announcer } from '../../../src/serve/sentinel-port/announcer.js';
-import type { ServedPlan } from '../../../src/simulator/plan/plan.js';
-import { at } from '../../../src/simulator/scenarios/scenarios.js';
+import { Departure } from '../../../src/member/controllers/departure.js';
+import { GroupKeeper } from '../../../src/member/controllers/group-controller.js';
+import type { KeeperContext } from '../../../src/member/controllers/controller.js';
+import { Peers } from '../../../src/member/peers/peers.js';
+import { Announcer } from '../../../src/member/sentinel-port/announcer.js';
+import type { ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
+import { at } from '../../../src/apps/simulator/scenarios/scenarios.js';
 import {
   servedScenario,
   slowReplacementInCluster,
   witnessChange,
-} from '../../../src/simulator/scenarios/served-scenarios.js';
+} from '../../../src/apps/simulator/scenarios/served-scenarios.js';
 import { simulate, testMutations } from './mutation.js';
 import { all, patch, wrapGetter, type Patch } from './patch.js';
 import { withProcedure } from './served-plans.js';

@@ -1,9 +1,9 @@
 /** Deliberate faults in the way that `vedette serve` tells a busy server from a dead one. */
 import { BusyPeers } from '../../../src/replication/group/busy-peers.js';
-import { QuarantineList } from '../../../src/serve/parts/quarantine-list.js';
-import { DEFAULT_DOWN_AFTER_MS } from '../../../src/serve/times.js';
-import { RunQueue } from '../../../src/server/dispatch/run-queue.js';
-import { StallWatch } from '../../../src/server/dispatch/stall-watch.js';
+import { QuarantineList } from '../../../src/member/components/quarantine-list.js';
+import { DEFAULT_DOWN_AFTER_MS } from '../../../src/member/times.js';
+import { RunQueue } from '../../../src/engine/server/dispatch/run-queue.js';
+import { StallWatch } from '../../../src/engine/server/dispatch/stall-watch.js';
 import { testMutations } from './mutation.js';
 import { patch } from './patch.js';
 import { withProcedure } from './served-plans.js';

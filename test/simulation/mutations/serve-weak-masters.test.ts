@@ -1,5 +1,5 @@
 /** A deliberate fault in the hand-over of a weak master. */
-import { FitnessKeeper } from '../../../src/serve/fitness/fitness-keeper.js';
+import { FitnessKeeper } from '../../../src/member/fitness/fitness-controller.js';
 import { testMutations } from './mutation.js';
 import { wrapGetter } from './patch.js';
 import { withProcedure } from './served-plans.js';

@@ -1,16 +1,16 @@
 /** Deliberate faults in the sessions that a master keeps for a proxy. */
-import type { Client } from '../../../src/server/clients/client.js';
-import { SharedLinks } from '../../../src/server/clients/shared-links.js';
-import type { Server } from '../../../src/server/server.js';
-import { Recorder } from '../../../src/sessions/recorder.js';
-import { Sessions } from '../../../src/sessions/sessions.js';
-import { MASTER, type Fault } from '../../../src/simulator/faults/fault.js';
-import type { Plan } from '../../../src/simulator/plan/plan.js';
-import { PROXY } from '../../../src/simulator/plan/server-names.js';
-import { asDurable } from '../../../src/simulator/scenarios/durable-scenarios.js';
-import { at, sentinelScenario } from '../../../src/simulator/scenarios/scenarios.js';
-import type { Command } from '../../../src/server/dispatch/command.js';
-import type { Session } from '../../../src/sessions/session.js';
+import type { Client } from '../../../src/engine/server/clients/client.js';
+import { SharedLinks } from '../../../src/engine/server/clients/shared-links.js';
+import type { Server } from '../../../src/engine/server/server.js';
+import { Recorder } from '../../../src/instance/sessions/recorder.js';
+import { Sessions } from '../../../src/instance/sessions/sessions.js';
+import { MASTER, type Fault } from '../../../src/apps/simulator/faults/fault.js';
+import type { Plan } from '../../../src/apps/simulator/plan/plan.js';
+import { PROXY } from '../../../src/apps/simulator/plan/server-names.js';
+import { asDurable } from '../../../src/apps/simulator/scenarios/durable-scenarios.js';
+import { at, sentinelScenario } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import type { Command } from '../../../src/engine/server/dispatch/command.js';
+import type { Session } from '../../../src/instance/sessions/session.js';
 import { testMutations } from './mutation.js';
 import { all, patch } from './patch.js';
 

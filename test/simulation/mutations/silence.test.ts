@@ -1,13 +1,13 @@
 /** Deliberate faults in the way that members notice a silent machine. */
 import { Lease } from '../../../src/replication/group/lease.js';
 import { MasterSilence } from '../../../src/replication/group/master-silence.js';
-import { Witness } from '../../../src/serve/keepers/witness.js';
-import { Pulse } from '../../../src/serve/peers/pulse.js';
-import type { FaultDetail } from '../../../src/simulator/faults/fault.js';
-import { withServedOperator } from '../../../src/simulator/plan/families/index.js';
-import type { PlannedMembers, ServedPlan } from '../../../src/simulator/plan/plan.js';
-import { at } from '../../../src/simulator/scenarios/scenarios.js';
-import { servedScenario } from '../../../src/simulator/scenarios/served-scenarios.js';
+import { Witness } from '../../../src/member/controllers/witness.js';
+import { Pulse } from '../../../src/member/peers/pulse.js';
+import type { FaultDetail } from '../../../src/apps/simulator/faults/fault.js';
+import { withServedOperator } from '../../../src/apps/simulator/plan/families/index.js';
+import type { PlannedMembers, ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
+import { at } from '../../../src/apps/simulator/scenarios/scenarios.js';
+import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, patchGetter } from './patch.js';
 

@@ -5,11 +5,11 @@ import { EndedImports } from '../../../src/cluster/rules/ended-imports.js';
 import { SlotImports } from '../../../src/cluster/slot-migration/slot-imports.js';
 import { SlotStream } from '../../../src/cluster/slot-migration/slot-stream.js';
 import { WritePause } from '../../../src/cluster/slot-migration/write-pause.js';
-import { AbandonedLinks } from '../../../src/migration/abandoned-links.js';
-import { KeyTransfer } from '../../../src/migration/key-transfer.js';
-import { DetachedValue, TypeCode } from '../../../src/keyspace/value.js';
-import { setText } from '../../../src/value-types/string/string.js';
-import { DumpEncoder } from '../../../src/persistence/rdb/dump-payload.js';
+import { AbandonedLinks } from '../../../src/engine/key-transfer/abandoned-links.js';
+import { KeyTransfer } from '../../../src/engine/key-transfer/key-transfer.js';
+import { DetachedValue, TypeCode } from '../../../src/data/keyspace/value.js';
+import { setText } from '../../../src/data/value-types/string/string.js';
+import { DumpEncoder } from '../../../src/engine/persistence/rdb/dump-payload.js';
 import {
   at,
   clusterScenario,
@@ -19,7 +19,7 @@ import {
   REPLACED_TARGET,
   SLOW_MOVE,
   WHOLE_MOVE,
-} from '../../../src/simulator/scenarios/scenarios.js';
+} from '../../../src/apps/simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch } from './patch.js';
 

@@ -1,14 +1,14 @@
 /** A sentinel group or a cluster in virtual time, with an operator, a client, and `vedette status`. */
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
-import { assess } from '../../../src/monitoring/model/assess.js';
-import type { Status } from '../../../src/monitoring/model/status.js';
-import type { Served } from '../../../src/monitoring/reading/reading.js';
-import { DEFAULT_TIMEOUT_MS, Survey } from '../../../src/monitoring/reading/survey.js';
-import type { VirtualProcess } from '../../../src/platform/virtual/index.js';
+import { assess } from '../../../src/operations/monitoring/model/assess.js';
+import type { Status } from '../../../src/operations/monitoring/model/status.js';
+import type { Served } from '../../../src/operations/monitoring/reading/reading.js';
+import { DEFAULT_TIMEOUT_MS, Survey } from '../../../src/operations/monitoring/reading/survey.js';
+import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
-import { keySlot, SLOT_COUNT } from '../../../src/resp/key-slot.js';
-import { SimulatedWorld } from '../../../src/simulator/world/simulated-world.js';
+import { keySlot, SLOT_COUNT } from '../../../src/base/resp/key-slot.js';
+import { SimulatedWorld } from '../../../src/apps/simulator/world/simulated-world.js';
 
 export interface Layout {
   readonly mode: 'sentinel' | 'cluster';

@@ -1,6 +1,6 @@
 /** Draws a topology and its mistakes, asks for the verdict, writes, kills the master or its host, and compares. */
-import type { Status, Verdict } from '../../../src/monitoring/model/status.js';
-import { SeededRandom } from '../../../src/platform/virtual/index.js';
+import type { Status, Verdict } from '../../../src/operations/monitoring/model/status.js';
+import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
 import { Bench, TIMEOUT_MS, type Layout } from './bench.js';
 import { MISTAKES, OVERLOADS } from './mistakes.js';
 

@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import type { Reply } from '../../../src/client/reply.js';
-import { assess } from '../../../src/monitoring/model/assess.js';
-import type { Status } from '../../../src/monitoring/model/status.js';
-import { Survey } from '../../../src/monitoring/reading/survey.js';
-import { PASSWORD, ServedWorld } from '../../../src/simulator/serve/served-world.js';
-import { targetOfMembers } from '../../../src/tool/serve/member-target.js';
-import { makeHarmful } from '../../../src/simulator/faults/harmful-commands.js';
+import { assess } from '../../../src/operations/monitoring/model/assess.js';
+import type { Status } from '../../../src/operations/monitoring/model/status.js';
+import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
+import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { targetOfMembers } from '../../../src/apps/vedette/serve/member-target.js';
+import { makeHarmful } from '../../../src/apps/simulator/faults/harmful-commands.js';
 
 const HOSTS = ['a', 'b', 'c'];
 const WRITE_LIMIT_MS = 3000;

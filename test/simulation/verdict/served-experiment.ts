@@ -1,16 +1,19 @@
 /** Makes a mistake at members of `vedette serve`, asks for the status, writes, lets the master's machine fail, and compares. */
 import { credentialsFromText } from '../../../src/client/credentials.js';
-import { assess } from '../../../src/monitoring/model/assess.js';
-import type { Status } from '../../../src/monitoring/model/status.js';
-import type { Readings } from '../../../src/monitoring/reading/reading.js';
-import { Survey } from '../../../src/monitoring/reading/survey.js';
-import { shortName } from '../../../src/serve/model/member-list.js';
-import type { Report } from '../../../src/serve/model/report.js';
-import { CLIENT_MISTAKES, type ClientMistakeName } from '../../../src/simulator/serve/client-mistakes.js';
-import { MISTAKES, type MistakeName } from '../../../src/simulator/serve/mistakes.js';
-import { PASSWORD, type ServedWorld } from '../../../src/simulator/serve/served-world.js';
-import { targetOfMembers } from '../../../src/tool/serve/member-target.js';
-import { namesKnownTo } from '../../../src/tool/serve/roster.js';
+import { assess } from '../../../src/operations/monitoring/model/assess.js';
+import type { Status } from '../../../src/operations/monitoring/model/status.js';
+import type { Readings } from '../../../src/operations/monitoring/reading/reading.js';
+import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
+import { shortName } from '../../../src/member/model/member-list.js';
+import type { Report } from '../../../src/member/model/report.js';
+import {
+  CLIENT_MISTAKES,
+  type ClientMistakeName,
+} from '../../../src/apps/simulator/serve/client-mistakes.js';
+import { MISTAKES, type MistakeName } from '../../../src/apps/simulator/serve/mistakes.js';
+import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { targetOfMembers } from '../../../src/apps/vedette/serve/member-target.js';
+import { namesKnownTo } from '../../../src/apps/vedette/serve/roster.js';
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 /** Longer than a repair takes, and than a clone is taken for a restarted member. */

@@ -1,11 +1,11 @@
 /**
- * Checks the rules of ARCHITECTURE.md: dependencies point down, only src/platform accesses the machine,
+ * Checks the rules of ARCHITECTURE.md: dependencies point down, only src/base/platform accesses the machine,
  * server-side code has no promises, and the document names every folder.
  */
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join, relative, resolve, sep } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { folderOf, importProblem, layerOf } from '../../../scripts/source-layers.mjs';
+import { importProblem, layerOf, LAYERS } from '../../../scripts/source-layers.mjs';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const SOURCE = join(ROOT, 'src');
@@ -13,9 +13,9 @@ const SOURCE = join(ROOT, 'src');
 /**
  * The highest folder of a server. Its layer and all below use only calls and events, so that the simulator controls their order.
  */
-const TOP_OF_SERVER = 'launch';
+const TOP_OF_SERVER = 'instance';
 /** The platform has the machine's functions, the client's library offers promises, and a start may load modules. */
-const WITH_PROMISES = /^(platform\/|client\/|launch\/(launch|main)\.ts$)/;
+const WITH_PROMISES = /^(base\/platform\/|client\/|instance\/launch\/(launch|main)\.ts$)/;
 
 function sourceFiles(folder = SOURCE): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
@@ -34,8 +34,8 @@ const files = sourceFiles();
 
 describe('the source tree', () => {
   it('assigns every folder to a layer', () => {
-    const folders = new Set(files.map((file) => folderOf(file) ?? ''));
-    expect([...folders].filter((folder) => layerOf(folder) === -1)).toEqual([]);
+    for (const parent of Object.keys(LAYERS))
+      expect(readdirSync(join(ROOT, parent)).filter((name) => layerOf(parent, name) === -1)).toEqual([]);
   });
 
   it('has only dependencies that point down, and none out of the failover core', () => {
@@ -48,23 +48,23 @@ describe('the source tree', () => {
     expect(problems).toEqual([]);
   });
 
-  it('has layers inside serve/ too', () => {
+  it('has layers inside member/ too', () => {
     const problemOf = (file: string, specifier: string) =>
-      importProblem(join(SOURCE, 'serve', file), specifier);
+      importProblem(join(SOURCE, 'member', file), specifier);
     expect(problemOf('decisions/a.ts', '../model/b.js')).toBeNull();
-    expect(problemOf('decisions/a.ts', '../keepers/b.js')).toContain('may not import');
-    expect(problemOf('keepers/a.ts', '../member.js')).toContain('may not import');
+    expect(problemOf('decisions/a.ts', '../controllers/b.js')).toContain('may not import');
+    expect(problemOf('controllers/a.ts', '../member.js')).toContain('may not import');
     expect(problemOf('member.ts', './new-folder/b.js')).toContain('has no layer');
   });
 
   // The linter checks the same for the global `process` and for timers, because that needs an analysis of
   // scopes.
-  it('uses time, randomness, network, disk and processes of the machine only in src/platform/node', () => {
+  it('uses time, randomness, network, disk and processes of the machine only in src/base/platform/node', () => {
     const forbidden =
       /(?<![.\w'])(Date\.now\b|new Date\(\)|Math\.random\b|setTimeout\(|setInterval\(|setImmediate\(|performance\.now\b)|from 'node:(?!path|url|util|readline)/;
     const violations: string[] = [];
     for (const file of files) {
-      if (file.startsWith(join(SOURCE, 'platform', 'node'))) continue;
+      if (file.startsWith(join(SOURCE, 'base', 'platform', 'node'))) continue;
       const lines = readFileSync(file, 'utf8').split('\n');
       lines.forEach((line, index) => {
         if (/^\s*(\*|\/\/|\/\*)/.test(line)) return;
@@ -92,8 +92,8 @@ describe('the source tree', () => {
   });
 
   it('hands backups their platform', () => {
-    const own = files.filter((file) => folderOf(file) === 'backup');
-    expect(own.flatMap(importsOf).filter((path) => path.includes('platform/node/'))).toEqual([]);
+    const own = sourceFiles(join(SOURCE, 'operations', 'backup'));
+    expect(own.flatMap(importsOf).filter((path) => path.includes('base/platform/node/'))).toEqual([]);
   });
 
   it('has no pattern for numbers that tries every split of a long run of digits', () => {
@@ -106,7 +106,7 @@ describe('the source tree', () => {
     const violations: string[] = [];
     for (const file of files) {
       if (WITH_PROMISES.test(relative(SOURCE, file))) continue;
-      if (layerOf(folderOf(file) ?? '') > layerOf(TOP_OF_SERVER)) continue;
+      if (layerOf('src', relative(SOURCE, file).split(sep)[0]) > layerOf('src', TOP_OF_SERVER)) continue;
       const lines = readFileSync(file, 'utf8').split('\n');
       lines.forEach((line, index) => {
         if (/^\s*(\*|\/\/|\/\*)/.test(line)) return;
@@ -119,10 +119,10 @@ describe('the source tree', () => {
 
   it('has an ARCHITECTURE.md that names every folder', () => {
     const document = readFileSync(join(ROOT, 'ARCHITECTURE.md'), 'utf8');
-    const folders = readdirSync(SOURCE).filter((name) => statSync(join(SOURCE, name)).isDirectory());
-    expect(
-      folders.filter((name) => !document.includes(`src/${name}`) && !document.includes(`${name}/`)),
-    ).toEqual([]);
+    const directories = Object.keys(LAYERS)
+      .flatMap((parent) => readdirSync(join(ROOT, parent), { withFileTypes: true }))
+      .filter((entry) => entry.isDirectory());
+    expect(directories.filter(({ name }) => !document.includes(`${name}/`))).toEqual([]);
   });
 
   it('has a test folder for units, integration and comparison with stock Redis', () => {

@@ -52,7 +52,7 @@ describe('after all parts have passed', () => {
     write('docs/operating.md', 'first');
     write('test/integration/windows.test.ts', "export * from '../support/own.js';");
     write('test/support/own.ts', "export * from './inner.js'; export * from './common.js';");
-    write('test/unit/resp/some.test.ts', "export * from '../../support/common.js';");
+    write('test/unit/base/resp/some.test.ts', "export * from '../../support/common.js';");
     for (const name of ['inner', 'common']) write(`test/support/${name}.ts`, 'first');
     execFileSync('git', ['add', '.'], { cwd: root });
     expect(changedParts(root)).toEqual(RECORDED_PARTS);
@@ -62,24 +62,29 @@ describe('after all parts have passed', () => {
 
   test('a part has changed with a test, a page that a test names, or a source that it guards', () => {
     const { root, write } = checkout();
-    for (const path of ['src/resp/new.ts', 'docs/limits.md', 'src/simulator/checkers/ignored.log'])
+    for (const path of ['src/base/resp/new.ts', 'docs/limits.md', 'src/apps/simulator/checkers/ignored.log'])
       write(path);
     expect(changedParts(root)).toEqual([]);
     write('test/simulation/mutations/new.test.ts');
     expect(changedParts(root)).toEqual(['mutations']);
     rmSync(join(root, 'docs/operating.md'));
-    write('src/serve/new.ts');
+    write('src/member/new.ts');
     expect(changedParts(root).sort()).toEqual(['guides', 'members', 'mutations', 'simulations', 'upgrades']);
   });
 
-  test.each(['proxy', 'cluster', 'sentinel', 'sessions', 'persistence/aof', 'replication/replica', 'server'])(
-    'a change in src/%s runs the mutations, the seeds and the upgrades',
-    (directory) => {
-      const { root, write } = checkout();
-      write(`src/${directory}/new.ts`);
-      expect(changedParts(root)).toEqual(['mutations', 'simulations', 'upgrades']);
-    },
-  );
+  test.each([
+    'proxy',
+    'cluster',
+    'sentinel',
+    'instance/sessions',
+    'engine/persistence/aof',
+    'replication/replica',
+    'engine/server',
+  ])('a change in src/%s runs the mutations, the seeds and the upgrades', (directory) => {
+    const { root, write } = checkout();
+    write(`src/${directory}/new.ts`);
+    expect(changedParts(root)).toEqual(['mutations', 'simulations', 'upgrades']);
+  });
 
   test('a release needs every suite on its exact source', () => {
     const { root, write } = checkout();
@@ -88,7 +93,7 @@ describe('after all parts have passed', () => {
     expect(pendingSuites(root)).toEqual([]);
     recordReleaseRun('wine', checkoutDigest(root), false, root);
     expect(pendingSuites(root)).toEqual(['wine']);
-    write('src/resp/new.ts');
+    write('src/base/resp/new.ts');
     recordReleaseRun('wine', checkoutDigest(root), true, root);
     expect(pendingSuites(root)).toEqual(SUITES.filter((suite) => suite !== 'wine'));
   });

@@ -6,7 +6,7 @@ import {
   type ClusterMaster,
 } from '../../../src/client/cluster-discovery.js';
 import type { ClientConnection } from '../../../src/client/connection.js';
-import type { VirtualProcess } from '../../../src/platform/virtual/index.js';
+import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import { DiscoveryWorld } from './discovery-world.js';
 import { bulk, ScriptedServer, UNKNOWN_COMMAND, type ScriptedProgram } from './scripted-program.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { ClusterDiscovery } from '../../../src/client/cluster-discovery.js';
-import { keySlot } from '../../../src/resp/key-slot.js';
+import { keySlot } from '../../../src/base/resp/key-slot.js';
 import { ClusterDiscoveryWorld } from './cluster-discovery-world.js';
 
 const ALL = ['master a 0-5460', 'master b 5461-10922', 'master c 10923-16383'];

@@ -5,7 +5,7 @@
 import type { HostAndPort } from '../../../src/client/address.js';
 import type { ClientConnection } from '../../../src/client/connection.js';
 import type { Discovery, DiscoveryOptions, ResolvedMaster } from '../../../src/client/discovery.js';
-import { VirtualWorld } from '../../../src/platform/virtual/index.js';
+import { VirtualWorld } from '../../../src/base/platform/virtual/index.js';
 import type { ScriptedProgram, ScriptedServer } from './scripted-program.js';
 
 export abstract class DiscoveryWorld<

@@ -3,8 +3,8 @@ import type { HostAndPort } from '../../../src/client/address.js';
 import type { ClientConnection } from '../../../src/client/connection.js';
 import type { ResolvedMaster } from '../../../src/client/discovery.js';
 import { MasterDiscovery, type MasterDiscoveryOptions } from '../../../src/client/master-discovery.js';
-import type { Connection } from '../../../src/platform/platform.js';
-import type { VirtualProcess } from '../../../src/platform/virtual/index.js';
+import type { Connection } from '../../../src/base/platform/platform.js';
+import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import { DiscoveryWorld } from './discovery-world.js';
 import { bulk, bulks, ScriptedProgram, ScriptedServer, UNKNOWN_COMMAND } from './scripted-program.js';
 

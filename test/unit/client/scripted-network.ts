@@ -8,7 +8,7 @@ import type {
   ConnectionHandler,
   ConnectOptions,
   Network,
-} from '../../../src/platform/platform.js';
+} from '../../../src/base/platform/platform.js';
 
 export class ScriptedConnection implements Connection {
   readonly remoteAddress = '127.0.0.1';

@@ -1,9 +1,9 @@
 /** Programs on virtual machines with scripted replies. */
 import type { HostAndPort } from '../../../src/client/address.js';
-import type { Connection } from '../../../src/platform/platform.js';
-import type { VirtualProcess } from '../../../src/platform/virtual/index.js';
-import { Decoded, RequestDecoder } from '../../../src/resp/request-decoder.js';
-import { Request } from '../../../src/resp/request.js';
+import type { Connection } from '../../../src/base/platform/platform.js';
+import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
+import { Decoded, RequestDecoder } from '../../../src/base/resp/request-decoder.js';
+import { Request } from '../../../src/base/resp/request.js';
 
 export const SERVER_PORT = 6379;
 

@@ -9,10 +9,10 @@ import { ClientConnection, type ClientPlatform } from '../../../src/client/conne
 import { DiscoveryError } from '../../../src/client/discovery.js';
 import { withTlsFiles, type TlsFiles } from '../../../src/client/tls-files.js';
 import { withTls, type TlsOptions } from '../../../src/client/tls-options.js';
-import { makeLocalCertificates } from '../../../src/platform/node/certificates/local-certificates.js';
-import { createNodePlatform } from '../../../src/platform/node/index.js';
-import type { Listener } from '../../../src/platform/platform.js';
-import type { TlsServerSettings } from '../../../src/platform/tls.js';
+import { makeLocalCertificates } from '../../../src/base/platform/node/certificates/local-certificates.js';
+import { createNodePlatform } from '../../../src/base/platform/node/index.js';
+import type { Listener } from '../../../src/base/platform/platform.js';
+import type { TlsServerSettings } from '../../../src/base/platform/tls.js';
 import { certificates, identityOf, serverSettings } from '../../support/tls-settings.js';
 
 const platform = createNodePlatform();

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { CommandLink } from '../../../src/client/command-link.js';
 import type { Reply } from '../../../src/client/reply.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
-import { keySlot } from '../../../src/resp/key-slot.js';
+import { keySlot } from '../../../src/base/resp/key-slot.js';
 import { ClusterWorld, PORT } from '../../support/cluster-world.js';
 
 const SYNC_MS = 20;

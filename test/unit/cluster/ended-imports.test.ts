@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { toEpoch } from '../../../src/failover/epoch.js';
-import { keySlot } from '../../../src/resp/key-slot.js';
+import { keySlot } from '../../../src/base/resp/key-slot.js';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
 const KEY = '{b}key';

@@ -1,6 +1,6 @@
 /** The origin of a replica's dataset decides in elections: after two failovers, and after a move to another shard. */
 import { describe, expect, it } from 'vitest';
-import { keySlot } from '../../../src/resp/key-slot.js';
+import { keySlot } from '../../../src/base/resp/key-slot.js';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
 const WITHOUT_AGE_LIMIT = ['cluster-replica-validity-factor 0'];

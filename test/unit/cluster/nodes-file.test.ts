@@ -6,7 +6,7 @@ import { NodesStore } from '../../../src/cluster/nodes-file/store.js';
 import { VOTE_SUBJECT } from '../../../src/cluster/view/cluster-view.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { toEpoch } from '../../../src/failover/epoch.js';
-import { VirtualWorld } from '../../../src/platform/virtual/index.js';
+import { VirtualWorld } from '../../../src/base/platform/virtual/index.js';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
 const A = '4da2a04d'.padEnd(40, '1');

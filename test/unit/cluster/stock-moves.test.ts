@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { ReplyError } from '../../../src/client/reply.js';
 import { setSlotRecords, snapshotRecords, syncSlotsRecords } from '../../../src/cluster/stock-moves.js';
-import { keySlot } from '../../../src/resp/key-slot.js';
+import { keySlot } from '../../../src/base/resp/key-slot.js';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
 describe('the records for the moves of stock masters', () => {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { BusLink, type BusLinkHandler } from '../../../src/cluster/bus/link.js';
 import { CommandLink } from '../../../src/client/command-link.js';
-import type { Connection } from '../../../src/platform/platform.js';
+import type { Connection } from '../../../src/base/platform/platform.js';
 import { ClusterWorld, PORT } from '../../support/cluster-world.js';
 
 /** A connection that records each write. */

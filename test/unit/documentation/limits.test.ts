@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Scripting } from '../../../src/scripting/scripting.js';
+import { Scripting } from '../../../src/engine/scripting/scripting.js';
 import { encodeRequest } from '../../support/resp.js';
 import { TestServer } from '../../support/test-server.js';
 

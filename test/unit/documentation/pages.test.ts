@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { DIRECTIVES } from '../../../src/config/directives/index.js';
+import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
 import { codeBlocks, headingsIn, ROOT, textOf } from '../../support/documentation.js';
 
 const pagesIn = (folder: string): string[] =>
@@ -26,7 +26,7 @@ const SOURCES = ['src', 'test']
   .map((name) => readFileSync(join(ROOT, name), 'utf8'))
   .join('\n');
 /** Each flag of `vedette serve` is also a variable. */
-const SERVE_VARIABLES = [...textOf('src/tool/serve/serve-command.ts').matchAll(/'--([a-z-]+)/g)].map(
+const SERVE_VARIABLES = [...textOf('src/apps/vedette/serve/serve-command.ts').matchAll(/'--([a-z-]+)/g)].map(
   ([, flag]) => `VEDETTE_${flag!.toUpperCase().replaceAll('-', '_')}`,
 );
 const { version, scripts } = JSON.parse(textOf('package.json')) as { version: string; scripts: object };

@@ -1,7 +1,7 @@
 /** Commands at the proxy's memory limit while its master changes or is gone. */
 import { describe, expect, test } from 'vitest';
 import type { MasterRoute } from '../../../src/proxy/servers/master-route.js';
-import { encodeCommand } from '../../../src/resp/command-writer.js';
+import { encodeCommand } from '../../../src/base/resp/command-writer.js';
 import type { VirtualClient } from '../../support/proxied-cluster.js';
 import { MASTER, ProxiedGroup } from '../../support/proxied-group.js';
 import { ErrorReply } from '../../support/resp.js';

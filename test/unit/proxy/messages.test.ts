@@ -1,14 +1,14 @@
 /** Subscribers of a group's proxy, in virtual time: they get every message, or their connection ends. */
 import { describe, expect, it } from 'vitest';
-import { createLogger } from '../../../src/log/logger.js';
+import { createLogger } from '../../../src/base/log/logger.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
 import type { ProxySettings } from '../../../src/proxy/settings.js';
-import { GateRank, type Gate } from '../../../src/server/dispatch/gates.js';
+import { GateRank, type Gate } from '../../../src/engine/server/dispatch/gates.js';
 import {
   MASTER_NAME,
   SENTINEL_PORT,
   SimulatedSentinels,
-} from '../../../src/simulator/world/simulated-sentinels.js';
+} from '../../../src/apps/simulator/world/simulated-sentinels.js';
 import { VirtualClient, type Words } from '../../support/proxied-cluster.js';
 import type { TestReply } from '../../support/resp.js';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { VirtualWorld } from '../../../src/platform/virtual/index.js';
+import { VirtualWorld } from '../../../src/base/platform/virtual/index.js';
 import { InputQueue, PacedInput } from '../../../src/proxy/paced-input.js';
 
 const CHUNK_MS = 4;

@@ -2,12 +2,12 @@
 import { describe, expect, test } from 'vitest';
 import { CommandLink } from '../../../src/client/command-link.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
-import { createLogger } from '../../../src/log/logger.js';
+import { createLogger } from '../../../src/base/log/logger.js';
 import { blameFor, isBlamed } from '../../../src/proxy/in-flight/blame.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
-import { encodeCommand } from '../../../src/resp/command-writer.js';
-import { MASTER_NAME, SENTINEL_PORT } from '../../../src/simulator/world/simulated-sentinels.js';
-import { makeHarmful } from '../../../src/simulator/faults/harmful-commands.js';
+import { encodeCommand } from '../../../src/base/resp/command-writer.js';
+import { MASTER_NAME, SENTINEL_PORT } from '../../../src/apps/simulator/world/simulated-sentinels.js';
+import { makeHarmful } from '../../../src/apps/simulator/faults/harmful-commands.js';
 import { SentinelWorld } from '../../support/sentinel-world.js';
 
 const SERVERS = ['server-1', 'server-2', 'server-3', 'server-4', 'server-5'];

@@ -1,7 +1,7 @@
 /** A proxy has come to another server than the master, and the sentinels have no news for it. The time is virtual. */
 import { expect, it } from 'vitest';
-import { createLogger } from '../../../src/log/logger.js';
-import { REUSE_MS } from '../../../src/platform/host-names.js';
+import { createLogger } from '../../../src/base/log/logger.js';
+import { REUSE_MS } from '../../../src/base/platform/host-names.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
 import { MASTER_NAME, SENTINEL_PORT, SentinelWorld, SERVER_PORT } from '../../support/sentinel-world.js';
 

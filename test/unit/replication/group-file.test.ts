@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { MemberId } from '../../../src/failover/durable/term.js';
 import { newWitness } from '../../../src/failover/durable/witness.js';
-import { createNodePlatform } from '../../../src/platform/node/index.js';
+import { createNodePlatform } from '../../../src/base/platform/node/index.js';
 import { GroupFile } from '../../../src/replication/group/group-file.js';
 
 const { disk } = createNodePlatform();

@@ -1,10 +1,10 @@
 /** A write that throws half-way leaves the same data on the master, on its replica and in the log. */
 import { describe, expect, test, vi } from 'vitest';
-import { SizeLimitError } from '../../../src/keyspace/store/size-limit.js';
-import { VirtualWorld } from '../../../src/platform/virtual/index.js';
-import { requestOf } from '../../../src/resp/command-writer.js';
-import { keyRange, type CommandSpec } from '../../../src/server/dispatch/command.js';
-import type { Server } from '../../../src/server/server.js';
+import { SizeLimitError } from '../../../src/data/keyspace/store/size-limit.js';
+import { VirtualWorld } from '../../../src/base/platform/virtual/index.js';
+import { requestOf } from '../../../src/base/resp/command-writer.js';
+import { keyRange, type CommandSpec } from '../../../src/engine/server/dispatch/command.js';
+import type { Server } from '../../../src/engine/server/server.js';
 import { LoggedServer } from '../../support/logged-server.js';
 import { startPair, type ReplicatedServer } from '../../support/replication-world.js';
 import { encodeRequest, errorReply } from '../../support/resp.js';

@@ -1,10 +1,10 @@
 /** Three machines with a server and a sentinel each, and a mistake in `sentinel.conf`. The time is virtual. */
 import { expect, test } from 'vitest';
-import { assess } from '../../../src/monitoring/model/assess.js';
-import { Survey } from '../../../src/monitoring/reading/survey.js';
+import { assess } from '../../../src/operations/monitoring/model/assess.js';
+import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
 import { addressOf as instanceAt } from '../../../src/sentinel/instances/address.js';
 import { isUnreachableFrom } from '../../../src/sentinel/instances/loopback.js';
-import { basicServerLines } from '../../../src/simulator/world/simulated-sentinels.js';
+import { basicServerLines } from '../../../src/apps/simulator/world/simulated-sentinels.js';
 import { printed } from '../../support/printed-status.js';
 import { SENTINEL_PORT, SentinelWorld } from '../../support/sentinel-world.js';
 

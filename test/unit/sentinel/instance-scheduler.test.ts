@@ -1,6 +1,6 @@
 /** The order of work when many instances are due together. */
 import { expect, it } from 'vitest';
-import { VirtualWorld } from '../../../src/platform/virtual/index.js';
+import { VirtualWorld } from '../../../src/base/platform/virtual/index.js';
 import { InstanceScheduler } from '../../../src/sentinel/instance-scheduler.js';
 import type { Instance } from '../../../src/sentinel/instances/instance.js';
 

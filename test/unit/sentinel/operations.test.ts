@@ -1,6 +1,6 @@
 /** Operators' commands to a sentinel: monitoring, settings, scripts, host names. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { SpawnRequest } from '../../../src/platform/virtual/index.js';
+import type { SpawnRequest } from '../../../src/base/platform/virtual/index.js';
 import { MASTER_NAME, SENTINEL_PORT, SentinelWorld } from '../../support/sentinel-world.js';
 
 let group: SentinelWorld;

@@ -2,7 +2,7 @@
  * Runs a command about all keys, such as KEYS or FLUSHALL, so that no key escapes it by a move. The masters that get keys one by one are asked
  * last. A round counts only if the masters' holdings before and after it agree (map/holdings.ts). Otherwise another one follows, until `--max-wait`.
  */
-import { pushAll } from '../../../platform/arrays.js';
+import { pushAll } from '../../../base/platform/arrays.js';
 import { Kind } from '../../commands/kinds.js';
 import { isErrorReply } from '../../framing/reply-scanner.js';
 import { noMaster } from '../../own-replies.js';

@@ -1,6 +1,6 @@
 /** The commands that go to all shards, and the ways to join their replies. */
-import { maxOf, minOf } from '../../../platform/arrays.js';
-import { isEventChannel } from '../../../resp/event-channels.js';
+import { maxOf, minOf } from '../../../base/platform/arrays.js';
+import { isEventChannel } from '../../../base/resp/event-channels.js';
 import { Effect, effectOf } from '../../commands/kinds.js';
 import { elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
 import type { Lane } from '../lanes/lane.js';

@@ -1,6 +1,6 @@
 /** The commands that name connections by their ids (visible-ids.ts), and ROLE. */
-import { maxOf } from '../../../platform/arrays.js';
-import { isWord } from '../../../resp/ascii.js';
+import { maxOf } from '../../../base/platform/arrays.js';
+import { isWord } from '../../../base/resp/ascii.js';
 import { elementsOf, isErrorReply } from '../../framing/reply-scanner.js';
 import { ANY_SHARD } from '../order/part.js';
 import { atAvailableMasters, type Handler } from './all-shards.js';

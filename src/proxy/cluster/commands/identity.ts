@@ -2,7 +2,7 @@
  * The commands that change the login or a setting of the connection. One shard judges the command. If it agrees, the other open lanes get
  * the command too, and later lanes get its result.
  */
-import { isWord } from '../../../resp/ascii.js';
+import { isWord } from '../../../base/resp/ascii.js';
 import { Kind } from '../../commands/kinds.js';
 import { isErrorReply } from '../../framing/reply-scanner.js';
 import { errorReply } from '../../own-replies.js';

@@ -2,8 +2,8 @@
  * Finds the slot of a command. The first key is enough, because a node refuses a command with keys in several slots, and names the
  * slot of a command that has come to the wrong node. A test compares this table with the key specifications of the server.
  */
-import { isWord, toLowerAscii } from '../../../resp/ascii.js';
-import { keySlot, slotOfRange } from '../../../resp/key-slot.js';
+import { isWord, toLowerAscii } from '../../../base/resp/ascii.js';
+import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { indexOfName, NAME_INDEX_COUNT } from '../../commands/names.js';
 

@@ -4,10 +4,10 @@
  * A subscriber of a durable cluster has feeds (messages/feeds.ts). Otherwise ordinary channels are subscribed at one shard, because the cluster sends each message to all nodes. Keyspace events, MONITOR and
  * BCAST are local to a node, so they need every master. A shard channel follows its slot.
  */
-import { toLowerAscii } from '../../../resp/ascii.js';
-import { BytesSet } from '../../../resp/bytes-map.js';
-import { EVENT_PREFIXES } from '../../../resp/event-channels.js';
-import { keySlot } from '../../../resp/key-slot.js';
+import { toLowerAscii } from '../../../base/resp/ascii.js';
+import { BytesSet } from '../../../base/resp/bytes-map.js';
+import { EVENT_PREFIXES } from '../../../base/resp/event-channels.js';
+import { keySlot } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { elementsOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
 import { closesAtGap, missedMessages } from '../../messages/resubscription.js';

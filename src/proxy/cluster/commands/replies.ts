@@ -1,5 +1,5 @@
 /** Reads and makes the replies that the proxy joins or changes, and has its errors for a cluster. Pure. */
-import { BytesSet } from '../../../resp/bytes-map.js';
+import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { beginningOf, elementsOf, errorTextOf, ReplyType } from '../../framing/reply-scanner.js';
 import { encodeReply, errorReply } from '../../own-replies.js';
 

@@ -1,5 +1,5 @@
 /** Joins the reports of several masters to that of one server: LATENCY, MEMORY and FUNCTION STATS. Pure. */
-import { maxOf } from '../../../platform/arrays.js';
+import { maxOf } from '../../../base/platform/arrays.js';
 import { beginningOf, elementsOf, ReplyType } from '../../framing/reply-scanner.js';
 import { encodeReply } from '../../own-replies.js';
 import { aggregate, bulk, integer, integerIn, isNull, textIn } from './replies.js';

@@ -3,7 +3,7 @@
  * process. A cursor whose tag fits no shard starts the scan again, in an order that no later change disturbs (slot-scan.ts). The proxy keeps nothing, so a scan may go on
  * through any proxy. A cursor stays below 2^53 while that of the node is below 2^32.
  */
-import { isWord } from '../../../resp/ascii.js';
+import { isWord } from '../../../base/resp/ascii.js';
 import { Kind } from '../../commands/kinds.js';
 import { elementsOf, isErrorReply } from '../../framing/reply-scanner.js';
 import type { Shard } from '../map/shard.js';

@@ -1,5 +1,5 @@
 /**
- * Refuses a script that calls a command for all shards (resp/all-shard-calls.ts), for nodes that do not guard scripts themselves. The proxy
+ * Refuses a script that calls a command for all shards (base/resp/all-shard-calls.ts), for nodes that do not guard scripts themselves. The proxy
  * can only read the source, so it also refuses a call that the script would not have reached.
  */
 import {
@@ -9,8 +9,8 @@ import {
   NO_SLOTS,
   scopeOfCall,
   slotOfPattern,
-} from '../../../resp/all-shard-calls.js';
-import { toLowerAscii } from '../../../resp/ascii.js';
+} from '../../../base/resp/all-shard-calls.js';
+import { toLowerAscii } from '../../../base/resp/ascii.js';
 import { errorReply } from '../../own-replies.js';
 import type { ScriptStore } from '../../script-store.js';
 import type { Routing } from './job.js';

@@ -2,17 +2,17 @@
  * SCAN in the order of the slots. Its cursor names a slot, so it holds over moves and failovers. A scan changes to this order when the
  * cluster changes under it (scan.ts). It does not begin so, because large slots cost a node more in this order.
  */
-import { pushAll } from '../../../platform/arrays.js';
-import { isWord, toLowerAscii } from '../../../resp/ascii.js';
-import { matchesGlob } from '../../../resp/glob.js';
-import { keySlot, SLOT_COUNT } from '../../../resp/key-slot.js';
+import { pushAll } from '../../../base/platform/arrays.js';
+import { isWord, toLowerAscii } from '../../../base/resp/ascii.js';
+import { matchesGlob } from '../../../base/resp/glob.js';
+import { keySlot, SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { beginningOf, elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
 import type { Shard } from '../map/shard.js';
 import type { Job } from './job.js';
 import { aggregate, bulk, integerIn, textIn } from './replies.js';
 
-/** The slot has 14 bits, and the place inside it (commands/generic/slot-scan.ts) 37. */
+/** The slot has 14 bits, and the place inside it (engine/commands/generic/slot-scan.ts) 37. */
 const PLACE_BITS = 37n;
 /** No cursor of scan.ts has both of these bits, because the cursors of a Vedette node are even. */
 const LOW_MARK = 1n << 21n;

@@ -1,6 +1,6 @@
 /** Splits MGET, MSET, DEL and their like by slot, and joins the replies. Each piece runs once; the whole is not atomic. */
-import { pushAll } from '../../../platform/arrays.js';
-import { keySlot } from '../../../resp/key-slot.js';
+import { pushAll } from '../../../base/platform/arrays.js';
+import { keySlot } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { elementsOf, errorTextOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
 import { errorReply, OK } from '../../own-replies.js';

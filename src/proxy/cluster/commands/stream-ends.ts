@@ -1,6 +1,6 @@
 /** Resolves the ends of a blocking XREAD (commands/stream-ends.ts) before it becomes a part, so that the ids follow it to another shard. */
-import { encodeCommand } from '../../../resp/command-writer.js';
-import { keySlot } from '../../../resp/key-slot.js';
+import { encodeCommand } from '../../../base/resp/command-writer.js';
+import { keySlot } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import {
   followsOwnEntry,

@@ -2,7 +2,7 @@
  * A client's transaction and its WATCH. The proxy collects the commands, and sends them with EXEC as one part, so that a redirection
  * moves the whole. The first key fixes the slot.
  */
-import { keySlot } from '../../../resp/key-slot.js';
+import { keySlot } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
 import { errorReply, OK, QUEUED, TRANSACTION_FAILED, transactionFailedFor } from '../../own-replies.js';

@@ -2,7 +2,7 @@
  * A client's way to one shard. It has the parts of a client before a group, so it has a session, and outlasts failovers with its state.
  * It adds the fence: after a redirection no later command of the lane runs, until the redirected one is sent again.
  */
-import { encodeCommand } from '../../../resp/command-writer.js';
+import { encodeCommand } from '../../../base/resp/command-writer.js';
 import { isBlocking, Kind } from '../../commands/kinds.js';
 import { isScriptCall, mayFollowEffect, refusalOf, RefusalJudge } from '../../commands/refusals.js';
 import { unsubscribedChannelOf } from '../../commands/shard-unsubscribe.js';

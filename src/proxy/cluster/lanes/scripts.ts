@@ -1,5 +1,5 @@
 /** A client that has run a script at one shard expects EVALSHA to work at all. So a shard gets a script before its first call. */
-import { toLowerAscii } from '../../../resp/ascii.js';
+import { toLowerAscii } from '../../../base/resp/ascii.js';
 import { Kind } from '../../commands/kinds.js';
 import type { ProxyContext } from '../../context.js';
 import { commandOf } from '../order/part.js';

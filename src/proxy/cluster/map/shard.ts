@@ -1,6 +1,6 @@
 /** One shard of a cluster as a route: it stays the same object over its failovers, because the sessions of its clients stay with it. */
 import { sameAddress, type HostAndPort } from '../../../client/address.js';
-import type { Timer } from '../../../platform/platform.js';
+import type { Timer } from '../../../base/platform/platform.js';
 import type { ProxyContext } from '../../context.js';
 import type { Route } from '../../servers/route.js';
 import { WatchedServer, type ServerWatcher } from '../../servers/watched-server.js';

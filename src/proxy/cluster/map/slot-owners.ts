@@ -2,7 +2,7 @@
  * The shard of each slot. Slots mostly lie in long ranges, so a short table answers for whole blocks. It stays in the processor's
  * cache, and the table of all slots does not.
  */
-import { SLOT_COUNT } from '../../../resp/key-slot.js';
+import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 
 const BLOCK_BITS = 6;
 const BLOCK_SLOTS = 1 << BLOCK_BITS;

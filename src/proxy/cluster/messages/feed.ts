@@ -1,6 +1,6 @@
 /** The messages that one shard has for one subscriber. A feed outlives its lanes, because its place must not be lost. */
-import type { BytesSet } from '../../../resp/bytes-map.js';
-import { PROXY_PING } from '../../../resp/observers.js';
+import type { BytesSet } from '../../../base/resp/bytes-map.js';
+import { PROXY_PING } from '../../../base/resp/observers.js';
 import { Kind } from '../../commands/kinds.js';
 import type { ServerLink } from '../../links/server-link.js';
 import type { ConnectionState, SubscribeCommand } from '../../state/connection-state.js';

@@ -2,8 +2,8 @@
  * A subscriber of a durable cluster. It has all its subscriptions at every master, and gets from each the messages that were published
  * there. So each message is kept by one shard, and a failover is that of a group. A slot that moves changes no subscription.
  */
-import { keyOfEvent } from '../../../resp/event-channels.js';
-import { keySlot } from '../../../resp/key-slot.js';
+import { keyOfEvent } from '../../../base/resp/event-channels.js';
+import { keySlot } from '../../../base/resp/key-slot.js';
 import { elementsOf } from '../../framing/reply-scanner.js';
 import { missedMessages } from '../../messages/resubscription.js';
 import type { Routing } from '../commands/job.js';

@@ -4,8 +4,8 @@
  * Parts leave in order. After a redirection, and after a change of the map, nothing leaves until all parts in flight have their
  * replies. The redirected parts then go first. A client loses nothing by this wait, because its replies come in order anyway.
  */
-import type { Timer } from '../../../platform/platform.js';
-import { encodeCommand } from '../../../resp/command-writer.js';
+import type { Timer } from '../../../base/platform/platform.js';
+import { encodeCommand } from '../../../base/resp/command-writer.js';
 import { Effect, effectOf, isBlocking, Kind } from '../../commands/kinds.js';
 import { hasOpenEnd } from '../../commands/stream-ends.js';
 import { withRemainingTimeout } from '../../commands/timeouts.js';

@@ -1,5 +1,5 @@
 /** The replies of a client that wait for an earlier one. Most replies of a pipeline do, so they share one buffer and need no objects. */
-import { allocateBytes, copyBytes, NO_BYTES } from '../../../resp/byte-ranges.js';
+import { allocateBytes, copyBytes, NO_BYTES } from '../../../base/resp/byte-ranges.js';
 import type { MemoryAccount } from '../../framing/byte-queue.js';
 
 const FIRST_CAPACITY_BYTES = 4096;

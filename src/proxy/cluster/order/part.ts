@@ -1,5 +1,5 @@
 /** The work that goes to one shard as a whole: a client's command, a piece of a split one, or a transaction. */
-import { encodeCommand } from '../../../resp/command-writer.js';
+import { encodeCommand } from '../../../base/resp/command-writer.js';
 import type { Kind } from '../../commands/kinds.js';
 import type { Lane } from '../lanes/lane.js';
 import type { Shard } from '../map/shard.js';

@@ -1,5 +1,5 @@
 /** Gives a client the replies of all shards in the order of its commands, and the messages between them. */
-import type { Timer } from '../../../platform/platform.js';
+import type { Timer } from '../../../base/platform/platform.js';
 import { Kind } from '../../commands/kinds.js';
 import type { ProxyContext } from '../../context.js';
 import type { Output } from '../../framing/output.js';

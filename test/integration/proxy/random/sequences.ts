@@ -1,8 +1,8 @@
 /** Random sequences for one connection, from the whole table of commands. */
-import { argumentsOf, type CommandArgument } from '../../../../src/commands/argument-syntax.js';
-import type { SeededRandom } from '../../../../src/platform/virtual/index.js';
-import type { Command } from '../../../../src/server/dispatch/command.js';
-import { between, oneOf } from '../../../../src/simulator/plan/draw.js';
+import { argumentsOf, type CommandArgument } from '../../../../src/engine/commands/argument-syntax.js';
+import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
+import type { Command } from '../../../../src/engine/server/dispatch/command.js';
+import { between, oneOf } from '../../../../src/apps/simulator/plan/draw.js';
 
 export interface Step {
   readonly words: readonly string[];

@@ -1,6 +1,6 @@
 /** Redirections and errors for keys by the state of their slots: foo 12182, bar 5061, {t}1 and {t}2 15891. */
 import { describe, expect, it } from 'vitest';
-import { requestOf } from '../../../../src/resp/command-writer.js';
+import { requestOf } from '../../../../src/base/resp/command-writer.js';
 import { ClusterTestNode } from '../../../support/cluster-node.js';
 import { errorReply } from '../../../support/resp.js';
 

@@ -1,8 +1,8 @@
 /** CLUSTER MIGRATESLOTS between simulated nodes. */
 import { describe, expect, it } from 'vitest';
 import { parseProgress } from '../../../../src/cluster/slot-migration/progress-text.js';
-import { encodeCommand } from '../../../../src/resp/command-writer.js';
-import { keySlot } from '../../../../src/resp/key-slot.js';
+import { encodeCommand } from '../../../../src/base/resp/command-writer.js';
+import { keySlot } from '../../../../src/base/resp/key-slot.js';
 import { ClusterWorld } from '../../../support/cluster-world.js';
 
 const TAG = '{b}';

@@ -2,9 +2,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { SlotStream } from '../../../../src/cluster/slot-migration/slot-stream.js';
 import { SlotSet, type Slot } from '../../../../src/cluster/view/slots.js';
-import { digestOfDatabases } from '../../../../src/commands/debug/digest.js';
-import { keySlot } from '../../../../src/resp/key-slot.js';
-import { SeededRandom } from '../../../../src/platform/virtual/seeded-random.js';
+import { digestOfDatabases } from '../../../../src/engine/commands/debug/digest.js';
+import { keySlot } from '../../../../src/base/resp/key-slot.js';
+import { SeededRandom } from '../../../../src/base/platform/virtual/seeded-random.js';
 import { ClusterWorld } from '../../../support/cluster-world.js';
 
 const SLOT = keySlot('{b}') as Slot;

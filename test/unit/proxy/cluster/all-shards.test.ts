@@ -1,13 +1,13 @@
 /** The proxy of a cluster never answers for one shard as if for all. */
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { hasFrozenValues } from '../../../../src/keyspace/store/blocks.js';
-import { Value } from '../../../../src/keyspace/value.js';
+import { hasFrozenValues } from '../../../../src/data/keyspace/store/blocks.js';
+import { Value } from '../../../../src/data/keyspace/value.js';
 import { ALL_SHARDS } from '../../../../src/proxy/cluster/commands/all-shards.js';
 import { CONNECTIONS } from '../../../../src/proxy/cluster/commands/connections.js';
 import { SPLIT_STEPS } from '../../../../src/proxy/cluster/commands/keys.js';
 import { joinHistograms } from '../../../../src/proxy/cluster/commands/reports.js';
-import { NO_SLOTS, scopeOfCall } from '../../../../src/resp/all-shard-calls.js';
-import type { Command } from '../../../../src/server/dispatch/command.js';
+import { NO_SLOTS, scopeOfCall } from '../../../../src/base/resp/all-shard-calls.js';
+import type { Command } from '../../../../src/engine/server/dispatch/command.js';
 import { ProxiedCluster, type VirtualClient } from '../../../support/proxied-cluster.js';
 import { ErrorReply, parseReply, type TestReply } from '../../../support/resp.js';
 

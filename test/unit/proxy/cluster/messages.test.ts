@@ -1,8 +1,8 @@
 /** Subscribers of a cluster's proxy, in virtual time: they get every message in order, or their connection ends. */
 import { expect, it } from 'vitest';
 import type { Slot } from '../../../../src/cluster/view/slots.js';
-import { keySlot } from '../../../../src/resp/key-slot.js';
-import { moveWholeSlots } from '../../../../src/simulator/run/whole-slot-move.js';
+import { keySlot } from '../../../../src/base/resp/key-slot.js';
+import { moveWholeSlots } from '../../../../src/apps/simulator/run/whole-slot-move.js';
 import { PORT } from '../../../support/cluster-world.js';
 import { ProxiedCluster, SERVED, VirtualClient } from '../../../support/proxied-cluster.js';
 import type { TestReply } from '../../../support/resp.js';

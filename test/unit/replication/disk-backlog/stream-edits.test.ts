@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { Backlog } from '../../../../src/replication/backlog.js';
 import { applyEdits, EditWriter } from '../../../../src/replication/disk-backlog/stream-edits.js';
 import { START, toOffset } from '../../../../src/replication/identity.js';
-import { encodeCommands } from '../../../../src/resp/command-writer.js';
-import { Request } from '../../../../src/resp/request.js';
+import { encodeCommands } from '../../../../src/base/resp/command-writer.js';
+import { Request } from '../../../../src/base/resp/request.js';
 import { SEED } from '../../../support/fixed-seeds.js';
 
 const encode = (...commands: string[]): Buffer => encodeCommands(commands.map((each) => each.split(' ')));

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { NO_TERM } from '../../../../src/failover/durable/term.js';
 import { MemberLinks } from '../../../../src/replication/group/member-links.js';
-import type { Server } from '../../../../src/server/server.js';
+import type { Server } from '../../../../src/engine/server/server.js';
 import { ScriptedNetwork } from '../../client/scripted-network.js';
 
 function linksWith(isTls: boolean) {

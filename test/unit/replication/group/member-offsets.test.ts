@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { membershipsOf, type GroupRecord } from '../../../../src/failover/durable/group-record.js';
 import { isCommitted, requirementsOf } from '../../../../src/failover/durable/quorum.js';
 import type { MemberId } from '../../../../src/failover/durable/term.js';
-import { SeededRandom } from '../../../../src/platform/virtual/seeded-random.js';
+import { SeededRandom } from '../../../../src/base/platform/virtual/seeded-random.js';
 import { MemberOffsets } from '../../../../src/replication/group/member-offsets.js';
 import type { ReplicaSession } from '../../../../src/replication/master/replica-session.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';

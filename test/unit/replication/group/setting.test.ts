@@ -1,6 +1,6 @@
 /** Changes of `min-replicas-to-acknowledge` on running servers. */
 import { describe, expect, it } from 'vitest';
-import { SeededRandom } from '../../../../src/platform/virtual/index.js';
+import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { Group } from '../../../support/simulated-group.js';
 
 const NAMES = ['a', 'b', 'c'];

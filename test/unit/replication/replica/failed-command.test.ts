@@ -1,6 +1,6 @@
 /** A replica whose master sends a command that it cannot apply, and a log with such a command. */
 import { describe, expect, it } from 'vitest';
-import { VirtualWorld } from '../../../../src/platform/virtual/index.js';
+import { VirtualWorld } from '../../../../src/base/platform/virtual/index.js';
 import { LOG_DIRECTORY, LoggedServer } from '../../../support/logged-server.js';
 import { PORT, ReplicationWorld, type ReplicatedServer } from '../../../support/replication-world.js';
 import { encodeRequest } from '../../../support/resp.js';

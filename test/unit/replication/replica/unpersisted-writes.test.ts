@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { GateRank } from '../../../../src/server/dispatch/gates.js';
+import { GateRank } from '../../../../src/engine/server/dispatch/gates.js';
 import { startPair, type ReplicatedServer } from '../../../support/replication-world.js';
 
 describe('a replica whose disk fails', () => {

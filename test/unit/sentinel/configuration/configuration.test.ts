@@ -1,10 +1,10 @@
 /** The sentinel lines of a configuration file: reading and rewriting. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { optionOfLine } from '../../../../src/config/config-writer.js';
-import { ConfigFileError, type ConfigLine } from '../../../../src/config/errors.js';
-import { rewriteConfigText } from '../../../../src/config/rewriter.js';
-import { splitWords } from '../../../../src/resp/ascii.js';
+import { optionOfLine } from '../../../../src/base/config/config-writer.js';
+import { ConfigFileError, type ConfigLine } from '../../../../src/base/config/errors.js';
+import { rewriteConfigText } from '../../../../src/base/config/rewriter.js';
+import { splitWords } from '../../../../src/base/resp/ascii.js';
 import { configurationLines } from '../../../../src/sentinel/configuration/configuration-lines.js';
 import {
   readConfiguration,

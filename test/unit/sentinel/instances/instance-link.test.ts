@@ -1,7 +1,7 @@
 /** When a sentinel connects again to a server that has closed its connection, or does not accept one. */
 import { expect, it } from 'vitest';
-import type { Logger } from '../../../../src/log/logger.js';
-import { VirtualWorld } from '../../../../src/platform/virtual/index.js';
+import type { Logger } from '../../../../src/base/log/logger.js';
+import { VirtualWorld } from '../../../../src/base/platform/virtual/index.js';
 import { InstanceLink, type LinkParts } from '../../../../src/sentinel/instances/instance-link.js';
 import { defaultPeriods } from '../../../../src/sentinel/periods.js';
 import { ScriptedInstance, serverScript } from '../../../support/scripted-instance.js';

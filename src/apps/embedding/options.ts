@@ -1,0 +1,140 @@
+/** The options for starting servers, sentinel topologies and clusters, and their validation. */
+import { milliseconds, port, text, wholeNumber, yesOrNo, type OptionReaders } from '../../client/options.js';
+
+/** Options of all start functions. */
+export interface CommonOptions {
+  /** Run members as separate processes instead of inside this one. Link faults then work on Linux only. */
+  readonly processes?: boolean;
+  /** The password of the servers, for clients and for replication. */
+  readonly password?: string;
+  /**
+   * All connections use TLS, with certificates made for this topology. `tls` and `tlsFiles()` have what clients need.
+   * Default: false.
+   */
+  readonly tls?: boolean;
+  /**
+   * The directory for the members' files, with a folder for each member. It is kept at the end. Without it, members
+   * in this process have no files on disk, and separate processes have temporary ones.
+   */
+  readonly dir?: string;
+  /** Further lines for the configuration of every server: `['maxmemory 100mb', 'appendonly yes']`. */
+  readonly directives?: readonly string[];
+  /**
+   * Write the log lines of members in this process to standard error, or pass them to a function. Default: no
+   * output. {@link TopologyMember.readLog} returns a member's log in any case.
+   */
+  readonly log?: boolean | ((line: string, member: string) => void);
+  /**
+   * Time limit until the topology works, at the start and when `reset()` restarts members. Default: 30000. Use more
+   * on an overloaded machine. The error (`NOT_READY`) says what is missing.
+   */
+  readonly startTimeoutMs?: number;
+}
+
+export interface ServerOptions extends CommonOptions {
+  /** Default: a free port. */
+  readonly port?: number;
+}
+
+interface FailoverOptions {
+  /**
+   * A killed master is replaced at once instead of after the timeout, and a cluster has fast elections (docs/fast-failover.md).
+   * Default: false, as in Redis.
+   */
+  readonly fast?: boolean;
+  /**
+   * No failover loses an acknowledged write, and no read returns old data: the master replies only when enough replicas have
+   * what the reply tells of (docs/durability.md). Default: false, as in Redis.
+   */
+  readonly durable?: boolean;
+}
+
+export interface SentinelTopologyOptions extends CommonOptions, FailoverOptions {
+  /** Number of replicas. Default: 2. */
+  readonly replicas?: number;
+  /** Number of sentinels. Default: 3. */
+  readonly sentinels?: number;
+  /** The master's name in the sentinels. Default: `mymaster`. */
+  readonly masterName?: string;
+  /** The number of sentinels that must agree that the master is down. Default: the majority. */
+  readonly quorum?: number;
+  /** A sentinel considers the master down after this time without a reply. Default: 1000. */
+  readonly downAfterMs?: number;
+  /** Time until a failed failover is tried again. Default: 10000. */
+  readonly failoverTimeoutMs?: number;
+  /** The number of replicas that are moved to a new master at the same time. Default: 1. */
+  readonly parallelSyncs?: number;
+  /**
+   * Starts a proxy on a free port, so that clients without Sentinel support stay connected over a failover (docs/proxy.md).
+   * Default: false.
+   */
+  readonly proxy?: boolean;
+  /** Further lines for the configuration of every sentinel. */
+  readonly sentinelDirectives?: readonly string[];
+}
+
+export interface ClusterOptions extends CommonOptions, FailoverOptions {
+  /** Number of masters. Default: 3. */
+  readonly masters?: number;
+  /** Number of replicas of each master. Default: 1; 2 with `durable`, so that writes go on after a failover. */
+  readonly replicas?: number;
+  /** A node is suspected after this time without a reply. Default: 1000. */
+  readonly nodeTimeoutMs?: number;
+  /** Starts a proxy on a free port, so that clients take the cluster for one server (docs/proxy.md). Default: false. */
+  readonly proxy?: boolean;
+}
+
+/** Lines, or a function that returns the lines for the number of a member. */
+const configurationLines = {
+  expected: 'a list of lines',
+  read: (given: unknown): readonly string[] | undefined => {
+    if (typeof given === 'function') return given as unknown as readonly string[];
+    if (typeof given !== 'object' || given === null || !(Symbol.iterator in given)) return undefined;
+    const lines = [...(given as Iterable<unknown>)];
+    return lines.every((line) => typeof line === 'string') ? lines : undefined;
+  },
+};
+
+const COMMON_OPTIONS: OptionReaders<CommonOptions> = {
+  processes: yesOrNo,
+  password: text,
+  tls: yesOrNo,
+  dir: text,
+  directives: configurationLines,
+  log: {
+    expected: 'true, false or a function',
+    read: (given) =>
+      typeof given === 'boolean' || typeof given === 'function' ? (given as CommonOptions['log']) : undefined,
+  },
+  startTimeoutMs: milliseconds,
+};
+
+export const SERVER_OPTIONS: OptionReaders<ServerOptions> = { port, ...COMMON_OPTIONS };
+
+export const SENTINEL_TOPOLOGY_OPTIONS: OptionReaders<SentinelTopologyOptions> = {
+  replicas: wholeNumber(0),
+  sentinels: wholeNumber(0),
+  masterName: {
+    expected: 'a name without spaces',
+    read: (given) => (typeof given === 'string' && /^\S+$/.test(given) ? given : undefined),
+  },
+  quorum: wholeNumber(1),
+  downAfterMs: wholeNumber(1),
+  failoverTimeoutMs: wholeNumber(1),
+  parallelSyncs: wholeNumber(0),
+  sentinelDirectives: configurationLines,
+  proxy: yesOrNo,
+  fast: yesOrNo,
+  durable: yesOrNo,
+  ...COMMON_OPTIONS,
+};
+
+export const CLUSTER_OPTIONS: OptionReaders<ClusterOptions> = {
+  masters: wholeNumber(1),
+  replicas: wholeNumber(0),
+  nodeTimeoutMs: wholeNumber(1),
+  proxy: yesOrNo,
+  fast: yesOrNo,
+  durable: yesOrNo,
+  ...COMMON_OPTIONS,
+};

@@ -1,0 +1,214 @@
+/** Starts a proxy inside a program that imports this package. It installs no signal handler and writes no output by itself. */
+import type { HostAndPort } from '../../client/address.js';
+import { passwordOption, type Password } from '../../client/credentials.js';
+import { DISCOVERY_OPTIONS } from '../../client/discovery.js';
+import {
+  addresses,
+  readOptions,
+  text,
+  wholeNumber,
+  yesOrNo,
+  type OptionReaders,
+} from '../../client/options.js';
+import {
+  listenTls,
+  serverSettingsOf,
+  tls,
+  withTls,
+  type ListenTlsOptions,
+  type TlsOptions,
+} from '../../client/tls-options.js';
+import { createLogger, type Logger } from '../../base/log/logger.js';
+import { createNodePlatform } from '../../base/platform/node/index.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { Proxy } from '../../proxy/proxy.js';
+import { LEAST_REPLICA_LAG_MS, type ProxyBasics, type ProxySettings } from '../../proxy/settings.js';
+import { textFromBytes } from '../../base/resp/ascii.js';
+import { memberListOf, startMemberProxy } from './member-proxy.js';
+import { StartedProxy } from './started-proxy.js';
+
+interface AnyProxyOptions extends ProxyBasics {
+  /** Use TLS for the connections to servers and sentinels. `true` is TLS with the authorities that Node knows. */
+  readonly tls?: TlsOptions | boolean;
+  /** Other TLS options for the sentinels, or `false` for sentinels without TLS. Default: those in `tls`. */
+  readonly sentinelTls?: TlsOptions | boolean;
+  /** Clients must connect with TLS. */
+  readonly listenTls?: ListenTlsOptions;
+  /** Gets each line of the log. Default: no log. */
+  readonly log?: (line: string) => void;
+}
+
+/** For a group with sentinels. */
+export interface ProxyOptions extends AnyProxyOptions {
+  readonly sentinels: readonly HostAndPort[];
+  readonly name: string;
+}
+
+export interface ClusterProxyOptions extends AnyProxyOptions {
+  readonly cluster: readonly HostAndPort[];
+}
+
+/** The members tell these things themselves. */
+type DiscoveryOption =
+  | 'sentinels'
+  | 'name'
+  | 'cluster'
+  | 'masterUsername'
+  | 'masterPassword'
+  | 'sentinelUsername'
+  | 'sentinelPassword'
+  | 'optionalLogin'
+  | 'addressMap'
+  | 'sentinelTls';
+
+/** For the members of `vedette serve`. */
+export interface MemberProxyOptions extends Omit<AnyProxyOptions, DiscoveryOption> {
+  /** The names in their `--members`, as `HOST` or `HOST:PORT`. */
+  readonly members: readonly string[];
+  /** Their `VEDETTE_PASSWORD`. */
+  readonly password?: Password;
+  /** Whether they run with `--cluster`. Default: false. */
+  readonly cluster?: boolean;
+}
+
+/** Node's timers do not wait longer. */
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
+
+const COMMON_OPTIONS: OptionReaders<Omit<AnyProxyOptions, DiscoveryOption>> = {
+  splitCommands: yesOrNo,
+  host: text,
+  port: wholeNumber(0, 65_535),
+  replicaPort: wholeNumber(0, 65_535),
+  maxReplicaLagMs: wholeNumber(LEAST_REPLICA_LAG_MS),
+  maxWaitMs: wholeNumber(1, LONGEST_TIMER_MS),
+  maxClientBytes: wholeNumber(1),
+  maxTotalBytes: wholeNumber(1),
+  maxClients: wholeNumber(1),
+  shutdownTimeoutMs: wholeNumber(0, LONGEST_TIMER_MS),
+  protectedMode: yesOrNo,
+  closeSubscribers: yesOrNo,
+  tls,
+  listenTls,
+  log: {
+    expected: 'a function',
+    read: (given) => (typeof given === 'function' ? (given as ProxyOptions['log']) : undefined),
+  },
+};
+
+const OPTIONS: OptionReaders<AnyProxyOptions> = {
+  sentinels: addresses,
+  name: text,
+  cluster: addresses,
+  masterUsername: text,
+  masterPassword: passwordOption,
+  sentinelUsername: text,
+  sentinelPassword: passwordOption,
+  optionalLogin: yesOrNo,
+  addressMap: DISCOVERY_OPTIONS.addressMap,
+  sentinelTls: tls,
+  ...COMMON_OPTIONS,
+};
+
+const MEMBER_OPTIONS: OptionReaders<MemberProxyOptions> = {
+  members: {
+    expected: "a list of names such as 'a.example' or 'a.example:6379'",
+    read: (given) =>
+      Array.isArray(given) && given.every((name) => typeof name === 'string') ? given : undefined,
+  },
+  password: passwordOption,
+  cluster: yesOrNo,
+  ...COMMON_OPTIONS,
+};
+
+const GROUP_OPTIONS = ['sentinels', 'name', 'replicaPort', 'maxReplicaLagMs', 'sentinelTls'] as const;
+
+/**
+ * Resolves when the ports are open. Commands that arrive before the master is known wait for it. With `members` it first
+ * tries each of them until one answers, so that a wrong password is an error here.
+ * @throws {TypeError} for an unknown option or an invalid value
+ * @throws {TlsError} for a certificate or key in `listenTls` that cannot be used
+ * @throws {ProxyError} CANNOT_LISTEN, REFUSED
+ */
+export async function startProxy(
+  given: ProxyOptions | ClusterProxyOptions | MemberProxyOptions,
+): Promise<StartedProxy> {
+  if (hasMembers(given)) return startForMembers(readOptions('startProxy', given, MEMBER_OPTIONS));
+  const options = readOptions<AnyProxyOptions>('startProxy', given, OPTIONS);
+  if (options.cluster !== undefined) {
+    refuseGroupOptions(options);
+    if (options.cluster.length === 0)
+      throw new TypeError('startProxy needs at least one node in the option cluster');
+  } else if (options.name === undefined || (options.sentinels?.length ?? 0) === 0) {
+    throw new TypeError(
+      'startProxy needs the options name and sentinels, with at least one sentinel, or the option cluster, or the option members',
+    );
+  }
+  return startProxyOn(createNodePlatform(), options);
+}
+
+function hasMembers(given: unknown): given is MemberProxyOptions {
+  return ((Object(given) as Partial<MemberProxyOptions>).members ?? null) !== null;
+}
+
+function refuseGroupOptions(options: AnyProxyOptions): void {
+  const other = GROUP_OPTIONS.find((name) => options[name] !== undefined);
+  if (other !== undefined)
+    throw new TypeError(`startProxy takes the option ${other} only for a group, not with cluster`);
+}
+
+async function startForMembers({
+  members,
+  password,
+  cluster = false,
+  ...options
+}: MemberProxyOptions): Promise<StartedProxy> {
+  if (cluster) refuseGroupOptions(options);
+  const list = memberListOf(members, cluster);
+  const platform = createNodePlatform();
+  const settings = settingsOf(platform, options);
+  const log = loggerFor(platform, options.log);
+  const machine = { platform, network: withTls(platform, options.tls).network, logOf: () => log };
+  return new StartedProxy(await startMemberProxy(machine, list, password, settings), settings, password);
+}
+
+function settingsOf(platform: Platform, options: AnyProxyOptions): ProxySettings {
+  const listenSettings = options.listenTls === undefined ? null : serverSettingsOf(options.listenTls);
+  if (listenSettings !== null) platform.tls.check(listenSettings);
+  return {
+    ...options,
+    usesHostNames: (options.tls ?? false) !== false,
+    listenTls: listenSettings === null ? undefined : () => listenSettings,
+  };
+}
+
+/** {@link startProxy} on a given platform. */
+export async function startProxyOn(platform: Platform, options: AnyProxyOptions): Promise<StartedProxy> {
+  const { tls: serverTls, sentinelTls, log } = options;
+  const settings = settingsOf(platform, options);
+  const { clock, timers, random, hash } = platform;
+  const proxy = new Proxy(
+    { clock, timers, random, hash, network: withTls(platform, serverTls).network },
+    settings,
+    loggerFor(platform, log),
+    withTls(platform, sentinelTls ?? serverTls).network,
+  );
+  await new Promise<void>((resolve, reject) =>
+    proxy.start((error) => (error === null ? resolve() : reject(error))),
+  );
+  return new StartedProxy({ proxy, stop: () => new Promise((resolve) => proxy.stop(resolve)) }, settings);
+}
+
+function loggerFor({ clock, processes }: Platform, log: ProxyOptions['log']): Logger {
+  const sink = { write: (line: string) => log?.(textFromBytes(line).trimEnd()) };
+  return createLogger({
+    platform: {
+      clock,
+      processes,
+      logs: { standardOutput: () => sink, standardError: () => sink, file: () => sink },
+    },
+    level: log === undefined ? 'nothing' : 'notice',
+    file: '',
+    role: 'P',
+    format: 'redis',
+  });
+}

@@ -1,0 +1,131 @@
+/**
+ * The environment of a started topology: the platform of its members (this process or separate processes), link
+ * faults, the timeline, and the resources to free at the end.
+ */
+import { LocalObserver, type LocalTopology } from '../../operations/monitoring/live/local-observer.js';
+import { LabError } from '../topologies/errors.js';
+import { FaultNetwork } from '../topologies/fault-network.js';
+import { ReservedPorts } from '../topologies/ports/reserved-ports.js';
+import { writeCertificates, type TlsCertificates, type TopologyTls } from '../topologies/topology-tls.js';
+import { temporaryDirectory, type TopologySettings } from '../topologies/topology.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { LinkFaults } from './link-faults.js';
+import { EmbeddedPlatform } from './embedded-platform.js';
+import type { CommonOptions } from './options.js';
+import { Timeline } from './timeline.js';
+
+/** The directory of topologies whose files are in memory. */
+const MEMORY_DIRECTORY = '/vedette';
+/** One turn for a socket, one for a socket that closes because of it, and a spare one. */
+const TURNS_TO_CLOSE = 3;
+
+export class TopologyEnvironment {
+  readonly timeline: Timeline;
+  /** The settings for starting a topology in this environment. */
+  readonly topologyOptions: TopologySettings;
+  /** The platform of the members. */
+  readonly platform: Platform;
+  private readonly links: LinkFaults | null;
+  /** Whether the members' files are in memory. */
+  private readonly isInMemory: boolean;
+  private exported: { readonly directory: string; readonly files: Readonly<TlsCertificates> } | null = null;
+  private readonly ports: ReservedPorts;
+  private readonly closeLinks: () => void;
+  private observer: LocalObserver | null = null;
+
+  constructor(
+    private readonly base: Platform,
+    options: CommonOptions,
+  ) {
+    this.isInMemory = options.processes !== true && options.dir === undefined;
+    this.timeline = new Timeline(() => base.clock.nowMs());
+    this.ports = new ReservedPorts(base);
+    const common: TopologySettings = {
+      ...(options.password === undefined ? {} : { password: options.password }),
+      hasTls: options.tls ?? false,
+      ...(options.startTimeoutMs === undefined ? {} : { startTimeoutMs: options.startTimeoutMs }),
+      ...(options.directives === undefined ? {} : { serverDirectives: options.directives }),
+      findPorts: (count, companionDistance) => this.ports.take(count, companionDistance),
+    };
+    const place = options.dir === undefined ? {} : { directory: options.dir };
+    if (options.processes === true) {
+      // Only Linux has the loopback addresses that identify the opener of a connection.
+      const network = base.processes.operatingSystem.startsWith('Linux') ? new FaultNetwork(base) : null;
+      this.platform = base;
+      this.links = network === null ? null : new LinkFaults(network);
+      // The topology closes its network itself.
+      this.closeLinks = () => undefined;
+      this.topologyOptions = { ...common, ...place, ...(network === null ? {} : { network }) };
+    } else {
+      const machine = new EmbeddedPlatform(base, {
+        hasFiles: options.dir !== undefined,
+        onLogLine: (member, line) => writeLog(base, options.log, member, line),
+        onFailoverEvent: (member, event) => this.timeline.failover(member, event),
+      });
+      this.platform = machine;
+      this.links = new LinkFaults(machine.links);
+      this.closeLinks = () => machine.links.close();
+      this.topologyOptions = { directory: MEMORY_DIRECTORY, ...common, ...place };
+    }
+  }
+
+  /** @throws LabError NOT_SUPPORTED where links cannot be cut */
+  faults(): LinkFaults {
+    if (this.links !== null) return this.links;
+    throw new LabError('NOT_SUPPORTED', 'Links between processes can be cut on Linux only');
+  }
+
+  /** Ends all faults without an entry in the timeline. */
+  healQuietly(): void {
+    this.links?.heal();
+  }
+
+  /** The paths of files with the certificates. They are written at the first call if the members' files are in memory. */
+  filesOnDisk({ files, certificates }: TopologyTls): Readonly<TlsCertificates> {
+    if (!this.isInMemory) return files;
+    this.exported ??= this.exportFiles(certificates);
+    return this.exported.files;
+  }
+
+  /** Records the steps of failovers in the timeline. For members that are separate processes. */
+  observe(topology: LocalTopology): void {
+    const observer = (this.observer = new LocalObserver(this.platform, topology));
+    observer.on('step', (step) => {
+      const sighting = observer.sightingOf(step);
+      if (sighting !== null) this.timeline.sighting(sighting);
+    });
+    // A test may end the master before the observer has found it. The observer then finds the next one.
+    observer.start().catch(() => undefined);
+  }
+
+  /** Empties the timeline, also of the steps that are only in the logs so far. */
+  clearTimeline(): void {
+    this.observer?.readLogs();
+    this.timeline.clear();
+  }
+
+  /** Frees all resources. Resolves when the sockets are closed. */
+  async close(): Promise<void> {
+    this.observer?.stop();
+    this.closeLinks();
+    this.ports.release();
+    if (this.exported !== null) this.base.disk.removeTreeSync(this.exported.directory);
+    this.exported = null;
+    // The system closes a socket at the end of the turn in which it is asked to.
+    for (let turn = 0; turn < TURNS_TO_CLOSE; turn++) {
+      await new Promise<void>((resolve) => this.platform.timers.endOfTurn(() => resolve()));
+    }
+  }
+
+  private exportFiles(certificates: Readonly<TlsCertificates>): NonNullable<typeof this.exported> {
+    const directory = temporaryDirectory(this.base);
+    const files = writeCertificates(this.base.disk, directory, certificates);
+    return { directory, files };
+  }
+}
+
+function writeLog(base: Platform, log: CommonOptions['log'], member: string, line: string): void {
+  if (log === undefined || log === false) return;
+  if (log === true) base.logs.standardError().write(`${member} ${line}`);
+  else log(Buffer.from(line, 'latin1').toString('utf8').trimEnd(), member);
+}

@@ -1,0 +1,122 @@
+/** The public object for a member of a started topology. */
+import type { Reply } from '../../client/reply.js';
+import type { Member, MemberState } from '../topologies/member.js';
+import type { MemberRole } from '../topologies/programs.js';
+import { bytesFromText } from '../../base/resp/ascii.js';
+import type { ClientAccess } from './client-access.js';
+import {
+  ioredisOptions,
+  nodeRedisOptions,
+  urlOf,
+  type IoredisOptions,
+  type NodeRedisOptions,
+} from './connection-details.js';
+import type { Timeline } from './timeline.js';
+
+/** A server, sentinel or cluster node. Its name, address and port never change. */
+export class TopologyMember {
+  /** @internal */
+  constructor(
+    private readonly member: Member,
+    private readonly timeline: Timeline,
+    private readonly access: ClientAccess,
+  ) {}
+
+  /** `server-1`, `sentinel-2`, `node-3`. */
+  get name(): string {
+    return this.member.name;
+  }
+
+  get role(): MemberRole {
+    return this.member.role;
+  }
+
+  /** The address for clients. */
+  get host(): string {
+    return this.member.announced.host;
+  }
+
+  get port(): number {
+    return this.member.announced.port;
+  }
+
+  /** `redis://127.0.0.1:12345`, with the password when there is one; `rediss://` with TLS. */
+  get url(): string {
+    return urlOf(this.member.announced, this.access);
+  }
+
+  get state(): MemberState {
+    return this.member.state;
+  }
+
+  /**
+   * Kills the member: its connections are reset, and data that was not on disk is lost. Resolves when the member
+   * has ended. It has no effect on a member that is down.
+   */
+  async kill(): Promise<void> {
+    this.timeline.fault({ fault: 'kill', member: this.name });
+    await this.member.kill();
+  }
+
+  /**
+   * Pauses the member as SIGSTOP does. The system still accepts connections for it, but the member does not reply.
+   * @throws {LabError} WRONG_STATE if the member is not running
+   */
+  pause(): void {
+    this.member.pause();
+    this.timeline.fault({ fault: 'pause', member: this.name });
+  }
+
+  /**
+   * Resumes a paused member. It then handles the data that arrived meanwhile.
+   * @throws {LabError} WRONG_STATE if the member is not paused
+   */
+  resume(): void {
+    this.member.resume();
+    this.timeline.fault({ fault: 'resume', member: this.name });
+  }
+
+  /**
+   * Starts the member with its data on disk, at the same address. A running member is killed first. Resolves when
+   * the member replies. It may not have the data of its master yet; see {@link StartedTopology.settled}.
+   */
+  async restart(): Promise<void> {
+    this.timeline.fault({ fault: 'restart', member: this.name });
+    await this.member.restart();
+  }
+
+  /**
+   * Sends a command and resolves with the reply. Link faults do not affect it. A member that is paused or down does
+   * not reply. Text is sent and received as UTF-8 bytes, one character per byte.
+   * @throws {ReplyError} for an error reply
+   */
+  async call(...args: readonly (string | number)[]): Promise<Reply> {
+    return this.member.call(...args.map((arg) => bytesFromText(String(arg))));
+  }
+
+  /** The member's log. */
+  readLog(): string {
+    return this.member.readLog();
+  }
+
+  /** For `JSON.stringify`. It leaves out the password. */
+  toJSON(): Pick<TopologyMember, 'name' | 'role' | 'host' | 'port' | 'state'> {
+    const { name, role, host, port, state } = this;
+    return { name, role, host, port, state };
+  }
+
+  /** For `new Redis(...)` of ioredis. */
+  ioredis(): IoredisOptions {
+    return ioredisOptions(this.member.announced, this.access);
+  }
+
+  /** For `new Redis(...)` of iovalkey. */
+  iovalkey(): IoredisOptions {
+    return this.ioredis();
+  }
+
+  /** For `createClient(...)` of node-redis. */
+  nodeRedis(): NodeRedisOptions {
+    return nodeRedisOptions(this.member.announced, this.access);
+  }
+}

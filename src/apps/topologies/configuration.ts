@@ -1,0 +1,96 @@
+/** The initial configuration files of a topology's members. */
+import { bytesFromText, quoteBytes } from '../../base/resp/ascii.js';
+import type { HostAndPort } from '../../client/address.js';
+import { withValue } from './kept-configuration.js';
+import { LOG_FILE } from './member.js';
+
+interface CommonConfiguration {
+  readonly address: HostAndPort;
+  /** The lines about ports and TLS: values by the words before them. Default: the plain port of the address. */
+  readonly listening?: Readonly<Record<string, string>>;
+  readonly directory: string;
+}
+
+export interface ServerConfiguration extends CommonConfiguration {
+  /** Null for the master. */
+  readonly master: HostAndPort | null;
+  readonly password: string | undefined;
+  /** Further lines. They override the lines of this function. */
+  readonly directives: readonly string[];
+}
+
+export function serverConfiguration(server: ServerConfiguration): string[] {
+  const { master, password } = server;
+  return [
+    ...commonLines(server),
+    'save ""',
+    'appendonly no',
+    // A full synchronisation begins at once, because the start of the topology waits for it.
+    'repl-diskless-sync yes',
+    'repl-diskless-sync-delay 0',
+    ...(master === null ? [] : [`replicaof ${master.host} ${master.port}`]),
+    ...(password === undefined ? [] : [`requirepass ${quote(password)}`, `masterauth ${quote(password)}`]),
+    ...server.directives,
+  ];
+}
+
+export interface SentinelConfiguration extends CommonConfiguration {
+  readonly masterName: string;
+  readonly master: HostAndPort;
+  readonly quorum: number;
+  readonly downAfterMs: number;
+  readonly failoverTimeoutMs: number;
+  readonly parallelSyncs: number;
+  /** The password of the servers. */
+  readonly password: string | undefined;
+  readonly directives: readonly string[];
+}
+
+export function sentinelConfiguration(sentinel: SentinelConfiguration): string[] {
+  const { masterName: name, master, password } = sentinel;
+  return [
+    ...commonLines(sentinel),
+    `sentinel monitor ${name} ${master.host} ${master.port} ${sentinel.quorum}`,
+    `sentinel down-after-milliseconds ${name} ${sentinel.downAfterMs}`,
+    `sentinel failover-timeout ${name} ${sentinel.failoverTimeoutMs}`,
+    `sentinel parallel-syncs ${name} ${sentinel.parallelSyncs}`,
+    ...(password === undefined ? [] : [`sentinel auth-pass ${name} ${password}`]),
+    ...sentinel.directives,
+  ];
+}
+
+/**
+ * The configuration of a member for its next start, from the file that an earlier run left. The directory may have
+ * been moved since.
+ * @param changes values by the words before them; null removes the line
+ */
+export function resumedConfiguration(
+  lines: readonly string[],
+  directory: string,
+  changes: Readonly<Record<string, string | null>>,
+): string[] {
+  let changed = withValue(lines, 'dir', quote(directory));
+  for (const [words, value] of Object.entries(changes)) changed = withValue(changed, words, value);
+  // Removes the empty text after the last line end, which is written again.
+  while (changed[0] !== undefined && changed.at(-1) === '') changed.pop();
+  return changed.filter((line) => line !== '');
+}
+
+/** The lines for values by the words before them. */
+export function linesWith(values: Readonly<Record<string, string>>): string[] {
+  return Object.entries(values).map(([words, value]) => `${words} ${value}`);
+}
+
+function commonLines({ address, listening, directory }: CommonConfiguration): string[] {
+  return [
+    ...linesWith(listening ?? { port: String(address.port) }),
+    `bind ${address.host}`,
+    `dir ${quote(directory)}`,
+    `logfile ${LOG_FILE}`,
+  ];
+}
+
+/** The file is written as UTF-8, but quoting works on bytes. */
+export function quote(text: string): string {
+  return quoteBytes(bytesFromText(text));
+}

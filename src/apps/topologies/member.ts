@@ -1,0 +1,286 @@
+/**
+ * One process of a topology, with its directory and configuration file.
+ *
+ * It ends only the process that it started itself, through the handle of that process.
+ */
+import { EventEmitter } from 'eventemitter3';
+import { formatAddress, type HostAndPort } from '../../client/address.js';
+import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
+import { infoFields } from '../../client/info.js';
+import type { Reply } from '../../client/reply.js';
+import type { ChildExit, ChildProcess, Platform } from '../../base/platform/platform.js';
+import { bytesFromText } from '../../base/resp/ascii.js';
+import { LabError } from './errors.js';
+import { valueOf } from './kept-configuration.js';
+import type { ProcessGuard } from './process-guard.js';
+import { nameOfEngine, programOf, type Engine, type MemberRole } from './programs.js';
+import { defaultLimitMs, waitUntil } from './wait.js';
+
+export interface MemberOptions {
+  /** Also the name of the directory: server-1, sentinel-2, node-3. */
+  readonly name: string;
+  readonly role: MemberRole;
+  readonly engine: Engine;
+  readonly address: HostAndPort;
+  /** The address that other members and clients use; `address` when absent. */
+  readonly announced?: HostAndPort;
+  /** The platform for connections to the member, if it needs TLS. */
+  readonly clients?: ClientPlatform;
+  /** As text, not as bytes. */
+  readonly password?: string;
+  /** The process runs in a session of its own, so that Ctrl-C on the terminal does not end it. */
+  readonly ownSession?: boolean;
+  /** Ends the process if this process dies without doing so. */
+  readonly guard?: ProcessGuard;
+  /** The member's own directory. It is created if it does not exist. */
+  readonly directory: string;
+  /** The initial configuration. Servers and sentinels rewrite the file. */
+  readonly configuration: readonly string[];
+  /**
+   * A program with its arguments, in the place of the engine and the configuration file. It has started when it accepts
+   * connections, because it may want a password or be no server.
+   */
+  readonly command?: readonly [program: string, ...args: string[]];
+  /** The command runs processes of its own. Faults hit these too, given `ownSession`, and its output goes to the log file. */
+  readonly isSupervisor?: boolean;
+  /** Further environment variables of the process. */
+  readonly environment?: Readonly<Record<string, string>>;
+}
+
+export type MemberState = 'running' | 'paused' | 'down';
+
+interface MemberEvents {
+  /** The process has ended, for any reason. Other members may notice a kill before the system reports it, so the time is that of the kill. */
+  exit: [exit: ChildExit, timeMs: number];
+  change: [change: 'paused' | 'resumed' | 'restarted'];
+}
+
+/** Limit to the terminal output that is kept for error messages. */
+const KEPT_OUTPUT_LENGTH = 4000;
+const CONNECTION_TIMEOUT_MS = 2000;
+/** On an overloaded machine a healthy process may get no CPU time for seconds. */
+const CALL_TIMEOUT_MS = 10_000;
+export const CONFIGURATION_FILE = 'member.conf';
+const CONFIGURATION_MODE = 0o644;
+export const LOG_FILE = 'member.log';
+
+export class Member extends EventEmitter<MemberEvents> {
+  readonly name: string;
+  readonly role: MemberRole;
+  readonly engine: Engine;
+  readonly address: HostAndPort;
+  readonly announced: HostAndPort;
+  readonly directory: string;
+  readonly configurationFile: string;
+  readonly logFile: string;
+  /** Work that belongs to each start, right after the process has been created. */
+  readonly startTasks: (() => Promise<void>)[] = [];
+  private child: ChildProcess | null = null;
+  private isPaused = false;
+  private killedAtMs: number | null = null;
+  private output = '';
+  private connection: Promise<ClientConnection> | null = null;
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly options: MemberOptions,
+  ) {
+    super();
+    this.name = options.name;
+    this.role = options.role;
+    this.engine = options.engine;
+    this.address = options.address;
+    this.announced = options.announced ?? options.address;
+    this.directory = options.directory;
+    this.configurationFile = `${options.directory}/${CONFIGURATION_FILE}`;
+    this.logFile = `${options.directory}/${LOG_FILE}`;
+    if (options.command === undefined) this.writeConfiguration();
+    else platform.disk.makeDirectorySync(this.directory);
+  }
+
+  get state(): MemberState {
+    if (this.child === null) return 'down';
+    return this.isPaused ? 'paused' : 'running';
+  }
+
+  /** Null while the process is down. */
+  get pid(): number | null {
+    return this.child?.pid ?? null;
+  }
+
+  /**
+   * Empties the directory of a member that is down, and writes its initial configuration again.
+   * @param furtherLines lines to add to that configuration
+   */
+  forgetAll(furtherLines: readonly string[] = []): void {
+    if (this.child !== null) throw new LabError('WRONG_STATE', `${this.name} is not down`);
+    this.platform.disk.removeTreeSync(this.directory);
+    this.writeConfiguration(furtherLines);
+  }
+
+  /** Starts the process. Resolves when the process replies to commands. */
+  async start(limitMs: number): Promise<void> {
+    if (this.child !== null) throw new LabError('WRONG_STATE', `${this.name} is not down`);
+    this.output = '';
+    this.killedAtMs = null;
+    const { command, environment } = this.options;
+    const [program, ...args] = command ?? [programOf(this.engine, this.role), this.configurationFile];
+    this.child = this.platform.processes.spawn(
+      program,
+      args,
+      {
+        ...(environment === undefined ? {} : { environment }),
+        workingDirectory: this.directory,
+        detached: this.options.ownSession ?? false,
+        signalsGroup: this.options.isSupervisor ?? false,
+        ...this.options.guard?.options,
+        onOutput: (_source, text) => this.keepOutput(text),
+      },
+      (error, exit) => this.exited(error, exit),
+    );
+    for (const task of this.startTasks) await task();
+    await waitUntil(this.platform, limitMs, () => this.answerProblem());
+  }
+
+  /** Kills the process. Resolves when the process has ended. */
+  kill(): Promise<void> {
+    const { child } = this;
+    if (child === null) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.once('exit', () => resolve());
+      this.killedAtMs ??= this.platform.clock.nowMs();
+      child.kill('SIGKILL');
+    });
+  }
+
+  /**
+   * Stops the process without ending it. Its connections stay open, and it sends no replies.
+   * @throws LabError NOT_SUPPORTED for a process on Windows
+   */
+  pause(): void {
+    if (this.state !== 'running') throw new LabError('WRONG_STATE', `${this.name} is not running`);
+    try {
+      this.child?.kill('SIGSTOP');
+    } catch (error) {
+      throw new LabError('NOT_SUPPORTED', `${this.name} cannot be paused here: ${(error as Error).message}`);
+    }
+    this.isPaused = true;
+    this.emit('change', 'paused');
+  }
+
+  resume(): void {
+    if (this.state !== 'paused') throw new LabError('WRONG_STATE', `${this.name} is not paused`);
+    this.child?.kill('SIGCONT');
+    this.isPaused = false;
+    this.emit('change', 'resumed');
+  }
+
+  /** Starts the process again with its present configuration file. A running process is killed first. */
+  async restart(limitMs = defaultLimitMs(this.platform)): Promise<void> {
+    if (this.child !== null) await this.kill();
+    await this.start(limitMs);
+    this.emit('change', 'restarted');
+  }
+
+  /** Sends a command on a shared connection, which is opened again after a failure. Rejects on an error reply. */
+  async call(...args: readonly string[]): Promise<Reply> {
+    this.connection ??= this.connect();
+    const connection = await this.connection;
+    return connection.call(...args);
+  }
+
+  /**
+   * Opens a connection for the caller.
+   * @param timeoutMs limit for connecting, and for each reply
+   */
+  async openConnection(timeoutMs = CONNECTION_TIMEOUT_MS): Promise<ClientConnection> {
+    const { address, clients = this.platform, password } = this.options;
+    const credentials = password === undefined ? {} : { password: bytesFromText(password) };
+    return ClientConnection.connect(clients, {
+      address,
+      ...credentials,
+      connectTimeoutMs: timeoutMs,
+      callTimeoutMs: timeoutMs,
+    });
+  }
+
+  /** The value after these words in the initial configuration; null if no line begins with them. */
+  configured(words: string): string | null {
+    return valueOf(this.options.configuration, words);
+  }
+
+  /** The value of a field of INFO; undefined if there is no such field. */
+  async info(field: string, section: string): Promise<string | undefined> {
+    return infoFields(await this.call('INFO', section)).get(field);
+  }
+
+  /** The present content of the log file, as text. */
+  readLog(): string {
+    if (this.platform.disk.statusSync(this.logFile) === null) return '';
+    return this.platform.disk.readFileSync(this.logFile).toString('utf8');
+  }
+
+  private writeConfiguration(furtherLines: readonly string[] = []): void {
+    const { disk } = this.platform;
+    disk.makeDirectorySync(this.directory);
+    const lines = [...this.options.configuration, ...furtherLines];
+    const text = bytesFromText(lines.join('\n') + '\n');
+    disk.replaceFileSync(this.configurationFile, Buffer.from(text, 'latin1'), CONFIGURATION_MODE);
+  }
+
+  private async connect(): Promise<ClientConnection> {
+    const forget = (): void => {
+      this.connection = null;
+    };
+    try {
+      const connection = await this.openConnection(CALL_TIMEOUT_MS);
+      connection.once('close', forget);
+      return connection;
+    } catch (error) {
+      forget();
+      throw error;
+    }
+  }
+
+  /** Null once this member's process replies at its address. Another program may use the port. */
+  private async answerProblem(): Promise<string | null> {
+    if (this.child === null) throw this.notStarted();
+    if (this.options.command !== undefined) {
+      (await this.openConnection()).close();
+      return null;
+    }
+    const processId = await this.info('process_id', 'server');
+    if (this.child === null) throw this.notStarted();
+    if (processId === String(this.child.pid)) return this.loadingProblem();
+    return `${this.name}: process ${processId} answers at ${formatAddress(this.address)}`;
+  }
+
+  /** A server refuses most commands until it has loaded its data. */
+  private async loadingProblem(): Promise<string | null> {
+    const isLoading = this.role === 'server' && (await this.info('loading', 'persistence')) === '1';
+    return isLoading ? `${this.name} is loading its data` : null;
+  }
+
+  private notStarted(): LabError {
+    const said = `${this.output}\n${this.readLog()}`.trim().slice(-KEPT_OUTPUT_LENGTH);
+    const program = this.options.command?.[0] ?? nameOfEngine(this.engine);
+    return new LabError('NOT_STARTED', `${this.name} (${program}) ended at once:\n${said}`);
+  }
+
+  private keepOutput(text: string): void {
+    if (this.options.isSupervisor === true) this.platform.logs.file(this.logFile).write(bytesFromText(text));
+    else this.output = (this.output + text).slice(-KEPT_OUTPUT_LENGTH);
+  }
+
+  private exited(error: Error | null, exit: ChildExit): void {
+    if (error !== null) this.keepOutput(error.message);
+    if (this.child !== null) this.options.guard?.ended(this.child.pid);
+    this.child = null;
+    this.isPaused = false;
+    void this.connection?.then(
+      (connection) => connection.close(),
+      () => undefined,
+    );
+    this.emit('exit', exit, this.killedAtMs ?? this.platform.clock.nowMs());
+  }
+}

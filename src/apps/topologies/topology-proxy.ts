@@ -1,0 +1,58 @@
+/** The proxy in front of a topology. It runs in this process, so faults of the members do not hit it. */
+import type { HostAndPort } from '../../client/address.js';
+import { createLogger } from '../../base/log/logger.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { Proxy } from '../../proxy/proxy.js';
+import type { ProxySettings } from '../../proxy/settings.js';
+import { HOST, type Topology } from './topology.js';
+
+export interface TopologyProxy {
+  readonly address: HostAndPort;
+  /** How often a master behind it has changed. */
+  readonly failovers: number;
+  readonly clients: number;
+  /** Lets it go over to a cluster whose nodes have started anew. */
+  forgetCluster(): void;
+  /** Closes its port and its connections at once. */
+  close(): Promise<void>;
+}
+
+/**
+ * @param port 0 for any free port
+ * @throws ProxyError CANNOT_LISTEN
+ */
+export async function startTopologyProxy(
+  platform: Platform,
+  group: Pick<Topology, 'forClients' | 'password' | 'tls'>,
+  servers: Pick<ProxySettings, 'sentinels' | 'name' | 'cluster'>,
+  port: number,
+): Promise<TopologyProxy> {
+  const { clock, timers, random, hash } = platform;
+  const { password, tls } = group;
+  const proxy = new Proxy(
+    { clock, timers, random, hash, network: group.forClients().network },
+    {
+      ...servers,
+      host: HOST,
+      port,
+      shutdownTimeoutMs: 0,
+      ...(password === undefined ? {} : { masterPassword: password }),
+      ...(tls === null ? {} : { listenTls: () => tls.serverSettings }),
+    },
+    createLogger({ platform, level: 'nothing', file: '', role: 'P', format: 'redis' }),
+  );
+  await new Promise<void>((resolve, reject) =>
+    proxy.start((error) => (error === null ? resolve() : reject(error))),
+  );
+  return {
+    address: proxy.address!,
+    get failovers() {
+      return proxy.counters.failovers;
+    },
+    get clients() {
+      return proxy.counters.clients;
+    },
+    forgetCluster: () => proxy.forgetCluster(),
+    close: () => new Promise((resolve) => proxy.stop(resolve)),
+  };
+}

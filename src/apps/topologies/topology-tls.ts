@@ -1,0 +1,141 @@
+/**
+ * TLS for a topology of local processes: certificates made for it, the lines of its members' configurations, and what its
+ * clients need. All members share one certificate. The files are in the folder `tls` of the topology's directory.
+ */
+import type { ClientPlatform } from '../../client/connection.js';
+import { tlsNetwork } from '../../client/tls-network.js';
+import { makeLocalCertificates } from '../../base/platform/node/certificates/local-certificates.js';
+import type { Disk, Platform } from '../../base/platform/platform.js';
+import type { TlsClientSettings, TlsServerSettings } from '../../base/platform/tls.js';
+import { quote } from './configuration.js';
+
+/** The TLS options for clients of a topology. The names are those of Node's `tls.connect`. */
+export interface TlsCertificates {
+  /** The certificate of the authority that issued the members' certificates. */
+  ca: string;
+  /** A certificate for the client. The members accept clients without one as well. */
+  cert: string;
+  /** The private key of `cert`. */
+  key: string;
+}
+
+const DAY_MS = 24 * 3600 * 1000;
+const VALID_DAYS = 365;
+/** Certificates of an earlier run are used again if they are valid for at least this time. */
+const LEAST_DAYS = 30;
+/** The clock of a container may be behind. */
+const EARLIER_DAYS = 1;
+const PUBLIC_MODE = 0o644;
+const PRIVATE_MODE = 0o600;
+
+export class TopologyTls {
+  /** The paths of the certificates. */
+  readonly files: Readonly<TlsCertificates>;
+  /** In PEM form. */
+  readonly certificates: Readonly<TlsCertificates>;
+  /** For a listener in this process, with the certificate of the members. */
+  readonly serverSettings: TlsServerSettings;
+  private readonly serverFiles: Readonly<TlsCertificates>;
+  private readonly settings: TlsClientSettings;
+
+  /** Uses the certificates that an earlier run left in the directory, or makes new ones. */
+  constructor(platform: Pick<Platform, 'disk' | 'clock' | 'tls'>, topologyDirectory: string) {
+    const { disk } = platform;
+    const directory = `${topologyDirectory}/tls`;
+    this.files = filesOf(directory, 'client');
+    this.serverFiles = filesOf(directory, 'server');
+    if (!hasValidFiles(platform, [this.serverFiles, this.files])) {
+      const made = makeCertificates(platform.clock.nowMs());
+      writeCertificates(disk, directory, made.server, 'server');
+      writeCertificates(disk, directory, made.client);
+    }
+    const read = (path: string): string => disk.readFileSync(path).toString('latin1');
+    const { ca, cert, key } = this.files;
+    this.certificates = { ca: read(ca), cert: read(cert), key: read(key) };
+    this.settings = settingsOf(this.certificates);
+    this.serverSettings = {
+      identity: {
+        certificate: disk.readFileSync(this.serverFiles.cert),
+        privateKey: disk.readFileSync(this.serverFiles.key),
+      },
+      clientCertificates: 'ignored',
+    };
+  }
+
+  /** Lines of a member's configuration: values by the words before them. The member speaks TLS only. */
+  directives(port: number): Readonly<Record<string, string>> {
+    const { ca, cert, key } = this.serverFiles;
+    return {
+      port: '0',
+      'tls-port': String(port),
+      'tls-ca-cert-file': quote(ca),
+      'tls-cert-file': quote(cert),
+      'tls-key-file': quote(key),
+      'tls-auth-clients': 'optional',
+      'tls-replication': 'yes',
+      'tls-cluster': 'yes',
+    };
+  }
+
+  /** The platform for connections to the members. */
+  forClients(machine: ClientPlatform): ClientPlatform {
+    return { timers: machine.timers, network: tlsNetwork(machine, { settings: this.settings }) };
+  }
+}
+
+/** Writes the certificates of one side to a directory. @returns their paths */
+export function writeCertificates(
+  disk: Disk,
+  directory: string,
+  { ca, cert, key }: Readonly<TlsCertificates>,
+  side: Side = 'client',
+): Readonly<TlsCertificates> {
+  const files = filesOf(directory, side);
+  disk.makeDirectorySync(directory);
+  disk.replaceFileSync(files.key, Buffer.from(key), PRIVATE_MODE);
+  disk.replaceFileSync(files.cert, Buffer.from(cert), PUBLIC_MODE);
+  disk.replaceFileSync(files.ca, Buffer.from(ca), PUBLIC_MODE);
+  return files;
+}
+
+type Side = 'client' | 'server';
+
+function filesOf(directory: string, side: Side): TlsCertificates {
+  return {
+    ca: `${directory}/ca.crt`,
+    cert: `${directory}/${side}.crt`,
+    key: `${directory}/${side}.key`,
+  };
+}
+
+function makeCertificates(nowMs: number): Readonly<Record<Side, TlsCertificates>> {
+  const { ca, server, client } = makeLocalCertificates({
+    validFromMs: nowMs - EARLIER_DAYS * DAY_MS,
+    validUntilMs: nowMs + VALID_DAYS * DAY_MS,
+  });
+  return {
+    server: { ca, cert: server.certificate, key: server.key },
+    client: { ca, cert: client.certificate, key: client.key },
+  };
+}
+
+/** Whether all files are there and valid for a while. */
+function hasValidFiles(
+  { disk, clock, tls }: Pick<Platform, 'disk' | 'clock' | 'tls'>,
+  sides: readonly Readonly<TlsCertificates>[],
+): boolean {
+  const endMs = clock.nowMs() + LEAST_DAYS * DAY_MS;
+  return sides.every(({ ca, cert, key }) => {
+    if ([ca, cert, key].some((path) => disk.statusSync(path) === null)) return false;
+    return tls.certificate(disk.readFileSync(cert)).validUntilMs > endMs;
+  });
+}
+
+function settingsOf({ ca, cert, key }: Readonly<TlsCertificates>): TlsClientSettings {
+  return {
+    // A network with faults gives members addresses that the certificate does not name.
+    verification: 'authority',
+    authorities: [Buffer.from(ca)],
+    identity: { certificate: Buffer.from(cert), privateKey: Buffer.from(key) },
+  };
+}

@@ -1,0 +1,287 @@
+/**
+ * The base class of all topologies of local processes: members on ports of 127.0.0.1, a directory, a password,
+ * start and end.
+ *
+ * A topology ends the processes that it started, and no others. If this process dies before that, a {@link
+ * ProcessGuard} ends them.
+ */
+import type { HostAndPort } from '../../client/address.js';
+import type { ClientPlatform } from '../../client/connection.js';
+import { delay } from '../../base/platform/delay.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { LabError } from './errors.js';
+import { RELAY_HOST, type FaultNetwork } from './fault-network.js';
+import type { Member } from './member.js';
+import { HeldPorts } from './ports/held-ports.js';
+import { isPortFree, LAST_PORT } from './ports/ports.js';
+import { ProcessGuard } from './process-guard.js';
+import type { Engine } from './programs.js';
+import { ReservedPorts } from './ports/reserved-ports.js';
+import { TopologyTls } from './topology-tls.js';
+import { defaultLimitMs } from './wait.js';
+
+export interface TopologySettings {
+  /**
+   * The directory for configuration, logs and data. It is kept at the end. Default: a temporary one, which is
+   * removed.
+   */
+  readonly directory?: string;
+  /** The password of all servers, for clients and for replication. */
+  readonly password?: string;
+  /**
+   * Each master acknowledges a write only when enough replicas have it too, so that no failover loses it. All servers must be
+   * Vedette's. A topology that an earlier run left keeps its mode if this is absent.
+   */
+  readonly isDurable?: boolean;
+  /**
+   * A master whose process has died is replaced without waiting for the timeout, and a cluster has fast elections. Members of
+   * other engines than Vedette have no such settings. A topology that an earlier run left keeps its settings if this is absent.
+   */
+  readonly isFast?: boolean;
+  /** All connections are TLS connections, with certificates made for this topology. */
+  readonly hasTls?: boolean;
+  /** Further lines for every server's configuration, or for each by its number. */
+  readonly serverDirectives?: Directives;
+  /**
+   * Members run in sessions of their own, so that Ctrl-C ends this process only, which then closes the topology.
+   * Without it (in tests) Ctrl-C ends the members as well.
+   */
+  readonly ownSessions?: boolean;
+  /** The network between the members, for cutting links. The topology closes it. Default: direct connections. */
+  readonly network?: FaultNetwork;
+  /** Finds free ports if the first port is not given. Default: ports that are reserved until the end. */
+  readonly findPorts?: FindPorts;
+  /** Prevents the system from using the members' ports for outgoing connections. For ports that a user has chosen. */
+  readonly holdsPorts?: boolean;
+  /**
+   * Time limit from the start of the first member until the topology works, also for {@link Topology.startAnew}.
+   * Default: 30000.
+   */
+  readonly startTimeoutMs?: number;
+}
+
+export type Directives = readonly string[] | ((index: number) => readonly string[]);
+
+/** Finds `count` free ports. The port `companionDistance` above each of them is free as well. */
+export type FindPorts = (count: number, companionDistance: number) => Promise<number[]>;
+
+export const HOST = RELAY_HOST;
+/**
+ * With this line each change is written to a file before its reply, so the directory has the data however the run
+ * ends.
+ */
+export const KEEPING_DATA: Directives = ['appendonly yes'];
+/** Number of attempts with other ports, if another program takes a free port first. */
+const PORT_ATTEMPTS = 3;
+const ENDING_LIMIT_MS = 3000;
+const ENDING_CHECK_MS = 50;
+
+export abstract class Topology {
+  /** The password of the servers. */
+  readonly password: string | undefined;
+  readonly directory: string;
+  /** Null without TLS. */
+  readonly tls: TopologyTls | null;
+  abstract readonly members: readonly Member[];
+  /** The guard also accepts other processes that must end with this one. */
+  readonly guard: ProcessGuard;
+  private readonly isTemporary: boolean;
+  private readonly heldPorts: HeldPorts;
+  private reservedPorts: ReservedPorts | null = null;
+
+  protected constructor(
+    protected readonly platform: Platform,
+    private readonly common: TopologySettings,
+  ) {
+    this.password = common.password;
+    this.isTemporary = common.directory === undefined;
+    this.directory = platform.disk.absolutePath(common.directory ?? temporaryDirectory(platform));
+    this.guard = new ProcessGuard(platform.processes, this.isTemporary ? this.directory : null);
+    // The guard starts before the directory is created.
+    if (this.isTemporary) this.guard.open();
+    this.heldPorts = new HeldPorts(platform);
+    this.tls = common.hasTls === true ? new TopologyTls(platform, this.directory) : null;
+  }
+
+  /** The network between the members, if their links can be cut. */
+  get network(): FaultNetwork | undefined {
+    return this.common.network;
+  }
+
+  /** The platform for connections to the members: this process's own, or the given one. */
+  forClients(machine: ClientPlatform = this.platform): ClientPlatform {
+    return this.tls === null ? machine : this.tls.forClients(machine);
+  }
+
+  /** @internal Ports to release when the topology is closed. */
+  keepReserved(ports: ReservedPorts): void {
+    this.reservedPorts = ports;
+  }
+
+  /** @internal Starts all members. Resolves when the topology works. */
+  async start(): Promise<void> {
+    if (this.common.holdsPorts === true) {
+      const taken = await this.heldPorts.hold(this.ports);
+      if (taken.length > 0) throw portsInUse(taken);
+    }
+    await this.openRelays();
+    await this.bringUpInTime();
+  }
+
+  /**
+   * Ends all members and starts them again at the same addresses, without data and in their initial roles. Relays
+   * stay open.
+   */
+  async startAnew(): Promise<void> {
+    await Promise.all(this.members.map((member) => member.kill()));
+    for (const member of this.members) member.forgetAll(this.linesToKeep(member));
+    await this.bringUpInTime();
+  }
+
+  /** Ends all processes of the topology, and removes the directory if it is a temporary one. */
+  async close(): Promise<void> {
+    await Promise.all(this.members.map((member) => member.kill()));
+    this.guard.close();
+    this.common.network?.close();
+    this.heldPorts.release();
+    this.reservedPorts?.release();
+    if (this.isTemporary) this.platform.disk.removeTreeSync(this.directory);
+  }
+
+  private bringUpInTime(): Promise<void> {
+    const { clock } = this.platform;
+    const endMs = clock.monotonicMs() + (this.common.startTimeoutMs ?? defaultLimitMs(this.platform));
+    return this.bringUp(() => Math.max(0, endMs - clock.monotonicMs()));
+  }
+
+  /** All ports on which members listen. */
+  protected get ports(): readonly number[] {
+    return this.members.map(({ address }) => address.port);
+  }
+
+  protected abstract bringUp(leftMs: () => number): Promise<void>;
+
+  /** Lines to add to a member's initial configuration for a fresh start. */
+  protected linesToKeep(_member: Member): readonly string[] {
+    return [];
+  }
+
+  protected abstract openRelays(): Promise<void>;
+
+  /** The lines that the network between the members needs in a member's configuration. */
+  protected networkDirectives(name: string, ...announcing: readonly string[]): readonly string[] {
+    const { network } = this.common;
+    return network === undefined ? [] : [...network.directivesOf(name), ...announcing];
+  }
+
+  /** Opens the relays of the network for these members, if there is a network. */
+  protected async relay(members: readonly Member[], portDistance = 0): Promise<void> {
+    const { network, isFast } = this.common;
+    if (network === undefined) return;
+    for (const member of members) {
+      const port = member.address.port + portDistance;
+      await network.relay(member.name, port);
+      if (isFast !== true) continue;
+      // A relay that accepts connections for a dead member would hide its death.
+      member.on('exit', () => network.refuse(port));
+      member.startTasks.push(() => network.relay(member.name, port));
+    }
+  }
+
+  protected placeOf(name: string, port: number) {
+    return {
+      name,
+      address: { host: this.common.network?.hostOfMember(name) ?? HOST, port } satisfies HostAndPort,
+      announced: { host: HOST, port } satisfies HostAndPort,
+      ...(this.tls === null ? {} : { listening: this.tls.directives(port), clients: this.forClients() }),
+      directory: `${this.directory}/${name}`,
+      ownSession: this.common.ownSessions ?? false,
+      guard: this.guard,
+    };
+  }
+}
+
+/**
+ * Creates and starts a topology. If another program takes a port before the members listen, other ports are tried.
+ * @param choosesPorts whether other ports may be used
+ * @param choosePorts chooses the ports, with the given function for free ones
+ */
+export async function startTopology<Started extends Topology, Ports>(
+  platform: Platform,
+  { findPorts }: TopologySettings,
+  choosesPorts: boolean,
+  choosePorts: (findPorts: FindPorts) => Promise<Ports>,
+  make: (ports: Ports) => Started,
+): Promise<Started> {
+  for (let attempt = 1; ; attempt++) {
+    const reserved = new ReservedPorts(platform);
+    const topology = await choosePorts(findPorts ?? ((count, distance) => reserved.take(count, distance)))
+      .then(make)
+      .catch((error: unknown) => {
+        reserved.release();
+        throw error;
+      });
+    topology.keepReserved(reserved);
+    try {
+      await topology.start();
+      return topology;
+    } catch (error) {
+      await topology.close();
+      const isCollision = error instanceof LabError && error.code === 'NOT_STARTED' && isAddressInUse(error);
+      if (!choosesPorts || !isCollision || attempt === PORT_ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** @throws LabError PORT_IN_USE with all ports that are in use; RangeError for a port above 65535, or for two members */
+export async function requireFreePorts(platform: Platform, ports: readonly number[]): Promise<void> {
+  const taken: number[] = [];
+  for (const port of ports) {
+    if (port > LAST_PORT) throw new RangeError(`port ${port} does not exist: begin at a lower one`);
+    if (ports.indexOf(port) !== ports.lastIndexOf(port))
+      throw new RangeError(`two members would use port ${port}`);
+    if (!(await isPortFree(platform, HOST, port))) taken.push(port);
+  }
+  if (taken.length > 0) throw portsInUse(taken);
+}
+
+/**
+ * Waits for free ports, because the processes of an earlier run that was killed may still be ending.
+ * @throws LabError PORT_IN_USE
+ */
+export async function waitForFreePorts(platform: Platform, ports: readonly number[]): Promise<void> {
+  const endMs = platform.clock.monotonicMs() + ENDING_LIMIT_MS;
+  for (;;) {
+    try {
+      return await requireFreePorts(platform, ports);
+    } catch (error) {
+      if (!(error instanceof LabError) || platform.clock.monotonicMs() > endMs) throw error;
+      await delay(platform.timers, ENDING_CHECK_MS);
+    }
+  }
+}
+
+function portsInUse(taken: readonly number[]): LabError {
+  const which = taken.length === 1 ? `Port ${taken[0]} is` : `Ports ${taken.join(', ')} are`;
+  return new LabError('PORT_IN_USE', `${which} in use`);
+}
+
+export function linesOf(lines: Directives | undefined, index: number): readonly string[] {
+  return typeof lines === 'function' ? lines(index) : (lines ?? []);
+}
+
+/** A list with `count` times the same engine. */
+export function repeatEngine(engine: Engine, count: number): Engine[] {
+  return Array.from({ length: count }, () => engine);
+}
+
+/** The path for a directory that does not exist yet. */
+export function temporaryDirectory(platform: Pick<Platform, 'processes' | 'random'>): string {
+  // The variable's names on Unix and on Windows.
+  const { TMPDIR, TEMP } = platform.processes.environment;
+  return `${TMPDIR ?? TEMP ?? '/tmp'}/vedette-${platform.random.hex(12)}`;
+}
+
+function isAddressInUse(error: LabError): boolean {
+  return /address already in use|EADDRINUSE/i.test(error.message);
+}

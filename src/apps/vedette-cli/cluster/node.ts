@@ -1,0 +1,228 @@
+/** A node of the cluster: its connection and the state that it reported. */
+import { formatAddress } from '../../../client/address.js';
+import { parseNodeLine, rangesOf, type NodeAddress, type NodeView } from '../../../client/cluster-nodes.js';
+import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
+import type { Credentials } from '../../../client/credentials.js';
+import { infoFields } from '../../../client/info.js';
+import { ReplyError, type Reply } from '../../../client/reply.js';
+import { systemErrorText } from '../../../base/platform/system-errors.js';
+import { toLowerAscii } from '../../../base/resp/ascii.js';
+import { ClusterManagerError, NodeReplyError, NodeUnreachableError } from './errors.js';
+import { formatSlots, SlotSet } from './slot-set.js';
+
+/** The arguments of a command. A list stands for its elements. */
+export type Words = readonly (string | readonly string[])[];
+
+export class ClusterNode {
+  id = '';
+  flags: ReadonlySet<string> = new Set();
+  /** Null for a master. */
+  masterId: string | null = null;
+  configEpoch = 0;
+  slots = new SlotSet();
+  migrating: ReadonlyMap<number, string> = new Map();
+  importing: ReadonlyMap<number, string> = new Map();
+  replicaCount = 0;
+  /** True if the node serves clients during a MIGRATE. See {@link migrateConnections}. */
+  servesDuringMigrate = false;
+  busPort: number;
+  /** Further connections to the same node. See {@link migrateConnections}. */
+  private readonly furtherConnections: ClusterNode[] = [];
+
+  private constructor(
+    readonly host: string,
+    readonly port: number,
+    busPort: number,
+    private readonly connection: ClientConnection,
+    private readonly connectAgain: () => Promise<ClusterNode>,
+    /** The user's limit for each reply, which replaces all others; null: none. */
+    private readonly limitMs: number | null,
+  ) {
+    this.busPort = busPort;
+  }
+
+  /** @throws NodeUnreachableError, or NodeReplyError when the node refuses the password */
+  static async connect(
+    platform: ClientPlatform,
+    address: NodeAddress,
+    credentials: Credentials,
+    limitMs: number | null,
+  ): Promise<ClusterNode> {
+    const { host, port, busPort } = address;
+    const again = (): Promise<ClusterNode> => ClusterNode.connect(platform, address, credentials, limitMs);
+    try {
+      const connection = await ClientConnection.connect(platform, {
+        address: { host, port },
+        ...credentials,
+        ...(limitMs === null ? {} : { connectTimeoutMs: limitMs }),
+      });
+      return new ClusterNode(host, port, busPort, connection, again, limitMs);
+    } catch (error) {
+      if (error instanceof ReplyError) throw new NodeReplyError(`${host}:${port}`, error.message);
+      throw new NodeUnreachableError(`${host}:${port}`, systemErrorText(error));
+    }
+  }
+
+  /** `host:port`, as printed. */
+  get address(): string {
+    return `${this.host}:${this.port}`;
+  }
+
+  get isMaster(): boolean {
+    return this.masterId === null;
+  }
+
+  /**
+   * Returns connections for concurrent MIGRATEs from this node. Commands on one connection are executed in order.
+   * Redis serves no other client during a MIGRATE, and several would only block it longer, so there the same
+   * connection is returned several times. Vedette serves clients during a MIGRATE and prepares the next keys while
+   * the target stores the previous ones.
+   */
+  async migrateConnections(count: number): Promise<readonly ClusterNode[]> {
+    this.servesDuringMigrate = (await this.info('vedette_version')) !== undefined;
+    if (!this.servesDuringMigrate) return Array.from({ length: count }, () => this);
+    while (this.furtherConnections.length < count - 1) {
+      const further = await this.connectAgain();
+      further.servesDuringMigrate = true;
+      further.id = this.id;
+      further.slots = this.slots;
+      this.furtherConnections.push(further);
+    }
+    return [this, ...this.furtherConnections.slice(0, count - 1)];
+  }
+
+  /**
+   * Sends a command without waiting for earlier replies. Resolves to its reply.
+   * @throws NodeReplyError when the reply is an error; NodeUnreachableError when the connection is lost
+   */
+  async call(...args: Words): Promise<Reply> {
+    return this.required(await this.ask(...args));
+  }
+
+  /** Like {@link call}, but also resolves to error replies. */
+  ask(...args: Words): Promise<Reply> {
+    return this.send(args.flat());
+  }
+
+  private required(reply: Reply): Reply {
+    if (reply instanceof ReplyError) throw new NodeReplyError(this.address, reply.message);
+    return reply;
+  }
+
+  /** @param timeoutMs when absent, there is no timeout, as MIGRATE needs */
+  private send(args: readonly string[], timeoutMs?: number): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      const callback = (error: Error | null, reply: Reply): void => {
+        if (error === null) resolve(reply);
+        else reject(new NodeUnreachableError(this.address, systemErrorText(error)));
+      };
+      this.connection.ask(args, callback, this.limitMs ?? timeoutMs);
+    });
+  }
+
+  /** The node's view of all nodes, from CLUSTER NODES. */
+  async views(): Promise<NodeView[]> {
+    const reply = String(this.required(await this.send(['CLUSTER', 'NODES'], STATE_TIMEOUT_MS)));
+    const lines = reply.split('\n').filter((line) => line !== '');
+    return lines.map((line) => parseNodeLine(line) ?? invalidReply());
+  }
+
+  /** Loads the node's own state. @returns its view of the other nodes */
+  async load(): Promise<NodeView[]> {
+    const views = await this.views();
+    const own = views.find(({ flags }) => flags.has('myself')) ?? invalidReply();
+    this.id = own.id;
+    this.busPort = own.busPort;
+    this.flags = own.flags;
+    this.masterId = own.masterId;
+    this.configEpoch = own.configEpoch;
+    this.slots = SlotSet.ofRanges(rangesOf(own));
+    this.migrating = own.migrating;
+    this.importing = own.importing;
+    return views.filter((view) => view !== own);
+  }
+
+  /** A field of INFO; undefined when it is missing. */
+  async info(field: string): Promise<string | undefined> {
+    return infoFields(this.required(await this.send(['INFO'], STATE_TIMEOUT_MS))).get(field);
+  }
+
+  async keyCountInSlot(slot: number): Promise<number> {
+    return Number(await this.call('CLUSTER', 'COUNTKEYSINSLOT', String(slot)));
+  }
+
+  /** Returns up to `limit` keys of the slot. */
+  async keysInSlot(slot: number, limit: number): Promise<string[]> {
+    const keys = await this.call('CLUSTER', 'GETKEYSINSLOT', String(slot), String(limit));
+    return Array.isArray(keys) ? keys.filter((key) => typeof key === 'string') : [];
+  }
+
+  async setSlot(
+    slot: number,
+    state: 'IMPORTING' | 'MIGRATING' | 'NODE',
+    { id }: Pick<ClusterNode, 'id'>,
+  ): Promise<void> {
+    await this.call('CLUSTER', 'SETSLOT', String(slot), state, id);
+  }
+
+  async closeSlot(slot: number): Promise<void> {
+    await this.call('CLUSTER', 'SETSLOT', String(slot), 'STABLE');
+  }
+
+  /** Introduces the node to `other` with CLUSTER MEET. */
+  async meet(other: NodeAddress): Promise<void> {
+    const { host, port, busPort } = other;
+    const isUsualBusPort = busPort === 0 || busPort === port + BUS_PORT_OFFSET;
+    await this.call('CLUSTER', 'MEET', host, String(port), ...(isUsualBusPort ? [] : [String(busPort)]));
+  }
+
+  /** A description of several lines. All lines except the first are indented by three more than `indent`. */
+  describe(indent = 0): string {
+    const spaces = ' '.repeat(indent);
+    const flags = [...this.flags].filter((flag) => flag !== 'myself').join(',');
+    const lines = [
+      `${this.isMaster ? 'M' : 'S'}: ${this.id} ${this.address}`,
+      `   slots:${formatSlots(this.slots)} (${this.slots.count} slots) ${flags}`,
+    ];
+    if (this.masterId !== null) lines.push(`   replicates ${this.masterId}`);
+    else if (this.replicaCount > 0) lines.push(`   ${this.replicaCount} additional replica(s)`);
+    return lines.map((line) => spaces + line).join('\n');
+  }
+
+  close(): void {
+    for (const further of this.furtherConnections) further.close();
+    this.connection.close();
+  }
+}
+
+const BUS_PORT_OFFSET = 10_000;
+/** A node that does not report its state within this time counts as unreachable. */
+const STATE_TIMEOUT_MS = 10_000;
+
+function invalidReply(): never {
+  throw new ClusterManagerError('Error: invalid CLUSTER NODES reply', 'errors');
+}
+
+/** Node ids are lower-case hexadecimal. The user may enter upper case. */
+export function sameId(id: string, wanted: string): boolean {
+  return id === toLowerAscii(wanted);
+}
+
+/** Resolves a node's host name, because CLUSTER MEET accepts only IP addresses. */
+export function resolveAddress(
+  network: ClientPlatform['network'],
+  node: Pick<ClusterNode, 'host' | 'port' | 'busPort'>,
+): Promise<NodeAddress> {
+  return new Promise((resolve, reject) => {
+    network.resolve(node.host, (error, host) => {
+      if (error === null) resolve({ host, port: node.port, busPort: node.busPort });
+      else
+        reject(
+          new ClusterManagerError(
+            `Invalid IP address or hostname specified: ${formatAddress(node)}`,
+            'errors',
+          ),
+        );
+    });
+  });
+}

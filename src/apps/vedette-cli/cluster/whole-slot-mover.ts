@@ -1,0 +1,142 @@
+/**
+ * Moves slots as a whole with CLUSTER MIGRATESLOTS, between nodes that can do so. Other slots, and those that a node
+ * refuses to move like that, are left to the caller, who moves them key by key.
+ */
+import { ReplyError, type Reply } from '../../../client/reply.js';
+import { parseProgress } from '../../../cluster/slot-migration/progress-text.js';
+import { pushAll } from '../../../base/platform/arrays.js';
+import { delay } from '../../../base/platform/delay.js';
+import { ClusterManagerError } from './errors.js';
+import type { SlotMove } from './key-transfer.js';
+import type { MoveProgress } from './move-progress.js';
+import type { ClusterNode } from './node.js';
+import type { ClusterSession } from './session.js';
+import { SlotSet } from './slot-set.js';
+
+const POLL_INTERVAL_MS = 50;
+/** The clients of a node would wait behind thousands of questions. */
+const COUNTS_AT_ONCE = 32;
+/** The target has keys of a slot, for example. */
+const REFUSED = /^the target refused: /;
+
+/** Slots of one source for one target. */
+interface Parcel {
+  readonly source: ClusterNode;
+  readonly target: ClusterNode;
+  readonly moves: readonly SlotMove[];
+}
+
+export type NodeMove = SlotMove & { readonly source: ClusterNode; readonly target: ClusterNode };
+
+/** Returns the moves that must be made key by key. @throws ClusterManagerError when a migration fails */
+export async function moveWholeSlots(
+  session: ClusterSession,
+  moves: readonly NodeMove[],
+  progress: MoveProgress,
+): Promise<readonly NodeMove[]> {
+  const { options } = session;
+  // These options are about MIGRATE.
+  if (options.keysPerMigrate !== null || options.replaces) return moves;
+  const parcels = new Map<string, NodeMove[]>();
+  for (const move of moves) {
+    const pair = `${move.source.id} ${move.target.id}`;
+    const same = parcels.get(pair) ?? [];
+    same.push(move);
+    parcels.set(pair, same);
+  }
+  const abilities = new Map<ClusterNode, Promise<string | null>>();
+  const abilityOf = (node: ClusterNode): Promise<string | null> => {
+    const known = abilities.get(node) ?? findAbility(node);
+    abilities.set(node, known);
+    return known;
+  };
+  const left = await Promise.all(
+    [...parcels.values()].map(async (same) => {
+      const [{ source, target }] = same as [NodeMove];
+      const ability = await abilityOf(source);
+      if (ability === null || ability !== (await abilityOf(target))) return same;
+      return (await moveParcel(session, { source, target, moves: same }, progress)) ? [] : same;
+    }),
+  );
+  return left.flat();
+}
+
+/** How a node moves whole slots. Only nodes of the same kind can do so with each other. Null: it cannot. */
+async function findAbility(node: ClusterNode): Promise<string | null> {
+  const reply = await node.ask('CLUSTER', 'GETSLOTMIGRATIONS');
+  if (reply instanceof ReplyError) return null;
+  return (await node.info('vedette_version')) === undefined ? 'valkey' : 'vedette';
+}
+
+/** Returns false if one of the nodes refuses. */
+async function moveParcel(
+  session: ClusterSession,
+  { source, target, moves }: Parcel,
+  progress: MoveProgress,
+): Promise<boolean> {
+  const counts = await countKeys(source, moves);
+  const ranges = SlotSet.of(moves.map(({ slot }) => slot)).ranges();
+  const words = ranges.flatMap(({ first, last }) => [String(first), String(last)]);
+  const earlier = new Set((await migrationsOf(source)).map(({ name }) => name));
+  const reply = await source.ask('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', words, 'NODE', target.id);
+  if (reply instanceof ReplyError) return false;
+  const wanted = ranges.map(({ first, last }) => `${first}-${last}`).join(' ');
+  for (;;) {
+    await delay(session.platform.timers, POLL_INTERVAL_MS);
+    const found = (await migrationsOf(source)).find(
+      ({ name, ranges: others }) => others === wanted && !earlier.has(name),
+    );
+    if (found === undefined)
+      throw new ClusterManagerError(`*** ${source.address} does not know the migration any more`);
+    const { state, message } = found;
+    if (state === 'success') break;
+    if (state === 'failed' && REFUSED.test(message)) return false;
+    if (state === 'failed' || state === 'cancelled')
+      throw new ClusterManagerError(`*** ${source.address} did not move its slots: ${message}`);
+    const sent = parseProgress(message);
+    if (sent !== null) progress.sent(source, sent.slots, sent.keys);
+  }
+  progress.sent(source, 0, 0);
+  moves.forEach((move, index) => {
+    source.slots.delete(move.slot);
+    target.slots.add(move.slot);
+    progress.started(move);
+    progress.keysMoved(move, counts[index] ?? 0);
+    progress.finished(move);
+  });
+  return true;
+}
+
+async function countKeys(source: ClusterNode, moves: readonly SlotMove[]): Promise<number[]> {
+  const counts: number[] = [];
+  while (counts.length < moves.length) {
+    const next = moves.slice(counts.length, counts.length + COUNTS_AT_ONCE);
+    pushAll(counts, await Promise.all(next.map(({ slot }) => source.keyCountInSlot(slot))));
+  }
+  return counts;
+}
+
+interface Migration {
+  readonly name: string;
+  readonly ranges: string;
+  readonly state: string;
+  readonly message: string;
+}
+
+/** The migrations away from a node. */
+async function migrationsOf(node: ClusterNode): Promise<readonly Migration[]> {
+  const reply: Reply = await node.call('CLUSTER', 'GETSLOTMIGRATIONS');
+  return (Array.isArray(reply) ? reply : []).flatMap((fields) => {
+    if (!Array.isArray(fields)) return [];
+    const valueOf = (name: string): string => String(fields[fields.indexOf(name) + 1]);
+    if (valueOf('operation') !== 'EXPORT') return [];
+    return [
+      {
+        name: valueOf('name'),
+        ranges: valueOf('slot_ranges'),
+        state: valueOf('state'),
+        message: valueOf('message'),
+      },
+    ];
+  });
+}

@@ -1,0 +1,26 @@
+/**
+ * Loads the descriptions of commands once: from the server, or from Vedette's own table if the server does not
+ * answer.
+ */
+import type { WireReply } from '../../../base/resp/reply-reader.js';
+import { readCommandDocs } from './command-docs.js';
+import { CommandHelp } from './command-help.js';
+
+export class HelpLoader {
+  /** Null until the descriptions are loaded. */
+  help: CommandHelp | null = null;
+
+  /** @param ask resolves to the server's reply; null when there is no reply or an error */
+  constructor(private readonly ask: (...args: string[]) => Promise<WireReply | null>) {}
+
+  async load(): Promise<CommandHelp> {
+    this.help ??= new CommandHelp(await this.commands());
+    return this.help;
+  }
+
+  private async commands(): Promise<ConstructorParameters<typeof CommandHelp>[0]> {
+    const reply = await this.ask('COMMAND', 'DOCS');
+    const known = reply === null ? null : readCommandDocs(reply);
+    return known ?? (await import('./own-commands.js')).ownCommands();
+  }
+}

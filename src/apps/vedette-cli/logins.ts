@@ -1,0 +1,178 @@
+/**
+ * The logins of all commands: one for servers and one for sentinels. A password comes from the command line, else from the
+ * environment, and in both a file comes first. Sentinels get the servers' login unless they have their own.
+ */
+import type { Password } from '../../client/credentials.js';
+import { watchFiles, type ChangeLog } from '../../client/watched-files.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { PasswordFileError, readPasswordFile } from './password-file.js';
+
+/** The values of the flags, as text. */
+export interface LoginFlags {
+  user?: string;
+  password?: string;
+  passwordFile?: string;
+  sentinelUser?: string;
+  sentinelPassword?: string;
+  sentinelPasswordFile?: string;
+}
+
+export const LOGIN_FLAGS: readonly (readonly [
+  flag: string,
+  field: keyof LoginFlags,
+  value: string,
+  description: string,
+])[] = [
+  ['--user', 'user', '<name>', 'user at the servers'],
+  ['--password', 'password', '<password>', 'its password; better in VEDETTE_PASSWORD or REDISCLI_AUTH'],
+  ['--password-file', 'passwordFile', '<file>', 'a file with that password, or VEDETTE_PASSWORD_FILE'],
+  ['--sentinel-user', 'sentinelUser', '<name>', 'user at the sentinels, if it is another one'],
+  [
+    '--sentinel-password',
+    'sentinelPassword',
+    '<password>',
+    'its password; better in VEDETTE_SENTINEL_PASSWORD',
+  ],
+  [
+    '--sentinel-password-file',
+    'sentinelPasswordFile',
+    '<file>',
+    'a file with that password, or VEDETTE_SENTINEL_PASSWORD_FILE',
+  ],
+];
+
+/** Text. Without a password no AUTH is sent. */
+export interface Login<Secret extends Password = string> {
+  readonly username: string | undefined;
+  readonly password: Secret | undefined;
+  /** See {@link LoginRules.triesWholeFiles}. */
+  readonly wholeFile?: string;
+}
+
+export interface Logins<Secret extends Password = string> {
+  readonly server: Login<Secret>;
+  /** The same object as `server` if the sentinels have no login of their own. */
+  readonly sentinel: Login<Secret>;
+}
+
+const SERVER_VARIABLES = ['REDISCLI_AUTH', 'VEDETTE_PASSWORD'] as const;
+
+type Warnings = Pick<ChangeLog, 'warning'>;
+type FoundSecret = Omit<Login, 'username'>;
+type Machine = Pick<Platform, 'disk' | 'processes'>;
+
+export interface LoginRules {
+  /** The variable that counts if both variables for the servers are set. */
+  readonly preferred?: (typeof SERVER_VARIABLES)[number];
+  /** If the first line of a file is refused, all its lines are tried as one password, as in the proxy of 0.1.0. */
+  readonly triesWholeFiles?: boolean;
+}
+
+export class LoginSource {
+  private readonly serverFile: string | undefined;
+  private readonly sentinelFile: string | undefined;
+
+  constructor(
+    private readonly machine: Machine,
+    private readonly flags: Readonly<LoginFlags>,
+    private readonly rules: LoginRules = {},
+  ) {
+    this.serverFile = secretFile(machine, flags.passwordFile, flags.password, 'VEDETTE_PASSWORD_FILE');
+    this.sentinelFile = secretFile(
+      machine,
+      flags.sentinelPasswordFile,
+      flags.sentinelPassword,
+      'VEDETTE_SENTINEL_PASSWORD_FILE',
+    );
+  }
+
+  /** For a command that runs for long: the passwords follow their files. @throws PasswordFileError */
+  watch(log: ChangeLog): Logins<Password> {
+    const paths = [this.serverFile, this.sentinelFile].filter((file) => file !== undefined);
+    if (paths.length === 0) return this.read(log);
+    const files = { paths, name: 'password', read: () => this.read(log), unusable: PasswordFileError };
+    const present = watchFiles(this.machine.disk, log, files);
+    const follow = (kind: keyof Logins): Login<Password> => {
+      const { username, wholeFile } = present()[kind];
+      const password = () => present()[kind].password;
+      return { username, password: Object.assign(password, { fallback: wholeFile }) };
+    };
+    return { server: follow('server'), sentinel: follow('sentinel') };
+  }
+
+  /** @throws PasswordFileError */
+  read(log: Warnings): Logins {
+    const { user, password, sentinelUser, sentinelPassword } = this.flags;
+    const { preferred = 'REDISCLI_AUTH', triesWholeFiles = false } = this.rules;
+    const secretOf = (
+      file: string | undefined,
+      given: string | undefined,
+      variables: readonly string[],
+    ): FoundSecret => {
+      if (file === undefined) return { password: givenSecret(this.machine, given, variables) };
+      const { passwords, wholeText } = readPasswordFile(this.machine.disk, file, log);
+      const [first = ''] = passwords;
+      return triesWholeFiles && wholeText !== first
+        ? { password: first, wholeFile: wholeText }
+        : { password: first };
+    };
+    const serverSecret = secretOf(this.serverFile, password, [preferred, ...SERVER_VARIABLES]);
+    const sentinelSecret = secretOf(this.sentinelFile, sentinelPassword, ['VEDETTE_SENTINEL_PASSWORD']);
+    const server = loginOf(user, serverSecret);
+    if (sentinelSecret.password !== undefined)
+      return { server, sentinel: loginOf(sentinelUser, sentinelSecret) };
+    return { server, sentinel: sentinelUser === undefined ? server : loginOf(sentinelUser, serverSecret) };
+  }
+}
+
+/** The logins as options of `MasterDiscovery` and of the proxy. */
+export function loginOptions({ server, sentinel }: Logins<Password>) {
+  return {
+    masterUsername: server.username,
+    masterPassword: server.password,
+    sentinelUsername: sentinel.username,
+    sentinelPassword: sentinel.password,
+    optionalLogin: true,
+  };
+}
+
+/** The file of the flag, else that of the variable. A password on the command line comes before the variable. */
+export function secretFile(
+  { processes }: Machine,
+  file: string | undefined,
+  given: string | undefined,
+  variable: string,
+): string | undefined {
+  return file ?? (given === undefined ? processes.environment[variable] || undefined : undefined);
+}
+
+/**
+ * The passwords in the file, else the given one, else that of the first variable that is not empty.
+ * @throws PasswordFileError
+ */
+export function readSecrets(
+  machine: Machine,
+  log: Warnings,
+  file: string | undefined,
+  given: string | undefined,
+  variables: readonly string[],
+): readonly string[] {
+  if (file !== undefined) return readPasswordFile(machine.disk, file, log).passwords;
+  const secret = givenSecret(machine, given, variables) ?? '';
+  return secret === '' ? [] : [secret];
+}
+
+function givenSecret(
+  { processes }: Machine,
+  given: string | undefined,
+  variables: readonly string[],
+): string | undefined {
+  return given ?? variables.map((name) => processes.environment[name]).find(Boolean);
+}
+
+/** An empty password is a login only with a name: that of a user with `nopass`. */
+function loginOf(username: string | undefined, secret: FoundSecret): Login {
+  return secret.password === '' && username === undefined
+    ? { username, password: undefined }
+    : { username, ...secret };
+}

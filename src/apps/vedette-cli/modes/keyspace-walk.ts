@@ -1,0 +1,55 @@
+/** Iterates over all keys with SCAN. Ctrl-C ends the iteration, not the program. */
+import { textFromBytes } from '../../../base/resp/ascii.js';
+import { CliError } from '../errors.js';
+import type { ModeContext } from './mode.js';
+import type { ModeServer } from './mode-server.js';
+
+export class KeyspaceWalk {
+  /** True after Ctrl-C. */
+  isCancelled = false;
+  private cursor: string | null = '0';
+  private readonly stopListening: () => void;
+
+  constructor(
+    { platform, options }: ModeContext,
+    private readonly server: ModeServer,
+    private readonly settings: { readonly pattern: string | null; readonly count: number } = options.modes,
+  ) {
+    this.stopListening = platform.processes.onSignal('SIGINT', () => (this.isCancelled = true));
+  }
+
+  /** Returns the next keys, possibly none; null at the end. @throws CliError when the server returns an error */
+  async next(): Promise<readonly string[] | null> {
+    if (this.cursor === null || this.isCancelled) {
+      this.stopListening();
+      return null;
+    }
+    const { pattern, count } = this.settings;
+    const reply = await this.server.ask(
+      'SCAN',
+      this.cursor,
+      ...(pattern === null ? [] : ['MATCH', pattern]),
+      'COUNT',
+      String(count),
+    );
+    if (reply.type === 'error') throw new CliError(`SCAN error: ${textFromBytes(reply.text)}`);
+    if (reply.type !== 'array') throw new CliError('Non ARRAY response from SCAN!');
+    const [cursor, keys] = reply.items;
+    if (reply.items.length !== 2 || cursor?.type !== 'bulk' || keys?.type !== 'array') {
+      throw new CliError('Invalid element count from SCAN!');
+    }
+    this.cursor = cursor.text === '0' ? null : cursor.text;
+    return keys.items.map((key) => (key.type === 'bulk' ? key.text : ''));
+  }
+}
+
+/** @throws CliError when the server returns an error */
+export async function databaseSize(server: ModeServer): Promise<number> {
+  const reply = await server.ask('DBSIZE');
+  if (reply.type === 'integer') return Number(reply.digits);
+  throw new CliError(
+    reply.type === 'error'
+      ? `Couldn't determine DBSIZE: ${textFromBytes(reply.text)}`
+      : 'Non INTEGER response from DBSIZE!',
+  );
+}

@@ -1,0 +1,53 @@
+/** The one reader of password files. Each line is a password, and the first one is the preferred one. */
+import type { ChangeLog } from '../../client/watched-files.js';
+import { textOfFile } from '../../base/config/file-text.js';
+import { decodeEscaping } from '../../base/platform/escaped-bytes.js';
+import type { Disk } from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+
+/** A password file cannot be read. */
+export class PasswordFileError extends Error {
+  override readonly name = 'PasswordFileError';
+}
+
+export interface PasswordFile {
+  readonly passwords: readonly string[];
+  /** All lines as one text, which 0.1.0 took for the password. */
+  readonly wholeText: string;
+}
+
+const COMMENT = /^\s*(#|\/\/|;)/;
+
+/**
+ * A line that shows nothing is no password, and a byte order mark is no part of one. The warnings name lines, and never quote them.
+ * @throws PasswordFileError
+ */
+export function readPasswordFile(
+  disk: Pick<Disk, 'readFileSync'>,
+  path: string,
+  log: Pick<ChangeLog, 'warning'>,
+): PasswordFile {
+  let bytes: Buffer;
+  try {
+    bytes = disk.readFileSync(path);
+  } catch (error) {
+    throw new PasswordFileError(`${path}: ${systemErrorText(error)}`);
+  }
+  const text = textOfFile(bytes);
+  if ('refusal' in text) throw new PasswordFileError(`${path} ${text.refusal}`);
+  const lines = decodeEscaping(text.value)
+    .split('\n')
+    // Files that were joined have a mark in a later line.
+    .map((line, index) => ({ password: line.replace(/^\ufeff/, ''), place: `${path}, line ${index + 1}` }))
+    .filter(({ password }) => /[^\s\p{Cf}\p{Cc}]/u.test(password));
+  for (const { password, place } of lines) {
+    if (lines.length > 1 && COMMENT.test(password))
+      log.warning(`${place} looks like a comment, but each line of this file is a password.`);
+    else if (password !== password.trim())
+      log.warning(`${place} begins or ends with a blank, which is part of the password.`);
+  }
+  return {
+    passwords: lines.map(({ password }) => password),
+    wholeText: decodeEscaping(bytes.latin1Slice()).replace(/\r?\n$/, ''),
+  };
+}

@@ -1,0 +1,158 @@
+/**
+ * The ways to name servers that all commands share: URLs, redis-cli's `-h`, `-p` and `-u`, and VEDETTE_MEMBERS. Before a command
+ * runs they become its member or its `--sentinel`, and its flags for the login and for TLS.
+ */
+import { Option, type Command } from 'commander';
+import { LoginSource, type LoginFlags } from '../vedette-cli/logins.js';
+import { parseAddress } from '../../client/address.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { readMembersFile } from '../../member/addresses/members-file.js';
+import {
+  addressOf,
+  HIGHEST_MEMBER_PORT,
+  parseMemberName,
+  type MemberName,
+} from '../../member/model/member-list.js';
+import { changeLog } from './change-log.js';
+import {
+  bracketed,
+  commonLogin,
+  givenAddress,
+  givenAddresses,
+  LOCAL_HOST,
+  type GivenAddress,
+} from './given-address.js';
+import { isNo, portNumber, SENTINEL_PORT } from './option-values.js';
+import { useDefaultAuthority } from './tls-flags.js';
+
+interface AddressFlags extends LoginFlags {
+  readonly h?: string;
+  readonly p?: number;
+  readonly u?: string;
+}
+
+const ADDRESS_OPTIONS = ['sentinel', 'cluster', 'server'];
+const TARGET_OPTIONS = [...ADDRESS_OPTIONS, 'toFile'];
+
+/**
+ * @param named the kind of instance that `-h` names. A member is the command's argument.
+ * @param acceptsSentinels an address whose port is too high for a member is taken for a sentinel's
+ */
+export function addAddressOptions(
+  command: Command,
+  platform: Platform,
+  named: 'member' | 'sentinel',
+  acceptsSentinels = false,
+): Command {
+  const given: GivenAddress[] = [];
+  if (named === 'member')
+    command.argument(
+      '[member]',
+      'a member of `vedette serve`, as HOST, HOST:PORT or URL; or several, with commas (default: VEDETTE_MEMBERS)',
+    );
+  command
+    .helpOption('--help', 'display help for command, as does -h alone')
+    .addOption(new Option('-h [host]', `the host of a ${named}`).conflicts(TARGET_OPTIONS))
+    .addOption(new Option('-p <port>', 'its port').argParser(portNumber).conflicts(TARGET_OPTIONS))
+    .addOption(
+      new Option('-u <url>', 'its redis:// or rediss:// URL; any address may be one').conflicts([
+        ...TARGET_OPTIONS,
+        'h',
+      ]),
+    )
+    .on('option:h', (host: string | null) => host ?? command.help());
+  for (const name of ADDRESS_OPTIONS)
+    command.on(`option:${name}`, (text: string) => given.push(givenAddress(text)));
+  return command.hook('preAction', () => {
+    const hasTarget = TARGET_OPTIONS.some((name) => command.getOptionValue(name) !== undefined);
+    const addresses = hasTarget
+      ? given
+      : (useTyped(command, named, acceptsSentinels) ?? useListed(command, platform, named));
+    if (addresses.some(({ hasTls }) => hasTls)) command.setOptionValue('tls', true);
+    useDefaultAuthority(command, platform);
+    if (command.name() === 'restore' && addresses.some(({ database }) => database))
+      command.error('error: a restore changes all databases, so its URL must not name one');
+    const login = commonLogin(addresses);
+    if (login !== undefined) useLogin(command, platform, login);
+  });
+}
+
+/** The members of a command with these options; none if it names other instances. */
+export function membersOf(command: Command): MemberName[] {
+  return command.args.map((name) => parseMemberName(name));
+}
+
+/** Null if the command line names nothing. */
+function useTyped(
+  command: Command,
+  named: 'member' | 'sentinel',
+  acceptsSentinels: boolean,
+): GivenAddress[] | null {
+  const { h: host, p: port, u: url } = command.opts<AddressFlags>();
+  const texts = [command.args.at(0), url, host && bracketed(host)].filter((text) => text !== undefined);
+  if (texts.length === 0 && port === undefined) return null;
+  if (texts.length > 1) command.error('error: a member is named twice; leave out -h or -u');
+  const addresses = givenAddresses(texts.at(0) ?? LOCAL_HOST);
+  if (addresses.length === 0) command.error('error: the address is empty');
+  const areSentinels =
+    acceptsSentinels &&
+    addresses.some(({ address }) => (parseAddress(address, port)?.port ?? 0) > HIGHEST_MEMBER_PORT);
+  command.args = [];
+  if (named === 'member' && !areSentinels)
+    command.args = addresses.map(({ address }) => parseMemberName(address, port));
+  else
+    command.setOptionValue(
+      'sentinel',
+      addresses.map(
+        ({ address }) =>
+          parseAddress(address, port ?? SENTINEL_PORT) ??
+          command.error(`error: "${address}" is not HOST or HOST:PORT`),
+      ),
+    );
+  return addresses;
+}
+
+/** Reads the variables as `vedette serve` does. */
+function useListed(
+  command: Command,
+  { disk, processes }: Platform,
+  named: 'member' | 'sentinel',
+): GivenAddress[] {
+  const {
+    VEDETTE_MEMBERS: list = '',
+    VEDETTE_MEMBERS_FILE: file = '',
+    VEDETTE_PORT: port,
+    VEDETTE_CLUSTER: cluster = '',
+  } = processes.environment;
+  const defaultPort = Number(port) || undefined;
+  const addresses = givenAddresses(
+    file === '' ? list : readMembersFile(disk, file, defaultPort).names.join(),
+  );
+  const names = addresses.map(({ address }) => parseMemberName(address, defaultPort));
+  if (named === 'member' || names.length === 0) command.args = names;
+  else if (file === '' && isNo(cluster))
+    command.setOptionValue(
+      'sentinel',
+      names.map((name) => addressOf(name, 'sentinel')),
+    );
+  else
+    command.setOptionValue(
+      'cluster',
+      names.map((name) => addressOf(name, 'clients')),
+    );
+  return addresses;
+}
+
+/** A flag for a password comes before a URL. Servers get the login of a sentinel's URL only if they have none. */
+function useLogin(command: Command, platform: Platform, { user, password }: GivenAddress): void {
+  const flags = command.opts<AddressFlags>();
+  const isOnlyForSentinels =
+    command.getOptionValue('sentinel') !== undefined &&
+    new LoginSource(platform, flags).read(changeLog(platform)).server.password !== undefined;
+  const [userFlag, passwordFlag, fileFlag] = isOnlyForSentinels
+    ? (['sentinelUser', 'sentinelPassword', 'sentinelPasswordFile'] as const)
+    : (['user', 'password', 'passwordFile'] as const);
+  if (password !== undefined && (flags[passwordFlag] ?? flags[fileFlag]) !== undefined) return;
+  command.setOptionValue(userFlag, flags[userFlag] ?? user);
+  command.setOptionValue(passwordFlag, flags[passwordFlag] ?? password);
+}

@@ -1,0 +1,57 @@
+/** The command line of `vedette backup`. Its code is loaded when it runs. */
+import type { Command } from 'commander';
+import type { Platform } from '../../../base/platform/platform.js';
+import type { Terminal } from '../../../base/platform/terminal.js';
+import { countFrom, parseDuration } from '../option-values.js';
+import { Screen } from '../screen.js';
+import { publicKeysOption } from './key-flags.js';
+import { addServerOptions, type ServerFlags } from './server-flags.js';
+
+export interface BackupFlags extends ServerFlags {
+  readonly to: string;
+  readonly encryptTo?: string;
+  readonly follow?: true;
+  readonly keep?: number;
+  readonly snapshotEvery?: number;
+  readonly bufferMb: number;
+  readonly clientName?: string;
+  readonly json?: true;
+}
+
+/** @param onStatus gets the exit status */
+export function addBackupCommand(
+  program: Command,
+  platform: Platform,
+  terminal: Terminal,
+  onStatus: (status: number) => void,
+): void {
+  const backupCommand = program
+    .command('backup')
+    .description('back up a server, a group or a cluster, once or continuously')
+    .requiredOption('--to <place>', 'a folder or s3://bucket/prefix')
+    .addOption(publicKeysOption('--encrypt-to'))
+    .option('--follow', 'go on, and archive every write')
+    .option('--keep <duration>', 'delete what older moments need; 7d with --follow', parseDuration)
+    .option('--snapshot-every <duration>', 'the time between snapshots of --follow; 6h', parseDuration)
+    .option('--buffer-mb <number>', 'memory for writes while the storage fails', countFrom(1), 128)
+    .option('--client-name <name>', 'the name of its connections in CLIENT LIST')
+    .option('--json', 'print JSON, one object a line');
+  addServerOptions(backupCommand, platform).action(
+    async (_member: unknown, flags: BackupFlags, command: Command) => {
+      if (flags.snapshotEvery !== undefined && flags.follow === undefined)
+        command.error('error: --snapshot-every needs --follow');
+      // A backup by hand beside a member that encrypts must not be plain.
+      const encryptTo =
+        flags.encryptTo ?? (platform.processes.environment.VEDETTE_BACKUP_ENCRYPT_TO || undefined);
+      const { backup } = await import('./backup.js');
+      onStatus(
+        await backup(
+          platform,
+          new Screen(terminal, platform, flags.json ?? false),
+          { ...flags, encryptTo },
+          command,
+        ),
+      );
+    },
+  );
+}

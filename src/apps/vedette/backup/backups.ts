@@ -1,0 +1,181 @@
+/** `vedette backups`: prints the moments that a place can restore, its gaps and its flushes. */
+import { readRestorable, type Catalog } from '../../../operations/backup/format/catalog.js';
+import { isMidRestore, recipientsOf } from '../../../operations/backup/format/snapshots.js';
+import type { Gap, Window } from '../../../operations/backup/format/timeline.js';
+import type { Manifest } from '../../../operations/backup/format/types.js';
+import {
+  emptyText,
+  formatMoment,
+  keysOf,
+  overviewOf,
+  sourceChanges,
+  suddenlyEmpty,
+  unownedSlotsText,
+  type Flush,
+  type Overview,
+  type Restore,
+} from '../../../operations/backup/listing/overview.js';
+import { Verification } from '../../../operations/backup/listing/verification.js';
+import { withPrivateKeys } from '../../../operations/backup/keys.js';
+import { openPlace } from '../../../operations/backup/place.js';
+import { counted, formatBytes, formatDuration } from '../../../operations/monitoring/format.js';
+import { withStorage } from '../../../base/platform/node/storage/index.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import type { Screen } from '../screen.js';
+import type { ListingFlags } from './restore-commands.js';
+
+const GAP_REASONS: Readonly<Record<Gap['kind'], string>> = {
+  untimed: 'the times of its writes are not known',
+  missing: 'its writes are not archived',
+};
+
+/** @returns the exit status: 1 if there is a problem, or no restorable moment @throws BackupError */
+export async function backups(
+  platform: Platform,
+  screen: Screen,
+  placeText: string,
+  flags: ListingFlags,
+): Promise<number> {
+  const verifies = flags.verify ?? false;
+  const storing = withStorage(platform);
+  const place = await withPrivateKeys(storing, await openPlace(storing, placeText), flags.identity);
+  const catalog = await readRestorable(place);
+  const overview = await overviewOf(place, catalog);
+  if (!screen.isJson) print(screen, place.description, catalog, overview, platform.clock.nowMs());
+  const verification = new Verification(platform, place, catalog, (activity) => {
+    if (!screen.isJson) screen.footer(`verifying ${activity}`);
+  });
+  try {
+    if (verifies) await verification.run(overview);
+  } finally {
+    screen.footer('');
+  }
+  const problems = [...new Set([...overview.problems, ...verification.problems])];
+  if (overview.windows.length === 0) problems.push(`${place.description} has no whole backup.`);
+  const ok = problems.length === 0;
+  if (screen.isJson)
+    screen.json({
+      ok,
+      place: place.description,
+      source: catalog.source,
+      ...jsonOf(overview),
+      verified: verifies && ok,
+      checksumsOnly: verification.lacksKeys,
+      problems,
+    });
+  else if (verifies && ok) {
+    const { snapshotCount, segmentCount } = verification;
+    screen.line(
+      `Verified ${counted(snapshotCount, 'snapshot')} and ${counted(segmentCount, 'segment')} of the stream.`,
+    );
+    if (verification.lacksKeys)
+      screen.line('Of the encrypted data only the checksums were compared. --identity loads them too.');
+  }
+  for (const problem of problems) screen.error(`vedette: ${problem}`);
+  return ok ? 0 : 1;
+}
+
+function print(screen: Screen, name: string, { source }: Catalog, overview: Overview, nowMs: number): void {
+  const { windows, gaps, marks, snapshots, manifests, streamBytes } = overview;
+  const empty = suddenlyEmpty(manifests);
+  const backupText = (manifest: Manifest): string => {
+    const isSingle = windows.some(({ fromMs, toMs }) => fromMs === manifest.atMs && toMs === fromMs);
+    const keys = keysOf(manifest);
+    const size = formatBytes(manifest.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+    const kind = !manifest.isWhole ? 'snapshot of a shard' : isSingle ? 'backup' : 'snapshot';
+    const text = `${kind}: ${keys === null ? '' : `${counted(keys, 'key')}, `}${size}`;
+    if (isMidRestore(manifest)) return screen.colors.red(`${text}; incomplete, taken during a restore`);
+    if (empty.includes(manifest))
+      return screen.colors.red(`${text}; ${emptyText(manifest)}, unlike the one before`);
+    const unowned = unownedSlotsText(manifest.files.map(({ slots }) => slots));
+    return unowned === null ? text : screen.colors.red(`${text}; ${unowned}`);
+  };
+  const { colors } = screen;
+  const owner = source.name === null ? `a ${source.kind}` : `the group ${source.name}`;
+  const snapshotBytes = snapshots.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  const stream = streamBytes === 0 ? '' : `, ${formatBytes(streamBytes)} of writes`;
+  screen.line(
+    `${name}: backups of ${owner}, ${counted(snapshots.length, 'snapshot')} (${formatBytes(snapshotBytes)})${stream}`,
+  );
+  const rows = [
+    ...sourceChanges(overview).map(({ atMs, master }) => ({
+      atMs,
+      text: colors.red(`another source from here on: ${master}`),
+    })),
+    ...manifests.flatMap((manifest, at) => {
+      const keys = recipientsOf(manifest).join(', ');
+      if (keys === (at === 0 ? '' : recipientsOf(manifests[at - 1]).join(', '))) return [];
+      return {
+        atMs: manifest.atMs,
+        text: keys === '' ? 'not encrypted from here on' : `encrypted from here on for ${keys}`,
+      };
+    }),
+    ...manifests.map((manifest) => ({ atMs: manifest.atMs, text: backupText(manifest) })),
+    ...windows
+      .filter(({ fromMs, toMs }) => fromMs < toMs)
+      .map(({ fromMs, toMs }) => ({ atMs: fromMs, text: `every moment until ${formatMoment(toMs)}` })),
+    // The time between two single backups is no gap of a stream.
+    ...gaps
+      .filter(
+        ({ fromMs }, at) => windows[at].fromMs < fromMs || !manifests.some(({ atMs }) => atMs === fromMs),
+      )
+      .map((gap) => ({ atMs: gap.fromMs, text: colors.yellow(gapText(gap)) })),
+    ...marks.map((mark) => ({ atMs: mark.atMs, text: colors.red(markText(mark)) })),
+    ...overview.restores.map((mark) => ({ atMs: mark.atMs, text: colors.red(restoreText(mark)) })),
+  ];
+  for (const { atMs, text } of rows.sort((a, b) => a.atMs - b.atMs))
+    screen.line(`  ${formatMoment(atMs)}  ${text}`);
+  const newest = windows.at(-1);
+  if (newest !== undefined)
+    screen.line(`The newest moment is ${formatDuration(Math.max(0, nowMs - newest.toMs))} old.`);
+}
+
+function gapText({ fromMs, toMs, kind }: Gap): string {
+  return `gap of ${formatDuration(toMs - fromMs)}: ${GAP_REASONS[kind]}`;
+}
+
+function markText({ command, database, beforeMs }: Flush): string {
+  const before = beforeMs === null ? '' : `; before it: --until ${formatMoment(beforeMs)}`;
+  return `${command}${database === null ? '' : ` ${database}`}${before}`;
+}
+
+function restoreText({ isEnd, beforeMs }: Restore): string {
+  if (isEnd) return 'the restore is complete';
+  const before = beforeMs === null ? '' : `; before it: --until ${formatMoment(beforeMs)}`;
+  return `a restore begins, and the moments until its end are incomplete${before}`;
+}
+
+function jsonOf({ windows, gaps, marks, restores, snapshots, manifests, streamBytes }: Overview) {
+  const emptyIds = suddenlyEmpty(manifests).map(({ id }) => id);
+  const incompleteIds = manifests.filter(isMidRestore).map(({ id }) => id);
+  const withTexts = <Span extends Window>(span: Span) => ({
+    from: formatMoment(span.fromMs),
+    to: formatMoment(span.toMs),
+    ...span,
+  });
+  return {
+    windows: windows.map(withTexts),
+    gaps: gaps.map(withTexts),
+    marks: marks.map(({ command, database, atMs, beforeMs }) => ({
+      command,
+      database,
+      at: formatMoment(atMs),
+      atMs,
+      before: beforeMs === null ? null : formatMoment(beforeMs),
+    })),
+    restores: restores.map(({ atMs, isEnd }) => ({ at: formatMoment(atMs), atMs, isEnd })),
+    snapshots: snapshots.map(({ id, name, atMs, sizeBytes, keys, recipients }) => ({
+      id,
+      name,
+      at: formatMoment(atMs),
+      atMs,
+      sizeBytes,
+      keys: keys ?? null,
+      recipients: recipients ?? [],
+      suddenlyEmpty: emptyIds.includes(id),
+      incomplete: incompleteIds.includes(id),
+    })),
+    sourceChanges: sourceChanges({ manifests }),
+    streamBytes,
+  };
+}

@@ -1,0 +1,26 @@
+/** The events of a follower as sentences. Pure. */
+import { counted, formatBytes } from '../../../operations/monitoring/format.js';
+import type { FollowerEvent } from '../../../operations/backup/following/notes.js';
+
+export function eventText(event: FollowerEvent): string {
+  switch (event.event) {
+    case 'following':
+      return `Following the ${event.isMaster ? 'master' : 'replica'} ${event.server}`;
+    case 'snapshot':
+      return `Stored a snapshot of ${event.server} (${formatBytes(event.sizeBytes)})`;
+    case 'restorable':
+      return `Every moment from ${new Date(event.fromMs).toISOString()} on is restorable`;
+    case 'gap':
+      return `The stream of ${event.server} cannot be continued, so the archive has a gap until the next snapshot`;
+    case 'deleted':
+      return `Deleted ${counted(event.snapshots, 'snapshot')} and ${counted(event.segments, 'segment')} that have expired`;
+    case 'standby':
+      return 'Another process follows these servers. This one takes over when it stops';
+    case 'problem':
+      return event.text;
+  }
+}
+
+export function isWarning({ event }: FollowerEvent): boolean {
+  return event === 'problem' || event === 'gap';
+}

@@ -1,0 +1,11 @@
+/** A member gives the follower of its `--backup` a login of the group, so that the servers hide its traffic. */
+import type { Credentials } from '../../../client/credentials.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';
+
+export const MEMBER_LOGIN_VARIABLE = 'VEDETTE_OBSERVER_PASSWORD';
+
+export function memberLogin({ processes }: Platform): Credentials | null {
+  const password = processes.environment[MEMBER_LOGIN_VARIABLE] ?? '';
+  return password === '' ? null : { username: `${OWN_USER_PREFIX}observer`, password };
+}

@@ -1,0 +1,84 @@
+/** The command lines of `vedette backups` and `vedette restore`. Their code is loaded when they run. */
+import { Option, type Command } from 'commander';
+import type { Platform } from '../../../base/platform/platform.js';
+import type { Terminal } from '../../../base/platform/terminal.js';
+import { Screen } from '../screen.js';
+import { identityOption } from './key-flags.js';
+import { parseMoment } from './moments.js';
+import { addServerOptions, type ServerFlags } from './server-flags.js';
+
+export interface ListingFlags {
+  readonly verify?: true;
+  readonly identity?: readonly string[];
+  readonly json?: true;
+}
+
+export interface RestoreFlags extends ServerFlags {
+  readonly from: readonly string[];
+  readonly identity?: readonly string[];
+  readonly until?: number;
+  readonly toFile?: string;
+  readonly match?: string;
+  readonly replace?: true;
+  readonly replaceUsers?: true;
+  readonly dataOnly?: true;
+  readonly dryRun?: true;
+  readonly allowIncomplete?: true;
+  readonly json?: true;
+}
+
+/** @param onStatus gets the exit status */
+export function addRestoreCommands(
+  program: Command,
+  platform: Platform,
+  terminal: Terminal,
+  onStatus: (status: number) => void,
+): void {
+  program
+    .command('backups')
+    .description('list the moments that a place can restore')
+    .argument('<place>', 'a folder or s3://bucket/prefix')
+    .option('--verify', 'read and load everything')
+    .addOption(identityOption())
+    .option('--json', 'print one JSON object')
+    .action(async (place: string, flags: ListingFlags) => {
+      const { backups } = await import('./backups.js');
+      const screen = new Screen(terminal, platform, flags.json ?? false);
+      onStatus(await backups(platform, screen, place, flags));
+    });
+
+  const restoreCommand = program
+    .command('restore')
+    .description('bring a backup into running servers, or into a file')
+    .requiredOption(
+      '--from <place>',
+      'a folder, s3://bucket/prefix, an RDB file, or - for standard input; may be repeated with files',
+      (text, earlier: readonly string[] = []) => [...earlier, text],
+    )
+    .option('--until <time>', 'the moment to go back to; else the newest one', (text) =>
+      parseMoment(text, platform.clock),
+    )
+    .addOption(identityOption())
+    .option('--match <pattern>', 'only the keys of this pattern')
+    .option('--replace', "delete the target's data first")
+    .addOption(
+      new Option('--replace-users', "replace a group's own users and settings").conflicts([
+        'match',
+        'toFile',
+        'dataOnly',
+      ]),
+    )
+    .option('--data-only', 'restore no users and settings')
+    .option('--allow-incomplete', 'take data that were backed up during an incomplete restore')
+    .option('--dry-run', 'check everything and change nothing')
+    .option('--json', 'print one JSON object')
+    .addOption(
+      new Option('--to-file <file>', 'write an RDB file').conflicts(['server', 'sentinel', 'cluster']),
+    );
+  addServerOptions(restoreCommand, platform).action(
+    async (_member: unknown, flags: RestoreFlags, command: Command) => {
+      const { restore } = await import('./restore.js');
+      onStatus(await restore(platform, new Screen(terminal, platform, flags.json ?? false), flags, command));
+    },
+  );
+}

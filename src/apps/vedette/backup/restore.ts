@@ -1,0 +1,178 @@
+/** `vedette restore`: runs a restore, and prints its progress and its result. */
+import type { Command } from 'commander';
+import { BackupError } from '../../../operations/backup/errors.js';
+import { ARCHIVE_NAME } from '../../../operations/backup/format/names.js';
+import { MARKER_KEY } from '../../../operations/backup/format/restore-marker.js';
+import { withPrivateKeys } from '../../../operations/backup/keys.js';
+import { formatMoment } from '../../../operations/backup/listing/overview.js';
+import { openPlace } from '../../../operations/backup/place.js';
+import { archiveSource } from '../../../operations/backup/restoring/archive-source.js';
+import type { Contents, Source } from '../../../operations/backup/restoring/dataset.js';
+import { RestoreError } from '../../../operations/backup/restoring/errors.js';
+import { restoreToFile } from '../../../operations/backup/restoring/file-restore.js';
+import { plainFiles } from '../../../operations/backup/restoring/plain-file.js';
+import type {
+  RestoreObserver,
+  RestoreRequest,
+  RestoreResult,
+} from '../../../operations/backup/restoring/request.js';
+import { ServerRestore } from '../../../operations/backup/restoring/server-restore.js';
+import { withoutPasswords } from '../../../base/config/hidden-passwords.js';
+import { counted, formatBytes, formatDuration, listed } from '../../../operations/monitoring/format.js';
+import { withStorage } from '../../../base/platform/node/storage/index.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { bytesFromText } from '../../../base/resp/ascii.js';
+import type { Screen } from '../screen.js';
+import { accessFields, printAccess } from './access-text.js';
+import type { RestoreFlags } from './restore-commands.js';
+import { serversFrom } from './server-flags.js';
+
+const PROGRESS_INTERVAL_MS = 200;
+
+/** @returns the exit status */
+export async function restore(
+  platform: Platform,
+  screen: Screen,
+  flags: RestoreFlags,
+  command: Command,
+): Promise<number> {
+  const targets = [command.args.at(0), flags.server, flags.sentinel, flags.cluster, flags.toFile];
+  if (targets.filter((target) => target !== undefined).length !== 1)
+    command.error('error: one of a member, --server, --sentinel, --cluster or --to-file must be given');
+  if (flags.toFile === '-')
+    command.error('error: --to-file needs a file, and cannot write to standard output');
+  const startMs = platform.clock.monotonicMs();
+  const observer = observerFor(platform, screen);
+  let intoServers: ServerRestore | null = null;
+  let source: Source | null = null;
+  try {
+    const pattern = flags.match === undefined ? null : bytesFromText(flags.match);
+    source = await sourceAt(platform, flags, pattern, observer);
+    const request: RestoreRequest = {
+      source,
+      untilMs: flags.until ?? null,
+      pattern,
+      replaces: flags.replace ?? false,
+      isDryRun: flags.dryRun ?? false,
+      allowsIncomplete: flags.allowIncomplete ?? false,
+      access: flags.replaceUsers ? 'replace' : flags.dataOnly && 'skip',
+    };
+    if (!screen.isJson) screen.footer('reading the backup');
+    let result: RestoreResult;
+    if (flags.toFile === undefined) {
+      const { machine, servers } = await serversFrom(platform, flags, command);
+      intoServers = new ServerRestore(machine, servers, request, observer);
+      result = await intoServers.run();
+    } else result = await restoreToFile(withStorage(platform), flags.toFile, request, observer);
+    screen.footer('');
+    for (const name of result.contents.skippedModules)
+      observer.onWarning(`The data that the module ${name} keeps outside of keys are not restored.`);
+    if (result.contents.hasMarker)
+      observer.onWarning('These data were backed up during an incomplete restore, so keys may be missing.');
+    print(screen, result, request.isDryRun, platform.clock.monotonicMs() - startMs);
+    printAccess(screen, result.access);
+    return 0;
+  } catch (error) {
+    screen.footer('');
+    if (!(error instanceof RestoreError || error instanceof BackupError)) throw error;
+    const isChanged = intoServers?.hasWritten ?? false;
+    if (screen.isJson)
+      screen.json({ ok: false, error: error.message, code: error.code, targetChanged: isChanged });
+    screen.error(`vedette: ${error.message}`);
+    const mark = intoServers?.isMarked === true ? `, and the key ${MARKER_KEY} marks it` : '';
+    screen.error(
+      isChanged
+        ? `The restore is incomplete${mark}. Run the same command again.`
+        : 'The target is unchanged.',
+    );
+    return 1;
+  } finally {
+    await source?.close?.();
+  }
+}
+
+async function sourceAt(
+  platform: Platform,
+  { from, dryRun, identity }: RestoreFlags,
+  pattern: string | null,
+  observer: RestoreObserver,
+): Promise<Source> {
+  const { disk } = platform;
+  const place = from.find(
+    (text) => text !== '-' && (text.includes('://') || disk.statusSync(text)?.isDirectory === true),
+  );
+  const encrypted = from.find((text) => text !== place && text.endsWith('.rdb.age'));
+  if (encrypted !== undefined)
+    throw new RestoreError(
+      'SOURCE',
+      `${encrypted} is encrypted. Give --from its place, or send the output of \`age -d -i KEYS\` to --from -.`,
+    );
+  if (place === undefined) return plainFiles(withStorage(platform), from, pattern);
+  if (from.length > 1)
+    throw new RestoreError(
+      'SOURCE',
+      `only RDB files can be merged, and ${withoutPasswords(place)} is a place. Write its data into a file with --to-file.`,
+    );
+  const has = (name: string): boolean => disk.statusSync(`${place}/${name}`) !== null;
+  if (!place.includes('://') && has('manifest.json') && !has(ARCHIVE_NAME))
+    throw new RestoreError(
+      'SOURCE',
+      `${place} is one backup of a place. Give --from the folder that has ${ARCHIVE_NAME}, and --until the ID of the backup.`,
+    );
+  const storing = withStorage(platform);
+  return archiveSource(
+    platform,
+    await withPrivateKeys(storing, await openPlace(storing, place), identity),
+    (text) => observer.onWarning(text),
+    dryRun !== true,
+  );
+}
+
+function observerFor({ clock }: Platform, screen: Screen): RestoreObserver {
+  let shownAtMs = clock.monotonicMs();
+  return {
+    onProgress(done: Contents, total: Contents | null) {
+      if (screen.isJson || clock.monotonicMs() - shownAtMs < PROGRESS_INTERVAL_MS) return;
+      shownAtMs = clock.monotonicMs();
+      const amount = total === null ? `checking: ${done.keys}` : `restoring: ${done.keys} of ${total.keys}`;
+      screen.footer(`${amount} keys, ${formatBytes(done.sizeBytes)}`);
+    },
+    onWarning(text) {
+      screen.footer('');
+      screen.error(`vedette: ${text}`);
+    },
+  };
+}
+
+function print(screen: Screen, result: RestoreResult, isDryRun: boolean, durationMs: number): void {
+  const { contents, targets, replacedKeys, timeMs } = result;
+  const { keys, expiredKeys, sizeBytes } = contents;
+  const time = timeMs === null ? null : formatMoment(timeMs);
+  const databases = [...contents.databases].sort((a, b) => a - b);
+  const libraries = contents.functions.size;
+  if (screen.isJson) {
+    const amounts = { keys, expiredKeys, replacedKeys, databases, libraries, sizeBytes };
+    return screen.json({
+      ok: true,
+      dryRun: isDryRun,
+      time,
+      timeMs,
+      targets,
+      ...amounts,
+      ...accessFields(result.access),
+      durationMs: Math.round(durationMs),
+    });
+  }
+  const duration = isDryRun ? '' : ` in ${formatDuration(durationMs)}`;
+  screen.line(
+    `${isDryRun ? 'Would restore' : 'Restored'} ${counted(keys, 'key')} (${formatBytes(sizeBytes)})${duration}`,
+  );
+  if (time !== null) screen.field('moment', time);
+  screen.field('into', listed(targets, 6));
+  if (databases.some((index) => index > 0)) screen.field('databases', databases.join(', '));
+  if (libraries > 0) screen.field('functions', libraries === 1 ? '1 library' : `${libraries} libraries`);
+  if (expiredKeys > 0) screen.field('left out', `${counted(expiredKeys, 'key')} whose time has passed`);
+  if (replacedKeys > 0)
+    screen.field(isDryRun ? 'deletes' : 'deleted', `${counted(replacedKeys, 'key')} of the target`);
+  if (result.isRepeated) screen.field('repeats', 'a restore that was interrupted');
+}

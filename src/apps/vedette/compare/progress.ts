@@ -1,0 +1,92 @@
+/**
+ * Shows the progress and the remaining time of the trials. On a terminal one line is redrawn every second; elsewhere
+ * each trial prints a line when it begins.
+ */
+import type { Platform, Timer } from '../../../base/platform/platform.js';
+import type { Terminal } from '../../../base/platform/terminal.js';
+import { bytesFromText } from '../../../base/resp/ascii.js';
+import { sum } from './statistics.js';
+
+const BAR_WIDTH = 24;
+const REDRAW_INTERVAL_MS = 1000;
+const CLEAR_LINE = '\r\x1b[K';
+
+/** The progress of parts that run one after the other. */
+export interface ProgressState {
+  /** The expected duration of each part, estimated before the first one. */
+  readonly expectedMs: readonly number[];
+  /** Number of finished parts, and their total duration. */
+  readonly done: number;
+  readonly doneMs: number;
+  /** Time since the current part began. */
+  readonly currentMs: number;
+  /** Description of the current part. */
+  readonly doing: string;
+}
+
+export class Progress {
+  private done = 0;
+  private doneMs = 0;
+  private current: { readonly doing: string; readonly startMs: number } | null = null;
+  private readonly redraw: Timer | null;
+
+  constructor(
+    private readonly terminal: Terminal,
+    private readonly platform: Pick<Platform, 'clock' | 'timers'>,
+    private readonly expectedMs: readonly number[],
+  ) {
+    this.redraw = terminal.isOutputTerminal
+      ? platform.timers.every(REDRAW_INTERVAL_MS, () => this.draw())
+      : null;
+  }
+
+  /** A part begins. */
+  begin(doing: string): void {
+    this.current = { doing, startMs: this.platform.clock.monotonicMs() };
+    this.draw();
+  }
+
+  /** Ends the current part. */
+  finish(): void {
+    this.doneMs += this.currentMs;
+    this.done++;
+    this.current = null;
+  }
+
+  /** Removes the progress line. */
+  end(): void {
+    this.redraw?.cancel();
+    if (this.terminal.isOutputTerminal) this.terminal.writeError(CLEAR_LINE);
+  }
+
+  private get currentMs(): number {
+    return this.current === null ? 0 : this.platform.clock.monotonicMs() - this.current.startMs;
+  }
+
+  private draw(): void {
+    if (this.current === null) return;
+    const { expectedMs, done, doneMs, currentMs } = this;
+    const line = progressLine({ expectedMs, done, doneMs, currentMs, doing: this.current.doing });
+    this.terminal.writeError(bytesFromText(this.terminal.isOutputTerminal ? CLEAR_LINE + line : `${line}\n`));
+  }
+}
+
+/**
+ * The finished parts show how much slower this machine is than expected. A part that takes longer than expected counts
+ * as finished.
+ */
+export function progressLine({ expectedMs, done, doneMs, currentMs, doing }: ProgressState): string {
+  const expectedDoneMs = sum(expectedMs.slice(0, done));
+  const slowness = done === 0 ? 1 : doneMs / expectedDoneMs;
+  const currentDoneMs = Math.min(expectedMs[done]!, currentMs / slowness);
+  const totalMs = sum(expectedMs);
+  const leftMs = totalMs - expectedDoneMs - currentDoneMs;
+  const filled = Math.floor((1 - leftMs / totalMs) * BAR_WIDTH);
+  const bar = '#'.repeat(filled) + '.'.repeat(BAR_WIDTH - filled);
+  return `[${bar}] ${done}/${expectedMs.length}  ${formatDuration(leftMs * slowness)} left  ${doing}`;
+}
+
+function formatDuration(ms: number): string {
+  const seconds = Math.round(ms / 1000);
+  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
+}

@@ -1,0 +1,78 @@
+/** Parsers for option values on the command line of `vedette`. */
+import { InvalidArgumentError } from 'commander';
+import { durationMs } from '../vedette-cli/durations.js';
+import { parseAddress, type HostAndPort } from '../../client/address.js';
+import { parseMemorySize } from '../../base/config/memory-units.js';
+import { LAST_PORT } from '../topologies/ports/ports.js';
+import { STOCK_NAMES } from '../topologies/stock-programs.js';
+import { givenAddress } from './given-address.js';
+
+export const SENTINEL_PORT = 26379;
+export const SERVER_PORT = 6379;
+
+/** Node's timers take little more than twice this time. */
+const LONGEST_TIME_MS = 999_999_999;
+
+export const ENGINE_NAMES = ['vedette', ...STOCK_NAMES] as const;
+export type EngineName = (typeof ENGINE_NAMES)[number];
+
+export function countFrom(least: number): (text: string) => number {
+  return (text) => {
+    const count = /^[0-9]{1,9}$/.test(text) ? Number(text) : NaN;
+    if (!(count >= least)) throw new InvalidArgumentError(`It must be a number from ${least} on.`);
+    return count;
+  };
+}
+
+/** Parses a time with a unit, or a number of milliseconds. */
+export function millisecondsFrom(leastMs: number): (text: string) => number {
+  return (text) => {
+    const ms = durationMs(text) ?? (/^[0-9]+$/.test(text) ? Number(text) : NaN);
+    if (ms >= leastMs && ms <= LONGEST_TIME_MS) return ms;
+    throw new InvalidArgumentError(
+      `It must be a time such as 3s, or a number of milliseconds, from ${leastMs}ms to 11d.`,
+    );
+  };
+}
+
+/** Parses a time that needs its unit into milliseconds. */
+export function parseDuration(text: string): number {
+  const ms = durationMs(text) ?? 0;
+  if (ms === 0) throw new InvalidArgumentError('It must be a duration such as 30m, 6h or 7d.');
+  return ms;
+}
+
+/** Whether the value of a variable switches its flag off. */
+export function isNo(value: string): boolean {
+  return /^(|0|no|false|off)$/i.test(value);
+}
+
+export function portNumber(text: string): number {
+  const port = countFrom(1)(text);
+  if (port > LAST_PORT) throw new InvalidArgumentError(`There are ${LAST_PORT} ports.`);
+  return port;
+}
+
+export function engineName(text: string): EngineName {
+  const name = ENGINE_NAMES.find((known) => known === text);
+  if (name === undefined)
+    throw new InvalidArgumentError('It is vedette or stock, or redis or valkey to choose one.');
+  return name;
+}
+
+/** Parses an option that may be repeated. */
+export function addressesWithPort(
+  defaultPort: number,
+): (text: string, earlier?: readonly HostAndPort[]) => readonly HostAndPort[] {
+  return (text, earlier = []) => {
+    const address = parseAddress(givenAddress(text).address, defaultPort);
+    if (address === null) throw new InvalidArgumentError('It must be host:port, or a URL.');
+    return [...earlier, address];
+  };
+}
+
+export function memorySize(text: string): number {
+  const bytes = parseMemorySize(text);
+  if (!(bytes >= 1)) throw new InvalidArgumentError('It must be a size such as 65536, 512kb or 32mb.');
+  return bytes;
+}

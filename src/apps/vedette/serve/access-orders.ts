@@ -1,0 +1,58 @@
+/** `vedette group changes` and `vedette group rotate-secret`. They ask the member, so they work while its server lets nobody in. */
+import { subjectOf } from '../../../instance/administration/changes.js';
+import { directiveNameOf } from '../../../base/config/server-config.js';
+import { bytesFromText } from '../../../base/resp/ascii.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { majorityOf, type MemberName } from '../../../member/model/member-list.js';
+import type { Report } from '../../../member/model/report.js';
+import type { Screen } from '../screen.js';
+import type { MemberAccess } from './member-access.js';
+import { untilReport } from './orders.js';
+
+/** @throws ServeError */
+export async function changes(
+  access: MemberAccess,
+  screen: Screen,
+  member: MemberName,
+  { revert, revertUser }: { readonly revert?: string; readonly revertUser?: string },
+): Promise<void> {
+  await checkRelease(access, member);
+  const subjects = [
+    ...(revert === undefined ? [] : [subjectOf('setting', directiveNameOf(revert) ?? revert)]),
+    ...(revertUser === undefined ? [] : [subjectOf('user', revertUser)]),
+  ];
+  for (const subject of subjects) {
+    await access.request(member, 'revert', bytesFromText(subject));
+    screen.line(`The ${subject} follows the files again.`);
+  }
+  if (subjects.length > 0) return;
+  const { changes: listed = [], report } = await access.request(member, 'list-changes');
+  if (listed.length === 0) screen.line('The users and settings are those of the files.');
+  for (const { subject, value, inFile } of listed)
+    screen.line(`${subject}: ${value}${inFile === null ? '' : ` (--config: ${inFile})`}`);
+  if (mayLackChanges(report))
+    screen.line(`Warning: ${member} has not heard most members, so it may lack changes. Ask another member.`);
+}
+
+function mayLackChanges({ access, list, reachedRuns = [] }: Report): boolean {
+  const reached = reachedRuns.filter(({ name }) => list.names.includes(name));
+  return access?.isInformed !== true || reached.length + 1 < majorityOf(list.names.length);
+}
+
+/** @throws ServeError */
+export async function rotateSecret(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
+  await checkRelease(access, member);
+  await access.ask(member, 'rotate-secret');
+  await untilReport(
+    access,
+    member,
+    ({ access: own }) => own?.isChangingSecret === false && own.appliedKeyring === own.keyring,
+  );
+  screen.line('The members have a new secret, and refuse the former one.');
+}
+
+/** @throws ServeError */
+async function checkRelease(access: MemberAccess, member: MemberName): Promise<void> {
+  if ((await access.ask(member)).access === undefined)
+    throw new ServeError('REFUSED', `${member} runs an earlier release, which does not know this command`);
+}

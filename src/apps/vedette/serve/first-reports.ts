@@ -1,0 +1,71 @@
+/** Finds the members of a group from the names that the operator has given, although the members with these names may hang. */
+import { addressIn, partsOf, type Fields } from '../../../operations/monitoring/reading/member-text.js';
+import { Survey } from '../../../operations/monitoring/reading/survey.js';
+import { parseDurableReport } from '../../../sentinel/instances/durable-report.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { isMemberName, nameAt, type MemberName } from '../../../member/model/member-list.js';
+import type { Report } from '../../../member/model/report.js';
+import type { MemberAccess } from './member-access.js';
+import { targetOfMembers } from './member-target.js';
+
+/** The report of the first member that answers, and those of its fellows. @throws ServeError, that of the first name */
+export async function firstReports(
+  access: MemberAccess,
+  names: readonly MemberName[],
+  timeoutMs: number,
+): Promise<Report[]> {
+  try {
+    return await fromAny(access, names);
+  } catch (error) {
+    if (!(error instanceof ServeError) || error.code !== 'NO_ANSWER') throw error;
+    const found = await Promise.all(
+      [false, true].map((isCluster) => knownToParts(access, names, isCluster, timeoutMs)),
+    );
+    const fellows = [...new Set(found.flat())].filter((name) => !names.includes(name));
+    if (fellows.length === 0) throw error;
+    return fromAny(access, fellows).catch(() => Promise.reject(error));
+  }
+}
+
+async function fromAny(access: MemberAccess, names: readonly MemberName[]): Promise<Report[]> {
+  try {
+    return await Promise.any(names.map((name) => access.askAll(name)));
+  } catch (error) {
+    if (!(error instanceof AggregateError)) throw error;
+    const errors = error.errors as unknown[];
+    throw errors.find((each) => !(each instanceof ServeError && each.code === 'NO_ANSWER')) ?? errors[0];
+  }
+}
+
+/** The members that the other ports of these members name. A server answers also while its member hangs. */
+async function knownToParts(
+  { machine, credentials }: MemberAccess,
+  names: readonly MemberName[],
+  isCluster: boolean,
+  timeoutMs: number,
+): Promise<MemberName[]> {
+  const target = targetOfMembers({ names, witnesses: [], isCluster }, credentials);
+  const survey = new Survey(machine, { ...target, timeoutMs });
+  try {
+    const seeds = [...survey.probes.values()];
+    await Promise.all(seeds.map((probe) => probe.read()));
+    return seeds.flatMap(({ reading }) => [
+      ...(reading?.kind === 'server' && reading.answer !== null ? fellowsIn(reading.answer.info) : []),
+      ...(reading?.answer?.masters ?? [])
+        .flatMap(({ sentinels }) => sentinels)
+        .map((fields) => nameAt(partsOf(addressIn(fields)), 'sentinel')),
+      ...[...(reading?.answer?.cluster?.nodes.values() ?? [])].flatMap(({ address, hostname }) =>
+        address === null ? [] : [nameAt({ host: hostname ?? address.host, port: address.port }, 'clients')],
+      ),
+    ]);
+  } finally {
+    survey.close();
+  }
+}
+
+function fellowsIn(info: Fields): MemberName[] {
+  const replicas = parseDurableReport(info)?.replicas;
+  if (replicas === undefined) return [];
+  const masters = info.has('master_host') ? [partsOf(addressIn(info, 'master_host', 'master_port'))] : [];
+  return [...masters, ...replicas].map((address) => nameAt(address, 'server')).filter(isMemberName);
+}

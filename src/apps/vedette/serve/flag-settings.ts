@@ -1,0 +1,284 @@
+/** Makes the settings of a member from its flags, and names each mistake in them. */
+import { join } from 'node:path';
+import { readSecrets } from '../../vedette-cli/logins.js';
+import { PasswordFileError } from '../../vedette-cli/password-file.js';
+import { parseAddress } from '../../../client/address.js';
+import { credentialsFromText } from '../../../client/credentials.js';
+import { watchFiles } from '../../../client/watched-files.js';
+import { loadConfig, type LoadedLines } from '../../../base/config/config-file.js';
+import { ConfigFileError, ConfigFileUnreadable } from '../../../base/config/errors.js';
+import { RESERVED_DIRECTIVES } from '../../../base/config/scopes.js';
+import { ServerConfig } from '../../../base/config/server-config.js';
+import { openFilesLimit } from '../../../instance/launch/open-files.js';
+import type { Logger } from '../../../base/log/logger.js';
+import { interfaceAddresses } from '../../../base/platform/node/machine.js';
+import {
+  addressFamily,
+  isLinkLocal,
+  isLoopbackHost,
+  isWildcard,
+} from '../../../base/platform/numeric-address.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { DEFAULTS, type ProxySettings } from '../../../proxy/settings.js';
+import { textFromBytes } from '../../../base/resp/ascii.js';
+import { bindHostsOf } from '../../../member/addresses/listening.js';
+import { readMembersFile, watchMembersFile } from '../../../member/addresses/members-file.js';
+import { ServeError } from '../../../member/model/errors.js';
+import {
+  addressOf,
+  checkedList,
+  CLIENT_PORT,
+  dataMembers,
+  parseMemberNames,
+  type MemberList,
+  type MemberName,
+} from '../../../member/model/member-list.js';
+import { processLimits } from '../../../member/model/process-limits.js';
+import type {
+  AccessSettings,
+  Machine,
+  MemberSettings,
+  OperatorConfig,
+  Source,
+} from '../../../member/model/settings.js';
+import { DEFAULT_BUSY_TIMEOUT_MS, DEFAULT_DOWN_AFTER_MS } from '../../../member/times.js';
+import { listenTlsFor } from '../listen-tls.js';
+import type { ServeFlags } from './serve-command.js';
+
+const MIB = 1024 * 1024;
+/** The memory of a member without data. */
+const IDLE_BYTES = 220 * MIB;
+/** The memory of the follower of `--backup`, which any member may have to run. */
+const BACKUP_BYTES = 160 * MIB;
+/** The rest leaves room for the allocator, for replies and for the writes during a snapshot. */
+const DATA_SHARE = 0.55;
+const LEAST_MAX_MEMORY_BYTES = 32 * MIB;
+
+function refuse(problem: string): never {
+  throw new ServeError('BAD_SETTING', problem);
+}
+
+/** @throws ServeError */
+export function listOf({ disk }: Platform, flags: ServeFlags): MemberList {
+  const namesIn = (text = ''): MemberName[] => parseMemberNames(text, flags.port);
+  if (flags.membersFile !== undefined) {
+    if (flags.cluster !== true)
+      refuse('--members-file needs --cluster. A group gets another list by a restart with --members.');
+    return checkedList(
+      readMembersFile(disk, flags.membersFile, flags.port).names,
+      namesIn(flags.witness),
+      true,
+    );
+  }
+  if (flags.proxyOnly === true && flags.members === undefined) refuse('--proxy-only needs --members');
+  if (flags.shard !== undefined && flags.cluster !== true) refuse('--shard needs --cluster');
+  return checkedList(namesIn(flags.members ?? '127.0.0.1'), namesIn(flags.witness), flags.cluster === true);
+}
+
+/** The lines of `--password-file`, or the one password of `--password` or the environment. @throws PasswordFileError */
+function passwordsIn(
+  platform: Platform,
+  log: Logger,
+  file: string | undefined,
+  given?: string,
+): readonly string[] {
+  const passwords = readSecrets(platform, log, file, given, ['VEDETTE_PASSWORD']);
+  if (file !== undefined && passwords.length === 0) throw new PasswordFileError(`${file} has no password`);
+  return passwords;
+}
+
+/** @throws ServeError, PasswordFileError, TlsFileError */
+export function accessSettings(
+  platform: Platform,
+  flags: ServeFlags,
+  list: MemberList,
+  bindHosts: readonly string[],
+  log: Logger,
+): AccessSettings {
+  const { passwordFile, cert, certKey } = flags;
+  const read = (): readonly string[] => passwordsIn(platform, log, passwordFile, flags.password);
+  const paths = passwordFile === undefined ? [] : [passwordFile];
+  const passwords = watchFiles(platform.disk, log, {
+    paths,
+    name: 'password',
+    read,
+    unusable: PasswordFileError,
+  });
+  const outerHost = bindHosts.find((host) => !isLoopbackHost(host));
+  if (passwords().length === 0 && outerHost !== undefined)
+    refuse(
+      `a member that listens on ${outerHost} needs a password. Set VEDETTE_PASSWORD, or give --password-file. With --clients-without-password only members and operators need it.`,
+    );
+  if (flags.cacert !== undefined && cert === undefined && outerHost !== undefined)
+    refuse(`a proxy of a group with TLS needs --cert and --cert-key to listen on ${outerHost}`);
+  return {
+    list,
+    proxy: proxySettings(flags),
+    bindHost: bindHosts[0],
+    otherBindHosts: bindHosts.slice(1),
+    passwords,
+    listenTls: listenTlsFor(platform, { listenCert: cert, listenKey: certKey }, log) ?? null,
+    limits: processLimits(openFilesLimit(platform.disk) ?? Infinity, platform.memory.limitBytes()),
+  };
+}
+
+/** @throws ServeError */
+function proxySettings({
+  proxyOnly,
+  cluster,
+  socket,
+  replicaPort,
+  maxReplicaLag,
+  maxWait,
+  maxClientBytes,
+  busyTimeout,
+  cacert,
+}: ServeFlags): ProxySettings {
+  if (socket !== undefined && proxyOnly !== true) refuse('--socket needs --proxy-only');
+  if (socket === '') refuse('--socket needs a path');
+  if (replicaPort !== undefined && proxyOnly !== true) refuse('--replica-port needs --proxy-only');
+  if (replicaPort !== undefined && cluster === true) refuse('--replica-port does not work with --cluster');
+  if (maxReplicaLag !== undefined && replicaPort === undefined)
+    refuse('--max-replica-lag needs --replica-port');
+  return {
+    socketPath: socket,
+    replicaPort,
+    maxReplicaLagMs: maxReplicaLag,
+    // A slow write runs twice: on the master, and then on its replicas.
+    maxWaitMs: maxWait ?? (busyTimeout && Math.max(DEFAULTS.maxWaitMs, 2 * busyTimeout)),
+    maxClientBytes,
+    usesHostNames: cacert !== undefined,
+  };
+}
+
+/** @throws ServeError, PasswordFileError */
+export function memberSettings(
+  machine: Machine,
+  flags: ServeFlags,
+  access: AccessSettings,
+  self: MemberName,
+): MemberSettings {
+  const { platform } = machine;
+  const { cert, certKey = cert, cacert } = flags;
+  const absolute = (path: string): string => platform.disk.absolutePath(path);
+  const { host } = addressOf(self, 'clients');
+  const isHere = (other: string): boolean =>
+    other === host || (isLoopbackHost(other) && isLoopbackHost(host));
+  const neighbours = dataMembers(access.list).filter((name) => isHere(addressOf(name, 'clients').host));
+  const backupBytes = flags.backup === undefined ? 0 : BACKUP_BYTES;
+  const shareBytes = (platform.memory.limitBytes() - backupBytes) / Math.max(1, neighbours.length);
+  return {
+    ...access,
+    presentList:
+      flags.membersFile === undefined
+        ? undefined
+        : watchMembersFile(platform.disk, machine.logOf('member'), flags.membersFile, self, flags.port),
+    self,
+    machineAddresses: machineAddressesOf(access),
+    directory: absolute(flags.dir),
+    zone: flags.zone ?? flags.machine ?? '',
+    machineName: flags.machine,
+    isOpenToClients: flags.clientsWithoutPassword,
+    isDiscoveryOpen: flags.discoveryWithoutPassword,
+    externalReplicaLogin: credentialsFromText(flags.externalReplicaUser, flags.externalReplicaPassword, true),
+    refusesWhenCutOff: flags.refuseWhenCutOff,
+    shardLabel: flags.shard ?? '',
+    downAfterMs: flags.downAfter ?? DEFAULT_DOWN_AFTER_MS,
+    busyTimeoutMs: flags.busyTimeout ?? (flags.downAfter === undefined ? DEFAULT_BUSY_TIMEOUT_MS : undefined),
+    watchesMachines: flags.downAfter === undefined,
+    maxMemoryBytes:
+      flags.maxmemory ??
+      Math.max(LEAST_MAX_MEMORY_BYTES, MIB * Math.floor((DATA_SHARE * (shareBytes - IDLE_BYTES)) / MIB)),
+    isMaxMemoryGiven: flags.maxmemory !== undefined,
+    tlsFiles:
+      cert === undefined || certKey === undefined || cacert === undefined
+        ? null
+        : { certificate: absolute(cert), key: absolute(certKey), authority: absolute(cacert) },
+    config: operatorConfig(platform, flags.config === undefined ? null : absolute(flags.config), flags),
+    source: access.list.witnesses.includes(self) ? null : sourceOf(machine, flags),
+    logLevel: flags.loglevel,
+    logFormat: flags.logFormat,
+  };
+}
+
+function machineAddressesOf(access: AccessSettings): string[] {
+  const outer = interfaceAddresses().filter((address) => !isLoopbackHost(address) && !isLinkLocal(address));
+  const inFamilyOf = (host: string): string[] =>
+    outer.filter((each) => addressFamily(each) === addressFamily(host));
+  return bindHostsOf(access)
+    .flatMap((host) => (isWildcard(host) ? inFamilyOf(host) : [host]))
+    .sort();
+}
+
+function sourceOf(machine: Machine, flags: ServeFlags): Source | null {
+  const { platform, network } = machine;
+  if (flags.replicateFrom === undefined) return null;
+  const usesTls = flags.sourceTls === true;
+  if (flags.cluster === true)
+    refuse('--replicate-from does not work with --cluster. Use vedette-cli --cluster import.');
+  if (usesTls && flags.cert === undefined)
+    refuse('--source-tls needs --cert, and the authority of the source in --cacert');
+  const password =
+    readSecrets(platform, machine.logOf('member'), flags.sourcePasswordFile, flags.sourcePassword, [
+      'VEDETTE_SOURCE_PASSWORD',
+    ]).at(0) ?? (flags.sourcePasswordFile === undefined ? undefined : '');
+  return {
+    address:
+      parseAddress(flags.replicateFrom, CLIENT_PORT) ??
+      refuse(`--replicate-from ${flags.replicateFrom} is not HOST:PORT`),
+    credentials: credentialsFromText(flags.sourceUser, password),
+    usesTls,
+    network: usesTls ? network : platform.network,
+  };
+}
+
+function operatorConfig(platform: Platform, path: string | null, flags: ServeFlags): OperatorConfig {
+  const config = new ServerConfig(platform.processes, 'server');
+  let lines: LoadedLines;
+  try {
+    lines = loadConfig(config, platform.disk, { path, standardInput: null, options: '' });
+  } catch (error) {
+    if (error instanceof ConfigFileUnreadable) refuse(error.message);
+    if (!(error instanceof ConfigFileError)) throw error;
+    refuse(
+      `${path}${error.line === null ? '' : `, line ${error.line.lineNumber}`}: ${textFromBytes(error.reason)}`,
+    );
+  }
+  checkLines(lines, path);
+  const limit = lines.places.get('maxmemory');
+  if (limit !== undefined && flags.maxmemory !== undefined)
+    refuse(`${path}, line ${limit.lineNumber}: --maxmemory sets maxmemory too. Remove one of the two.`);
+  const { values } = config;
+  const logName = textFromBytes(values.appendfilename);
+  return {
+    path,
+    snapshotFile: textFromBytes(values.dbfilename),
+    oldLogFile: logName,
+    manifestFile: join(textFromBytes(values.appenddirname), `${logName}.manifest`),
+    hasBacklogSize: lines.places.has('repl-backlog-size'),
+  };
+}
+
+function checkLines({ places, users, renamedCommands }: LoadedLines, path: string | null): void {
+  const problems = [
+    ...[...places].flatMap(([name, line]) =>
+      name in RESERVED_DIRECTIVES
+        ? [{ line, text: `the member sets ${name} itself; see ${RESERVED_DIRECTIVES[name]}` }]
+        : [],
+    ),
+    ...users.flatMap((line) =>
+      /^(default$|vedette-)/.test(line.words[1])
+        ? [{ line, text: `the member defines the user ${line.words[1]} itself` }]
+        : [],
+    ),
+    ...renamedCommands.flatMap((line) =>
+      /^(acl|auth|client|cluster|config|exec|failover|info|multi|ping|psync|publish|replconf|replicaof|role|slaveof|subscribe)$/i.test(
+        line.words[1],
+      )
+        ? [{ line, text: `the members need ${line.words[1]}. Deny it to clients with a \`user\` line` }]
+        : [],
+    ),
+  ];
+  if (problems.length > 0)
+    refuse(problems.map(({ line, text }) => `${path}, line ${line.lineNumber}: ${text}`).join('\n'));
+}

@@ -1,0 +1,58 @@
+/** The settings of `--proxy-only` that concern files: its Unix socket, and the folder for the members' addresses. */
+import { join } from 'node:path';
+import type { Logger } from '../../../base/log/logger.js';
+import { isNumericAddress } from '../../../base/platform/numeric-address.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { addressOf } from '../../../member/model/member-list.js';
+import type { AccessSettings, FrontSettings } from '../../../member/model/settings.js';
+import type { ServeFlags } from './serve-command.js';
+
+/** Apart from the files of a member, which may have the same `--dir`. */
+const PROXY_DIRECTORY = 'proxy';
+
+/** @throws ServeError */
+export async function frontSettings(
+  platform: Platform,
+  flags: ServeFlags,
+  access: AccessSettings,
+  log: Logger,
+): Promise<FrontSettings> {
+  if (flags.socket !== undefined) await checkSocket(platform, flags.socket);
+  if (access.list.names.every((name) => isNumericAddress(addressOf(name, 'clients').host))) return access;
+  const addressDirectory = platform.disk.absolutePath(join(flags.dir, PROXY_DIRECTORY));
+  try {
+    platform.disk.makeDirectorySync(addressDirectory);
+    return { addressDirectory, ...access };
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    log.notice(
+      `The members' addresses cannot be kept in ${addressDirectory}: ${systemErrorText(error)}. With another --dir the next start needs no name server.`,
+    );
+    return access;
+  }
+}
+
+/** Listening replaces whatever has the path. That is right only for the socket of a process that has ended. @throws ServeError */
+async function checkSocket({ disk, network }: Platform, path: string): Promise<void> {
+  const isInUse = await new Promise<boolean>((resolve) => {
+    const ignore = (): void => undefined;
+    const onConnect = (): void => {
+      resolve(true);
+      connection.destroy();
+    };
+    const handler = {
+      onConnect,
+      onData: ignore,
+      onDrain: ignore,
+      onEnd: ignore,
+      onClose: () => resolve(false),
+    };
+    const connection = network.connect({ path }, {}, handler);
+  });
+  if (isInUse) throw new ServeError('PORT_IN_USE', `--socket ${path} is in use by another process`);
+  const status = disk.statusSync(path);
+  if (status !== null && (status.isFile || status.isDirectory))
+    throw new ServeError('BAD_SETTING', `--socket ${path} exists, and is no socket`);
+}

@@ -1,0 +1,148 @@
+/** `vedette group`: the decisions that a group of `vedette serve` leaves to its operator. */
+import { Option, type Command } from 'commander';
+import type { LoginFlags } from '../../vedette-cli/logins.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import type { Terminal } from '../../../base/platform/terminal.js';
+import type { MemberName } from '../../../member/model/member-list.js';
+import { addLoginOptions } from '../login-flags.js';
+import { addAddressOptions, membersOf } from '../address-flags.js';
+import { givenAddresses } from '../given-address.js';
+import { Screen } from '../screen.js';
+import { addTlsOptions, type TlsFlags } from '../tls-flags.js';
+import type { MemberAccess } from './member-access.js';
+import type { Moment } from './rebalancing-plan.js';
+
+interface GroupFlags extends LoginFlags, TlsFlags {
+  readonly writersStopped?: true;
+  readonly dryRun?: true;
+  readonly revert?: string;
+  readonly revertUser?: string;
+  readonly members?: string;
+  readonly only?: Moment;
+  readonly formerMembersFile?: string;
+}
+
+interface Recipient {
+  readonly access: MemberAccess;
+  readonly member: MemberName;
+}
+
+export function addGroupCommands(
+  program: Command,
+  platform: Platform,
+  terminal: Terminal,
+  onStatus: (status: number) => void,
+): void {
+  const group = program.command('group').description('give an order to a group of `vedette serve`');
+  const screen = new Screen(terminal, platform, false);
+  const add = (
+    name: string,
+    description: string,
+    run: (connect: () => Promise<Recipient>, flags: GroupFlags, command: Command) => Promise<void>,
+  ): Command =>
+    addTlsOptions(
+      addLoginOptions(addAddressOptions(group.command(name).description(description), platform, 'member')),
+    ).action(async (_member: unknown, flags: GroupFlags, command: Command) => {
+      const names = membersOf(command);
+      if (names.length === 0) command.error('error: a member or VEDETTE_MEMBERS must be given');
+      const { MemberAccess } = await import('./member-access.js');
+      await run(() => recipientAmong(new MemberAccess(platform, flags), names), flags, command);
+    });
+
+  add(
+    'take-over',
+    'end --replicate-from: the source refuses writes, and the group forms from its data',
+    async (connect, flags) => {
+      const { takeOver } = await import('./orders.js');
+      const { access, member } = await connect();
+      await takeOver(access, screen, member, {
+        areWritersStopped: flags.writersStopped === true,
+        isDryRun: flags.dryRun === true,
+      });
+    },
+  )
+    .option('--writers-stopped', 'leave the source as it is, because no client writes to it any more')
+    .option('--dry-run', 'only tell which users and settings come along, and which do not');
+
+  add(
+    'changes',
+    'list the users and settings that commands have changed, or take a change back',
+    async (connect, flags) => {
+      const { changes } = await import('./access-orders.js');
+      const { access, member } = await connect();
+      await changes(access, screen, member, flags);
+    },
+  )
+    .option('--revert <directive>', 'give this directive the value of --config again')
+    .option('--revert-user <name>', 'make this user that of --config again, or delete it if it is not there');
+
+  add('rotate-secret', 'change the secret with which the members log in to each other', async (connect) => {
+    const { rotateSecret } = await import('./access-orders.js');
+    const { access, member } = await connect();
+    await rotateSecret(access, screen, member);
+  });
+
+  add(
+    'accept-loss',
+    "go on with this member's data, although the last writes may be missing",
+    async (connect, _flags, command) => {
+      if (membersOf(command).length > 1)
+        command.error('error: name the one member whose data are to be kept');
+      const { acceptLoss } = await import('./orders.js');
+      const { access, member } = await connect();
+      await acceptLoss(access, screen, member);
+    },
+  );
+
+  add('separate', 'make members with copied folders a group of their own', async (connect) => {
+    const { separate } = await import('./orders.js');
+    const { access, member } = await connect();
+    await separate(access, screen, member);
+  });
+
+  add(
+    'rebalance',
+    'move slots to the new shards of a cluster, and away from those that leave',
+    async (connect, flags) => {
+      const { rebalance, removesMembers } = await import('./rebalance.js');
+      const { only, members, formerMembersFile: file } = flags;
+      // Before the first installation not even the password exists.
+      if (
+        only === 'before' &&
+        members !== undefined &&
+        file !== undefined &&
+        !removesMembers(platform.disk, file, members)
+      )
+        return screen.line('No member leaves, so no slot has to move.');
+      const { access, member } = await connect();
+      onStatus(await rebalance(access, terminal, member, flags));
+    },
+  )
+    .option(
+      '--members <names>',
+      'the list that the members are going to get (default: that of this member)',
+      (text) =>
+        givenAddresses(text)
+          .map(({ address }) => address)
+          .join(','),
+    )
+    .addOption(
+      new Option(
+        '--only <moment>',
+        'for a rollout of that list: before it, only empty the shards that leave; after it, wait for the list first',
+      ).choices(['before', 'after']),
+    )
+    .addOption(
+      new Option(
+        '--former-members-file <file>',
+        'with --only before: ask no member if this file is missing, or if all in its list stay',
+      ).env('VEDETTE_FORMER_MEMBERS_FILE'),
+    );
+}
+
+/** The first member that answers. If none does, the order goes to the first name, and fails or waits with its own reason. */
+async function recipientAmong(access: MemberAccess, names: readonly MemberName[]): Promise<Recipient> {
+  if (names.length === 1) return { access, member: names[0] };
+  const answers = names.map((name) => access.ask(name).then(() => name));
+  return { access, member: await Promise.any(answers).catch(() => names[0]) };
+}

@@ -1,0 +1,97 @@
+/** The real surroundings of a member: child processes that end with it, and one log with the part in each line. */
+import { createLogger, type Logger } from '../../../base/log/logger.js';
+import type { Network, Platform } from '../../../base/platform/platform.js';
+import { bytesFromText } from '../../../base/resp/ascii.js';
+import { ServeError } from '../../../member/model/errors.js';
+import type { Machine, PartKind, RunningProcess } from '../../../member/model/settings.js';
+import { ProcessGuard } from '../../topologies/process-guard.js';
+import { executablePath } from '../../topologies/programs.js';
+import { platformFor } from '../tls-flags.js';
+import { PartLines, type PartName } from './routine-lines.js';
+import type { ServeFlags } from './serve-command.js';
+
+const NAME_WIDTH = 'sentinel'.length;
+/**
+ * The parts get their passwords as hashes, and must not answer a service manager for the member. They trust only `--cacert`, and
+ * loading other authorities would double the time of their start.
+ */
+const HIDDEN_VARIABLES = {
+  VEDETTE_PASSWORD: '',
+  VEDETTE_SOURCE_PASSWORD: '',
+  NOTIFY_SOCKET: '',
+  NODE_EXTRA_CA_CERTS: '',
+};
+
+export class LocalMachine implements Machine {
+  readonly network: Network;
+  private readonly guard: ProcessGuard;
+  private readonly lines: PartLines;
+
+  /** @throws ServeError, TlsFileError */
+  constructor(
+    readonly platform: Platform,
+    private readonly flags: ServeFlags,
+  ) {
+    const { cert, certKey, cacert, loglevel: level, logFormat: format, proxyOnly } = flags;
+    this.lines = new PartLines({ level, format, hasMember: proxyOnly !== true });
+    const usesTls = [cert, certKey, cacert].some((path) => path !== undefined);
+    // The clients of a proxy beside them need no TLS, so it needs no certificate.
+    const needsCertificate = proxyOnly !== true || certKey !== undefined;
+    if (usesTls && ((needsCertificate && cert === undefined) || cacert === undefined))
+      throw new ServeError('BAD_SETTING', 'TLS needs --cert, --cert-key and --cacert');
+    const tls = { tls: true, cert, certKey, cacert } as const;
+    this.network = usesTls ? platformFor(platform, tls, this.logOf('member')).network : platform.network;
+    this.guard = new ProcessGuard(platform.processes);
+  }
+
+  logOf(part: Exclude<PartName, PartKind>): Logger {
+    const sink = { write: (line: string) => this.write(part, line) };
+    const logs = { standardOutput: () => sink, standardError: () => sink, file: () => sink };
+    const { loglevel: level, logFormat: format } = this.flags;
+    return createLogger({ platform: { ...this.platform, logs }, level, file: '', role: 'P', format });
+  }
+
+  startProcess(kind: PartKind, configPath: string, onExit: (how: string) => void): RunningProcess {
+    const onLine = (line: string): void => this.write(kind, `${line}\n`);
+    return this.startProgram(`vedette-${kind}`, [configPath], HIDDEN_VARIABLES, onLine, onExit);
+  }
+
+  /** Starts an executable of this package that ends with this process. @param onLine gets bytes */
+  startProgram(
+    name: string,
+    args: readonly string[],
+    environment: Readonly<Record<string, string>>,
+    onLine: (line: string) => void,
+    onExit: (how: string) => void,
+  ): RunningProcess {
+    const unfinished = { stdout: '', stderr: '' };
+    const onOutput = (source: 'stdout' | 'stderr', text: string): void => {
+      const lines = `${unfinished[source]}${bytesFromText(text)}`.split('\n');
+      unfinished[source] = lines.pop() ?? '';
+      for (const line of lines) if (line !== '') onLine(line);
+    };
+    const options = { ...this.guard.options, environment, onOutput };
+    const child = this.platform.processes.spawn(executablePath(name), args, options, (error, exit) => {
+      if (child !== null) this.guard.ended(child.pid);
+      for (const source of ['stdout', 'stderr'] as const) onOutput(source, '\n');
+      onExit(error?.message ?? (exit.signal === null ? `status ${exit.code}` : exit.signal));
+    });
+    return { kill: (signal) => child?.kill(signal) };
+  }
+
+  close(): void {
+    this.guard.close();
+  }
+
+  private write(part: PartName, written: string): void {
+    const line = this.lines.shown(part, written, this.platform.clock.monotonicMs());
+    if (line === null) return;
+    const output = this.platform.logs.standardOutput();
+    if (this.flags.logFormat !== 'json') output.write(`${part.padEnd(NAME_WIDTH)} ${line}`);
+    else if (line.startsWith('{"')) output.write(`{"part":"${part}",${line.slice(1)}`);
+    else
+      output.write(
+        `${JSON.stringify({ part, level: 'warning', time: this.platform.clock.nowMs(), msg: line.trimEnd() })}\n`,
+      );
+  }
+}

@@ -1,0 +1,122 @@
+/** The way of the operator's commands to a member of `vedette serve`. */
+import { LoginSource, type LoginFlags } from '../../vedette-cli/logins.js';
+import { ClientConnection } from '../../../client/connection.js';
+import { credentialsFromText, type Credentials } from '../../../client/credentials.js';
+import { reasonOf } from '../../../client/errors.js';
+import { ReplyError } from '../../../client/reply.js';
+import type { MembersLoad } from '../../../operations/monitoring/load/sample.js';
+import { isError } from '../../../base/platform/is-error.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import { textFromBytes } from '../../../base/resp/ascii.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { addressOf, type MemberList, type MemberName } from '../../../member/model/member-list.js';
+import type { Report } from '../../../member/model/report.js';
+import { passwordHash, passwordToken } from '../../../member/model/users.js';
+import { askLeads } from '../../../member/components/lead-proof.js';
+import { askMember, type Order, type PeerAnswer } from '../../../member/peers/protocol.js';
+import { changeLog } from '../change-log.js';
+import { platformFor, type TlsFlags } from '../tls-flags.js';
+import { askMembersLoad } from './members-load.js';
+import { namesKnownTo } from './roster.js';
+
+const TIMEOUT_MS = 2000;
+const REPORT_LIFE_MS = 5000;
+const ORDER_TIMEOUT_MS = 55_000;
+
+export class MemberAccess {
+  readonly machine: Platform;
+  /** The login of clients, which servers and sentinels accept. */
+  readonly credentials: Credentials;
+  private readonly password: () => string | undefined;
+  private readonly timeoutMs: number;
+
+  /** @throws TlsFileError, PasswordFileError */
+  constructor(platform: Platform, flags: LoginFlags & TlsFlags & { readonly timeout?: number }) {
+    this.timeoutMs = Math.max(TIMEOUT_MS, flags.timeout ?? 0);
+    const log = changeLog(platform);
+    const { username, password } = new LoginSource(platform, flags, { preferred: 'VEDETTE_PASSWORD' }).watch(
+      log,
+    ).server;
+    this.password = () => (typeof password === 'function' ? password() : password);
+    this.credentials = credentialsFromText(
+      username,
+      this.password() === undefined ? undefined : this.password,
+    );
+    this.machine = platformFor(platform, flags, log);
+  }
+
+  /** @throws ServeError */
+  async ask(name: MemberName, order: Order | null = null): Promise<Report> {
+    return (await this.request(name, order)).report;
+  }
+
+  /** @param subject the user or directive of the order, as bytes. @throws ServeError */
+  async request(name: MemberName, order: Order | null, subject?: string): Promise<PeerAnswer> {
+    const { hash } = this.machine;
+    const password = this.password();
+    const passwordTokens = [passwordToken(hash, password === undefined ? '' : passwordHash(hash, password))];
+    const request = { groupToken: null, passwordTokens, wantsSecret: false, sender: null, order, subject };
+    const connection = new ClientConnection(this.machine, {
+      address: addressOf(name, 'peers'),
+      connectTimeoutMs: this.timeoutMs,
+    });
+    const answer = await new Promise<Parameters<Parameters<typeof askMember>[3]>[0]>((resolve) =>
+      askMember(connection, request, order === null ? this.timeoutMs : ORDER_TIMEOUT_MS, resolve),
+    );
+    connection.close();
+    if (!isError(answer)) return answer;
+    if (answer instanceof ReplyError)
+      throw new ServeError(
+        'REFUSED',
+        `${name} refuses: ${textFromBytes(answer.message).replace(/^\w+ /, '')}`,
+      );
+    const reason = isSystemError(answer) ? systemErrorText(answer) : reasonOf(answer);
+    throw new ServeError(
+      'NO_ANSWER',
+      `no member answers at ${name} (port ${addressOf(name, 'peers').port}): ${reason}`,
+    );
+  }
+
+  /** The report of a member, and those of the others that it knows and that answer. @throws ServeError */
+  async askAll(name: MemberName): Promise<Report[]> {
+    const first = await this.ask(name);
+    const others = namesKnownTo(first).filter((other) => other !== first.name);
+    const outcomes = await Promise.allSettled(others.map((other) => this.ask(other)));
+    // The first member's notes name the members that do not answer.
+    return [first, ...outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))];
+  }
+
+  askForLoad(reports: readonly Report[]): Promise<MembersLoad> {
+    return askMembersLoad(this.machine, [this.password() ?? []].flat(), reports);
+  }
+
+  /** Whether a member's server is a working master. It can be one while the member's own process hangs. */
+  async leads(name: MemberName, { isCluster }: MemberList): Promise<boolean> {
+    const address = addressOf(name, isCluster ? 'clients' : 'server');
+    const connection = new ClientConnection(this.machine, {
+      address,
+      connectTimeoutMs: this.timeoutMs,
+      ...this.credentials,
+    });
+    const leads = await new Promise<boolean>((resolve) => askLeads(connection, resolve));
+    connection.close();
+    return leads;
+  }
+
+  /** For a command that runs for long. The function gives the latest reports, and asks for new ones when they are old. */
+  keptCurrent(first: readonly Report[]): () => readonly Report[] {
+    const { clock } = this.machine;
+    let [reports, askedAtMs] = [first, clock.monotonicMs()];
+    const askAgain = async (): Promise<void> => {
+      askedAtMs = clock.monotonicMs();
+      const outcomes = await Promise.allSettled(namesKnownTo(reports[0]).map((name) => this.ask(name)));
+      const answers = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+      if (answers.length > 0) reports = answers;
+    };
+    return () => {
+      if (clock.monotonicMs() - askedAtMs > REPORT_LIFE_MS) void askAgain();
+      return reports;
+    };
+  }
+}

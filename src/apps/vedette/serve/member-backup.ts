@@ -1,0 +1,199 @@
+/**
+ * Runs `vedette backup --follow` while it is this member's turn. It is a process of its own, because the member's process
+ * serves the clients of the proxy.
+ */
+import { BackupError } from '../../../operations/backup/errors.js';
+import type { FollowerEvent, FollowerProgress } from '../../../operations/backup/following/notes.js';
+import { publicKeysIn } from '../../../operations/backup/keys.js';
+import { openPlace } from '../../../operations/backup/place.js';
+import type { Logger } from '../../../base/log/logger.js';
+import type { BackupReport } from '../../../operations/monitoring/model/backup.js';
+import { withStorage } from '../../../base/platform/node/storage/index.js';
+import type { Timer } from '../../../base/platform/platform.js';
+import { bytesFromText, textFromBytes } from '../../../base/resp/ascii.js';
+import { OBSERVER_NAME } from '../../../base/resp/observers.js';
+import { backupDuty } from '../../../member/decisions/backup-duty.js';
+import type { Member } from '../../../member/member.js';
+import { ConditionTimer } from '../../../member/model/condition-timer.js';
+import { ServeError } from '../../../member/model/errors.js';
+import type { RunningProcess } from '../../../member/model/settings.js';
+import { eventText, isWarning } from '../backup/event-text.js';
+import { MEMBER_LOGIN_VARIABLE } from '../backup/member-login.js';
+import type { LocalMachine } from './local-machine.js';
+import type { ServeFlags } from './serve-command.js';
+
+const LOOK_MS = 250;
+const FIRST_RESTART_DELAY_MS = 2000;
+const LONGEST_RESTART_DELAY_MS = 60_000;
+/** The follower stores its last segment before the servers stop. */
+const STOP_LIMIT_MS = 5000;
+const BUFFER_MB = 32;
+
+export class MemberBackup {
+  private readonly log: Logger;
+  private readonly conditions: ConditionTimer<'start' | 'relieve'>;
+  private report: BackupReport;
+  private process: RunningProcess | null = null;
+  private timer: Timer | null = null;
+  private killing: Timer | null = null;
+  private givenPassword = '';
+  private restartAtMs = -Infinity;
+  private restartDelayMs = FIRST_RESTART_DELAY_MS;
+  private onStopped: (() => void) | null = null;
+
+  private constructor(
+    private readonly machine: LocalMachine,
+    private readonly flags: ServeFlags,
+    private readonly member: Member,
+    place: string,
+  ) {
+    this.log = machine.logOf('backup');
+    this.conditions = new ConditionTimer(machine.platform.clock);
+    this.report = member.backup = {
+      place,
+      runsSinceMs: null,
+      isStandby: false,
+      newestMs: null,
+      problem: null,
+    };
+  }
+
+  /** Checks the text of the place and the keys, but not the storage: a member must start while that fails. @throws ServeError */
+  static async open(
+    machine: LocalMachine,
+    flags: ServeFlags,
+    text: string,
+    member: Member,
+  ): Promise<MemberBackup> {
+    try {
+      if (flags.backupEncryptTo !== undefined) publicKeysIn(machine.platform, flags.backupEncryptTo);
+      return new MemberBackup(
+        machine,
+        flags,
+        member,
+        (await openPlace(withStorage(machine.platform), text)).description,
+      );
+    } catch (error) {
+      throw error instanceof BackupError
+        ? new ServeError(
+            'BAD_SETTING',
+            `${error.code === 'KEY' ? '--backup-encrypt-to' : '--backup'}: ${error.message}`,
+          )
+        : error;
+    }
+  }
+
+  start(): void {
+    this.timer = this.machine.platform.timers.every(LOOK_MS, () => this.look());
+  }
+
+  stop(onStopped: () => void): void {
+    this.timer?.cancel();
+    if (this.process === null) return onStopped();
+    this.onStopped = onStopped;
+    this.endProcess();
+  }
+
+  private look(): void {
+    const { member, conditions } = this;
+    const password = member.observerLogin?.password ?? '';
+    // After a change of the members' secret the follower starts again, with the new login.
+    if (password !== this.givenPassword) this.endProcess();
+    this.givenPassword = password;
+    const others = member.otherReports;
+    for (const { backup } of others) if (backup?.place === this.report.place) this.hearOf(backup.newestMs);
+    const duty = backupDuty(member.report, others);
+    const afterMs = 'afterMs' in duty ? duty.afterMs : 0;
+    const dues = (['start', 'relieve'] as const).map((kind) =>
+      conditions.hasHeld(kind, duty.kind === kind, afterMs),
+    );
+    if (duty.kind === 'none') {
+      this.endProcess();
+      this.update({ problem: null });
+    } else if (
+      dues.includes(true) &&
+      member.isReady &&
+      this.machine.platform.clock.monotonicMs() >= this.restartAtMs
+    ) {
+      this.startProcess();
+    }
+  }
+
+  private startProcess(): void {
+    const { machine, flags, member, report } = this;
+    const { cert, certKey, cacert, passwordFile, password, backupKeep } = flags;
+    const options = Object.entries({
+      to: report.place,
+      keep: backupKeep === undefined ? undefined : `${backupKeep / 1000}s`,
+      'encrypt-to': flags.backupEncryptTo,
+      'buffer-mb': String(BUFFER_MB),
+      'client-name': OBSERVER_NAME,
+      'password-file': passwordFile,
+      cert,
+      'cert-key': certKey,
+      cacert,
+    }).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]));
+    const words = [
+      'backup',
+      '--follow',
+      '--json',
+      ...options,
+      ...(cert === undefined ? [] : ['--tls']),
+      member.report.name,
+    ];
+    const environment = {
+      REDISCLI_AUTH: '',
+      NOTIFY_SOCKET: '',
+      [MEMBER_LOGIN_VARIABLE]: this.givenPassword,
+      ...(password === undefined ? {} : { VEDETTE_PASSWORD: password }),
+    };
+    this.process = machine.startProgram(
+      'vedette',
+      words,
+      environment,
+      (line) => this.take(line),
+      (how) => this.onExit(how),
+    );
+    this.update({ runsSinceMs: machine.platform.clock.nowMs() });
+  }
+
+  private endProcess(): void {
+    const { process: running } = this;
+    if (running === null || this.killing !== null) return;
+    running.kill('SIGTERM');
+    this.killing = this.machine.platform.timers.after(STOP_LIMIT_MS, () => running.kill('SIGKILL'));
+  }
+
+  private onExit(how: string): void {
+    if (this.killing === null) {
+      this.log.warning(`The follower of the backup has ended with ${how}.`);
+      this.restartAtMs = this.machine.platform.clock.monotonicMs() + this.restartDelayMs;
+      this.restartDelayMs = Math.min(2 * this.restartDelayMs, LONGEST_RESTART_DELAY_MS);
+      this.update({ problem: this.report.problem ?? `The follower has ended with ${how}.` });
+    }
+    this.killing?.cancel();
+    this.killing = this.process = null;
+    this.update({ runsSinceMs: null, isStandby: false });
+    this.onStopped?.();
+  }
+
+  /** @param line bytes of the follower's output */
+  private take(line: string): void {
+    if (!/^\{".*\}$/.test(line)) return this.log.warning(line);
+    const told = JSON.parse(textFromBytes(line)) as FollowerEvent | FollowerProgress | { error: string };
+    if ('error' in told) return this.update({ problem: told.error });
+    if (told.event !== 'progress')
+      return this.log[isWarning(told) ? 'warning' : 'notice'](bytesFromText(eventText(told)));
+    if (told.newestMs !== null) this.restartDelayMs = FIRST_RESTART_DELAY_MS;
+    this.hearOf(told.newestMs);
+    this.update({ problem: told.problem, isStandby: told.isStandby });
+  }
+
+  private hearOf(newestMs: number | null): void {
+    if (newestMs !== null && newestMs > (this.report.newestMs ?? 0)) this.update({ newestMs });
+  }
+
+  private update(change: Partial<BackupReport>): void {
+    this.report = this.member.backup = { ...this.report, ...change };
+  }
+}

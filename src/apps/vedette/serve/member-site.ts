@@ -1,0 +1,120 @@
+/** The HTTP port of a member: probes for all, and the page and the metrics for those with a password. */
+import { credentialsFromText, type Credentials } from '../../../client/credentials.js';
+import { openSite, respond, type Route } from '../../../operations/monitoring/web/site.js';
+import type { HttpListener, HttpResponse } from '../../../base/platform/http.js';
+import type { Proxy } from '../../../proxy/proxy.js';
+import { bindHostsOf } from '../../../member/addresses/listening.js';
+import { addressOf, type MemberName } from '../../../member/model/member-list.js';
+import type { Report } from '../../../member/model/report.js';
+import type { AccessSettings, Machine } from '../../../member/model/settings.js';
+import { targetOfMembers } from './member-target.js';
+
+export interface Service {
+  readonly isReady: boolean;
+  /** Only for a proxy that is no member. */
+  readonly isListening?: boolean;
+  readonly acceptedPasswordHashes: readonly string[];
+  readonly proxy: Proxy | null;
+  readonly observerLogin: Credentials | null;
+  readonly report?: Report;
+  readonly otherReports: readonly Report[];
+}
+
+export async function openMemberSite(
+  machine: Machine,
+  access: AccessSettings,
+  self: MemberName,
+  service: Service,
+  authorityFile?: string,
+): Promise<Pick<HttpListener, 'close'>> {
+  const { listenTls: tls, list } = access;
+  /** The observer starts at the first request for it, so a member that nobody watches has neither its memory nor its questions. */
+  let watching: Promise<Watching> | null = null;
+  const route: Route = async (url, method) => {
+    if (url.pathname === '/live') return respond(200, 'alive\n');
+    if (url.pathname === '/ready')
+      return service.isReady ? respond(200, 'ready\n') : respond(503, 'not ready\n');
+    watching ??= watch(machine, access, service, authorityFile);
+    return (await watching).route(url, method);
+  };
+  const options = {
+    isIpv6Only: true,
+    port: addressOf(self, 'http').port,
+    tls,
+    mostConnections: access.limits?.portConnections,
+    passwordHashes: () => service.acceptedPasswordHashes,
+    // A browser keeps a password for one host name, so another site's name for this address gains nothing.
+    hostNames: access.passwords().length > 0 ? null : list.names.map((name) => addressOf(name, 'http').host),
+  };
+  const sites = await Promise.all(
+    bindHostsOf(access).map((host) => openSite(machine.platform.hash, { ...options, host }, route)),
+  );
+  return {
+    close() {
+      for (const site of sites) site.close();
+      void watching?.then(({ stop }) => stop());
+    },
+  };
+}
+
+interface Watching {
+  readonly route: Route;
+  readonly stop: () => void;
+}
+
+async function watch(
+  { platform, network }: Machine,
+  access: AccessSettings,
+  service: Service,
+  authorityFile: string | undefined,
+): Promise<Watching> {
+  const [{ Monitor }, { RequestedMonitor }, { proxyMetrics }, { askMembersLoad }] = await Promise.all([
+    import('../../../operations/monitoring/live/monitor.js'),
+    import('./requested-monitor.js'),
+    import('../proxy-site.js'),
+    import('./members-load.js'),
+  ]);
+  const credentials = credentialsFromText(undefined, () => access.passwords().at(0));
+  const reports = (): Report[] => [
+    ...(service.report === undefined ? [] : [service.report]),
+    ...service.otherReports,
+  ];
+  const options = authorityFile === undefined ? [] : ['--tls', '--cacert', authorityFile];
+  const login = (): Credentials => service.observerLogin ?? credentials;
+  // Servers hide the questions that come with a member's login.
+  const serverCredentials: Credentials = {
+    get username() {
+      return login().username;
+    },
+    get password() {
+      return login().password;
+    },
+  };
+  // The password of this site is the group's, which gives all data. A `--proxy-only` whose password was given up gets no reports.
+  const showsKeys = (): boolean => reports().length > 0;
+  const askForLoad = () => askMembersLoad({ ...platform, network }, access.passwords(), reports());
+  const monitor = new RequestedMonitor(platform, showsKeys, (chronicle) => {
+    const target = targetOfMembers(access.list, credentials, reports, { program: ['vedette'], options });
+    const cli = ['vedette-cli', ...options];
+    return new Monitor(
+      { ...platform, network },
+      { ...target, serverCredentials, askMembersLoad: askForLoad },
+      cli,
+      undefined,
+      chronicle,
+    );
+  });
+  const route: Route = async (url, method) => {
+    const response = await monitor.route(url, method);
+    const { proxy } = service;
+    if (url.pathname !== '/metrics' || proxy === null) return response;
+    return joined(response, await proxyMetrics(proxy));
+  };
+  return { route, stop: () => monitor.stop() };
+}
+
+function joined(first: HttpResponse, second: HttpResponse): HttpResponse {
+  return typeof first.body === 'string' && typeof second.body === 'string'
+    ? { ...first, body: `${first.body}${second.body}` }
+    : first;
+}

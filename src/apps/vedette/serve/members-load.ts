@@ -1,0 +1,56 @@
+/** Asks the members of `vedette serve` for the waits at the proxies, and for the slow log of their group. */
+import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
+import { enumerated } from '../../../operations/monitoring/format.js';
+import type { MembersLoad } from '../../../operations/monitoring/load/sample.js';
+import { isError } from '../../../base/platform/is-error.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { addressOf, shortName } from '../../../member/model/member-list.js';
+import type { Report } from '../../../member/model/report.js';
+import { joinedSlowLogs } from '../../../member/model/slow-log.js';
+import { passwordHash, passwordToken } from '../../../member/model/users.js';
+import { askMember, type PeerAnswer } from '../../../member/peers/protocol.js';
+import { PEER_TIMEOUT_MS } from '../../../member/times.js';
+
+/** Each member with data has the whole slow log, unless it has just started or is cut off. */
+const ASKED_SLOW_LOGS = 3;
+
+export async function askMembersLoad(
+  platform: ClientPlatform & Pick<Platform, 'hash'>,
+  passwords: readonly string[],
+  reports: readonly Report[],
+): Promise<MembersLoad> {
+  const { hash } = platform;
+  const hashes = passwords.length === 0 ? [''] : passwords.map((password) => passwordHash(hash, password));
+  const passwordTokens = hashes.map((each) => passwordToken(hash, each));
+  const request = {
+    groupToken: null,
+    passwordTokens,
+    wantsSecret: false,
+    sender: null,
+    order: null,
+    wantsWaits: true,
+  };
+  const keepers = reports
+    .filter(({ name, list }) => !list.witnesses.includes(name))
+    .slice(0, ASKED_SLOW_LOGS);
+  const missing: string[] = [];
+  const ask = async (report: Report): Promise<PeerAnswer[]> => {
+    const connection = new ClientConnection(platform, { address: addressOf(report.name, 'peers') });
+    const slowLogCursor = keepers.includes(report) ? '' : undefined;
+    const answer = await new Promise<PeerAnswer | Error>((resolve) =>
+      askMember(connection, { slowLogCursor, ...request }, PEER_TIMEOUT_MS, resolve),
+    );
+    connection.close();
+    if (!isError(answer) && answer.waits !== undefined) return [answer];
+    missing.push(shortName(report.name));
+    return [];
+  };
+  const answers = (await Promise.all(reports.map(ask))).flat();
+  const { entries } = joinedSlowLogs(answers.flatMap(({ slowLog }) => slowLog ?? []));
+  const hasSlowLog = keepers.some(({ name }) => answers.some(({ report }) => report.name === name));
+  return {
+    waits: [...new Map(answers.flatMap(({ waits = [] }) => waits.map((each) => [each.id, each]))).values()],
+    slowLog: hasSlowLog ? entries.map((entry) => ({ ...entry, server: shortName(entry.member) })) : null,
+    notes: missing.length === 0 ? [] : [`No waits or new slow commands come from ${enumerated(missing)}.`],
+  };
+}

@@ -1,0 +1,92 @@
+/** Gives an order to a member, and waits until the group serves. */
+import { delay } from '../../../base/platform/delay.js';
+import { shardOf } from '../../../member/decisions/layout.js';
+import { objectionToLoss } from '../../../member/decisions/accept-loss.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { majorityOf, type MemberName } from '../../../member/model/member-list.js';
+import type { Report } from '../../../member/model/report.js';
+import type { Screen } from '../screen.js';
+import type { MemberAccess } from './member-access.js';
+
+const CHECK_MS = 200;
+/** The other members have to copy the data first. */
+const LIMIT_MS = 600_000;
+
+/** @throws ServeError */
+export async function takeOver(
+  access: MemberAccess,
+  screen: Screen,
+  member: MemberName,
+  { areWritersStopped, isDryRun }: { readonly areWritersStopped: boolean; readonly isDryRun: boolean },
+): Promise<void> {
+  const reports = await access.askAll(member);
+  const follower = reports.find(({ hasSource, hasData }) => hasSource && hasData)?.name ?? member;
+  const isEarlierRelease = reports.find(({ name }) => name === follower)?.access === undefined;
+  const { remarks = [] } = isEarlierRelease
+    ? { remarks: [`${follower} runs an earlier release, which takes over no user and no setting.`] }
+    : await access.request(follower, 'inspect-source');
+  for (const remark of remarks) screen.line(remark);
+  if (isDryRun) return screen.line('Nothing has changed.');
+  await access.ask(follower, areWritersStopped ? 'take-over-unfenced' : 'take-over');
+  screen.line(
+    `${follower} has all writes of the source${areWritersStopped ? '' : ', which refuses further ones'}.`,
+  );
+  await untilReport(access, follower, ({ isReady }) => isReady);
+  screen.line('The group is ready for clients.');
+}
+
+/** @throws ServeError */
+export async function acceptLoss(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
+  // This machine may reach members from which that one is cut off.
+  const [own, ...others] = await access.askAll(member);
+  const refusal = (reason: string): ServeError =>
+    new ServeError('REFUSED', `${member} must not take over: ${reason}`);
+  const objection = own.trouble === undefined ? objectionToLoss(own, others) : null;
+  if (objection !== null) throw refusal(objection);
+  const mates = shardOf(own.group?.layout ?? null, own.name)?.members ?? own.list.names;
+  const silent = mates.filter((name) => ![own, ...others].some((report) => report.name === name));
+  const leads = await Promise.all(silent.map((name) => access.leads(name, own.list)));
+  if (leads.includes(true)) throw refusal(`the server of ${silent[leads.indexOf(true)]} works as master`);
+  const formerTerm = own.server?.term ?? 0;
+  await access.ask(member, 'accept-loss');
+  // A member that has copied the data can take over before the next report.
+  const { server } = await untilReport(
+    access,
+    member,
+    ({ server }) => server !== null && (server.isLeading || (server.counts && server.term > formerTerm)),
+  );
+  screen.line(`${server?.master ?? member} is the master. Members without data copy it.`);
+  if (silent.length < majorityOf(mates.length)) return;
+  screen.line(
+    `Warning: ${silent.join(', ')} did not answer. If they are only cut off, they may still take writes, and lose these when they reach ${member}. In that case stop ${member} now, and start it with an empty folder.`,
+  );
+}
+
+/** @throws ServeError */
+export async function separate(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
+  await access.ask(member, 'separate');
+  const { list } = await untilReport(access, member, ({ phase }) => phase === 'running');
+  screen.line(
+    `${list.names.join(', ')} ${list.names.length === 1 ? 'is' : 'are'} a separate group now. \`vedette status ${member}\` tells when it serves, or what it needs.`,
+  );
+}
+
+/** @throws ServeError */
+export async function untilReport(
+  access: MemberAccess,
+  member: MemberName,
+  holds: (report: Report) => boolean,
+): Promise<Report> {
+  const { clock, timers } = access.machine;
+  const endMs = clock.monotonicMs() + LIMIT_MS;
+  for (;;) {
+    const report = await access.ask(member);
+    if (holds(report)) return report;
+    if (clock.monotonicMs() > endMs)
+      throw new ServeError(
+        'NO_ANSWER',
+        `${member} has not got there in ${LIMIT_MS} ms. ${report.notes.join(' ')}`,
+      );
+    await delay(timers, CHECK_MS);
+  }
+}

@@ -1,0 +1,276 @@
+/** Finds this machine in the list of members, and the addresses to listen on. */
+import { join } from 'node:path';
+import type { HostAndPort } from '../../../client/address.js';
+import { Addresses, MEMBER_DIRECTORY } from '../../../instance/launch/member-files.js';
+import type { Logger } from '../../../base/log/logger.js';
+import { delay } from '../../../base/platform/delay.js';
+import { interfaceAddresses, machineName, mayBindAnyAddress } from '../../../base/platform/node/machine.js';
+import {
+  addressFamily,
+  isLinkLocal,
+  isLoopbackHost,
+  isNumericAddress,
+  isWildcard,
+} from '../../../base/platform/numeric-address.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { hostsForName } from '../../../member/addresses/listening.js';
+import { savedName } from '../../../member/directory/folder.js';
+import { ServeError } from '../../../member/model/errors.js';
+import {
+  addressOf,
+  parseMemberName,
+  type MemberList,
+  type MemberName,
+} from '../../../member/model/member-list.js';
+import { waiting } from '../../../member/model/note-kinds.js';
+import { Notes } from '../../../member/notes.js';
+import type { ServeFlags } from './serve-command.js';
+
+const RETRY_MS = 250;
+/** After this time a member starts without the name server. */
+const OWN_NAME_MS = 2000;
+
+export interface OwnPlace {
+  readonly self: MemberName;
+  /** At least one. */
+  readonly bindHosts: readonly string[];
+}
+
+/** Waits while names do not resolve, because those of a new machine may come late. @throws ServeError */
+export async function findPlace(
+  platform: Platform,
+  flags: ServeFlags,
+  list: MemberList,
+  log: Logger,
+): Promise<OwnPlace> {
+  const notes = new Notes(platform.clock, log);
+  const known = Addresses.read(platform.disk, join(flags.dir, MEMBER_DIRECTORY));
+  await refreshOwnName(platform, flags, known);
+  platform.network.useAddressBook?.({
+    lastAddresses: (name) => known.lastAddresses(name),
+    localHostFor: () => null,
+  });
+  for (;;) {
+    const place = await tryToFind(platform, flags, list);
+    if (typeof place !== 'string') {
+      if (await isHiddenByBind(platform, flags, list, place))
+        log.warning(
+          `With --bind ${flags.bind} the members on other machines cannot reach this one. Add the address to which ${hostOf(place.self)} leads, or give no --bind.`,
+        );
+      return place;
+    }
+    notes.replace([waiting(place)]);
+    await delay(platform.timers, RETRY_MS);
+  }
+}
+
+/** A member keeps its listeners until it ends. So it waits longer for its own name than a connection does before it takes the last address. */
+async function refreshOwnName(
+  { disk, network, timers }: Platform,
+  flags: ServeFlags,
+  known: Addresses,
+): Promise<void> {
+  const self = savedName(disk, flags.dir);
+  if (self === null || known.lastAddresses(hostOf(self)) === null) return;
+  const answered = new AbortController();
+  const resolution = network.resolve(hostOf(self), (error, _first, _isLastKnown, all) => {
+    if (error === null) known.byName.set(hostOf(self), all);
+    answered.abort();
+  });
+  await delay(timers, OWN_NAME_MS, answered.signal);
+  resolution.cancel();
+}
+
+/** Returns the place, or a sentence about the name that it waits for. */
+async function tryToFind(
+  platform: Platform,
+  flags: ServeFlags,
+  list: MemberList,
+): Promise<OwnPlace | string> {
+  const isProxy = flags.proxyOnly === true;
+  const found = isProxy
+    ? { self: parseMemberName('localhost', flags.port) }
+    : await findSelf(platform, flags, list);
+  if (typeof found === 'string') return found;
+  const { self } = found;
+  const bind = flags.bind ?? (isProxy ? '127.0.0.1' : undefined);
+  const bindHosts =
+    bind === undefined ? await hostsOfName(platform, self, list) : await hostsOfFlag(platform, bind, self);
+  return typeof bindHosts === 'string' ? bindHosts : { self, bindHosts };
+}
+
+/** This is no error, because a sidecar may pass connections on to loopback. */
+async function isHiddenByBind(
+  platform: Platform,
+  { bind, proxyOnly }: ServeFlags,
+  list: MemberList,
+  { bindHosts }: OwnPlace,
+): Promise<boolean> {
+  if (bind === undefined || proxyOnly === true || list.names.length === 1) return false;
+  return bindHosts.every(isLoopbackHost) && isAnyRemote(platform, list);
+}
+
+async function findSelf(
+  platform: Platform,
+  flags: ServeFlags,
+  list: MemberList,
+): Promise<Pick<OwnPlace, 'self'> | string> {
+  const named = namedCandidates(flags, list);
+  const candidates = named.length > 0 ? named : await localCandidates(platform, flags, list);
+  if (typeof candidates === 'string') return candidates;
+  const saved = savedName(platform.disk, flags.dir);
+  const self = candidates.length === 1 ? candidates[0] : candidates.find((name) => name === saved);
+  if (self !== undefined) return { self };
+  const problem =
+    candidates.length === 0
+      ? `this machine (${machineName()}) has none of the names and addresses in the list of members, as is usual behind NAT`
+      : `${candidates.join(' and ')} are all on this machine`;
+  throw new ServeError('BAD_LIST', `${problem}. Name this member with --self.`);
+}
+
+/** The members that `--self` or the machine's name stands for. A short name stands for all names that begin with it. */
+function namedCandidates(flags: ServeFlags, { names }: MemberList): MemberName[] {
+  const wanted = (flags.self ?? machineName()).toLowerCase();
+  const isNamed = (host: string): boolean =>
+    host === wanted ||
+    (!isNumericAddress(host) && (host.startsWith(`${wanted}.`) || wanted.startsWith(`${host}.`)));
+  const byHost = names.filter((name) => isNamed(hostOf(name)));
+  if (flags.self === undefined) return byHost;
+  const self = parseMemberName(flags.self, flags.port);
+  if (names.includes(self)) return [self];
+  if (byHost.length > 0) return byHost;
+  throw new ServeError('BAD_LIST', `--self ${flags.self} is not in the list of members, ${names.join(',')}`);
+}
+
+async function localCandidates(
+  platform: Platform,
+  flags: ServeFlags,
+  { names }: MemberList,
+): Promise<MemberName[] | string> {
+  const addresses = await Promise.all(names.map((name) => addressesOf(platform, hostOf(name))));
+  const local = await localAmong(platform, addresses.flat());
+  const namesWith = (wanted: readonly string[]): MemberName[] =>
+    names.filter((_, index) => addresses[index].some((address) => wanted.includes(address)));
+  // Several members on one machine differ in --bind, and so does an address that keepalived has not brought up yet.
+  const bound = namesWith(wordsOf(flags.bind ?? ''));
+  if (bound.length > 0) return bound;
+  const unresolved = names.filter((_, index) => addresses[index].length === 0).map(hostOf);
+  if (local.length > 0 || unresolved.length === 0) return namesWith(local);
+  return `Waiting for ${unresolved.join(', ')} to resolve, because no other name in the list leads to this machine.`;
+}
+
+async function hostsOfName(
+  platform: Platform,
+  self: MemberName,
+  list: MemberList,
+): Promise<string[] | string> {
+  const host = hostOf(self);
+  const addresses = await addressesOf(platform, host);
+  if (addresses.length === 0) return `Waiting for the name ${host} to resolve.`;
+  const local = await localAmong(platform, addresses);
+  const isPlain =
+    isLoopbackHost(host) || !addresses.some((each) => isLoopbackHost(each) || isLinkLocal(each));
+  const hasRemoteMember = !isPlain && (await isAnyRemote(platform, list));
+  const hosts = await usable(platform, hostsForName({ addresses, local, hasRemoteMember }));
+  if (hosts.length > 0) return hosts;
+  return `This machine cannot listen on ${addresses.join(' or ')}, where ${host} leads. Waiting for that to change; --bind names another address to listen on.`;
+}
+
+/** @throws ServeError */
+async function hostsOfFlag(platform: Platform, bind: string, self: MemberName): Promise<string[] | string> {
+  const hosts: string[] = [];
+  for (const word of wordsOf(bind)) {
+    const addresses = await addressesOf(platform, word);
+    if (addresses.length === 0) return `Waiting for the name ${word} to resolve.`;
+    const own = await usable(
+      platform,
+      isNumericAddress(word) ? await meaningOf(platform, word, self) : await localAmong(platform, addresses),
+    );
+    const problem = `--bind ${word} is not an address of this machine`;
+    if (own.length === 0 && isNumericAddress(word))
+      throw new ServeError(
+        'BAD_LIST',
+        `${problem}. Behind NAT, give the machine's inner address, or no --bind.`,
+      );
+    if (own.length === 0) return `${problem}, but ${addresses.join(' and ')}. Waiting for that to change.`;
+    for (const host of own) hosts.push(host);
+  }
+  if (hosts.length === 0) throw new ServeError('BAD_SETTING', '--bind needs an address');
+  const isCovered = (host: string): boolean =>
+    !isWildcard(host) &&
+    hosts.some((other) => isWildcard(other) && addressFamily(other) === addressFamily(host));
+  // A node announces the first address.
+  return [...new Set(hosts)]
+    .filter((host) => !isCovered(host))
+    .sort(
+      (a, b) => Number(isLoopbackHost(a)) - Number(isLoopbackHost(b)) || addressFamily(a) - addressFamily(b),
+    );
+}
+
+/** `::` stands for all addresses. So does `0.0.0.0`, which the image has, if the member's name has only IPv6. */
+async function meaningOf(platform: Platform, address: string, self: MemberName): Promise<string[]> {
+  if (!isWildcard(address)) return [address];
+  const own = address === '::' ? ['::'] : await addressesOf(platform, hostOf(self));
+  return own.length > 0 && own.every((each) => addressFamily(each) === 6) ? ['0.0.0.0', '::'] : [address];
+}
+
+/** A name that does not resolve yet counts as remote. */
+async function isAnyRemote(platform: Platform, { names }: MemberList): Promise<boolean> {
+  const all = await Promise.all(names.map((name) => addressesOf(platform, hostOf(name))));
+  return all.some((addresses) => addresses.length === 0 || !addresses.every(isLoopbackHost));
+}
+
+function wordsOf(text: string): string[] {
+  return text.split(/[\s,]+/).flatMap((word) => (word === '' ? [] : [word.replace(/^\[(.*)\]$/, '$1')]));
+}
+
+function hostOf(name: MemberName): string {
+  return addressOf(name, 'clients').host;
+}
+
+/** Empty if the name does not resolve. */
+function addressesOf({ network }: Platform, host: string): Promise<readonly string[]> {
+  return new Promise((resolve) =>
+    network.resolve(host, (_error, _first, _isLastKnown, all) => resolve([...new Set(all)])),
+  );
+}
+
+/** With `ip_nonlocal_bind` a machine can listen on any address, so its interfaces decide if they have one of these. */
+async function localAmong(platform: Platform, addresses: readonly string[]): Promise<string[]> {
+  const possible = await usable(platform, addresses);
+  const onInterfaces = interfaceAddresses();
+  const own = possible.filter(
+    (address) => isLoopbackHost(address) || onInterfaces.includes(canonical(address)),
+  );
+  // An interface without a cable is not listed, and a sandbox may hide all.
+  return own.length === 0 && !mayBindAnyAddress() ? possible : own;
+}
+
+/** The system's spelling of an address. */
+function canonical(address: string): string {
+  const url = `tcp://[${address}]`;
+  return URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : address;
+}
+
+async function usable(platform: Platform, hosts: readonly string[]): Promise<string[]> {
+  const errors = await Promise.all(hosts.map((host) => listeningError(platform, { host, port: 0 })));
+  return hosts.filter((_, index) => errors[index] === null);
+}
+
+/** Listens for a moment. Resolves to null if that is possible. */
+export function listeningError(
+  { network }: Platform,
+  address: HostAndPort,
+): Promise<NodeJS.ErrnoException | null> {
+  return new Promise((resolve) =>
+    network.listen(
+      address,
+      {},
+      (connection) => connection.destroy(),
+      (error, listener) => {
+        listener?.close();
+        resolve(error);
+      },
+    ),
+  );
+}

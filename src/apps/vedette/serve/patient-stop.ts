@@ -1,0 +1,88 @@
+/** Keeps a member running after the request to stop, until its group can spare it. */
+import type { Logger } from '../../../base/log/logger.js';
+import type { Clock, Platform } from '../../../base/platform/platform.js';
+import { awaitedStarter, decideStopTurn, type StopTurn } from '../../../member/decisions/stop-turn.js';
+import type { Member } from '../../../member/member.js';
+import { ConditionTimer } from '../../../member/model/condition-timer.js';
+import { waiting } from '../../../member/model/note-kinds.js';
+import { Notes } from '../../../member/notes.js';
+import { STOP_LIMIT_MS } from '../../../member/times.js';
+
+/** The wait and a usual stop fit into the 30 seconds of Kubernetes, and the wait and the longest stop into a minute. */
+export const DEFAULT_STOP_WAIT_MS = STOP_LIMIT_MS;
+const LOOK_MS = 100;
+const DEPARTING: StopTurn = {
+  kind: 'wait',
+  reason: 'Waiting to stop until the others can do without the vote of this member.',
+};
+
+/** Asked at each look. A short wait has no reason for the log. */
+type StopRule = () => { readonly mayStop: boolean; readonly reason?: string };
+
+/**
+ * Returns the function for each request to stop. The second request does not wait.
+ * @param stopWaitMs the value of `--stop-wait`
+ */
+export function patientStop(
+  { clock, timers }: Pick<Platform, 'clock' | 'timers'>,
+  member: Member,
+  log: Logger,
+  stopWaitMs: number | undefined,
+  stop: () => void,
+): () => void {
+  const conditions = new ConditionTimer<'asked'>(clock);
+  const notes = new Notes(clock, log);
+  const rule = stopWaitMs === undefined ? afterStarters(member) : inTurn(clock, member);
+  let hasStopped = false;
+  const stopOnce = (): void => {
+    if (!hasStopped) stop();
+    hasStopped = true;
+  };
+  const look = (): void => {
+    if (hasStopped) return;
+    const { mayStop, reason } = rule();
+    if (mayStop) return stopOnce();
+    notes.replace(
+      reason === undefined ? [] : [waiting(reason, 'A second signal stops this member at once.')],
+    );
+    if (conditions.hasHeld('asked', true, stopWaitMs ?? DEFAULT_STOP_WAIT_MS)) {
+      log.warning('The time of --stop-wait is over. Stopping, although the group may need this member.');
+      return stopOnce();
+    }
+    timers.after(LOOK_MS, look);
+  };
+  return () => {
+    if (member.isLeaving || stopWaitMs === 0) return stopOnce();
+    member.isLeaving = true;
+    // A member may have started since it was last asked.
+    if (stopWaitMs === undefined) member.afterRound(look);
+    else look();
+  };
+}
+
+function afterStarters(member: Member): StopRule {
+  return () => {
+    const name = awaitedStarter(member.report, member.otherReports);
+    return name === null
+      ? { mayStop: true }
+      : { mayStop: false, reason: `Waiting to stop until ${name} is ready.` };
+  };
+}
+
+function inTurn(clock: Clock, member: Member): StopRule {
+  const conditions = new ConditionTimer<'decided'>(clock);
+  let formerDelayMs: number | null = null;
+  let areReportsNew: (() => boolean) | null = null;
+  return () => {
+    const turn = member.isDeparting ? DEPARTING : decideStopTurn(member.report, member.otherReports);
+    const delayMs = turn.kind === 'stop' ? turn.afterMs : null;
+    const isSame = delayMs !== null && delayMs === formerDelayMs;
+    formerDelayMs = delayMs;
+    // The report of a member that has gone silent stays until a question times out.
+    if (conditions.hasHeld('decided', isSame, delayMs ?? 0)) areReportsNew ??= member.renewReports();
+    else areReportsNew = null;
+    // Without a delay all members end. One that hesitated would be left alone, and wait.
+    const mayStop = areReportsNew !== null && (delayMs === 0 || areReportsNew());
+    return { mayStop, reason: turn.kind === 'wait' ? turn.reason : undefined };
+  };
+}

@@ -1,0 +1,242 @@
+/** The command line of `vedette serve`. Its code is loaded when it runs. */
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import { parseMemorySize } from '../../../base/config/memory-units.js';
+import type { LogFormat, LogLevel } from '../../../base/log/logger.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { DEFAULTS, LEAST_REPLICA_LAG_MS } from '../../../proxy/settings.js';
+import { CLIENT_PORT } from '../../../member/model/member-list.js';
+import { commonLogin, givenAddress, givenAddresses } from '../given-address.js';
+import { isNo, memorySize, millisecondsFrom, parseDuration, portNumber } from '../option-values.js';
+import { publicKeysOption } from '../backup/key-flags.js';
+
+export interface ServeFlags {
+  readonly members?: string;
+  readonly membersFile?: string;
+  readonly witness?: string;
+  readonly self?: string;
+  readonly dir: string;
+  readonly port: number;
+  readonly bind?: string;
+  readonly config?: string;
+  readonly maxmemory?: number;
+  readonly cluster?: true;
+  readonly zone?: string;
+  readonly machine?: string;
+  readonly shard?: string;
+  readonly proxyOnly?: true;
+  readonly downAfter?: number;
+  readonly busyTimeout?: number;
+  readonly socket?: string;
+  readonly replicaPort?: number;
+  readonly maxReplicaLag?: number;
+  readonly maxWait?: number;
+  readonly maxClientBytes?: number;
+  readonly refuseWhenCutOff?: true;
+  readonly stopWait?: number;
+  readonly password?: string;
+  readonly passwordFile?: string;
+  readonly clientsWithoutPassword?: true;
+  readonly discoveryWithoutPassword?: true;
+  readonly externalReplicaUser?: string;
+  readonly externalReplicaPassword?: string;
+  readonly cert?: string;
+  readonly certKey?: string;
+  readonly cacert?: string;
+  readonly backup?: string;
+  readonly backupEncryptTo?: string;
+  readonly backupKeep?: number;
+  readonly replicateFrom?: string;
+  readonly sourceUser?: string;
+  /** From the URL of `--replicate-from`. */
+  readonly sourcePassword?: string;
+  readonly sourcePasswordFile?: string;
+  readonly sourceTls?: true;
+  readonly loglevel: LogLevel;
+  readonly logFormat: LogFormat;
+}
+
+export const LEAST_DOWN_AFTER_MS = 200;
+/** A smaller number has probably lost its unit. */
+const LEAST_MEMORY_LIMIT_BYTES = 1024 * 1024;
+const ACCESS_GROUP = 'Passwords and TLS:';
+
+const EXAMPLE = `
+Example, on each of three machines:
+  export VEDETTE_PASSWORD=...
+  vedette serve --members a.example,b.example,c.example \\
+    --dir /var/lib/vedette --maxmemory 2gb
+
+Clients connect to port 6379 of any member, with that password.`;
+
+export function addServeCommand(
+  program: Command,
+  platform: Platform,
+  onStatus: (status: number) => void,
+): void {
+  const command = program
+    .command('serve')
+    .description('run one member of a group that forms and keeps itself; the same line on each machine')
+    .addHelpText('after', EXAMPLE);
+  const { environment } = platform.processes;
+  const add = (option: Option): void => {
+    const variable = `VEDETTE_${option.name().toUpperCase().replaceAll('-', '_')}`;
+    const value = environment[variable];
+    // Commander would take any value of a switch's variable for yes.
+    const isOff = value !== undefined && (option.isBoolean() ? isNo(value) : value === '');
+    command.addOption(isOff ? option : option.env(variable));
+  };
+  for (const [heading, options] of Object.entries(optionGroups()))
+    for (const option of options) add(option.helpGroup(heading));
+  command.addOption(
+    new Option('-a, --password <password>', 'the password of clients; better in VEDETTE_PASSWORD').helpGroup(
+      ACCESS_GROUP,
+    ),
+  );
+  command.action(async (flags: ServeFlags) => {
+    // As in all commands, the command line comes before the environment.
+    if (flags.password !== undefined && command.getOptionValueSource('passwordFile') === 'env')
+      command.setOptionValue('passwordFile', undefined);
+    if (
+      command.getOptionValueSource('members') === 'cli' &&
+      command.getOptionValueSource('membersFile') === 'env'
+    )
+      command.setOptionValue('membersFile', undefined);
+    const { serve } = await import('./serve.js');
+    onStatus(await serve(platform, withoutUrls(flags)));
+  });
+}
+
+/** By their headings in the help. */
+function optionGroups(): Record<string, Option[]> {
+  return {
+    'Group:': [
+      new Option(
+        '--members <names>',
+        'all members, as HOST or HOST:PORT with commas (default: one on loopback)',
+      ),
+      new Option('--witness <names>', 'members that vote, and have no data'),
+      new Option('--self <name>', 'this member in the list (default: by host name or address)'),
+      new Option(
+        '--down-after <time>',
+        'the time after which a silent master is replaced (default: 3s for a frozen server, and from 400ms for a silent machine)',
+      ).argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS)),
+      new Option(
+        '--busy-timeout <time>',
+        'how long one command may block the master (default: 30s, or --down-after if that is given)',
+      ).argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS)),
+      new Option(
+        '--stop-wait <duration>',
+        'at SIGTERM, go on for at most this time while the group needs this member, or 0 (default: 25s, and only for a member that is starting)',
+      ).argParser((text) => (/^0s?$/.test(text) ? 0 : parseDuration(text))),
+    ],
+    'Addresses:': [
+      new Option('--bind <address>', 'the addresses to listen on, with commas (default: those of its name)'),
+      new Option('-p, --port <port>', 'the port for clients of members without one')
+        .argParser(portNumber)
+        .default(CLIENT_PORT),
+    ],
+    'Clients:': [
+      new Option('--proxy-only', "be no member, but the group's proxy on the machine of an application"),
+      new Option('--socket <path>', 'with --proxy-only, listen on a Unix socket too'),
+      new Option('--replica-port <port>', 'with --proxy-only, a port for reads from replicas').argParser(
+        portNumber,
+      ),
+      new Option(
+        '--max-replica-lag <time>',
+        `how far a replica may be behind to get reads (default: ${DEFAULTS.maxReplicaLagMs / 1000}s)`,
+      ).argParser(millisecondsFrom(LEAST_REPLICA_LAG_MS)),
+      new Option(
+        '--max-wait <time>',
+        `how long commands wait for a master (default: ${DEFAULTS.maxWaitMs / 1000}s, or twice --busy-timeout if that is longer)`,
+      ).argParser(millisecondsFrom(1)),
+      new Option(
+        '--max-client-bytes <size>',
+        "the proxy's buffer for one client; with --cluster also the largest command or transaction (default: 32mb)",
+      ).argParser(memorySize),
+      new Option(
+        '--refuse-when-cut-off',
+        'a member that is cut off from the others ends connections, and refuses new ones',
+      ),
+    ],
+    'Data:': [
+      new Option('--dir <folder>', "this member's data and state").default('vedette-data'),
+      new Option(
+        '--maxmemory <size>',
+        'the limit for data, such as 2gb, or 0 for none (default: about half of the memory)',
+      ).argParser(memoryLimit),
+      new Option('--config <file>', 'further directives of redis.conf'),
+      new Option('--backup <place>', 'archive every write in a shared folder or in s3://bucket/prefix'),
+      publicKeysOption('--backup-encrypt-to'),
+      new Option('--backup-keep <duration>', 'how long moments stay restorable (default: 7d)').argParser(
+        parseDuration,
+      ),
+    ],
+    [ACCESS_GROUP]: [
+      new Option('--password-file <file>', 'the password of clients; further lines are further passwords'),
+      new Option(
+        '--clients-without-password',
+        'let clients in without a login; members, orders and the page still need the password',
+      ),
+      new Option('--discovery-without-password', 'let Sentinel clients find the master without a login'),
+      new Option('--external-replica-password <text>', 'the login for repointing replicas outside the group'),
+      new Option('--external-replica-user <name>', 'its user (default: default)'),
+      new Option('--cert <file>', "use TLS for all connections, with this member's certificate"),
+      new Option('--cert-key <file>', 'its private key'),
+      new Option('--cacert <file>', "the authority of the members' certificates"),
+    ],
+    'Shards and placement:': [
+      new Option('--cluster', 'make shards of three, for clients of Redis Cluster'),
+      new Option('--members-file <file>', 'replaces --members in a cluster; a change needs no restart'),
+      new Option('--shard <label>', 'make a shard only with members that have the same label'),
+      new Option('--zone <name>', "this member's zone; the copies of a shard lie in different ones"),
+      new Option(
+        '--machine <name>',
+        "the machine of this member's container, for status and as a missing zone",
+      ),
+    ],
+    'Moving in from a running server:': [
+      new Option('--replicate-from <host:port>', 'follow this server or URL until `vedette group take-over`'),
+      new Option('--source-user <name>', 'the user at that server'),
+      new Option('--source-password-file <file>', 'its password, or VEDETTE_SOURCE_PASSWORD'),
+      new Option('--source-tls', 'that server uses TLS'),
+    ],
+    'Log:': [
+      new Option('--loglevel <level>', 'verbose adds all lines of the server and the proxy')
+        .choices(['verbose', 'notice', 'warning', 'nothing'])
+        .default('notice'),
+      new Option('--log-format <format>').choices(['redis', 'json']).default('redis'),
+    ],
+  };
+}
+
+function memoryLimit(text: string): number {
+  const bytes = parseMemorySize(text);
+  if (text === '0' || (bytes >= LEAST_MEMORY_LIMIT_BYTES && Number.isSafeInteger(bytes))) return bytes;
+  throw new InvalidArgumentError('It must be 0, or a size from 1mb on, such as 512mb or 2gb.');
+}
+
+/** Puts addresses in the place of URLs, whose logins count where no flag gives one. @throws RangeError */
+export function withoutUrls(typed: ServeFlags): ServeFlags {
+  const flags = { ...typed };
+  const members = (['members', 'witness', 'self'] as const).flatMap((name) => {
+    const addresses = givenAddresses(typed[name] ?? '');
+    flags[name] &&= addresses.map(({ address }) => address).join(',');
+    return addresses;
+  });
+  if (
+    members.some(({ hasTls }) => hasTls) &&
+    (flags.proxyOnly === true ? flags.cacert : flags.cert) === undefined
+  )
+    throw new RangeError('a member with rediss:// needs --cert, --cert-key and --cacert');
+  const { user = 'default', password } = commonLogin(members) ?? {};
+  if (user !== 'default')
+    throw new RangeError("a member's URL can have only the password of the default user");
+  flags.password ??= password;
+  if (flags.replicateFrom === undefined) return flags;
+  const source = givenAddress(flags.replicateFrom);
+  flags.replicateFrom = source.address;
+  flags.sourceUser ??= source.user;
+  flags.sourcePassword = source.password;
+  if (source.hasTls === true) flags.sourceTls = true;
+  return flags;
+}

@@ -1,0 +1,171 @@
+/** Runs `vedette serve` from its flags to its exit status. */
+import { join } from 'node:path';
+import { formatAddress } from '../../../client/address.js';
+import { LOCK_FILE } from '../../../instance/launch/member-files.js';
+import type { Logger } from '../../../base/log/logger.js';
+import { delay } from '../../../base/platform/delay.js';
+import { lockFolder } from '../../../base/platform/node/folder-lock.js';
+import { keepFilesPrivate } from '../../../base/platform/node/machine.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import { bindHostsOf } from '../../../member/addresses/listening.js';
+import { savedName } from '../../../member/directory/folder.js';
+import { Front } from '../../../member/front.js';
+import { Member } from '../../../member/member.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { addressOf, type MemberName, type PortKind } from '../../../member/model/member-list.js';
+import type { AccessSettings } from '../../../member/model/settings.js';
+import { onAskedToEnd } from '../signals.js';
+import { accessSettings, listOf, memberSettings } from './flag-settings.js';
+import { frontSettings } from './front-settings.js';
+import { LocalMachine } from './local-machine.js';
+import type { MemberBackup } from './member-backup.js';
+import { openMemberSite } from './member-site.js';
+import { findPlace, listeningError } from './own-place.js';
+import { DEFAULT_STOP_WAIT_MS, patientStop } from './patient-stop.js';
+import type { ServeFlags } from './serve-command.js';
+import { UnitState } from './unit-state.js';
+
+/** The processes of a member that was killed a moment ago may still have its ports and its folder. */
+const PORT_WAIT_MS = 2000;
+const PORT_RETRY_MS = 50;
+const LOCK_RETRY_MS = 200;
+
+/** @throws ServeError, TlsFileError, PasswordFileError */
+export async function serve(platform: Platform, flags: ServeFlags): Promise<number> {
+  keepFilesPrivate();
+  const list = listOf(platform, flags);
+  const machine = new LocalMachine(platform, flags);
+  const log = machine.logOf('member');
+  let stop = (): void => platform.processes.exit(0);
+  const onSignal = (signal: NodeJS.Signals): void => {
+    log.notice(`Received ${signal}: stopping.`);
+    stop();
+  };
+  onAskedToEnd(platform, onSignal, () => log.notice('Received SIGHUP: going on.'));
+
+  const { self, bindHosts } = await findPlace(platform, flags, list, log);
+  const access = accessSettings(platform, flags, list, bindHosts, log);
+  let onEnd: (error: ServeError | null) => void = () => undefined;
+  const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
+  const settings = flags.proxyOnly === true ? null : memberSettings(machine, flags, access, self);
+  if (settings !== null) await lockOwnFolder(platform, settings.directory, log);
+  await checkPorts(platform, access, self, portsOf(access, self, flags));
+  const service =
+    settings === null
+      ? new Front(machine, await frontSettings(platform, flags, access, log), self, onEnd)
+      : new Member(machine, settings, onEnd);
+  const backup = service instanceof Member ? await backupOf(machine, flags, service) : null;
+  const site = await openMemberSite(machine, settings ?? access, self, service, flags.cacert);
+  const unit = UnitState.follow(platform, service, log);
+  const stopNow = (): void => (backup === null ? service.stop() : backup.stop(() => service.stop()));
+  const askToStop =
+    service instanceof Member ? patientStop(platform, service, log, flags.stopWait, stopNow) : stopNow;
+  stop = () => {
+    unit?.beginStop(flags.stopWait ?? DEFAULT_STOP_WAIT_MS);
+    askToStop();
+  };
+  service.start();
+  backup?.start();
+  announce(log, access, self, flags);
+  const error = await ended;
+  unit?.close();
+  if (backup !== null) await new Promise<void>((resolve) => backup.stop(resolve));
+  site.close();
+  machine.close();
+  if (error !== null) throw error;
+  log.notice('Stopped.');
+  return 0;
+}
+
+async function backupOf(
+  machine: LocalMachine,
+  flags: ServeFlags,
+  member: Member,
+): Promise<MemberBackup | null> {
+  // A witness is meant for a small machine.
+  const { list, name } = member.report;
+  if (flags.backup === undefined || list.witnesses.includes(name)) return null;
+  const { MemberBackup } = await import('./member-backup.js');
+  return await MemberBackup.open(machine, flags, flags.backup, member);
+}
+
+function portsOf({ list }: AccessSettings, self: MemberName, flags: ServeFlags): PortKind[] {
+  if (flags.proxyOnly === true) return ['clients', 'http'];
+  if (list.witnesses.includes(self)) return ['http', 'peers', 'sentinel'];
+  return ['clients', 'http', 'peers', 'server', ...(list.isCluster ? [] : (['sentinel'] as const))];
+}
+
+/** @throws ServeError */
+async function lockOwnFolder(
+  { disk, clock, timers }: Platform,
+  directory: string,
+  log: Logger,
+): Promise<void> {
+  try {
+    disk.makeDirectorySync(directory);
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    throw new ServeError('BAD_FOLDER', `the folder ${directory} cannot be used: ${systemErrorText(error)}`);
+  }
+  const endMs = clock.monotonicMs() + PORT_WAIT_MS;
+  for (;;) {
+    const outcome = lockFolder(join(directory, LOCK_FILE));
+    if (outcome === 'unsupported')
+      log.warning(
+        `${directory} cannot be locked, so a second process could damage its files. A lock needs the program flock, or a file system that takes sockets.`,
+      );
+    if (outcome !== 'taken') return;
+    if (clock.monotonicMs() > endMs) {
+      const name = savedName(disk, directory);
+      const user = name === null ? 'another process' : `another process, probably the member ${name}`;
+      throw new ServeError(
+        'BAD_FOLDER',
+        `the folder ${directory} is in use by ${user}. Stop that one, or give another --dir.`,
+      );
+    }
+    await delay(timers, LOCK_RETRY_MS);
+  }
+}
+
+/** @throws ServeError */
+async function checkPorts(
+  platform: Platform,
+  access: AccessSettings,
+  self: MemberName,
+  kinds: readonly PortKind[],
+): Promise<void> {
+  const endMs = platform.clock.monotonicMs() + PORT_WAIT_MS;
+  for (const { kind, host } of bindHostsOf(access).flatMap((host) => kinds.map((kind) => ({ kind, host })))) {
+    const address = { host, port: addressOf(self, kind).port };
+    for (let error; (error = await listeningError(platform, address)) !== null;) {
+      if (error.code !== 'EADDRINUSE' || platform.clock.monotonicMs() > endMs)
+        throw new ServeError(
+          'PORT_IN_USE',
+          `cannot listen on ${formatAddress(address)} (${kind}): ${systemErrorText(error)}`,
+        );
+      await delay(platform.timers, PORT_RETRY_MS);
+    }
+  }
+}
+
+function announce(log: Logger, access: AccessSettings, self: MemberName, flags: ServeFlags): void {
+  const uses = {
+    clients: access.list.isCluster && flags.proxyOnly !== true ? 'clients of Redis Cluster' : 'clients',
+    proxy: 'other clients',
+    sentinel: 'Sentinel clients',
+    http: 'the page',
+    peers: 'members',
+    server: 'members',
+  };
+  const kinds = portsOf(access, self, flags);
+  if (access.list.isCluster && flags.proxyOnly !== true) kinds.splice(1, 0, 'proxy');
+  const ports = kinds.map((kind) => `${addressOf(self, kind).port} for ${uses[kind]}`);
+  log.notice(`Listening on ${bindHostsOf(access).join(' and ')}: ${ports.join(', ')}.`);
+  if (flags.clientsWithoutPassword === true)
+    log.notice(
+      flags.proxyOnly === true
+        ? 'Clients need no password if the members have --clients-without-password.'
+        : 'Clients need no password.',
+    );
+}

@@ -1,0 +1,48 @@
+/** Tells a systemd unit of `Type=notify` when its member is ready, and how long the stop may take. */
+import { SystemdNotifier } from '../../../instance/launch/systemd-notifier.js';
+import type { Logger } from '../../../base/log/logger.js';
+import type { Platform, Timer } from '../../../base/platform/platform.js';
+import { withoutLineBreaks } from '../../../base/resp/ascii.js';
+import { LOOK_MS, PROCEDURE_MS } from '../../../member/times.js';
+import type { Service } from './member-site.js';
+
+export class UnitState {
+  private readonly timer: Timer;
+
+  private constructor(
+    { timers }: Platform,
+    private readonly notifier: SystemdNotifier,
+    private readonly service: Service,
+  ) {
+    this.timer = timers.every(LOOK_MS, () => this.look());
+  }
+
+  /** Returns null unless systemd expects messages. */
+  static follow(platform: Platform, service: Service, log: Logger): UnitState | null {
+    if ((platform.processes.environment['NOTIFY_SOCKET'] ?? '') === '') return null;
+    const notifier = SystemdNotifier.open(platform.processes, log);
+    return notifier && new UnitState(platform, notifier, service);
+  }
+
+  /** @param waitMs the longest time before the member begins to stop its parts */
+  beginStop(waitMs: number): void {
+    this.close();
+    this.notifier.send('STOPPING=1');
+    this.notifier.send(`EXTEND_TIMEOUT_USEC=${Math.ceil(waitMs + PROCEDURE_MS) * 1000}`);
+  }
+
+  close(): void {
+    this.timer.cancel();
+  }
+
+  private look(): void {
+    const { service, notifier } = this;
+    // An application that starts after its proxy must not wait for the group.
+    if (!(service.isListening ?? service.isReady))
+      return notifier.sendStatus(withoutLineBreaks(service.report?.notes.at(0) ?? 'Starting'));
+    this.close();
+    // A unit cannot become unready again, so no line must claim that all is well.
+    notifier.sendStatus('');
+    notifier.send('READY=1');
+  }
+}

@@ -1,0 +1,71 @@
+/** The options of the commands that listen for HTTP. */
+import type { Command } from 'commander';
+import { readSecrets, secretFile } from '../vedette-cli/logins.js';
+import { PasswordFileError } from '../vedette-cli/password-file.js';
+import { watchFiles } from '../../client/watched-files.js';
+import { createLogger } from '../../base/log/logger.js';
+import type { Route } from '../../operations/monitoring/web/site.js';
+import type { HttpListener } from '../../base/platform/http.js';
+import { isLoopbackHost } from '../../base/platform/numeric-address.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import { bytesFromText } from '../../base/resp/ascii.js';
+import { LabError } from '../topologies/errors.js';
+import { listenTlsFor, type ListenTlsFlags } from './listen-tls.js';
+
+export const DEFAULT_PAGE_PORT = 8379;
+
+export interface SiteFlags extends ListenTlsFlags {
+  readonly httpBind?: string;
+  readonly httpPassword?: string;
+  readonly httpPasswordFile?: string;
+  readonly httpHost?: readonly string[];
+}
+
+export function addSiteOptions(command: Command): Command {
+  return command
+    .option('--http-bind <address>', 'listen for HTTP there and not on 127.0.0.1; needs a password')
+    .option('--http-password <password>', 'the password that requests need; better in VEDETTE_HTTP_PASSWORD')
+    .option('--http-password-file <file>', 'a file with that password, or VEDETTE_HTTP_PASSWORD_FILE')
+    .option('--http-host <name...>', 'further host names that requests may have');
+}
+
+/** @throws PasswordFileError; TlsFileError; LabError PORT_IN_USE */
+export async function listenAs(
+  platform: Platform,
+  flags: SiteFlags,
+  port: number,
+  route: Route,
+): Promise<HttpListener & { url: string }> {
+  const { openSite } = await import('../../operations/monitoring/web/site.js');
+  const { httpBind: host = '127.0.0.1', httpPassword, httpHost: hostNames = [] } = flags;
+  const httpPasswordFile = secretFile(
+    platform,
+    flags.httpPasswordFile,
+    httpPassword,
+    'VEDETTE_HTTP_PASSWORD_FILE',
+  );
+  const log = createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' });
+  const read = (): string[] => {
+    const passwords = readSecrets(platform, log, httpPasswordFile, httpPassword, ['VEDETTE_HTTP_PASSWORD']);
+    if (passwords.length > 0)
+      return passwords.map((password) => platform.hash.sha256Hex(bytesFromText(password)));
+    if (isLoopbackHost(host)) return [];
+    throw new PasswordFileError(`to listen on ${host}, give --http-password or VEDETTE_HTTP_PASSWORD`);
+  };
+  const paths = httpPasswordFile === undefined ? [] : [httpPasswordFile];
+  const passwordHashes = watchFiles(platform.disk, log, {
+    paths,
+    name: 'password',
+    read,
+    unusable: PasswordFileError,
+  });
+  const tls = listenTlsFor(platform, flags, log) ?? null;
+  return openSite(platform.hash, { host, port, passwordHashes, hostNames, tls }, route).catch(
+    (error: unknown) => {
+      throw isSystemError(error)
+        ? new LabError('PORT_IN_USE', `${host}, port ${port}: ${systemErrorText(error)}`)
+        : error;
+    },
+  );
+}

@@ -1,0 +1,113 @@
+/** `vedette load`: measures a topology for a moment, and prints what takes its time and its memory. */
+import { formatDuration } from '../../../operations/monitoring/format.js';
+import type { KeySearch } from '../../../operations/monitoring/load/key-search.js';
+import { LoadReader } from '../../../operations/monitoring/load/load-reader.js';
+import {
+  clientTable,
+  commandTable,
+  evictionText,
+  keyTable,
+  memoryText,
+  searchText,
+  slowTable,
+  waitText,
+  type Table,
+} from '../../../operations/monitoring/load/load-text.js';
+import type { LargestKeys, Load } from '../../../operations/monitoring/load/load.js';
+import { assess } from '../../../operations/monitoring/model/assess.js';
+import { Survey } from '../../../operations/monitoring/reading/survey.js';
+import { maxOf } from '../../../base/platform/arrays.js';
+import type { Timers } from '../../../base/platform/platform.js';
+import type { Screen } from '../screen.js';
+import type { Access } from '../target-flags.js';
+import { COLUMNS } from '../wrap.js';
+
+const SHOWN_ROWS = 8;
+const WIDEST_TEXT = 21;
+const GAP = '  ';
+const PROGRESS_INTERVAL_MS = 200;
+
+export interface LoadFlags {
+  readonly all?: true;
+  readonly largestKeys?: true;
+}
+
+/** Resolves to the exit status. */
+export async function load(
+  { machine, target, cli }: Access,
+  screen: Screen,
+  flags: LoadFlags,
+): Promise<number> {
+  const survey = new Survey(machine, target);
+  try {
+    const status = assess(await survey.readAll(), cli);
+    const reader = new LoadReader(machine, { survey, status }, () => true);
+    const figures = await reader.read();
+    const search = flags.largestKeys ? reader.searchKeys() : null;
+    const largestKeys = search && (await untilEnded(search, machine.timers, screen));
+    const hasMaster = figures.memory.length > 0;
+    const notes = hasMaster
+      ? figures.notes
+      : [...figures.notes, 'No master answers. `vedette status` tells why.'];
+    const result = { ...figures, largestKeys, notes };
+    if (screen.isJson) screen.json(result);
+    else printLoad(screen, result, flags.all ?? false);
+    if (!hasMaster) return 2;
+    return largestKeys !== null && largestKeys.problems.length > 0 ? 1 : 0;
+  } finally {
+    survey.close();
+  }
+}
+
+async function untilEnded(search: KeySearch, timers: Timers, screen: Screen): Promise<LargestKeys> {
+  const progress = timers.every(PROGRESS_INTERVAL_MS, () =>
+    screen.footer(screen.isJson ? '' : cut(searchText(search.result), COLUMNS - 1)),
+  );
+  await search.ended.finally(() => progress.cancel());
+  screen.footer('');
+  return search.result;
+}
+
+export function printLoad(screen: Screen, figures: Load, showsAll: boolean): void {
+  const { periodMs, waits, memory, largestKeys, notes } = figures;
+  const print = (table: Table, ifEmpty: string): void => {
+    screen.line();
+    if (table.rows.length === 0) screen.line(ifEmpty);
+    else printTable(screen, table, showsAll);
+  };
+  screen.line(`The load over ${formatDuration(periodMs)}. BUSY is the share of one server's time.`);
+  if (waits !== null) screen.field('waits', waitText(waits));
+  for (const each of memory)
+    screen.field('memory', `${memoryText(each)} at ${each.server}.`, evictionText(each));
+  for (const note of notes) screen.field('note', screen.colors.yellow(note));
+  print(commandTable(figures), 'No commands were seen.');
+  print(clientTable(figures), 'No clients were seen at work.');
+  print(slowTable(figures), 'No slow commands are known.');
+  if (largestKeys === null) return;
+  print(keyTable(largestKeys), 'No keys were found.');
+  screen.indented(searchText(largestKeys), 0);
+}
+
+function printTable(screen: Screen, { columns, rows }: Table, showsAll: boolean): void {
+  const shown = showsAll ? rows : rows.slice(0, SHOWN_ROWS);
+  const lines = [columns.map(([title]) => title.toUpperCase()), ...shown.map(({ cells }) => cells)];
+  const needed = columns.map((_, at) =>
+    maxOf(
+      lines.map((cells) => cells[at].length),
+      0,
+    ),
+  );
+  const others = needed.slice(1).map((width) => Math.min(width, WIDEST_TEXT));
+  const room = others.reduce((left, width) => left - width - GAP.length, COLUMNS);
+  const widths = showsAll ? needed : [Math.min(needed[0], room), ...others];
+  const fitted = (cell: string, at: number): string =>
+    columns[at][1] === 'number' ? cell.padStart(widths[at]) : cut(cell, widths[at]).padEnd(widths[at]);
+  const [head, ...body] = lines.map((cells) => cells.map(fitted).join(GAP).trimEnd());
+  for (const line of [screen.colors.dim(head), ...body]) screen.line(line);
+  if (shown.length < rows.length)
+    screen.line(screen.colors.dim(`and ${rows.length - shown.length} more with --all`));
+}
+
+function cut(text: string, width: number): string {
+  return text.length > width ? `${text.slice(0, width - 3)}...` : text;
+}

@@ -1,0 +1,39 @@
+/** `vedette status`: reads a topology once, and prints its members, the verdicts and the findings. */
+import { assess } from '../../../operations/monitoring/model/assess.js';
+import type { Health, Status } from '../../../operations/monitoring/model/status.js';
+import { Survey } from '../../../operations/monitoring/reading/survey.js';
+import type { Screen } from '../screen.js';
+import type { Access } from '../target-flags.js';
+import { printStatus } from './status-screen.js';
+
+const EXIT_STATUS: Readonly<Record<Health, number>> = { healthy: 0, 'at-risk': 1, down: 2 };
+
+/** @param showsAll leave nothing out to fit the screen */
+export async function status(access: Access, screen: Screen, showsAll: boolean): Promise<number> {
+  const model = await readStatus(access);
+  const notes = [...new Set(access.reports?.flatMap((report) => report.notes))];
+  const { absence } = access;
+  if (screen.isJson) {
+    if (absence !== undefined) screen.json({ ...model, notes: [absence] });
+    else screen.json(access.reports === undefined ? model : { ...model, notes });
+  } else if (absence !== undefined && model.members.length === 0) {
+    screen.line(`DOWN  ${absence[0].toUpperCase()}${absence.slice(1)}.`);
+    screen.line('Start the members with `vedette serve`. If other members run, name one of them.');
+  } else {
+    printStatus(screen, model, utcOffsetOf(access), showsAll);
+  }
+  return EXIT_STATUS[model.health];
+}
+
+export function utcOffsetOf({ machine: { clock } }: Access): number {
+  return clock.utcOffsetMs(clock.nowMs());
+}
+
+export async function readStatus({ machine, target, cli }: Access): Promise<Status> {
+  const survey = new Survey(machine, target);
+  try {
+    return assess(await survey.readAll(), cli);
+  } finally {
+    survey.close();
+  }
+}

@@ -1,0 +1,178 @@
+/** The options by which `vedette status`, `load`, `history` and `watch` name a topology and get into its members. */
+import { Option, type Command } from 'commander';
+import { LoginSource, type LoginFlags } from '../vedette-cli/logins.js';
+import type { HostAndPort } from '../../client/address.js';
+import { credentialsFromText } from '../../client/credentials.js';
+import type { LoginWords } from '../../operations/monitoring/reading/reading.js';
+import { DEFAULT_TIMEOUT_MS, type Target } from '../../operations/monitoring/reading/survey.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { ServeError } from '../../member/model/errors.js';
+import { addressOf, type MemberName } from '../../member/model/member-list.js';
+import type { Report } from '../../member/model/report.js';
+import { changeLog } from './change-log.js';
+import { addAddressOptions, membersOf } from './address-flags.js';
+import { addLoginOptions } from './login-flags.js';
+import { addressesWithPort, millisecondsFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
+import { hasSentinel } from './sentinel-detection.js';
+import { targetOfMembers } from './serve/member-target.js';
+import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
+import { typedCommand } from './typed-command.js';
+
+export interface TargetFlags extends LoginFlags, TlsFlags {
+  readonly sentinel?: readonly HostAndPort[];
+  readonly cluster?: readonly HostAndPort[];
+  readonly name?: string;
+  readonly timeout: number;
+}
+
+/** A topology to look at. */
+export interface Access {
+  /** The platform for connections to the members. */
+  readonly machine: Platform;
+  readonly target: Target;
+  /** The words that begin a command of vedette-cli for these members. */
+  readonly cli: readonly string[];
+  /** The reports of the members of `vedette serve`, if the command names one. */
+  readonly reports?: readonly Report[];
+  /** Why the named member gives no report. */
+  readonly absence?: string;
+}
+
+export function addTargetOptions(command: Command, platform: Platform): Command {
+  addAddressOptions(command, platform, 'member', true)
+    .option('--sentinel <host:port>', 'a sentinel; may be repeated', addressesWithPort(SENTINEL_PORT))
+    .addOption(
+      new Option('--cluster <host:port>', 'a node of a cluster; may be repeated')
+        .argParser(addressesWithPort(SERVER_PORT))
+        .conflicts(['sentinel', 'name']),
+    )
+    .option('--name <name>', 'only this master of the sentinels')
+    .option('--timeout <time>', 'time for each member to reply', millisecondsFrom(1), DEFAULT_TIMEOUT_MS);
+  return addTlsOptions(addLoginOptions(command));
+}
+
+/**
+ * @param absentMember whether a member that does not answer is an error, or a state to be shown
+ * @throws TlsFileError, PasswordFileError, ServeError
+ */
+export async function accessFrom(
+  platform: Platform,
+  flags: TargetFlags,
+  command: Command,
+  absentMember: 'fail' | 'show' = 'fail',
+): Promise<Access> {
+  const seeds = flags.cluster ?? flags.sentinel;
+  const member = command.args.at(0);
+  if (member !== undefined && seeds === undefined)
+    return accessByAddress(platform, flags, membersOf(command), absentMember);
+  if (seeds === undefined || member !== undefined)
+    command.error('error: one of a member, --sentinel or --cluster must be given');
+  return accessToSeeds(platform, flags, seeds);
+}
+
+/** The addresses are those of members or of sentinels. The port decides which kind is tried first. */
+async function accessByAddress(
+  platform: Platform,
+  flags: TargetFlags,
+  names: readonly MemberName[],
+  absentMember: 'fail' | 'show',
+): Promise<Access> {
+  const addresses = names.map((name) => addressOf(name, 'clients'));
+  const areSentinels = (): Promise<boolean> =>
+    hasSentinel(platformFor(platform, flags, changeLog(platform)), addresses, flags.timeout);
+  const hasSentinelPort = addresses.some(({ port }) => port === SENTINEL_PORT);
+  if (hasSentinelPort && (await areSentinels())) return accessToSeeds(platform, flags, addresses);
+  if (hasSentinelPort || addresses.every(({ port }) => port === SERVER_PORT))
+    return accessToMembers(platform, flags, names, absentMember);
+  const access = await accessToMembers(platform, flags, names, 'show');
+  if (access.absence === undefined) return access;
+  if (await areSentinels()) return accessToSeeds(platform, flags, addresses);
+  if (absentMember === 'fail') throw new ServeError('NO_ANSWER', access.absence);
+  return access;
+}
+
+function accessToSeeds(platform: Platform, flags: TargetFlags, seeds: readonly HostAndPort[]): Access {
+  const log = changeLog(platform);
+  const { server, sentinel } = new LoginSource(platform, flags).watch(log);
+  const target: Target = {
+    mode: flags.cluster === undefined ? 'sentinel' : 'cluster',
+    seeds,
+    name: flags.name ?? null,
+    serverCredentials: credentialsFromText(server.username, server.password),
+    sentinelCredentials: credentialsFromText(sentinel.username, sentinel.password),
+    timeoutMs: flags.timeout,
+    logins: loginWords(flags),
+  };
+  return { machine: platformFor(platform, flags, log), target, cli: cliWords(platform, flags) };
+}
+
+/** See {@link accessFrom}. */
+export async function accessToMembers(
+  platform: Platform,
+  flags: TargetFlags,
+  names: readonly MemberName[],
+  absentMember: 'fail' | 'show',
+): Promise<Access> {
+  const cli = cliWords(platform, flags);
+  const { MemberAccess } = await import('./serve/member-access.js');
+  const access = new MemberAccess(platform, flags);
+  const { firstReports } = await import('./serve/first-reports.js');
+  const words = { program: typedWords(platform, 'vedette'), options: orderOptions(flags) };
+  const common = { timeoutMs: flags.timeout, logins: loginWords(flags) };
+  let reports: Report[];
+  try {
+    reports = await firstReports(access, names, flags.timeout);
+  } catch (error) {
+    if (absentMember === 'fail' || !(error instanceof ServeError) || error.code !== 'NO_ANSWER') throw error;
+    // The servers may answer although no member does.
+    const list = { names, witnesses: [], isCluster: false };
+    const target = { ...targetOfMembers(list, access.credentials), ...common };
+    return { machine: access.machine, target, cli, absence: error.message };
+  }
+  const current = access.keptCurrent(reports);
+  const target = {
+    ...targetOfMembers(reports[0].list, access.credentials, current, words),
+    ...common,
+    askMembersLoad: () => access.askForLoad(current()),
+  };
+  return { machine: access.machine, target, cli, reports };
+}
+
+function cliWords(platform: Platform, flags: TlsFlags): string[] {
+  return [...typedWords(platform, 'vedette-cli'), ...tlsOptions(flags, 'key')];
+}
+
+function typedWords(platform: Platform, program: string): string[] {
+  return typedCommand(platform, program).split(/(?<=^npx) /);
+}
+
+/** A password from the command line is not printed, so vedette-cli asks for it. It reads the variable for servers by itself. */
+function loginWords(flags: LoginFlags): LoginWords {
+  const wordsOf = (user?: string, password?: string, file?: string): string[] => [
+    ...(user === undefined ? [] : ['--user', user]),
+    ...(file !== undefined ? ['--password-file', file] : password === undefined ? [] : ['--askpass']),
+  ];
+  const { user, password, passwordFile, sentinelUser, sentinelPassword, sentinelPasswordFile } = flags;
+  const server = wordsOf(user, password, passwordFile);
+  const sentinel = wordsOf(sentinelUser, sentinelPassword, sentinelPasswordFile);
+  return { server, sentinel: sentinel.length === 0 ? server : sentinel };
+}
+
+function orderOptions(flags: TargetFlags): string[] {
+  const { passwordFile } = flags;
+  return [
+    ...tlsOptions(flags, 'cert-key'),
+    ...(passwordFile === undefined ? [] : ['--password-file', passwordFile]),
+  ];
+}
+
+/** @param keyOption the programs have different names for it */
+function tlsOptions(
+  { tls, cacert, cacertdir, cert, certKey, sni, insecure }: TlsFlags,
+  keyOption: string,
+): string[] {
+  if (tls !== true) return [];
+  const valued = Object.entries({ cacert, cacertdir, cert, [keyOption]: certKey, sni });
+  const words = valued.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
+  return ['--tls', ...words, ...(insecure ? ['--insecure'] : [])];
+}

@@ -1,0 +1,48 @@
+/** The TLS options of `vedette discover`. They are those of vedette-cli, except that `--key` is a key of the cluster. */
+import type { Command } from 'commander';
+import { defaultAuthorityFile } from '../vedette-cli/tls-options.js';
+import { withTlsFiles } from '../../client/tls-files.js';
+import type { ChangeLog } from '../../client/watched-files.js';
+import type { Platform } from '../../base/platform/platform.js';
+
+export interface TlsFlags {
+  readonly tls?: true;
+  readonly cacert?: string;
+  readonly cacertdir?: string;
+  readonly cert?: string;
+  readonly certKey?: string;
+  readonly sni?: string;
+  readonly insecure?: true;
+}
+
+export function addTlsOptions(command: Command): Command {
+  return command
+    .option('--tls', 'connect with TLS; VEDETTE_CLIENT_CACERT stands for --tls --cacert')
+    .option('--cacert <file>', 'certificates of the authorities to trust')
+    .option('--cacertdir <directory>', 'a directory of such files')
+    .option('--cert <file>', 'certificate of this client')
+    .option('--cert-key <file>', 'its private key')
+    .option('--sni <name>', 'name that the servers are told')
+    .option('--insecure', 'accept every certificate');
+}
+
+/** Completes the flags of a command that has these options. */
+export function useDefaultAuthority(command: Command, { processes }: Platform): void {
+  const file = defaultAuthorityFile(processes);
+  if (file === undefined) return;
+  command.setOptionValue('tls', true).setOptionValue('cacert', command.opts<TlsFlags>().cacert ?? file);
+}
+
+/** The platform for connections to servers. @throws TlsFileError */
+export function platformFor(platform: Platform, flags: TlsFlags, log?: ChangeLog): Platform {
+  if (flags.tls !== true) return withTlsFiles(platform, null);
+  const files = {
+    caFile: flags.cacert,
+    caDirectory: flags.cacertdir,
+    certificateFile: flags.cert,
+    keyFile: flags.certKey,
+    serverName: flags.sni,
+    isUnchecked: flags.insecure,
+  };
+  return withTlsFiles(platform, files, '--cert-key', log);
+}

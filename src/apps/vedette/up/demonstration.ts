@@ -1,0 +1,34 @@
+/** The parts of a topology that `vedette up` shows. */
+import type { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
+import type { Member } from '../../topologies/member.js';
+import type { Screen } from '../screen.js';
+import type { Access } from '../target-flags.js';
+import type { TopologyProxy } from '../../topologies/topology-proxy.js';
+import type { Topology } from '../../topologies/topology.js';
+
+export interface Demonstration {
+  readonly topology: Topology;
+  readonly observer: LocalObserver;
+  readonly proxy: TopologyProxy | null;
+  /** A master at the start. */
+  readonly firstMaster: Member;
+  /** The topology as a target for the code of `vedette status`. */
+  access(): Promise<Access>;
+  /** Environment variables for a command that --exec runs. Several addresses are separated by commas. */
+  environment(): Record<string, string>;
+  /** Fields of the first JSON object. */
+  readyFields(): object;
+  /** Prints the addresses, and how to connect. */
+  introduce(screen: Screen): void;
+  /** The running master for the next fault, as a client finds it now; null: there is none. */
+  masterToFault(): Promise<Member | null>;
+  /** A master and its replicas, as far as running members know them. */
+  groupOf(master: Member): Promise<readonly Member[]>;
+  /** An explanation to print after a member was started again; null: none is needed. */
+  explainRestart(member: Member): Promise<string | null>;
+}
+
+/** The addresses of members, as text. */
+export function addressesOf(members: readonly Member[]): string[] {
+  return members.map(({ announced }) => `${announced.host}:${announced.port}`);
+}

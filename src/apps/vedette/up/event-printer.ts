@@ -1,0 +1,74 @@
+/**
+ * Prints a line for each step of a failover, with the time since the last fault. A step that several members report is
+ * printed once, unless the output is verbose.
+ */
+import { STEPS } from '../../../failover/steps.js';
+import type { LocalObserver, Sighting } from '../../../operations/monitoring/live/local-observer.js';
+import { releasedSign } from '../../../operations/monitoring/live/released-names.js';
+import { wordsOf, type LiveStep } from '../../../operations/monitoring/live/signs.js';
+import type { Screen } from '../screen.js';
+import { COLUMNS, wrap } from '../wrap.js';
+
+const COLORS = { good: 'green', bad: 'red', doubtful: 'yellow', plain: 'cyan' } as const;
+const TIME_WIDTH = 9;
+const OBSERVER_WIDTH = 10;
+const EVENT_WIDTH = 16;
+const DETAIL_INDENT = 4;
+
+export class EventPrinter {
+  private faultMs: number | null = null;
+  /** The steps that were printed since the last fault. */
+  private readonly shownSteps = new Set<string>();
+
+  /** @param isVerbose print every event, with the time of day */
+  constructor(
+    private readonly screen: Screen,
+    private readonly observer: LocalObserver,
+    private readonly isVerbose: boolean,
+  ) {
+    observer.on('step', (step) => this.show(step));
+  }
+
+  /** Prints an explanation below the steps. */
+  explain(text: string): void {
+    if (!this.screen.isJson) this.screen.indented(text, TIME_WIDTH + 2);
+  }
+
+  private show(step: LiveStep): void {
+    const { observer } = this;
+    const sighting = observer.sightingOf(step);
+    if (sighting === null) return;
+    if (step.event === 'fault' || step.event === 'repaired') {
+      this.faultMs = step.timeMs;
+      this.shownSteps.clear();
+    }
+    if (this.screen.isJson) return this.screen.json({ ...sighting, event: releasedSign(sighting.event) });
+    if (this.isVerbose) return this.print(step, sighting, sighting.detail);
+    const words = wordsOf(
+      step,
+      observer.discovery === null ? observer.nameOf(step.member) || sighting.detail : step.member,
+    );
+    if (words === null || this.shownSteps.has(`${step.sign} ${words}`)) return;
+    this.shownSteps.add(`${step.sign} ${words}`);
+    this.print(step, sighting, words);
+  }
+
+  private print(step: LiveStep, { timeMs, observer, event }: Sighting, detail: string): void {
+    const colored = this.screen.colors[COLORS[STEPS[step.event].tone ?? 'plain']];
+    const before = `${this.timeOf(timeMs)}  ${observer.padEnd(OBSERVER_WIDTH)}  `;
+    // The event column becomes narrower if the text then fits into one line.
+    const room = COLUMNS - before.length - detail.length - 1;
+    const name = event.padEnd(Math.min(EVENT_WIDTH, room));
+    const used = before.length + name.length + 1;
+    const text = wrap(detail, TIME_WIDTH + DETAIL_INDENT, used);
+    this.screen.line(`${before}${colored(name)} ${text}`.trimEnd());
+  }
+
+  /** The time since the last fault; the time of day before the first fault. Verbose output shows both. */
+  private timeOf(timeMs: number): string {
+    const timeOfDay = this.screen.timeOfDay(timeMs);
+    const since = this.faultMs === null ? '' : `+${Math.round(timeMs - this.faultMs)} ms`;
+    if (this.isVerbose) return `${timeOfDay} ${since.padStart(TIME_WIDTH)}`;
+    return (since === '' ? timeOfDay.slice(0, '12:34:56'.length) : since).padStart(TIME_WIDTH);
+  }
+}

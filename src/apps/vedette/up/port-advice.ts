@@ -1,0 +1,83 @@
+/** Proposes other ports when those of a topology are in use, or in the system's range for outgoing connections. */
+import type { Platform } from '../../../base/platform/platform.js';
+import { LabError } from '../../topologies/errors.js';
+import { isInRange, outgoingPorts } from '../../topologies/ports/outgoing-ports.js';
+import { isPortFree, LAST_PORT } from '../../topologies/ports/ports.js';
+import { HOST } from '../../topologies/topology.js';
+import { wrap } from '../wrap.js';
+
+/** Distance between the first ports that are tried. */
+const STEP = 100;
+const ATTEMPTS = 20;
+
+/** Options of the command line, and all ports that follow from them. */
+export interface PortChoice {
+  readonly options: string;
+  readonly ports: readonly number[];
+}
+
+/** The ports to try in place of this one: some above it, then the default and some above that. */
+export function portsNear(port: number, defaultPort: number): number[] {
+  const from = (first: number): number[] =>
+    Array.from({ length: ATTEMPTS }, (_, index) => first + index * STEP);
+  return [...from(port + STEP), ...from(defaultPort)];
+}
+
+/** The first choice whose ports are all free and outside of the range for outgoing connections; null if there is none. */
+export async function firstUsable<Choice extends PortChoice>(
+  platform: Platform,
+  choices: readonly Choice[],
+): Promise<Choice | null> {
+  const range = outgoingPorts(platform.disk);
+  for (const choice of choices) {
+    const { ports } = choice;
+    if (new Set(ports).size < ports.length) continue;
+    if (ports.some((port) => port > LAST_PORT || isInRange(range, port))) continue;
+    if ((await usedOf(platform, ports)).length === 0) return choice;
+  }
+  return null;
+}
+
+export async function usedOf(platform: Platform, ports: readonly number[]): Promise<number[]> {
+  const areFree = await Promise.all(ports.map((port) => isPortFree(platform, HOST, port)));
+  return ports.filter((_, index) => !areFree[index]);
+}
+
+/** A warning if the system may give some of the ports to other programs; null if not, or if no other choice is better. */
+export async function outgoingPortsWarning(
+  platform: Platform,
+  ports: readonly number[],
+  others: readonly PortChoice[],
+): Promise<string | null> {
+  const range = outgoingPorts(platform.disk);
+  const exposed = ports.filter((port) => isInRange(range, port));
+  const better = exposed.length === 0 ? null : await firstUsable(platform, others);
+  if (better === null) return null;
+  return wrap(
+    `Warning: the system gives ports from ${range.first} to ${range.last} to outgoing connections, so ` +
+      `${exposed.join(', ')} may be in use at another start. Choose others, for example with ${better.options}`,
+  );
+}
+
+/** Starts a topology. If a port is in use, the error message names one of the other choices. */
+export async function withAdviceOnPorts<Started>(
+  platform: Platform,
+  others: readonly PortChoice[],
+  start: () => Promise<Started>,
+): Promise<Started> {
+  try {
+    return await start();
+  } catch (error) {
+    if (!(error instanceof LabError) || error.code !== 'PORT_IN_USE') throw error;
+    const free = await firstUsable(platform, others);
+    const example = free === null ? '' : `, for example: ${commandLine(platform)} ${free.options}`;
+    throw new LabError(error.code, `${error.message}\nChoose others with --port${example}`, { cause: error });
+  }
+}
+
+/** The command that started this process, in a form to which an option can be added. */
+function commandLine({ processes }: Pick<Platform, 'processes'>): string {
+  const script = processes.environment.npm_lifecycle_event;
+  if (script === undefined || script === 'npx') return 'vedette up ...';
+  return script === 'start' ? 'npm start --' : `npm run ${script} --`;
+}

@@ -1,0 +1,22 @@
+/** The options `--proxy` and `--proxy-port` of `vedette up`. */
+import type { Platform } from '../../../base/platform/platform.js';
+import { isPortFree } from '../../topologies/ports/ports.js';
+import type { SentinelTopologySettings } from '../../topologies/sentinel-topology.js';
+import { HOST } from '../../topologies/topology.js';
+import type { UpFlags } from './up-command.js';
+
+/**
+ * The setting of the topology.
+ * @throws RangeError if the given port is in use. Other ports for the members would not help, so it is no PORT_IN_USE.
+ */
+export async function proxyFrom(
+  platform: Platform,
+  { proxy, proxyPort, demo }: UpFlags,
+  firstServerPort: number,
+): Promise<Pick<SentinelTopologySettings, 'proxyPort'>> {
+  if (proxy !== true && demo !== true && proxyPort === undefined) return {};
+  const port = proxyPort ?? firstServerPort - 1;
+  if (await isPortFree(platform, HOST, port)) return { proxyPort: port };
+  if (proxyPort === undefined) return { proxyPort: 0 };
+  throw new RangeError(`Port ${port} is in use: choose another one with --proxy-port`);
+}

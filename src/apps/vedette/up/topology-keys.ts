@@ -1,0 +1,123 @@
+/** The keys of `vedette up`, which apply faults. */
+import type { Terminal } from '../../../base/platform/terminal.js';
+import type { Demonstration } from './demonstration.js';
+import { effectOf, type MasterFault } from './durable-notes.js';
+import type { Member } from '../../topologies/member.js';
+import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from '../status/member-table.js';
+import { groupColumn, printSummary } from '../status/status-screen.js';
+import { readStatus } from '../status/status.js';
+import type { Screen } from '../screen.js';
+import type { EventPrinter } from './event-printer.js';
+
+const CTRL_C = '\x03';
+const CTRL_D = '\x04';
+
+export class TopologyKeys {
+  private readonly stopListening: () => void;
+  private quit: () => void = () => undefined;
+  /** The previous key's action. The actions run one after another. */
+  private busy: Promise<void> = Promise.resolve();
+
+  constructor(
+    terminal: Terminal,
+    private readonly screen: Screen,
+    private readonly demonstration: Demonstration,
+    private readonly printer: EventPrinter,
+  ) {
+    this.stopListening = terminal.onKey((key) => {
+      this.busy = this.busy
+        .then(() => this.pressed(key))
+        .catch((error: Error) => screen.line(screen.colors.red(error.message)));
+    });
+  }
+
+  untilQuit(): Promise<void> {
+    return new Promise((resolve) => (this.quit = resolve));
+  }
+
+  stop(): void {
+    this.stopListening();
+  }
+
+  private async pressed(key: string): Promise<void> {
+    switch (key) {
+      case 'k':
+        return this.killMaster();
+      case 'p':
+        return this.pauseOrResume();
+      case 'r':
+        return this.restartDown();
+      case 's':
+        return this.printStatus();
+      case 'q':
+      case CTRL_C:
+      case CTRL_D:
+        return this.quit();
+    }
+  }
+
+  private async killMaster(): Promise<void> {
+    const master = await this.demonstration.masterToFault();
+    if (master === null) {
+      this.screen.line('There is no master to kill now.');
+      return;
+    }
+    const group = await this.demonstration.groupOf(master);
+    await master.kill();
+    this.explain('killed', group);
+  }
+
+  private async pauseOrResume(): Promise<void> {
+    const paused = this.members.filter((member) => member.state === 'paused');
+    if (paused.length > 0) {
+      for (const member of paused) {
+        member.resume();
+        this.explain('resumed', [member]);
+      }
+      return;
+    }
+    const master = await this.demonstration.masterToFault();
+    if (master === null) {
+      this.screen.line('There is no master to pause now.');
+      return;
+    }
+    const group = await this.demonstration.groupOf(master);
+    master.pause();
+    this.explain('paused', group);
+  }
+
+  /** Says what clients of a durable group meet. Those of a proxy only wait. */
+  private explain(fault: MasterFault, group: readonly Member[]): void {
+    if (this.demonstration.proxy !== null) return;
+    const effect = effectOf(fault, group);
+    if (effect !== null) this.printer.explain(effect);
+  }
+
+  private async restartDown(): Promise<void> {
+    const down = this.members.filter((member) => member.state === 'down');
+    if (down.length === 0) this.screen.line('Nothing is down.');
+    for (const member of down) {
+      await member.restart();
+      const explanation = await this.demonstration.explainRestart(member);
+      if (explanation !== null) this.printer.explain(explanation);
+    }
+  }
+
+  private async printStatus(): Promise<void> {
+    const { screen } = this;
+    const status = await readStatus(await this.demonstration.access());
+    const memberAt = (address: string) =>
+      this.members.find(({ name }) => name === this.demonstration.observer.nameOf(address));
+    const name: Column = { title: 'PROCESS', cell: ({ address }) => memberAt(address)?.name ?? '' };
+    const pid: Column = { title: 'PID', cell: ({ address }) => String(memberAt(address)?.pid ?? '') };
+    const detail = status.mode === 'cluster' ? groupColumn(status) : VERSION;
+    screen.line();
+    printMembers(screen, status.members, [name, ADDRESS, pid, ROLE, STATE, LAG, detail]);
+    printSummary(screen, status);
+    screen.line();
+  }
+
+  private get members(): readonly Member[] {
+    return this.demonstration.topology.members;
+  }
+}

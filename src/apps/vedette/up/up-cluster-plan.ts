@@ -1,0 +1,105 @@
+/** Plans the topology of `vedette up cluster`: a new cluster, or the one in its directory. */
+import type { Command } from 'commander';
+import type { Platform } from '../../../base/platform/platform.js';
+import { withBuses } from '../../topologies/cluster/cluster-topology.js';
+import { failoverSettingsFrom } from './failover-options.js';
+import { networkFor } from './page-network.js';
+import { isGiven, requireMatchingOptions } from './kept-options.js';
+import type { KeptDirectory } from './kept-directory.js';
+import { readKeptCluster } from '../../topologies/kept-members.js';
+import { makeLogFromSnapshot } from './kept-snapshots.js';
+import { outgoingPortsWarning, portsNear, withAdviceOnPorts } from './port-advice.js';
+import { proxyFrom } from './proxy-option.js';
+import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
+import { demonstrateCluster } from './up-cluster.js';
+import type { Plan, UpFlags } from './up-command.js';
+import { counted } from '../wrap.js';
+
+export const DEFAULT_NODE_PORT = 7000;
+
+export interface UpClusterFlags extends UpFlags {
+  readonly masters: number;
+  readonly nodeTimeout: number;
+}
+
+export function planCluster(
+  platform: Platform,
+  flags: UpClusterFlags,
+  command: Command,
+  directory: KeptDirectory | null,
+): Plan {
+  // After a failover a durable master needs another replica.
+  const replicas = flags.durable === true && !isGiven(command, 'replicas') ? 2 : flags.replicas;
+  if (directory === null) return planNew(platform, { ...flags, replicas }, null);
+  const kept = readKeptCluster(platform.disk, directory.path);
+  if (kept === null) return planNew(platform, { ...flags, replicas }, directory);
+
+  const { nodes, masterCount, shards } = kept;
+  const replicaCount = nodes.length - masterCount;
+  const summary = summaryOf(masterCount, replicaCount);
+  requireMatchingOptions(command, directory.path, summary, {
+    masters: masterCount,
+    replicas: replicaCount / masterCount,
+    port: nodes[0]!.port,
+  });
+  const failover = failoverSettingsFrom(flags, 1 + Math.floor(replicaCount / masterCount));
+  return {
+    summary,
+    start: async () => {
+      for (const { master, replicas } of shards) {
+        const others = replicas.map((replica) => replica.directory);
+        await makeLogFromSnapshot(platform.disk, master.directory, others);
+      }
+      return demonstrateCluster(platform, {
+        directory: directory.path,
+        ownSessions: true,
+        holdsPorts: true,
+        kept,
+        masters: repeatEngine(flags.engine, masterCount),
+        replicas: repeatEngine(flags.engine, replicaCount),
+        ...failover,
+        ...(await proxyFrom(platform, flags, nodes[0]!.port)),
+        hasTls: flags.tls ?? nodes.some(({ hasTls }) => hasTls),
+        ...(isGiven(command, 'nodeTimeout') ? { nodeTimeoutMs: flags.nodeTimeout } : {}),
+      });
+    },
+  };
+}
+
+function planNew(platform: Platform, flags: UpClusterFlags, directory: KeptDirectory | null): Plan {
+  const { engine, masters, port } = flags;
+  const replicas = masters * flags.replicas;
+  const failover = failoverSettingsFrom(flags, 1 + flags.replicas);
+  const portsFrom = (firstPort: number): number[] =>
+    withBuses(Array.from({ length: masters + replicas }, (_, index) => firstPort + index));
+  const others = portsNear(port, DEFAULT_NODE_PORT).map((other) => ({
+    options: `--port ${other}`,
+    ports: portsFrom(other),
+  }));
+  return {
+    summary: summaryOf(masters, replicas),
+    start: (warn) =>
+      withAdviceOnPorts(platform, others, async () => {
+        const warning = await outgoingPortsWarning(platform, portsFrom(port), others);
+        if (warning !== null) warn(warning);
+        directory?.begin();
+        return demonstrateCluster(platform, {
+          ...(directory === null ? {} : { directory: directory.path, serverDirectives: KEEPING_DATA }),
+          ownSessions: true,
+          holdsPorts: true,
+          firstPort: port,
+          ...networkFor(platform, flags),
+          masters: repeatEngine(engine, masters),
+          replicas: repeatEngine(engine, replicas),
+          nodeTimeoutMs: flags.nodeTimeout,
+          hasTls: flags.tls ?? false,
+          ...failover,
+          ...(await proxyFrom(platform, flags, port)),
+        });
+      }),
+  };
+}
+
+function summaryOf(masters: number, replicas: number): string {
+  return `a cluster of ${counted(masters, 'master')} and ${counted(replicas, 'replica')}`;
+}

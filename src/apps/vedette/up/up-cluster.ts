@@ -1,0 +1,104 @@
+/** Shows a cluster in `vedette up cluster`: the masters, which share the slots, and their replicas. */
+import { formatAddress } from '../../../client/address.js';
+import { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { viewOf } from '../../topologies/cluster/cluster-readiness.js';
+import {
+  startClusterTopology,
+  type ClusterTopology,
+  type ClusterTopologySettings,
+} from '../../topologies/cluster/cluster-topology.js';
+import { addressesOf, type Demonstration } from './demonstration.js';
+import type { Member } from '../../topologies/member.js';
+import type { TopologyProxy } from '../../topologies/topology-proxy.js';
+import type { Screen } from '../screen.js';
+import type { Access } from '../target-flags.js';
+import { typedCommand } from '../typed-command.js';
+import { introduceTls, tlsFlagsFor } from './tls-notes.js';
+import { accessTo } from './topology-access.js';
+
+export async function demonstrateCluster(
+  platform: Platform,
+  options: ClusterTopologySettings,
+): Promise<Demonstration> {
+  return new ClusterDemonstration(platform, await startClusterTopology(platform, options));
+}
+
+class ClusterDemonstration implements Demonstration {
+  readonly observer: LocalObserver;
+
+  constructor(
+    private readonly platform: Platform,
+    readonly topology: ClusterTopology,
+  ) {
+    this.observer = new LocalObserver(platform, topology);
+  }
+
+  get proxy(): TopologyProxy | null {
+    return this.topology.proxy;
+  }
+
+  get firstMaster(): Member {
+    return this.topology.firstMasters[0]!;
+  }
+
+  access(): Promise<Access> {
+    return Promise.resolve(accessTo(this.platform, this.topology));
+  }
+
+  environment(): Record<string, string> {
+    const { address } = this.topology.nodes[0]!;
+    return {
+      VEDETTE_NODES: addressesOf(this.topology.nodes).join(','),
+      VEDETTE_HOST: address.host,
+      VEDETTE_PORT: String(address.port),
+      ...(this.proxy === null ? {} : { VEDETTE_PROXY: formatAddress(this.proxy.address) }),
+      VEDETTE_DIRECTORY: this.topology.directory,
+    };
+  }
+
+  readyFields(): object {
+    const { firstMasters, firstReplicas } = this.topology;
+    const proxy = this.proxy === null ? {} : { proxy: formatAddress(this.proxy.address) };
+    return { masters: addressesOf(firstMasters), replicas: addressesOf(firstReplicas), ...proxy };
+  }
+
+  introduce(screen: Screen): void {
+    const { firstMasters, firstReplicas, directory } = this.topology;
+    const { host, port } = firstMasters[0]!.announced;
+    screen.field('masters', addressesOf(firstMasters).join(' '));
+    if (firstReplicas.length > 0) screen.field('replicas', addressesOf(firstReplicas).join(' '));
+    if (this.proxy !== null)
+      screen.field('proxy', formatAddress(this.proxy.address), '(looks like one server)');
+    screen.field('files', directory);
+    introduceTls(screen, this.topology);
+    screen.line();
+    const flags = tlsFlagsFor(this.topology);
+    const target = this.proxy === null ? `-c -p ${port}` : `-p ${this.proxy.address.port}`;
+    screen.indented(`${typedCommand(this.platform, 'vedette-cli')} ${target}${flags}`);
+    if (flags === '') screen.indented(`new Redis.Cluster([{ host: '${host}', port: ${port} }])`);
+  }
+
+  /** The first running master that has slots. */
+  async masterToFault(): Promise<Member | null> {
+    for (const node of this.topology.nodes) {
+      if (node.state !== 'running') continue;
+      const itself = await this.itselfOf(node);
+      if (itself !== undefined && itself.masterId === null && itself.slots.length > 0) return node;
+    }
+    return null;
+  }
+
+  async groupOf(master: Member): Promise<readonly Member[]> {
+    return [master, ...(await this.topology.replicasOf(master))];
+  }
+
+  /** Not needed, because the other nodes turn a replaced master into a replica at once. */
+  explainRestart(): Promise<null> {
+    return Promise.resolve(null);
+  }
+
+  private async itselfOf(node: Member) {
+    return (await viewOf(node)).find(({ flags }) => flags.has('myself'));
+  }
+}

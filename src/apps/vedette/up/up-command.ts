@@ -1,0 +1,224 @@
+/** The command line of `vedette up`. */
+import { Option, type Command } from 'commander';
+import type { Platform } from '../../../base/platform/platform.js';
+import type { Terminal } from '../../../base/platform/terminal.js';
+import type { Demonstration } from './demonstration.js';
+import { KeptDirectory } from './kept-directory.js';
+import { countFrom, engineName, millisecondsFrom, portNumber, type EngineName } from '../option-values.js';
+import type { Engine } from '../../topologies/programs.js';
+import { findStockEngine } from '../../topologies/stock-programs.js';
+import { Screen } from '../screen.js';
+import { LEAST_DOWN_AFTER_MS } from '../serve/serve-command.js';
+import { DEFAULT_MASTER_PORT } from './sentinel-ports.js';
+import { DEFAULT_NODE_PORT, planCluster, type UpClusterFlags } from './up-cluster-plan.js';
+import { planSentinel, type UpSentinelFlags } from './up-sentinel-plan.js';
+import { up } from './up.js';
+
+/** Options of `up sentinel` and `up cluster`. */
+export interface UpFlags {
+  readonly replicas: number;
+  readonly port: number;
+  readonly dir?: string;
+  readonly engine: Engine;
+  readonly json?: true;
+  readonly exec?: string;
+  readonly verbose?: true;
+  readonly durable?: true;
+  readonly fast?: true;
+  readonly demo?: true;
+  readonly proxy?: true;
+  readonly proxyPort?: number;
+  readonly tls?: true;
+  readonly watch?: true;
+  readonly watchPort?: number;
+}
+
+/** The options as they were typed, with the name of an engine instead of its programs. */
+type Typed<Flags extends UpFlags> = Omit<Flags, 'engine'> & {
+  readonly engine: EngineName;
+  readonly stockBin?: string;
+};
+
+interface UpServeFlags extends Pick<UpFlags, 'port' | 'dir' | 'json' | 'exec' | 'verbose' | 'watchPort'> {
+  readonly downAfter?: number;
+}
+
+const DIR_HELP = 'keep configuration, logs and data there, and continue with them next time';
+const PROXY_PORT_HELP = "the proxy's port; implies --proxy (default: the one below --port, or a free one)";
+
+/** The topology to start: its description, and the function that starts it. */
+export interface Plan {
+  readonly summary: string;
+  /** @param warn prints a warning */
+  readonly start: (warn: (text: string) => void) => Promise<Demonstration>;
+}
+
+/** @param onStatus gets the exit status */
+export function addUpCommands(
+  upCommand: Command,
+  platform: Platform,
+  terminal: Terminal,
+  onStatus: (status: number) => void,
+): void {
+  addUpServe(upCommand, platform, terminal, onStatus);
+  commonOptions(
+    upCommand
+      .command('sentinel')
+      .description('a master, replicas and sentinels that fail over')
+      .option('--replicas <count>', 'replicas beside the master', countFrom(0), 2)
+      .option('--sentinels <count>', 'sentinels', countFrom(1), 3)
+      .option('--port <port>', "the master's port; the replicas follow", portNumber, DEFAULT_MASTER_PORT)
+      .option(
+        '--sentinel-port <port>',
+        "the first sentinel's port; the others follow (default: 20000 above --port)",
+        portNumber,
+      )
+      .option(
+        '--down-after <time>',
+        'time without a reply after which the master is down',
+        millisecondsFrom(1),
+        1000,
+      )
+      .option('--proxy', 'also start a proxy: one address that always reaches the master')
+      .option('--proxy-port <port>', PROXY_PORT_HELP, portNumber)
+      .option('--demo', '--proxy with a running counter; also --fast and --durable where they are possible'),
+  ).action(async (typed: Typed<UpSentinelFlags>, command: Command) => {
+    const flags = { ...typed, engine: engineOf(platform, typed) };
+    const makePlan = (directory: KeptDirectory | null): Plan =>
+      planSentinel(platform, flags, command, directory);
+    onStatus(await run(platform, terminal, flags, ['server', 'sentinel'], makePlan));
+  });
+  commonOptions(
+    upCommand
+      .command('cluster')
+      .description('masters that share the slots, with replicas that replace them')
+      .option('--masters <count>', 'masters; a failover needs at least three', countFrom(1), 3)
+      .option('--replicas <count>', 'replicas of each master; two with --durable', countFrom(0), 1)
+      .option(
+        '--port <port>',
+        "the first node's port; the others follow, cluster buses are 10000 above",
+        portNumber,
+        DEFAULT_NODE_PORT,
+      )
+      .option(
+        '--node-timeout <time>',
+        'time without a reply after which a node is suspected',
+        millisecondsFrom(1),
+        1000,
+      )
+      .option('--proxy', 'also start a proxy: one address for the whole cluster')
+      .option('--proxy-port <port>', PROXY_PORT_HELP, portNumber),
+  ).action(async (typed: Typed<UpClusterFlags>, command: Command) => {
+    const flags = { ...typed, engine: engineOf(platform, typed) };
+    const makePlan = (directory: KeptDirectory | null): Plan =>
+      planCluster(platform, flags, command, directory);
+    onStatus(await run(platform, terminal, flags, ['node'], makePlan));
+  });
+}
+
+function addUpServe(
+  upCommand: Command,
+  platform: Platform,
+  terminal: Terminal,
+  onStatus: (status: number) => void,
+): void {
+  outputOptions(
+    upCommand
+      .command('serve')
+      .description('three members of `vedette serve`, with a running counter and the live page')
+      .option(
+        '--port <port>',
+        "the first member's port; the others follow, and a proxy is one below",
+        portNumber,
+        DEFAULT_MASTER_PORT,
+      )
+      .option(
+        '--down-after <time>',
+        'the time after which a silent master is replaced (default: as `vedette serve`)',
+        millisecondsFrom(LEAST_DOWN_AFTER_MS),
+      )
+      .option('--dir <directory>', DIR_HELP)
+      .option('--watch-port <port>', 'the port of the page (default: a free one)', portNumber),
+  ).action(async (flags: UpServeFlags) => {
+    const { demonstrateServe } = await import('./up-serve.js');
+    const settings = { port: flags.port, downAfterMs: flags.downAfter, directory: flags.dir };
+    onStatus(
+      await up(platform, terminal, new Screen(terminal, platform, flags.json ?? false), {
+        summary: 'three members of vedette serve',
+        start: () => demonstrateServe(platform, settings),
+        command: flags.exec,
+        page: { port: flags.watchPort },
+        isVerbose: flags.verbose ?? false,
+        hasCounter: true,
+      }),
+    );
+  });
+}
+
+function engineOf(platform: Platform, { engine, stockBin }: Typed<UpFlags>): Engine {
+  return engine === 'vedette'
+    ? engine
+    : findStockEngine(platform, engine, stockBin === undefined ? [] : [stockBin]);
+}
+
+function commonOptions(command: Command): Command {
+  command
+    .option('--dir <directory>', DIR_HELP)
+    .option(
+      '--engine <name>',
+      'vedette, redis, valkey, or stock for whichever of the two is installed',
+      engineName,
+      'vedette',
+    )
+    .addOption(
+      new Option(
+        '--stock-bin <directory>',
+        'directory of the programs of Redis or Valkey, if not on the path',
+      ).implies({ engine: 'stock' }),
+    )
+    .option('--durable', 'no failover loses an acknowledged write; needs two replicas for each master')
+    .option('--fast', 'replace a killed master at once instead of after the timeout')
+    .option('--tls', 'encrypt all connections, with certificates made for this topology')
+    .option('--watch', 'serve a live page with buttons for faults, metrics and health checks')
+    .addOption(
+      new Option('--watch-port <port>', 'the port of that page (default: 8379, or a free one)')
+        .argParser(portNumber)
+        .implies({ watch: true }),
+    );
+  return outputOptions(command);
+}
+
+function outputOptions(command: Command): Command {
+  return command
+    .option('--exec <command>', 'run a shell command against it and end with its status')
+    .option('--json', 'one JSON object per event')
+    .option('--verbose', 'print every event, not only the main steps');
+}
+
+async function run(
+  platform: Platform,
+  terminal: Terminal,
+  flags: UpFlags,
+  roles: readonly string[],
+  makePlan: (directory: KeptDirectory | null) => Plan,
+): Promise<number> {
+  const directory = flags.dir === undefined ? null : await KeptDirectory.open(platform, flags.dir, roles);
+  try {
+    const { summary, start } = makePlan(directory);
+    const screen = new Screen(terminal, platform, flags.json ?? false);
+    return await up(platform, terminal, screen, {
+      summary,
+      start: async () => {
+        const demonstration = await start((text) => screen.error(text));
+        directory?.finish();
+        return demonstration;
+      },
+      command: flags.exec,
+      page: flags.watch ? { port: flags.watchPort } : null,
+      isVerbose: flags.verbose ?? false,
+      hasCounter: flags.demo ?? false,
+    });
+  } finally {
+    directory?.close();
+  }
+}

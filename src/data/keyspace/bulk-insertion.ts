@@ -1,0 +1,103 @@
+/**
+ * Adds the small keys of a snapshot to a database. Each gets its record at once, and its place in the index together with the
+ * following ones, so that the processor waits for the memory of all of them at once.
+ */
+import { copyBytes } from '../../base/resp/byte-ranges.js';
+import type { Database } from './database.js';
+import { LONGEST_INLINE_BYTES, Marks, Shift, Word, wordAt } from './store/records.js';
+import { HAS_EXTENSION, type Value } from './value.js';
+
+const KEYS_AT_ONCE = 64;
+
+/** A key that the database had already. `place` is the argument of {@link BulkInsertion.add}. */
+export type OnDuplicate = (key: string, place: number) => void;
+
+export class BulkInsertion {
+  private readonly hashes = new Int32Array(KEYS_AT_ONCE);
+  private readonly addresses = new Int32Array(KEYS_AT_ONCE);
+  private readonly places = new Float64Array(KEYS_AT_ONCE);
+  private count = 0;
+
+  /** @param database may be replaced after {@link complete} */
+  constructor(
+    public database: Database,
+    private readonly onDuplicate: OnDuplicate,
+  ) {}
+
+  /** Whether the value lies in its record, and in no further list of the table. */
+  static takes({ large, length, variant }: Value): boolean {
+    return large === null && length <= LONGEST_INLINE_BYTES && (variant & HAS_EXTENSION) === 0;
+  }
+
+  /**
+   * Copies a key and its value. Nothing else may use the database before {@link complete}.
+   * @param expiresAtMs -1 for none
+   */
+  add(
+    key: Buffer,
+    start: number,
+    end: number,
+    value: Value,
+    expiresAtMs: number,
+    access: number,
+    place: number,
+  ): void {
+    const { table, keyspace } = this.database;
+    const { records } = table;
+    const { length } = value;
+    const kind = (value.variant << Shift.Variant) | (value.type << Shift.Type);
+    const marks = (access << Shift.Access) | kind | (expiresAtMs === -1 ? 0 : Marks.HasExpiry);
+    const address = records.create(key, start, end - start, marks, length);
+    const words = records.wordsOf(address);
+    const at = wordAt(address);
+    words[at + Word.Value] = length | (value.count << 16);
+    words[at + Word.Snapshot] = keyspace.snapshotNumber;
+    copyBytes(
+      value.bytes,
+      value.start,
+      records.bytesOf(address),
+      (at << 2) + records.keyOffset(marks) + end - start,
+      length,
+    );
+    if (expiresAtMs !== -1) records.setExpiresAtMs(address, expiresAtMs);
+    this.hashes[this.count] = table.hashOfBytes(key, start, end);
+    this.addresses[this.count] = address;
+    this.places[this.count] = place;
+    if (++this.count === KEYS_AT_ONCE) this.complete();
+  }
+
+  /** Makes the keys a part of the database. The first duplicate is reported, and dropped with all keys after it. */
+  complete(): void {
+    const { count, hashes, addresses, database } = this;
+    if (count === 0) return;
+    this.count = 0;
+    const { table } = database;
+    const { records, index } = table;
+    if (table.size === 0) database.keyspace.noteUsed(database);
+    index.touchAll(hashes, count);
+    for (let i = 0; i < count; i++) {
+      const address = addresses[i];
+      if (index.tryInsert(hashes[i], address)) table.added(address);
+      else if (this.isDuplicate(i)) return this.drop(i, count);
+      else table.add(hashes[i], address);
+      if (records.hasExpiry(address)) table.expiring.lookAgain(address, records.expiresAtMs(address));
+    }
+  }
+
+  private isDuplicate(position: number): boolean {
+    const { table } = this.database;
+    const { records } = table;
+    const address = this.addresses[position];
+    const length = records.word(address, Word.KeyLength);
+    return (
+      table.find(this.hashes[position], records.bytesOf(address), records.keyStart(address), length) !== 0
+    );
+  }
+
+  private drop(first: number, count: number): void {
+    const { records } = this.database.table;
+    const key = records.key(this.addresses[first]);
+    for (let i = first; i < count; i++) records.free(this.addresses[i]);
+    this.onDuplicate(key, this.places[first]);
+  }
+}

@@ -1,0 +1,160 @@
+/**
+ * The memory of all data: buffers outside of V8's heap, which their owners give back at once.
+ *
+ * A block that nobody gives back is left to the garbage collector, which is late but never an error. Whoever keeps another
+ * view of a block must therefore keep the block too.
+ */
+import { isAllocationFailure } from '../../../base/platform/is-error.js';
+import { allocateBytes } from '../../../base/resp/byte-ranges.js';
+import { classOf, LARGEST_CLASS_BYTES, roundedSize } from './block-sizes.js';
+import { spoilFreed, spoilNew, storeChecks } from './checks.js';
+import type { Regions } from './regions.js';
+
+/** The heap memory of a block: its Buffer, its DataView and the note of its place. */
+export const BLOCK_OVERHEAD_BYTES = 384;
+
+/** Some freed blocks are kept as they are, because new objects for a block cost more than most commands. */
+const LARGEST_KEPT_BYTES = 128 * 1024;
+const MOST_KEPT_BYTES = 1024 * 1024;
+const MOST_FREED_BYTES = 8 * 1024 * 1024;
+/** The objects of a new block take about as long as copying so many bytes. */
+const MOVE_COST_BYTES = 8 * 1024;
+
+const kept: Buffer[][] = Array.from({ length: classOf(LARGEST_KEPT_BYTES) + 1 }, () => []);
+let keptBytes = 0;
+let frozenValues = 0;
+const sharedBlocks: Buffer[] = [];
+const postponedBlocks: Buffer[] = [];
+let isPostponing = false;
+const forgottenValues = new FinalizationRegistry<null>(endFrozen);
+/** Null in a process that is not only a server. Each block is a buffer of its own there. */
+let regions: Regions | null = null;
+
+export const blockCounts = {
+  /** The bytes that {@link relocateBlock} may still copy. Below zero it has left a block where it was. */
+  movableBytes: 0,
+  /** Counts the rounds in which all values are relocated. */
+  round: 0,
+  /** The bytes of freed blocks that only the garbage collector can give back. */
+  garbageBytes: 0,
+  /** The bytes of all blocks that were ever made. */
+  allocatedBytes: 0,
+};
+
+/** The system has refused a block. A collection that asked for it may have stopped between two steps of a change. */
+export class BlockRefused extends RangeError {}
+
+/** Cuts all further blocks from regions. */
+export function useRegions(source: Regions | null): void {
+  dropKeptBlocks();
+  regions = source;
+}
+
+/** See {@link Regions.expectGrowth}. */
+export function expectGrowth(sizeBytes: number): void {
+  regions?.expectGrowth(sizeBytes);
+}
+
+/** A block of at least this size, and a multiple of eight bytes if the size is one. Its content is undefined. */
+export function allocateBlock(leastBytes: number): Buffer {
+  if (leastBytes > LARGEST_CLASS_BYTES) return newBlock(leastBytes, null);
+  const sizeBytes = roundedSize(leastBytes);
+  const block = sizeBytes > LARGEST_KEPT_BYTES ? undefined : kept[classOf(sizeBytes)].pop();
+  if (block === undefined) return newBlock(sizeBytes, regions);
+  keptBytes -= sizeBytes;
+  return block;
+}
+
+function newBlock(sizeBytes: number, source: Regions | null): Buffer {
+  blockCounts.allocatedBytes += sizeBytes;
+  try {
+    const block = source?.allocate(sizeBytes) ?? allocateBytes(sizeBytes);
+    if (storeChecks.areOn) spoilNew(block);
+    return block;
+  } catch (cause) {
+    throw isAllocationFailure(cause)
+      ? new BlockRefused(`allocation failed for ${sizeBytes} bytes`, { cause })
+      : cause;
+  }
+}
+
+/** Gives a block back. Nobody may use it afterwards. An empty buffer is ignored. */
+export function freeBlock(block: Buffer): void {
+  const { length } = block;
+  if (length === 0) return;
+  if (isPostponing) return void postponedBlocks.push(block);
+  if (storeChecks.areOn) spoilFreed(block);
+  if (length > LARGEST_CLASS_BYTES) blockCounts.garbageBytes += length;
+  else if (length > LARGEST_KEPT_BYTES || storeChecks.areOn) regions?.free(block);
+  else if (regions?.isLeaving(block) === true) regions.free(block);
+  else {
+    if (keptBytes + length > MOST_KEPT_BYTES) dropKeptBlocks();
+    kept[classOf(length)].push(block);
+    keptBytes += length;
+  }
+}
+
+/** Frees a value. The blocks of a very large one only wait for {@link freePostponedBlocks}, so that no client waits for them. */
+export function freeValue(value: { readonly sizeBytes: number; free(): void }): void {
+  isPostponing = regions !== null && value.sizeBytes > MOST_FREED_BYTES;
+  value.free();
+  isPostponing = false;
+}
+
+/** Returns false if there was no such block. */
+export function freePostponedBlocks(count: number): boolean {
+  const blocks = postponedBlocks.splice(-count);
+  for (const block of blocks) freeBlock(block);
+  return blocks.length > 0;
+}
+
+/** As {@link freeBlock}, for a block that a frozen value may still read. */
+export function freeSharedBlock(block: Buffer): void {
+  if (frozenValues === 0) freeBlock(block);
+  else if (regions !== null || storeChecks.areOn) sharedBlocks.push(block);
+}
+
+export function hasFrozenValues(): boolean {
+  return frozenValues > 0;
+}
+
+/** Shared blocks stay until {@link endFrozen} is called for this value, or until it is garbage. */
+export function beginFrozen(value: object): void {
+  frozenValues++;
+  forgottenValues.register(value, null, value);
+}
+
+export function endFrozen(value: object | null): void {
+  if (value !== null && !forgottenValues.unregister(value)) return;
+  if (--frozenValues === 0) for (const block of sharedBlocks.splice(0)) freeBlock(block);
+}
+
+/** The block to use from now on: a copy, if this one should leave its place. Frozen values can still read the old one. */
+export function relocateBlock(block: Buffer): Buffer {
+  const { length } = block;
+  if (regions === null || length === 0 || length > LARGEST_CLASS_BYTES || !regions.isLeaving(block))
+    return block;
+  if (blockCounts.movableBytes <= 0) {
+    blockCounts.movableBytes = -1;
+    return block;
+  }
+  const copy = regions.includes(block) ? regions.allocateInHole(length) : regions.allocate(length);
+  const moved = copy ?? (frozenValues === 0 ? regions.slide(block) : null);
+  if (moved === null) return block;
+  blockCounts.movableBytes = Math.max(0, blockCounts.movableBytes - length - MOVE_COST_BYTES);
+  moved.set(block);
+  if (copy !== null) freeSharedBlock(block);
+  return moved;
+}
+
+/** Must be called before regions are retired or drained. */
+export function dropKeptBlocks(): void {
+  for (const blocks of kept)
+    for (let block = blocks.pop(); block !== undefined; block = blocks.pop()) regions?.free(block);
+  keptBytes = 0;
+}
+
+/** A block as words of 32 bits. */
+export function wordsOf(block: Buffer): Int32Array {
+  return new Int32Array(block.buffer, block.byteOffset, block.length >>> 2);
+}

@@ -1,0 +1,34 @@
+/**
+ * Makes a wrong use of the byte store fail at once, for tests and the simulator. Freed memory is filled with a pattern, so data that are
+ * read from it are never right. A freed block or record throws when it is used or freed again.
+ */
+import { revokeView, viewOf } from '../../../base/resp/byte-ranges.js';
+
+export const FREED_BYTE = 0xdb;
+/** Larger new blocks keep their content, because most of their pages are never used. */
+const LARGEST_FILLED_BYTES = 128 * 1024;
+
+/** Tables that are made while this is set have checked records. */
+export const storeChecks = { areOn: false };
+
+export class StaleHandle extends Error {
+  override readonly name = 'StaleHandle';
+}
+
+const FREED_VIEW = new Proxy(new DataView(new ArrayBuffer(0)), {
+  get() {
+    throw new StaleHandle('a block is used after it was freed');
+  },
+});
+
+/** The content of a new block is undefined, so no owner may rely on zeros. */
+export function spoilNew(block: Buffer): void {
+  if (block.length <= LARGEST_FILLED_BYTES) block.fill(FREED_BYTE);
+}
+
+/** The Buffer object must not serve as a block again. */
+export function spoilFreed(block: Buffer): void {
+  if (viewOf(block) === FREED_VIEW) throw new StaleHandle('a block is freed twice');
+  block.fill(FREED_BYTE);
+  revokeView(block, FREED_VIEW);
+}

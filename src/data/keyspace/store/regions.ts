@@ -1,0 +1,291 @@
+/**
+ * Cuts blocks from large buffers, and joins the holes that freed blocks leave, so that memory of one size serves any other.
+ * When the holes are too small for the blocks that are wanted, the sparsest windows are drained: they serve no blocks for a
+ * while, and the owners move theirs into other holes.
+ *
+ * Node has no call that gives memory back to the system. The C library does so by itself only for a buffer of more than
+ * 32 MiB, when the garbage collector has freed it. So a region has at least that size; its pages take no memory before they
+ * are written to. A sparse region is retired: it serves no more blocks, its owners move theirs, and the collector frees it.
+ */
+import { isAllocationFailure } from '../../../base/platform/is-error.js';
+import { withView } from '../../../base/resp/byte-ranges.js';
+import { classOf, classOfHole, CLASS_COUNT } from './block-sizes.js';
+
+const SMALLEST_REGION_BYTES = 33 * 1024 * 1024;
+const LARGEST_REGION_BYTES = 1024 * 1024 * 1024;
+/** A new region has this share of all regions, because V8 collects garbage whenever it has been given 64 MiB more. */
+const GROWTH = 1 / 16;
+/** For the same reason a load gets regions in advance: as many bytes as it has, and at least so many. */
+const LEAST_ADVANCE_BYTES = 256 * 1024 * 1024;
+const SMALLEST_WINDOW_BYTES = 4 * 1024 * 1024;
+/** Draining takes a while. So for blocks from this size on it begins while the holes still have room for a few. */
+const FORESEEN_BYTES = 128 * 1024;
+const FORESEEN_BLOCKS = 4;
+/** The position of a hole that is in no list, because its window is being drained. */
+const PARKED = -1;
+
+class Region {
+  usedBytes = 0;
+  /** Nothing from here on was ever used. */
+  touchedBytes = 0;
+  readonly blocks = new Map<number, Extent>();
+  readonly holesByStart = new Map<number, Extent>();
+  readonly holesByEnd = new Map<number, Extent>();
+  readonly drainedWindows = new Set<number>();
+
+  /** @param buffer null when the region is retired */
+  constructor(public buffer: ArrayBuffer | null) {}
+}
+
+interface Extent {
+  readonly region: Region;
+  readonly start: number;
+  readonly sizeBytes: number;
+  /** The position of a hole in its list. */
+  position: number;
+}
+
+export class Regions {
+  /** The bytes of all blocks, and those that the process has taken for them. Retired regions do not count. */
+  usedBytes = 0;
+  touchedBytes = 0;
+  /** The size of the last block for which the holes had too little room. The reader sets it to 0. */
+  unfittingBytes = 0;
+  private isDraining = false;
+  private hasRetired = false;
+  private wantedBytes = FORESEEN_BYTES;
+  private windowBytes = SMALLEST_WINDOW_BYTES;
+  private readonly regions = new Map<ArrayBufferLike, Region>();
+  private newest: Region | null = null;
+  /** During a load: the buffers for the next regions, and the bytes that may still be made in advance. */
+  private spareBuffers: ArrayBuffer[] = [];
+  private expectedBytes = 0;
+  /** By class: the holes that have room for a block of it. */
+  private readonly holes: Extent[][] = Array.from({ length: CLASS_COUNT }, () => []);
+  /** Frees the blocks that nobody gave back. */
+  private readonly abandoned = new FinalizationRegistry<Extent>((extent) => {
+    if (extent.region.blocks.get(extent.start) === extent) this.release(extent);
+  });
+
+  /** @param sizeBytes the size of a class */
+  allocate(sizeBytes: number): Buffer {
+    if (sizeBytes >= FORESEEN_BYTES && !this.hasRoom(sizeBytes, FORESEEN_BLOCKS))
+      this.unfittingBytes = sizeBytes;
+    return this.blockOf(this.takeHole(sizeBytes) ?? this.takeUntouched(sizeBytes));
+  }
+
+  /** Announces about how much a load will take; 0 at its end. */
+  expectGrowth(sizeBytes: number): void {
+    this.expectedBytes = sizeBytes;
+    this.spareBuffers = [];
+  }
+
+  /** A block in one of the holes that are too small for the blocks that are wanted; null if none has room. */
+  allocateInHole(sizeBytes: number): Buffer | null {
+    const extent = this.takeHole(sizeBytes, classOf(this.wantedBytes));
+    return extent === null ? null : this.blockOf(extent);
+  }
+
+  /** Frees a block, and gives one at the start of the hole before it, so that this hole joins the next. Null without such a hole. */
+  slide(block: Buffer): Buffer | null {
+    const region = this.regions.get(block.buffer) as Region;
+    const start = region.holesByEnd.get(block.byteOffset)?.start;
+    if (start === undefined) return null;
+    this.free(block);
+    return this.blockOf(this.cut(region.holesByStart.get(start) as Extent, block.length));
+  }
+
+  /** Whether a block should move: it lies in a retired region or in a window that is being drained. */
+  isLeaving(block: Buffer): boolean {
+    if (!this.isDraining && !this.hasRetired) return false;
+    const region = this.regions.get(block.buffer);
+    return region === undefined || this.isDrained(region, block.byteOffset, block.length);
+  }
+
+  /** False for a block of a retired region. */
+  includes(block: Buffer): boolean {
+    return this.regions.has(block.buffer);
+  }
+
+  free(block: Buffer): void {
+    const region = this.regions.get(block.buffer);
+    if (region === undefined) return;
+    const extent = region.blocks.get(block.byteOffset);
+    if (extent?.sizeBytes !== block.length) throw new Error('regions: the block is not in use');
+    this.release(extent);
+  }
+
+  /**
+   * Retires the sparsest regions, until at most `allowedBytes` lie in holes or about `movedBytes` have to move.
+   * @returns whether there was one
+   */
+  retire(allowedBytes: number, movedBytes: number): boolean {
+    const share = ({ usedBytes, touchedBytes }: Region): number => usedBytes / touchedBytes;
+    const before = this.regions.size;
+    let leftBytes = movedBytes;
+    for (const region of [...this.regions.values()].sort((a, b) => share(a) - share(b))) {
+      if (this.touchedBytes - this.usedBytes <= allowedBytes || leftBytes <= 0) break;
+      leftBytes -= region.usedBytes;
+      for (const hole of region.holesByStart.values()) this.removeHole(hole);
+      region.blocks.clear();
+      this.usedBytes -= region.usedBytes;
+      this.touchedBytes -= region.touchedBytes;
+      this.regions.delete(region.buffer as ArrayBuffer);
+      region.buffer = null;
+      this.hasRetired = true;
+    }
+    return this.regions.size < before;
+  }
+
+  /** Begins to drain windows that have room for blocks of a size. The holes of the others must take their blocks. */
+  beginDraining(sizeBytes: number): void {
+    this.isDraining = true;
+    this.wantedBytes = sizeBytes;
+    let smallHoleBytes = 0;
+    const windowBytes = (this.windowBytes = Math.max(SMALLEST_WINDOW_BYTES, 4 * sizeBytes));
+    const windows: { region: Region; number: number; holeBytes: number }[] = [];
+    for (const region of this.regions.values()) {
+      const first = windows.length;
+      for (let number = 0; number * windowBytes < region.touchedBytes; number++)
+        windows.push({ region, number, holeBytes: 0 });
+      for (const hole of region.holesByStart.values()) {
+        if (hole.sizeBytes >= sizeBytes) continue;
+        windows[first + Math.floor(hole.start / windowBytes)].holeBytes += hole.sizeBytes;
+        smallHoleBytes += hole.sizeBytes;
+      }
+    }
+    windows.sort((a, b) => b.holeBytes - a.holeBytes);
+    const count = Math.max(1, Math.floor(smallHoleBytes / windowBytes));
+    for (const { region, number } of windows.slice(0, count)) region.drainedWindows.add(number);
+    for (const region of this.regions.values()) this.listHolesAgain(region, region.drainedWindows.size > 0);
+  }
+
+  /** Returns whether the holes have room for the wanted blocks now. */
+  endDraining(): boolean {
+    for (const region of this.regions.values()) {
+      const wasDrained = region.drainedWindows.size > 0;
+      region.drainedWindows.clear();
+      this.listHolesAgain(region, wasDrained);
+    }
+    this.isDraining = false;
+    this.unfittingBytes = 0;
+    return this.hasRoom(this.wantedBytes, 1);
+  }
+
+  private listHolesAgain(region: Region, hasChanged: boolean): void {
+    for (const hole of hasChanged ? [...region.holesByStart.values()] : []) {
+      if ((hole.position === PARKED) === this.isParked(region, hole.start, hole.sizeBytes)) continue;
+      this.removeHole(hole);
+      this.addHole(region, hole.start, hole.start + hole.sizeBytes);
+    }
+  }
+
+  /** A hole that has the wanted size is what draining is for, so it serves blocks at once. */
+  private isParked(region: Region, start: number, sizeBytes: number): boolean {
+    return sizeBytes < this.wantedBytes && this.isDrained(region, start, sizeBytes);
+  }
+
+  private isDrained({ drainedWindows }: Region, start: number, sizeBytes: number): boolean {
+    const { windowBytes } = this;
+    if (drainedWindows.size === 0) return false;
+    return (
+      drainedWindows.has(Math.floor(start / windowBytes)) ||
+      drainedWindows.has(Math.floor((start + sizeBytes - 1) / windowBytes))
+    );
+  }
+
+  private blockOf(extent: Extent): Buffer {
+    const { region, start, sizeBytes } = extent;
+    region.blocks.set(start, extent);
+    region.usedBytes += sizeBytes;
+    this.usedBytes += sizeBytes;
+    const block = withView(Buffer.from(region.buffer as ArrayBuffer, start, sizeBytes));
+    this.abandoned.register(block, extent);
+    return block;
+  }
+
+  private hasRoom(sizeBytes: number, blocks: number): boolean {
+    let missing = blocks;
+    for (let sizeClass = classOf(sizeBytes); sizeClass < CLASS_COUNT; sizeClass++) {
+      for (const hole of this.holes[sizeClass])
+        if ((missing -= Math.floor(hole.sizeBytes / sizeBytes)) <= 0) return true;
+    }
+    return false;
+  }
+
+  private takeHole(sizeBytes: number, endClass = CLASS_COUNT): Extent | null {
+    for (let sizeClass = classOf(sizeBytes); sizeClass < endClass; sizeClass++) {
+      const hole = this.holes[sizeClass].at(-1);
+      if (hole !== undefined) return this.cut(hole, sizeBytes);
+    }
+    return null;
+  }
+
+  private cut(hole: Extent, sizeBytes: number): Extent {
+    const { region, start } = hole;
+    this.removeHole(hole);
+    if (hole.sizeBytes > sizeBytes) this.addHole(region, start + sizeBytes, start + hole.sizeBytes);
+    return { region, start, sizeBytes, position: 0 };
+  }
+
+  private takeUntouched(sizeBytes: number): Extent {
+    this.unfittingBytes = sizeBytes;
+    let region = this.newest;
+    if (region === null || region.touchedBytes + sizeBytes > (region.buffer?.byteLength ?? 0)) {
+      const buffer = this.spareBuffers.pop() ?? this.newBuffer();
+      this.newest = region = new Region(buffer);
+      this.regions.set(buffer, region);
+    }
+    const start = region.touchedBytes;
+    region.touchedBytes += sizeBytes;
+    this.touchedBytes += sizeBytes;
+    return { region, start, sizeBytes, position: 0 };
+  }
+
+  private newBuffer(): ArrayBuffer {
+    const grownBytes = Math.min(Math.floor(this.touchedBytes * GROWTH), LARGEST_REGION_BYTES);
+    const sizeBytes = Math.max(SMALLEST_REGION_BYTES, grownBytes);
+    const { buffer } = Buffer.allocUnsafeSlow(sizeBytes);
+    const advanceBytes = this.regions.size === 0 ? 0 : Math.max(LEAST_ADVANCE_BYTES, this.touchedBytes);
+    this.expectedBytes -= sizeBytes;
+    try {
+      for (let bytes = 0; bytes < advanceBytes && this.expectedBytes > 0; bytes += sizeBytes) {
+        this.spareBuffers.push(Buffer.allocUnsafeSlow(sizeBytes).buffer);
+        this.expectedBytes -= sizeBytes;
+      }
+    } catch (error) {
+      if (!isAllocationFailure(error)) throw error;
+      // The process is near a limit, so the heap may need that memory.
+      this.expectGrowth(0);
+    }
+    return buffer;
+  }
+
+  private release({ region, start, sizeBytes }: Extent): void {
+    region.blocks.delete(start);
+    region.usedBytes -= sizeBytes;
+    this.usedBytes -= sizeBytes;
+    const before = region.holesByEnd.get(start);
+    const after = region.holesByStart.get(start + sizeBytes);
+    if (before !== undefined) this.removeHole(before);
+    if (after !== undefined) this.removeHole(after);
+    this.addHole(region, before?.start ?? start, start + sizeBytes + (after?.sizeBytes ?? 0));
+  }
+
+  private addHole(region: Region, start: number, end: number): void {
+    const list = this.holes[classOfHole(end - start)];
+    const hole = { region, start, sizeBytes: end - start, position: list.length };
+    if (this.isParked(region, start, end - start)) hole.position = PARKED;
+    else list.push(hole);
+    region.holesByStart.set(start, hole);
+    region.holesByEnd.set(end, hole);
+  }
+
+  private removeHole(hole: Extent): void {
+    const list = this.holes[classOfHole(hole.sizeBytes)];
+    const last = hole.position === PARKED ? hole : (list.pop() as Extent);
+    if (last !== hole) list[(last.position = hole.position)] = last;
+    hole.region.holesByStart.delete(hole.start);
+    hole.region.holesByEnd.delete(hole.start + hole.sizeBytes);
+  }
+}

@@ -1,0 +1,248 @@
+/**
+ * A value as bytes, whatever its type. It has one of two forms: a range of bytes with a count of elements (a string or a
+ * packed collection), or a {@link LargeValue}. Only the handle of its type (value-types/) knows what the bytes mean.
+ */
+import { copyBytes, NO_BYTES } from '../../base/resp/byte-ranges.js';
+import type { EncodingLimits } from './encoding-limits.js';
+import { beginFrozen, endFrozen, freeValue } from './store/blocks.js';
+import type { LargeValue } from './store/large-value.js';
+import { LongBytes } from './store/long-bytes.js';
+import { LONGEST_INLINE_BYTES } from './store/records.js';
+
+export const enum TypeCode {
+  /** The key does not exist. */
+  None,
+  String,
+  List,
+  Set,
+  SortedSet,
+  Hash,
+  Stream,
+}
+
+/** The bit of a variant that says that the value has an extension of the RDB format. A table lists the keys of such values. */
+export const HAS_EXTENSION = 4;
+
+export abstract class Value {
+  type = TypeCode.None;
+  /** {@link HAS_EXTENSION}, and two bits that the type defines, for example for its encoding. */
+  variant = 0;
+  /** The bytes and their count of elements. Each change may move them, so read these fields again after it. */
+  bytes = NO_BYTES;
+  start = 0;
+  length = 0;
+  count = 0;
+  /** The large form. The value then has no bytes. */
+  large: LargeValue | null = null;
+  /** The handles of this object by type, made at their first use. */
+  handles: unknown[] | null = null;
+  /** The owner of the bytes, unless they lie in a record. */
+  protected long: LongBytes | null = null;
+
+  constructor(readonly limits: EncodingLimits) {}
+
+  get end(): number {
+    return this.start + this.length;
+  }
+
+  /** The number of elements of a collection, in either form. */
+  get size(): number {
+    return this.large === null ? this.count : this.large.size;
+  }
+
+  /** The memory of the value alone. */
+  get sizeBytes(): number {
+    return this.outside?.sizeBytes ?? this.length;
+  }
+
+  /** A collection without elements, which no key may hold. Strings and streams may be empty. */
+  get isEmptied(): boolean {
+    return this.type !== TypeCode.String && this.type !== TypeCode.Stream && this.size === 0;
+  }
+
+  /**
+   * Replaces some bytes by room for others, which the caller writes.
+   * @param at the distance from {@link start}
+   * @param addedElements the change of {@link count}
+   * @returns the position of the room in {@link bytes}
+   */
+  splice(at: number, removedBytes: number, insertedBytes: number, addedElements: number): number {
+    const oldLength = this.length;
+    const length = oldLength + insertedBytes - removedBytes;
+    const tail = at + removedBytes;
+    this.count += addedElements;
+    if (length >= oldLength) this.resize(length, oldLength);
+    if (length !== oldLength && tail < oldLength) {
+      const { start } = this;
+      this.bytes.copyWithin(start + at + insertedBytes, start + tail, start + oldLength);
+    }
+    if (length < oldLength) this.resize(length, length);
+    return this.start + at;
+  }
+
+  /** The memory that growth to a length takes. While long bytes move, both places count. */
+  bytesToResize(length: number): number {
+    const { long } = this;
+    return long === null || long.keepsBlock(length, this.length) ? length - this.length : length;
+  }
+
+  /** Gives the bytes another length, and stores {@link count} and {@link variant}. The first `keptBytes` stay. */
+  abstract resize(length: number, keptBytes: number): void;
+
+  /** Replaces the bytes, or the large form so far, which is freed. */
+  abstract setLarge(large: LargeValue): void;
+
+  setVariant(variant: number): void {
+    this.variant = variant;
+  }
+
+  /** Parts of the value with an expire time up to this one have expired. Those of a value without a key never have. */
+  get expiredUpToMs(): number {
+    return -1;
+  }
+
+  /** Tells active expiry the earliest expire time of the value's parts. The value has HAS_EXTENSION, or gets it next. */
+  scheduleExpiry(_atMs: number): void {
+    // Active expiry looks at a value as soon as a key takes it.
+  }
+
+  /** Replaces the whole value by room for bytes, which the caller writes. This also ends the large form. */
+  reset(type: TypeCode, variant: number, length: number, count: number): void {
+    if (this.large !== null) freeValue(this.giveUpOutside());
+    this.type = type;
+    this.variant = variant;
+    this.count = count;
+    this.resize(length, 0);
+  }
+
+  /**
+   * Gives an empty value these bytes.
+   * @param _mayBorrow the bytes stay unchanged until the value has been taken or dropped
+   */
+  fill(source: Buffer, start: number, length: number, count: number, _mayBorrow: boolean): void {
+    this.count = count;
+    this.resize(length, 0);
+    copyBytes(source, start, this.bytes, this.start, length);
+  }
+
+  /** Replaces the value by another one, which loses its content. Long and large values are not copied. */
+  take(source: Value): void {
+    const { type, variant, length, count } = source;
+    if (source.large === null && length <= LONGEST_INLINE_BYTES) {
+      this.reset(type, variant, length, count);
+      copyBytes(source.bytes, source.start, this.bytes, this.start, length);
+      if (source.long !== null) source.giveUpOutside().free();
+      return;
+    }
+    this.type = type;
+    this.variant = variant;
+    this.setLarge(source.giveUpOutside());
+  }
+
+  /** An independent value with the same content. */
+  copy(): DetachedValue {
+    return this.copyTo(new DetachedValue(this.type, this.limits), this.outside?.copy());
+  }
+
+  /** The present content for the type's `encode`; see {@link LargeValue.freeze}. The caller frees it afterwards. */
+  freeze(): DetachedValue {
+    const { outside } = this;
+    if (outside === null) return this.copy();
+    return this.copyTo(new FrozenValue(this.type, this.limits), outside.freeze());
+  }
+
+  /** The part that does not lie in a record. */
+  protected get outside(): LargeValue | null {
+    return this.large ?? this.long;
+  }
+
+  /** Leaves the part outside, which must exist, to the caller. The value is empty afterwards. */
+  protected giveUpOutside(): LargeValue {
+    const outside = this.outside as LargeValue;
+    this.showOutside(null);
+    return outside;
+  }
+
+  /** Sets the fields for a value that does not lie in a record. */
+  protected showOutside(outside: LargeValue | null): void {
+    const long = outside instanceof LongBytes ? outside : null;
+    this.long = long;
+    this.large = long === null ? outside : null;
+    this.bytes = long === null ? NO_BYTES : long.block;
+    this.start = 0;
+    this.length = long === null ? 0 : long.length;
+    this.count = long === null ? 0 : long.count;
+  }
+
+  /** {@link resize} for bytes in a block of their own. */
+  protected resizeLong(long: LongBytes, length: number, keptBytes: number): void {
+    long.resize(length, keptBytes);
+    long.count = this.count;
+    this.showOutside(long);
+  }
+
+  protected copyTo(detached: DetachedValue, outside: LargeValue | undefined): DetachedValue {
+    detached.variant = this.variant;
+    if (outside !== undefined) detached.setLarge(outside);
+    else {
+      detached.splice(0, 0, this.length, this.count);
+      copyBytes(this.bytes, this.start, detached.bytes, 0, this.length);
+    }
+    return detached;
+  }
+}
+
+/** A value that belongs to no key: one that is being loaded or computed. A key can take it. */
+export class DetachedValue extends Value {
+  constructor(type: TypeCode, limits: EncodingLimits) {
+    super(limits);
+    this.type = type;
+  }
+
+  resize(length: number, keptBytes: number): void {
+    this.resizeLong(this.long ?? new LongBytes(), length, keptBytes);
+  }
+
+  setLarge(large: LargeValue): void {
+    this.outside?.free();
+    this.showOutside(large);
+  }
+
+  /** A key copies a short value when it takes it, so that needs no block of its own. */
+  override fill(source: Buffer, start: number, length: number, count: number, mayBorrow: boolean): void {
+    if (!mayBorrow || length > LONGEST_INLINE_BYTES) return super.fill(source, start, length, count, false);
+    this.bytes = source;
+    this.start = start;
+    this.length = length;
+    this.count = count;
+  }
+
+  /** As {@link LargeValue.freeze}, for a value that is a part of a large one. */
+  freezePart(): DetachedValue {
+    return this.copyTo(new DetachedValue(this.type, this.limits), this.outside?.freeze());
+  }
+
+  /** As {@link LargeValue.relocate}. */
+  relocate(): void {
+    this.outside?.relocate();
+    this.showOutside(this.outside);
+  }
+
+  /** Gives the memory back at once, if no key has taken the value. */
+  free(): void {
+    if (this.outside !== null) this.giveUpOutside().free();
+  }
+}
+
+/** A value that reads the blocks of another one. */
+class FrozenValue extends DetachedValue {
+  constructor(type: TypeCode, limits: EncodingLimits) {
+    super(type, limits);
+    beginFrozen(this);
+  }
+
+  override free(): void {
+    this.showOutside(null);
+    endFrozen(this);
+  }
+}

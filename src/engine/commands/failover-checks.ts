@@ -1,0 +1,88 @@
+/** The common parts of SENTINEL CKFAILOVER and CONFIG CKFAILOVER: the time limit, the check of a file, and the reply. */
+import { PASSED, type CheckResult, type Trial } from '../../failover/checks.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../../base/platform/temporary-paths.js';
+import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
+import { parseSafeInteger } from '../../base/resp/numbers.js';
+import type { Client } from '../server/clients/client.js';
+import type { Server } from '../server/server.js';
+
+const DEFAULT_LIMIT_MS = 1000;
+const LONGEST_LIMIT_MS = 60_000;
+/** A file that is mounted alone is replaced in place, although its directory takes no new file. */
+const CLOSED_DIRECTORY: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EROFS']);
+const BLOCK_BYTES = 4096;
+
+/**
+ * Runs all trials at once, and replies with one map for each. The client is blocked until then.
+ * @param rest the last arguments of the command: nothing, or the time limit in milliseconds
+ */
+export function answerWithChecks(client: Client, rest: readonly string[], trials: readonly Trial[]): void {
+  const { reply, server } = client;
+  const limitMs = rest.length === 0 ? DEFAULT_LIMIT_MS : parseSafeInteger(rest[0]);
+  if (rest.length > 1 || !(limitMs >= 1 && limitMs <= LONGEST_LIMIT_MS))
+    return reply.error(`ERR The timeout must be one number from 1 to ${LONGEST_LIMIT_MS}`);
+  if (!server.blocking.mayBlock(client)) return reply.error('ERR Command not allowed inside a transaction');
+  const results = new Map<Trial, CheckResult>();
+  const endings: ((() => void) | void)[] = [];
+  let state: 'beginning' | 'blocked' | 'over' = 'beginning';
+  const end = (): void => {
+    state = 'over';
+    for (const ending of endings) ending?.();
+  };
+  const answer = (): void => {
+    end();
+    reply.arrayHeader(trials.length);
+    for (const trial of trials) {
+      const { code, reason } = results.get(trial) ?? {
+        code: 'no-answer',
+        reason: `no answer in ${limitMs} ms`,
+      };
+      const fields = Object.entries({ subject: trial.subject, name: trial.name, code, reason });
+      reply.mapHeader(fields.length);
+      for (const word of fields.flat()) reply.bulk(word);
+    }
+  };
+  for (const trial of trials) {
+    const ending = trial.begin((result) => {
+      results.set(trial, result);
+      if (state !== 'blocked' || results.size < trials.length) return;
+      answer();
+      server.blocking.release(client);
+    });
+    endings.push(ending);
+  }
+  if (results.size === trials.length) return answer();
+  state = 'blocked';
+  server.blocking.block(client, limitMs, answer, end);
+}
+
+/** The files that a data server must save before it votes or changes its role. */
+export function stateFileTrials({ platform, config: { values } }: Server): Trial[] {
+  const names = [
+    ...(values['cluster-enabled'] ? [values['cluster-config-file']] : []),
+    ...(values['min-replicas-to-acknowledge'] > 0 ? [values['durable-group-file']] : []),
+  ];
+  return names.map((name) => fileTrial(platform, platform.disk.absolutePath(textFromBytes(name))));
+}
+
+/** Writes a temporary file beside a state file and removes it. The state file stays as it is, because an operator may be editing it. */
+export function fileTrial({ disk, processes, random }: Platform, path: string): Trial {
+  const begin = (done: (result: CheckResult) => void): void => {
+    const finish = (error: NodeJS.ErrnoException | null): void => {
+      const isSaved = error === null || (CLOSED_DIRECTORY.has(error.code ?? '') && disk.isWritableSync(path));
+      done(isSaved ? PASSED : { code: 'unwritable', reason: systemErrorText(error) });
+    };
+    const temporary = temporaryPath(replacementPrefix(path), processes.pid, random.hex(UNIQUE_DIGITS));
+    disk.open(temporary, 'create', (openError, file) => {
+      if (file === null) return finish(openError);
+      file.write(Buffer.alloc(BLOCK_BYTES), (writeError) =>
+        file.close((closeError) =>
+          disk.unlink(temporary, (unlinkError) => finish(writeError ?? closeError ?? unlinkError)),
+        ),
+      );
+    });
+  };
+  return { subject: 'file', name: bytesFromText(path), begin };
+}

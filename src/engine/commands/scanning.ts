@@ -1,0 +1,140 @@
+/** The options and the reply that SCAN, HSCAN, SSCAN and ZSCAN share. */
+import { parseUint64 } from '../../base/resp/numbers.js';
+import { prepareGlob, type Glob } from '../../base/resp/prepared-glob.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../server/clients/client.js';
+import { integerAt } from './arguments.js';
+import { SYNTAX_ERROR } from './error-texts.js';
+
+const DEFAULT_COUNT = 10;
+/** A marked cursor has at most the 14 digits that Lua prints of a number. */
+const MARK_UNIT = 2 ** 33;
+const MARK_COUNT = 11_000;
+
+export interface ScanOptions {
+  count: number;
+  /** Null when every name matches. */
+  pattern: Glob | null;
+  /** SCAN only: the type of the keys to return. */
+  type: string | null;
+  /** False after NOVALUES or NOSCORES. */
+  withValues: boolean;
+}
+
+/**
+ * A proxy hides a failover, after which a cursor means nothing. It marks the cursors that it sees, but not those inside a script. So the
+ * server marks these with its process, and a cursor with another mark starts the scan again. 0 for any other client.
+ */
+function cursorMarkOf({ caller, server }: Client): number {
+  if (caller === null || caller.proxiedAddress === null) return 0;
+  // The proxy takes a cursor from twice the unit on for a marked one, and so starts again if it gets this one outside a script.
+  return MARK_UNIT * (2 + (parseInt(server.runId.slice(0, 8), 16) % MARK_COUNT));
+}
+
+/** The cursor of a scan; NaN after an error. */
+export function cursorAt(client: Client, request: Request, index: number): number {
+  const plain = request.safeInteger(index);
+  const mark = plain >= MARK_UNIT ? cursorMarkOf(client) : 0;
+  if (mark > 0) return plain - (plain % MARK_UNIT) === mark ? plain - mark : 0;
+  if (plain >= 0) return plain;
+  const cursor = parseUint64(request.text(index).replace(/^\+?0*(?=[0-9])/, ''));
+  if (cursor !== null) return Number(cursor);
+  client.reply.error('ERR invalid cursor');
+  return NaN;
+}
+
+/**
+ * The options from argument `from` on; null after an error.
+ * @param own the option that only this command has
+ */
+export function scanOptions(
+  client: Client,
+  request: Request,
+  from: number,
+  own: 'type' | 'novalues' | 'noscores' | null,
+): ScanOptions | null {
+  const options: ScanOptions = { count: DEFAULT_COUNT, pattern: null, type: null, withValues: true };
+  let patternAt = 0;
+  for (let i = from; i < request.count; i++) {
+    const hasValue = i + 1 < request.count;
+    if (hasValue && request.isWord(i, 'count')) {
+      options.count = integerAt(client, request, ++i);
+      if (Number.isNaN(options.count)) return null;
+      if (options.count >= 1) continue;
+    } else if (hasValue && request.isWord(i, 'match')) {
+      patternAt = ++i;
+      continue;
+    } else if (own !== null && request.isWord(i, own) && (hasValue || own !== 'type')) {
+      if (own === 'type') options.type = request.text(++i);
+      else options.withValues = false;
+      continue;
+    } else if (request.isWord(i, 'novalues')) {
+      client.reply.error('ERR NOVALUES option can only be used in HSCAN');
+      return null;
+    }
+    client.reply.error(SYNTAX_ERROR);
+    return null;
+  }
+  if (patternAt > 0 && !request.is(patternAt, '*')) options.pattern = prepareGlob(request.text(patternAt));
+  return options;
+}
+
+export function isMatch({ pattern }: ScanOptions, bytes: Buffer, start: number, end: number): boolean {
+  return pattern === null || pattern.matches(bytes, start, end);
+}
+
+/** Writes the beginning of a reply. The caller then writes `count` elements. */
+export function writeScanHead(client: Client, cursor: number, count: number): void {
+  const { reply } = client;
+  reply.arrayHeader(2);
+  reply.bulkInteger(cursor === 0 ? 0 : cursorMarkOf(client) + cursor);
+  reply.arrayHeader(count);
+}
+
+/** A collection whose elements have positions; see ByteDictionary for the guarantee of a scan. */
+export interface Scannable {
+  readonly value: { readonly size: number; readonly large: unknown };
+  /** Some elements have expired, so each one must be tested. */
+  readonly hasExpired?: boolean;
+  rewind(): unknown;
+  seek(position: number): void;
+}
+
+/**
+ * HSCAN, SSCAN and ZSCAN, from argument 3 on. A packed collection is returned whole.
+ * @param matches tests the current element
+ * @param write writes the current element, with its value unless the options say otherwise
+ */
+export function scanCollection<Handle extends Scannable>(
+  client: Client,
+  request: Request,
+  cursor: number,
+  handle: Handle,
+  own: 'novalues' | 'noscores' | null,
+  matches: (handle: Handle, options: ScanOptions) => boolean,
+  write: (client: Client, handle: Handle, withValues: boolean) => void,
+): void {
+  const { size, large } = handle.value;
+  if (size === 0) return writeScanHead(client, 0, 0);
+  const options = scanOptions(client, request, 3, own);
+  if (options === null) return;
+  const end = large === null || cursor === 0 || cursor > size ? size : cursor;
+  const start = large === null ? 0 : Math.max(0, end - options.count);
+  let found: number[] | null = null;
+  if (options.pattern !== null || handle.hasExpired === true) {
+    found = [];
+    handle.rewind();
+    for (let position = start; position < end; position++) {
+      handle.seek(position);
+      if (matches(handle, options)) found.push(position);
+    }
+  }
+  const count = found?.length ?? end - start;
+  const withValues = own !== null && options.withValues;
+  writeScanHead(client, start, withValues ? 2 * count : count);
+  handle.rewind();
+  for (let i = 0; i < count; i++) {
+    handle.seek(found === null ? start + i : found[i]);
+    write(client, handle, withValues);
+  }
+}

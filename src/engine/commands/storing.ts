@@ -1,0 +1,42 @@
+/** Puts the result of a STORE command at its key. */
+import { DELETED, type KeyEvent } from '../../data/keyspace/key-events.js';
+import type { Value } from '../../data/keyspace/value.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../server/clients/client.js';
+import { typeOf } from '../../data/value-types/index.js';
+
+/**
+ * Replaces the key in an argument by a collection, or deletes it if that is empty, and replies with the size.
+ * @param propagatesEffect not every replica can execute the command, so DEL and the additions are propagated
+ */
+export function storeResult(
+  client: Client,
+  request: Request,
+  index: number,
+  result: Value,
+  event: KeyEvent,
+  changes = 1,
+  propagatesEffect = false,
+): void {
+  const { size } = result;
+  const { dispatcher } = client.server;
+  const entry = client.database.at(request, index).forWrite();
+  const existed = entry.exists;
+  if (propagatesEffect) {
+    if (existed) dispatcher.propagateAs(client, 2)?.text('DEL').copy(request, index);
+    for (const words of typeOf(result).commands(entry.key, result)) {
+      const writer = dispatcher.propagateAs(client, words.length);
+      if (writer === null) break;
+      for (const word of words) writer.text(word);
+    }
+  }
+  if (size > 0) {
+    entry.replace(result);
+    if (existed) entry.ready();
+    entry.changed(event, changes);
+  } else if (existed) {
+    entry.remove();
+    entry.changed(DELETED);
+  }
+  client.reply.integer(size);
+}

@@ -1,0 +1,318 @@
+/**
+ * Sends the keys of one MIGRATE command: serialises them in slices, in the order of the arguments, and keeps a list of
+ * the keys for which the target's reply is pending.
+ *
+ * A key is held (see key-holds.ts) just before it is serialised. The caller releases the hold of each key that
+ * {@link KeySender.takeAnswered} returns.
+ */
+import type { Database } from '../../data/keyspace/database.js';
+import type { Entry } from '../../data/keyspace/entry.js';
+import { Deque } from '../../data/keyspace/store/deque.js';
+import type { DumpEncoder, DumpOptions } from '../persistence/rdb/dump-payload.js';
+import { DetachedValue, TypeCode } from '../../data/keyspace/value.js';
+import type { Dialect, Extension } from '../../data/rdb/dialect.js';
+import { extensionOf, needsSteps } from '../../data/value-types/index.js';
+import { encodeCommand } from '../../base/resp/command-writer.js';
+import type { KeyHold } from '../server/keys/key-holds.js';
+import type { Server } from '../server/server.js';
+import type { TargetCopies } from '../server/keys/target-copies.js';
+import type { AbandonedLink } from './abandoned-links.js';
+import { LargePayload } from './large-payload.js';
+import type { LinkCache } from './link-cache.js';
+import type { MigrateRequest } from './request.js';
+import { deletionOf, tailOf, type RestoreMessages } from './restore-messages.js';
+import type { TargetLink } from './target-link.js';
+
+/** Shared by all MIGRATE commands of a server. */
+export interface MigrationContext {
+  readonly server: Server;
+  readonly links: LinkCache;
+  readonly dumpOptions: () => DumpOptions;
+  /** For values that are serialised in one step. */
+  readonly dumps: DumpEncoder;
+  /** The shared batch of RESTORE commands. A sender that adds keys to it empties it in the same call. */
+  readonly messages: RestoreMessages;
+}
+
+/** The attempt to send a value that the classic format cannot hold. */
+export interface DialectAttempt {
+  readonly extension: Extension;
+  readonly dialect: Dialect;
+  /** The target has refused the other dialect for this key. */
+  readonly isSecond: boolean;
+}
+
+/** A key to send once more. */
+interface RepeatedKey {
+  readonly key: string;
+  readonly replaces: boolean;
+  /** The dialect to try after the target has refused the other one. */
+  readonly secondDialect?: Dialect;
+}
+
+/** A key that is held here and being sent to the target. */
+export class KeyInTransit {
+  sizeBytes = 0;
+
+  constructor(
+    readonly key: string,
+    /** RESTORE replaces the value that the target has under this name. */
+    readonly replaces: boolean,
+    /** Null: the key does not exist here, and is deleted at the target. */
+    readonly entry: Entry | null,
+    readonly hold: KeyHold,
+    /** Of a large value: the part of the payload that is already serialised. */
+    readonly payload: LargePayload | null,
+    readonly attempt: DialectAttempt | null = null,
+  ) {}
+}
+
+export class KeySender {
+  /** The dialect in which a value with an extension is sent first. */
+  dialect: Dialect = 'redis';
+  /** Taken at the start, because the slot may be closed before the transfer fails. All keys are in one slot. */
+  private readonly targetId: string | null;
+  private nextKey = 0;
+  /** Keys to send once more: the target may have an older value of them. */
+  private repeated: RepeatedKey[] = [];
+  /** Commands without a reply, in order: RESTORE for a key, or CLIENT KILL for an abandoned connection. */
+  private readonly unanswered = new Deque<KeyInTransit | AbandonedLink>();
+  private unansweredBytes = 0;
+  /** Abandoned connections for which CLIENT KILL was sent over the current connection. */
+  private killed = new Set<AbandonedLink>();
+  /** Serialised bytes that the connection has not accepted, because it is congested. */
+  private readonly outgoing = new Deque<Buffer>();
+  /** The large value that is being serialised. No other key is serialised meanwhile. */
+  private large: KeyInTransit | null = null;
+
+  /**
+   * @param keys each key once; the first one exists and has been counted as a hit
+   * @param onReleased called when a key that another MIGRATE holds is released
+   */
+  constructor(
+    private readonly context: MigrationContext,
+    private readonly request: MigrateRequest,
+    private readonly keys: readonly string[],
+    private readonly database: Database,
+    private readonly onReleased: () => void,
+  ) {
+    this.targetId = request.removesCopies ? null : (this.targetCopies?.targetIdOf(keys[0]) ?? null);
+  }
+
+  /** The target may have stored this key, which stays here. */
+  noteUnsettled(key: string): void {
+    this.targetCopies?.noteUnsettled(key, this.targetId);
+  }
+
+  /** Null outside cluster mode, and for MIGRATE with COPY. */
+  get targetCopies(): TargetCopies | null {
+    return this.request.copies ? null : this.context.server.targetCopies;
+  }
+
+  /** Every key has been serialised. */
+  get hasNoMoreKeys(): boolean {
+    return this.repeated.length === 0 && this.nextKey === this.keys.length;
+  }
+
+  /** The number of commands to which the target has not replied. */
+  get unansweredCount(): number {
+    return this.unanswered.length;
+  }
+
+  /** Some bytes have not been written to the connection yet. */
+  get isSending(): boolean {
+    return this.outgoing.length > 0 || this.large !== null;
+  }
+
+  /**
+   * Serialises a slice.
+   * @param mayBegin whether further keys may be held and sent
+   * @returns false when there is nothing more to serialise at the moment
+   */
+  serialiseSlice(mayBegin: boolean): boolean {
+    const { knobs } = this.context.server;
+    let bytes = 0;
+    for (let keys = 0; keys < knobs.migrationSliceKeys && bytes < knobs.migrationSliceBytes; keys++) {
+      if (this.large?.payload) {
+        bytes += this.serialiseMore(this.large, this.large.payload);
+        continue;
+      }
+      const added = mayBegin && this.unansweredBytes < knobs.migrationWindowBytes ? this.addNext() : null;
+      if (added === null) {
+        this.closeBatch();
+        return false;
+      }
+      bytes += added;
+    }
+    this.closeBatch();
+    return true;
+  }
+
+  /** Writes serialised bytes until the connection is congested. */
+  writeTo(link: TargetLink): void {
+    while (!link.isCongested) {
+      const piece = this.outgoing.popFront();
+      if (piece === undefined) return;
+      link.write(piece);
+    }
+  }
+
+  /** Takes the command that the next reply answers; undefined when there is none. */
+  takeAnswered(): KeyInTransit | AbandonedLink | undefined {
+    const answered = this.unanswered.popFront();
+    if (answered instanceof KeyInTransit) this.unansweredBytes -= answered.sizeBytes;
+    return answered;
+  }
+
+  /** Sends a key once more, because it has changed since it was serialised. The value at the target is replaced. */
+  sendChanged(key: string): void {
+    this.repeated.push({ key, replaces: true });
+  }
+
+  /** Sends a key whose payload the target has refused once more, in the other dialect. Returns false if none is left. */
+  tryOtherDialect({ key, replaces, attempt }: KeyInTransit): boolean {
+    // Only these values exist in both dialects.
+    if (attempt?.extension !== 'field-expiry' || attempt.isSecond) return false;
+    this.dialect = attempt.dialect === 'redis' ? 'valkey' : 'redis';
+    this.repeated.push({ key, replaces, secondDialect: this.dialect });
+    return true;
+  }
+
+  /** Prepares for a new connection: all unanswered keys are sent once more. */
+  restart(): void {
+    const unanswered = this.takeUnanswered();
+    while (this.outgoing.popFront() !== undefined);
+    this.unansweredBytes = 0;
+    this.killed = new Set();
+    for (const { hold } of unanswered) this.context.server.keyHolds.release(hold);
+    this.repeated = [...unanswered, ...this.repeated];
+  }
+
+  /** Releases the keys that are still held here. */
+  close(): void {
+    for (const { hold } of this.takeUnanswered()) this.context.server.keyHolds.release(hold);
+  }
+
+  private takeUnanswered(): KeyInTransit[] {
+    const keys: KeyInTransit[] = [];
+    for (let sent = this.unanswered.popFront(); sent !== undefined; sent = this.unanswered.popFront()) {
+      if (sent instanceof KeyInTransit) keys.push(sent);
+    }
+    for (const { key } of keys) this.noteUnsettled(key);
+    if (this.large !== null) keys.push(this.large);
+    this.large = null;
+    return keys;
+  }
+
+  /** Returns how many bytes the next key was serialised to; null when no key can be sent now. */
+  private addNext(): number | null {
+    const { server, messages, dumps } = this.context;
+    if (this.hasNoMoreKeys) return null;
+    const repeated = this.repeated.length > 0 ? this.repeated[0] : null;
+    const key = repeated === null ? this.keys[this.nextKey] : repeated.key;
+    const replaces = (repeated ?? this.request).replaces || this.targetCopies?.mayExist(key) === true;
+    // A key that expires while it is held counts as sent.
+    const entry = this.database.named(key).forPeek();
+    const hold = server.keyHolds.hold(this.database, key, this.onReleased);
+    if (hold === null) return null;
+    const isCounted = repeated !== null || this.nextKey === 0;
+    if (repeated === null) this.nextKey++;
+    else this.repeated.shift();
+    if (this.request.removesCopies) return this.addRemoval(key, hold);
+    if (!(isCounted ? entry : entry.forInspection()).exists) {
+      if (this.targetCopies?.isPinned(key) === true) return this.addDeletion(key, hold);
+      server.keyHolds.release(hold);
+      return 0;
+    }
+    this.closeAbandonedLinks();
+    const extension = extensionOf(entry);
+    const dialect = repeated?.secondDialect ?? this.dialect;
+    const attempt =
+      extension === null ? null : { extension, dialect, isSecond: repeated?.secondDialect !== undefined };
+    if (needsSteps(entry)) {
+      const payload = new LargePayload(entry, this.context.dumpOptions(), dialect);
+      this.large = new KeyInTransit(key, replaces, entry, hold, payload, attempt);
+      return 0;
+    }
+    const sent = new KeyInTransit(key, replaces, entry, hold, null, attempt);
+    const payloadBytes = dumps.prepare(entry, dialect);
+    this.noteSent(sent, messages.add(key, this.timeToLiveMs(entry), replaces, dumps, payloadBytes));
+    if (messages.isBatchFull) this.closeBatch();
+    return sent.sizeBytes;
+  }
+
+  /** A key that MIGRATE has moved meanwhile is no copy. */
+  private addRemoval(key: string, hold: KeyHold): number {
+    if (this.database.get(key) !== undefined || this.targetCopies?.isPinned(key) === true)
+      return this.addDeletion(key, hold);
+    this.context.server.keyHolds.release(hold);
+    return 0;
+  }
+
+  private addDeletion(key: string, hold: KeyHold): number {
+    const command = deletionOf(
+      key,
+      this.context.dumps.whole(new DetachedValue(TypeCode.String, this.database.keyspace.limits)),
+      this.request.removesCopies === true,
+    );
+    this.closeAbandonedLinks();
+    this.closeBatch();
+    this.outgoing.pushBack(command);
+    this.noteSent(new KeyInTransit(key, true, null, hold, null), command.length);
+    return command.length;
+  }
+
+  /**
+   * Sends CLIENT KILL for abandoned connections to the target. The target could otherwise read an older value of the
+   * key from one of them later.
+   */
+  private closeAbandonedLinks(): void {
+    const { host, port, removesCopies } = this.request;
+    const links = this.context.links.abandoned;
+    // MIGRATE may have known the target under another address.
+    for (const abandoned of removesCopies ? links.all : links.at(host, port)) {
+      if (this.killed.has(abandoned)) continue;
+      this.killed.add(abandoned);
+      this.closeBatch();
+      this.outgoing.pushBack(encodeCommand(abandoned.killCommand));
+      this.unanswered.pushBack(abandoned);
+    }
+  }
+
+  /** Serialises the next piece of a large value and returns its size. The whole value is sent after the last piece. */
+  private serialiseMore(sent: KeyInTransit, payload: LargePayload): number {
+    const pieceBytes = payload.serialiseNext();
+    if (pieceBytes > 0) return pieceBytes;
+    const { server, messages } = this.context;
+    const { key, replaces, hold } = sent;
+    this.large = null;
+    const entry = sent.entry === null ? null : this.database.named(key, sent.entry.table);
+    if (entry?.exists !== true || entry.isExpired) {
+      server.keyHolds.release(hold);
+      return 0;
+    }
+    messages.addHead(key, this.timeToLiveMs(entry), replaces, payload.sizeBytes);
+    this.closeBatch();
+    for (const piece of payload.pieces) this.outgoing.pushBack(piece);
+    this.outgoing.pushBack(tailOf(replaces));
+    this.noteSent(sent, payload.sizeBytes);
+    return 0;
+  }
+
+  private timeToLiveMs({ expiresAtMs }: Entry): number {
+    return expiresAtMs === null ? 0 : Math.max(1, expiresAtMs - this.context.server.keyspace.nowMs);
+  }
+
+  private noteSent(sent: KeyInTransit, sizeBytes: number): void {
+    sent.sizeBytes = sizeBytes;
+    this.unanswered.pushBack(sent);
+    this.unansweredBytes += sizeBytes;
+    // With COPY the key stays here, so writers need not wait for the target's reply.
+    if (this.request.copies) this.context.server.keyHolds.release(sent.hold);
+  }
+
+  private closeBatch(): void {
+    const { messages } = this.context;
+    if (messages.batchBytes > 0) this.outgoing.pushBack(messages.take());
+  }
+}

@@ -1,0 +1,532 @@
+/**
+ * The append-only log of a server: it is switched on and off, loaded at start, appended to and rewritten. This class
+ * composes the parts of this folder and keeps the log's figures for INFO.
+ *
+ * A write is handed to the log before the client gets its reply. While the first base of a log that was just switched
+ * on is being written, a restart does not load this log.
+ */
+import type { FileHandle } from '../../../base/platform/platform.js';
+import { systemErrorText } from '../../../base/platform/system-errors.js';
+import { BeforeRepliesRank } from '../../server/before-replies.js';
+import { GateRank, needsDisk, type Gate } from '../../server/dispatch/gates.js';
+import type { Server } from '../../server/server.js';
+import type { ShutdownOptions } from '../../server/shutdown.js';
+import type { Loading } from '../loading.js';
+import type { StreamPosition } from '../snapshot/snapshot-frame.js';
+import type { Snapshots } from '../snapshots.js';
+import type { TemporaryFiles } from '../temporary-files.js';
+import { AppendLog } from './append-log.js';
+import type { LogBacklog } from './log-backlog.js';
+import { LogDirectory } from './log-directory.js';
+import { LogLoad, type LogEnding, type LogLoadResult } from './log-load.js';
+import { openLogAtStart, readLogAtStart } from './log-opening.js';
+import { isEmptyManifest, ManifestError } from './manifest.js';
+import { namesPosition, needsConversion, type ReceivedSnapshot } from './received-base.js';
+import type { RewriteMode } from './rewrite.js';
+import { Rewrites, type RewrittenLog } from './rewrites.js';
+import { EMPTY_LOG, type LogEnd } from './position-marks.js';
+
+/** `starting`: the log was switched on, and its first base is not complete. */
+type State = 'off' | 'starting' | 'on';
+
+const EDITED =
+  'The append-only log was changed by another program. Its position in the replication stream is not used, so a full ' +
+  'synchronisation follows.';
+
+export class Aof implements RewrittenLog {
+  /** Called when more of the log is durable (WAITAOF waits for that). */
+  readonly durableListeners: (() => void)[] = [];
+  /** Called when a log that takes commands opens, and when it closes. */
+  readonly openListeners: (() => void)[] = [];
+  readonly rewrites: Rewrites;
+  readonly directory: LogDirectory;
+  /** Set by replication. */
+  backlog: LogBacklog | null = null;
+  baseBytes = 0;
+  /** The server has started without a log on its disk. */
+  isNew = false;
+  /** The last position that the log named at the start. The dataset may have further writes. Null for an edited log. */
+  lastLoadedPosition: StreamPosition | null = null;
+  /** The dataset got commands from after that position. */
+  isLoadedAhead = false;
+  /** Null if no log was loaded at the start. */
+  loadedEnding: LogEnding | null = null;
+  private state: State = 'off';
+  private log: AppendLog | null = null;
+  /** Size in bytes of the files that are no longer appended to. */
+  private otherBytes = 0;
+  private problem: string | null = null;
+  private flushDelayMs = 0;
+  /** A write has stopped half-way, and only the next base has its effect. */
+  private lacksChanges = false;
+  private readonly misconfigured: Gate = {
+    rank: GateRank.Misconfiguration,
+    refusal: (_client, command, _request, writes) =>
+      this.problem !== null && needsDisk(command, writes)
+        ? `MISCONF Errors writing to the AOF file: ${this.problem}`
+        : null,
+  };
+
+  /** With `appendfsync always` the reply to PING waits by itself, but not during the last fsync of a shutdown. */
+  private readonly stalled: Gate = {
+    rank: GateRank.StalledLog,
+    refusal: (_client, command) =>
+      command.name === 'ping' ? 'MISCONF An fsync of the AOF file does not end' : null,
+  };
+
+  constructor(
+    private readonly server: Server,
+    private readonly snapshots: Snapshots,
+    private readonly loading: Loading,
+    temporaries: TemporaryFiles,
+  ) {
+    const { config, platform } = server;
+    this.directory = new LogDirectory(config, platform.disk, temporaries);
+    this.rewrites = new Rewrites(server, snapshots, this.directory, this);
+    if (config.values.appendonly) server.persistenceStatus.aofEnabled = true;
+    server.beforeReplies.add(BeforeRepliesRank.AppendOnlyLog, () => this.log?.beforeReplies());
+    server.cronTasks.push(() => this.cron());
+    server.logStall.listeners.push(() => {
+      if (server.logStall.isStalled && !server.heldReplies.awaitsLog) server.gates.add(this.stalled);
+      else server.gates.remove(this.stalled);
+    });
+    server.divergenceListeners.push(() => {
+      this.lacksChanges = true;
+      if (this.isEnabled) this.rewrites.schedule();
+    });
+    server.shutdown.addParticipant({ finish: (options, done) => this.finish(options, done) });
+    server.closeListeners.push(() => void this.turnOff());
+    config.follow(['appendfsync'], () => {
+      if (this.syncsEveryWrite) this.log?.awaitEarlierWrites();
+    });
+    config.applyWith(['appendonly'], (_names, done) => {
+      if (config.values.appendonly) done(this.turnOn() ? null : 'Unable to turn on AOF. Check server logs.');
+      else done(this.turnOff());
+    });
+    config.applyWith(
+      ['aof-disable-auto-gc'],
+      (_names, done) => this.directory.deleteHistory(() => done(null)),
+      {
+        takesTime: true,
+      },
+    );
+  }
+
+  get isEnabled(): boolean {
+    return this.state !== 'off';
+  }
+
+  /** A restart would load this log. */
+  get isComplete(): boolean {
+    return this.state === 'on';
+  }
+
+  /** Whether there is an open log that takes commands. */
+  get isOpen(): boolean {
+    return this.log !== null;
+  }
+
+  /** Bytes of the log that have not been written to the operating system yet. */
+  get bufferedBytes(): number {
+    return this.log?.bufferedBytes ?? 0;
+  }
+
+  /** Whether the log is on disk up to a position, and a restart would load this log. */
+  hasSynced(position: number): boolean {
+    return this.state === 'on' && this.log?.hasSynced(position) === true;
+  }
+
+  /**
+   * The replication offset up to which the log is on disk. Null without a log, 0 while its first base is not complete.
+   */
+  get syncedOffset(): number | null {
+    if (this.state === 'off' || this.log === null) return null;
+    return this.state === 'on' ? this.log.syncedOffset : 0;
+  }
+
+  /** The replication offset up to which a restart without a reboot would load the log; 0 if that is not certain. */
+  get writtenOffset(): number {
+    return this.state === 'on' && this.log?.hasFailedToSync === false ? this.log.handedOverOffset : 0;
+  }
+
+  /** A restart without a reboot would load each write after its turn. */
+  get isSound(): boolean {
+    return this.state === 'on' && this.problem === null && this.log?.hasFailedToSync === false;
+  }
+
+  /** A load of the log would give the present dataset. */
+  get hasDataset(): boolean {
+    return this.isSound && !this.lacksChanges;
+  }
+
+  /** A start after a power failure would load at least this position; null if that is not certain. */
+  get syncedMark(): StreamPosition | null {
+    return this.isSound ? (this.log?.syncedMark ?? null) : null;
+  }
+
+  /** The folder of the files. */
+  get path(): string {
+    return this.directory.path;
+  }
+
+  /** Writes the position in the stream at the end of this turn, even if no command is logged. */
+  requestMark(): void {
+    this.log?.requestMark();
+  }
+
+  /** Notes the position in the stream now, because it is about to become unknown. */
+  mark(): void {
+    this.log?.mark();
+  }
+
+  get awaitsMark(): boolean {
+    return this.log?.isMarkRequested === true;
+  }
+
+  /** The position up to which the log is on disk; 0 without a log. */
+  get syncedPosition(): number {
+    return this.log?.syncedPosition ?? 0;
+  }
+
+  /** Whether the settings ask for an fsync after each write now. */
+  get syncsEveryWrite(): boolean {
+    const { appendonly, appendfsync } = this.server.config.values;
+    return appendonly && appendfsync === 'always' && !this.maySkipSync;
+  }
+
+  private get maySkipSync(): boolean {
+    const isSaving = this.snapshots.isRunning || this.rewrites.isRunning;
+    return isSaving && this.server.config.values['no-appendfsync-on-rewrite'];
+  }
+
+  /** DEBUG AOF-FLUSH-SLEEP */
+  set flushDelayMicroseconds(delay: number) {
+    this.flushDelayMs = delay / 1000;
+    if (this.log !== null) this.log.flushDelayMs = this.flushDelayMs;
+  }
+
+  /**
+   * Loads the log when the server starts, then opens it.
+   * @param done called with the text of the problem, which may have several lines, or with null and the position of the
+   * dataset in the replication stream (null if the log does not say it)
+   */
+  loadAtStart(done: (problem: string | null, position: StreamPosition | null) => void): void {
+    const startedAtMs = this.server.platform.clock.monotonicMs();
+    try {
+      readLogAtStart(this.server, this.directory);
+      this.isNew = isEmptyManifest(this.directory.manifest);
+    } catch (error) {
+      return done(error instanceof ManifestError ? error.report.join('\n') : systemErrorText(error), null);
+    }
+    this.load((result) => {
+      if (result.kind === 'failed') return done(result.problem, null);
+      const position = result.kind === 'loaded' ? result.position : null;
+      const end = result.kind === 'loaded' ? result.end : EMPTY_LOG;
+      if (result.kind === 'loaded') {
+        this.lastLoadedPosition = result.lastPosition;
+        this.isLoadedAhead = result.isAhead;
+        this.loadedEnding = result.ending;
+        if (result.edit !== null) this.server.log.warning(EDITED);
+        const seconds = (this.server.platform.clock.monotonicMs() - startedAtMs) / 1000;
+        this.server.log.notice(`DB loaded from append only file: ${seconds.toFixed(3)} seconds`);
+      }
+      // Clients wait until the log is open, because the log would miss their writes.
+      const { pause } = this.server;
+      pause.begin('opening the log', Infinity, false);
+      this.loading.end();
+      this.openAtStart(end, (problem) => {
+        pause.end('opening the log');
+        // Later marks cannot vouch for an earlier file, so each start would need a full synchronisation.
+        if (result.kind === 'loaded' && result.edit === 'earlier file') this.rewrites.schedule();
+        done(problem, position);
+      });
+    });
+  }
+
+  /** Empties the dataset and loads the log again: DEBUG LOADAOF. @param done called with the text of the problem, or null */
+  loadAgain(done: (problem: string | null) => void): void {
+    const { log, server } = this;
+    const load = (): void => {
+      try {
+        if (!this.rewrites.isRunning) this.directory.load();
+      } catch (error) {
+        return done(String(error));
+      }
+      for (const database of server.keyspace.databases) database.flush();
+      this.load((result) => {
+        this.loading.end();
+        done(result.kind === 'failed' ? result.problem : null);
+      });
+    };
+    if (log === null) load();
+    else log.flushAndSync((error) => (error === null ? load() : done(systemErrorText(error))));
+  }
+
+  /** Aborts the rewrite and schedules another one, because SAVE needs the keyspace at once. */
+  postponeRewrite(): void {
+    if (!this.rewrites.abort()) return;
+    if (this.state === 'starting') this.closeLog();
+    this.rewrites.schedule();
+  }
+
+  /** Calls back when the files have all commands, and no change of the manifest is under way. */
+  settle(done: (problem: string | null) => void): void {
+    const then = (error: Error | null): void =>
+      this.directory.update(
+        () => null,
+        () => done(error && systemErrorText(error)),
+      );
+    if (this.log === null) then(null);
+    else this.log.flushAndSync(then);
+  }
+
+  /** Switches the log off, and calls back when its file is closed. {@link reopen} or {@link loadAtStart} continues it. */
+  close(done: (problem: string | null) => void): void {
+    this.closeLog(done);
+    this.turnOff();
+  }
+
+  /** Continues the closed log, which ends with a mark of the present dataset. After a failure it stays off. */
+  reopen(end: LogEnd, done: () => void): void {
+    this.openAtStart(end, (problem) => {
+      if (problem !== null) this.server.log.warning(problem);
+      done();
+    });
+  }
+
+  /** Switches the log off, because the dataset is about to be replaced. */
+  suspend(): void {
+    if (this.state !== 'off' || this.rewrites.isRunning) this.turnOff();
+  }
+
+  /** Switches the log on again after the dataset was replaced. The log begins with the new dataset. */
+  resume(received?: ReceivedSnapshot): void {
+    const { server, snapshots, rewrites } = this;
+    if (!server.config.values.appendonly || this.state !== 'off') return;
+    // A rewrite that was too late to abort is about to name the next base.
+    if (received === undefined || rewrites.isRunning || !namesPosition(received, snapshots.filePosition()))
+      return void this.turnOn();
+    this.state = 'starting';
+    rewrites.beginWith(received.file);
+    if (needsConversion(received, server, snapshots)) rewrites.schedule();
+    this.report();
+  }
+
+  // The following members are for {@link Rewrites}.
+
+  get rewriteMode(): RewriteMode {
+    if (this.state === 'off') return 'base only';
+    return this.state === 'on' ? 'continue' : 'begin';
+  }
+
+  get sizeBytes(): number {
+    return this.otherBytes + (this.log?.sizeBytes ?? 0);
+  }
+
+  switchTo(handle: FileHandle, mode: RewriteMode): boolean {
+    const isMarked = this.snapshots.filePosition() !== null;
+    if (mode === 'begin') this.attach(handle, 0, { ...EMPTY_LOG, isMarked });
+    else if (this.log?.switchTo(handle, isMarked) !== true) return false;
+    // The first increment of a log enters the manifest together with its base.
+    this.backlog?.onIncrement(this.directory.manifest.incrementSequence + (mode === 'begin' ? 1 : 0));
+    this.measure();
+    return true;
+  }
+
+  onRewriteEnd(mode: RewriteMode, succeeded: boolean): void {
+    this.measure();
+    if (succeeded) {
+      if (mode !== 'base only') this.log?.noteNewBase();
+      if (mode === 'begin' && this.state === 'starting' && this.log !== null) this.state = 'on';
+      this.baseBytes = this.sizeBytes;
+      this.lacksChanges &&= this.server.persistenceStatus.aofRewriteScheduled;
+    }
+    if (this.state === 'starting') {
+      // A restart would not load this log. The next attempt begins another one.
+      this.closeLog();
+      this.rewrites.schedule();
+    }
+    this.report();
+    for (const listener of this.durableListeners) listener();
+  }
+
+  private turnOn(): boolean {
+    const { server, rewrites } = this;
+    const { log } = server;
+    // The log begins with the next dataset, when `resume` is called.
+    if (server.persistenceStatus.isDatasetLost) return true;
+    this.state = 'starting';
+    this.setProblem(null);
+    if (rewrites.isBusyElsewhere) {
+      log.notice(
+        'AOF was enabled but there is already another background operation. An AOF background was scheduled to ' +
+          'start when possible.',
+      );
+      rewrites.schedule();
+    } else if (server.dispatcher.deniesBlocking) {
+      log.notice(
+        'AOF was enabled during a transaction. An AOF background was scheduled to start when possible.',
+      );
+      rewrites.schedule();
+    } else if (rewrites.isRunning) {
+      log.notice(
+        'AOF was enabled but there is already an AOF rewriting in background. Stopping background AOF and ' +
+          'starting a rewrite now.',
+      );
+      if (rewrites.abort()) rewrites.begin();
+      else rewrites.schedule();
+    } else {
+      rewrites.begin();
+    }
+    this.report();
+    return this.state === 'starting';
+  }
+
+  /**
+   * Switches the log off: what was logged is made durable, and the files stay. Always returns null, because it cannot
+   * fail.
+   */
+  private turnOff(): null {
+    if (this.rewrites.abort()) {
+      this.server.log.notice(`Killing running AOF rewrite child: ${this.server.platform.processes.pid}`);
+    }
+    this.closeLog();
+    this.state = 'off';
+    this.rewrites.unschedule();
+    this.setProblem(null);
+    this.report();
+    for (const listener of this.durableListeners) listener();
+    return null;
+  }
+
+  private attach(handle: FileHandle, fileBytes: number, end: LogEnd): void {
+    const { server } = this;
+    const log = new AppendLog(
+      server,
+      handle,
+      fileBytes,
+      {
+        // A suspended command counts as executed in the stream, but it is not in the log yet.
+        position: () => (server.suspension.isActive ? null : this.snapshots.streamPosition()),
+        backlog: this.backlog,
+        maySkipSync: () => this.maySkipSync,
+        onProblem: (problem) => {
+          if (this.log === log) this.setProblem(problem);
+        },
+        onDurable: () => {
+          for (const listener of this.durableListeners) listener();
+        },
+      },
+      end,
+    );
+    log.flushDelayMs = this.flushDelayMs;
+    this.log = log;
+    server.propagation.addSink(log);
+    for (const listener of this.openListeners) listener();
+  }
+
+  private closeLog(done?: (problem: string | null) => void): void {
+    const { log, server } = this;
+    if (log === null) return done?.(null);
+    server.propagation.endUnit();
+    server.propagation.removeSink(log);
+    this.log = null;
+    for (const listener of this.openListeners) listener();
+    log.close((error) => {
+      if (error !== null) server.log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}`);
+      done?.(error && systemErrorText(error));
+    });
+  }
+
+  private load(done: (result: LogLoadResult) => void): void {
+    const { server, loading, directory, snapshots } = this;
+    new LogLoad(
+      {
+        server,
+        loading,
+        directory,
+        manifest: directory.manifest,
+        takeFunctions: (sources) => snapshots.takeFunctions(sources),
+      },
+      (result) => {
+        server.persistenceStatus.dirtyAtLastSave = server.keyspace.dirty;
+        done(result);
+      },
+    );
+  }
+
+  /** Clients are not served meanwhile. */
+  private openAtStart(end: LogEnd, done: (problem: string | null) => void): void {
+    const { server, directory, snapshots } = this;
+    openLogAtStart(server, directory, snapshots, (problem, handle) => {
+      if (handle === null) return done(problem);
+      this.opened(handle, end);
+      // The directory itself may be new.
+      server.platform.disk.syncDirectory(directory.inDataDirectory(''), () => done(null));
+    });
+  }
+
+  private opened(handle: FileHandle, end: LogEnd): void {
+    const { directory } = this;
+    const { manifest } = directory;
+    const current = manifest.increments.at(-1);
+    this.attach(handle, current === undefined ? 0 : (directory.sizeOf(current.name) ?? 0), end);
+    this.backlog?.onIncrement(manifest.incrementSequence);
+    this.state = 'on';
+    this.measure();
+    this.baseBytes = manifest.base === null ? 0 : (directory.sizeOf(manifest.base.name) ?? 0);
+    this.report();
+    directory.deleteHistory(() => undefined);
+  }
+
+  private cron(): void {
+    this.log?.cron();
+    this.report();
+    this.rewrites.beginIfDue();
+  }
+
+  private setProblem(problem: string | null): void {
+    const { gates, persistenceStatus } = this.server;
+    this.problem = problem;
+    persistenceStatus.aofLastWriteOk = problem === null;
+    if (problem === null) gates.remove(this.misconfigured);
+    else gates.add(this.misconfigured);
+  }
+
+  /** Measures the files that are no longer appended to. */
+  private measure(): void {
+    const { directory, log } = this;
+    const { manifest } = directory;
+    const all = directory.sizeBytes(manifest);
+    const last = manifest.increments.at(-1);
+    const lastBytes = log === null || last === undefined ? 0 : (directory.sizeOf(last.name) ?? 0);
+    this.otherBytes = all - lastBytes;
+  }
+
+  private report(): void {
+    const { persistenceStatus: status } = this.server;
+    status.aofEnabled = this.state !== 'off';
+    status.aofCurrentSizeBytes = this.sizeBytes;
+    status.aofBaseSizeBytes = this.baseBytes;
+    status.aofNextRewriteBytes = this.rewrites.dueAtBytes;
+  }
+
+  /** Makes the log durable when the server shuts down. */
+  private finish({ force }: ShutdownOptions, done: (succeeded: boolean) => void): void {
+    const { server, log } = this;
+    if (this.state === 'starting') {
+      if (!force) {
+        server.log.warning("Writing initial AOF, can't exit.");
+        return done(false);
+      }
+      server.log.warning('Writing initial AOF. Exit anyway.');
+    }
+    if (this.rewrites.abort()) server.log.warning('There is a child rewriting the AOF. Killing it!');
+    if (log === null) return done(true);
+    server.log.notice('Calling fsync() on the AOF file.');
+    log.flushAndSync((error) => {
+      if (error !== null) server.log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}.`);
+      done(true);
+    });
+  }
+}

@@ -1,0 +1,442 @@
+/**
+ * Appends to the last file of an append-only log. Collects the commands that are propagated, writes them to the
+ * operating system before the clients get their replies, and makes them durable as `appendfsync` says:
+ *
+ * - `always`: replies wait for an fsync. One fsync covers all writes before it. The event loop goes on, and commands
+ *   that arrive during an fsync wait for the next one.
+ * - `everysec`: one fsync a second, in the background. While an fsync is slow, writing is postponed for up to two
+ *   seconds. A server of a durable group postpones only for an earlier file, because it acknowledges only what outlives its process.
+ * - `no`: the operating system decides.
+ *
+ * Bytes that could not be written stay in memory, and writing is tried again. Under `always` the server exits instead,
+ * because it could never reply again. A partial write is cut off before the next one.
+ *
+ * Each write ends with a mark of the position in the replication stream (position-marks.ts).
+ *
+ * Positions of the log count its bytes since the server's start, over all files.
+ */
+import type { FileHandle } from '../../../base/platform/platform.js';
+import { systemErrorText } from '../../../base/platform/system-errors.js';
+import type { PropagationSink } from '../../server/dispatch/propagation.js';
+import type { Server } from '../../server/server.js';
+import type { StreamPosition } from '../snapshot/snapshot-frame.js';
+import { CommandBuffer } from './command-buffer.js';
+import type { LogBacklog } from './log-backlog.js';
+import { continues, type LogEnd } from './position-marks.js';
+
+const SYNC_INTERVAL_MS = 1000;
+/** The longest time for which writing is postponed because of a running fsync, as in Redis. */
+const LONGEST_POSTPONEMENT_MS = 2000;
+/** The same problem is logged again after this time. */
+const WARNING_INTERVAL_MS = 30_000;
+/** The stream also advances without writes. The log follows it after this time. */
+const MARK_INTERVAL_MS = 5000;
+
+/** The callbacks to the owner of the log. */
+export interface AppendLogOwner {
+  /** The position in the replication stream to which the dataset belongs; null if no replica could resume there. */
+  readonly position: () => StreamPosition | null;
+  /** Null without replication. */
+  readonly backlog: LogBacklog | null;
+  /** Whether an fsync may be left out now (`no-appendfsync-on-rewrite`). */
+  readonly maySkipSync: () => boolean;
+  /** Writing or syncing failed (the text of the error), or both succeed again (null). */
+  onProblem(problem: string | null): void;
+  /** More of the log is durable. */
+  onDurable(): void;
+}
+
+export class AppendLog implements PropagationSink {
+  readonly destination = 'log';
+  private readonly buffer: CommandBuffer;
+  private backlog: LogBacklog | null;
+  /** Files from before {@link switchTo} that are not durable yet. */
+  private readonly earlierFiles: FileHandle[] = [];
+  /** Bytes in the current file. */
+  private fileBytes: number;
+  /** The positions up to which the log is written to the operating system, and durable. */
+  private written: number;
+  private durable: number;
+  /** The replication offsets of these two positions. */
+  private writtenOffset: number;
+  private durableOffset: number;
+  /** The marks at these two positions. */
+  private writtenMark: StreamPosition | null = null;
+  syncedMark: StreamPosition | null = null;
+  private syncsRunning = 0;
+  private lastSyncMs: number;
+  private postponedSinceMs = -1;
+  /** Whether the end of the file may hold part of a write that failed. */
+  private isTorn = false;
+  private isRepairing = false;
+  private writeProblem: string | null = null;
+  private syncProblem: string | null = null;
+  private lastWarningMs = -Infinity;
+  private hasFailedToRepair = false;
+  private lastMarkMs = -Infinity;
+  private isClosed = false;
+  isMarkRequested = false;
+  /** The kernel may have dropped the bytes of a failed fsync, although later ones succeed. */
+  hasFailedToSync = false;
+  private hasCurrentFileFailed = false;
+  /** DEBUG AOF-FLUSH-SLEEP: for tests of a slow disk. */
+  flushDelayMs = 0;
+
+  /** @param handle an open file of `fileBytes` bytes, to which the log appends */
+  constructor(
+    private readonly server: Server,
+    private handle: FileHandle,
+    fileBytes: number,
+    private readonly owner: AppendLogOwner,
+    end: LogEnd,
+  ) {
+    this.buffer = new CommandBuffer(end);
+    this.backlog = owner.backlog;
+    this.backlog?.onOpened(end.index);
+    this.fileBytes = fileBytes;
+    this.written = server.logPosition;
+    this.durable = server.logPosition;
+    this.writtenOffset = server.replicationOffset;
+    this.durableOffset = server.replicationOffset;
+    this.lastSyncMs = server.nowMs;
+  }
+
+  /** Bytes in the current file, with those that are about to be written. */
+  get sizeBytes(): number {
+    return this.fileBytes + this.buffer.length;
+  }
+
+  /** Bytes that are not written yet: the output of this turn, and more while writing is postponed. */
+  get bufferedBytes(): number {
+    return this.buffer.length;
+  }
+
+  /** Whether the log is durable up to a position. */
+  hasSynced(position: number): boolean {
+    return this.durable >= position;
+  }
+
+  get syncedPosition(): number {
+    return this.durable;
+  }
+
+  /** The replication offset up to which everything is durable. */
+  get syncedOffset(): number {
+    return this.isSynced && !this.isMarkRequested ? this.server.replicationOffset : this.durableOffset;
+  }
+
+  /** The replication offset up to which the operating system has everything. */
+  get handedOverOffset(): number {
+    return this.buffer.length === 0 && !this.isMarkRequested ? Infinity : this.writtenOffset;
+  }
+
+  requestMark(): void {
+    this.isMarkRequested = true;
+    this.server.scheduleTurnEnd();
+  }
+
+  /** `appendfsync` has become `always`. As in Redis, the reply to that waits until the earlier writes are durable too. */
+  awaitEarlierWrites(): void {
+    if (this.isSynced) return;
+    this.server.heldReplies.waitFor(this.server.logPosition);
+    this.syncIfDue();
+  }
+
+  /** A rewrite has replaced all files before the current one. */
+  noteNewBase(): void {
+    this.hasFailedToSync = this.hasCurrentFileFailed;
+  }
+
+  private get isSynced(): boolean {
+    return this.durable === this.server.logPosition;
+  }
+
+  private get policy(): 'always' | 'everysec' | 'no' {
+    return this.server.config.values.appendfsync;
+  }
+
+  append(databaseIndex: number, bytes: Buffer, start: number, end: number): void {
+    const { server, buffer } = this;
+    const lengthBefore = buffer.length;
+    if (server.config.values['aof-timestamp-enabled']) buffer.addTimestamp(Math.floor(server.nowMs / 1000));
+    buffer.add(databaseIndex, bytes, start, end);
+    server.logPosition += buffer.length - lengthBefore;
+    if (lengthBefore === 0) server.scheduleTurnEnd();
+  }
+
+  /** Writes this turn's output before the clients get their replies. */
+  readonly beforeReplies = (): void => {
+    if (this.isMarkRequested || this.backlog?.wantsMark() === true) this.mark();
+    if (this.buffer.length === 0 && !this.server.heldReplies.awaitsLog) return;
+    this.flush();
+  };
+
+  /** Periodic work: writes what was postponed or failed, and starts an fsync when one is due. */
+  cron(): void {
+    if (this.server.steadyNowMs - this.lastMarkMs >= MARK_INTERVAL_MS) this.mark();
+    if (this.buffer.length > 0) this.flush();
+    else if (!this.isSynced) this.syncIfDue();
+    const { heldReplies, shutdown, logStall, steadyNowMs } = this.server;
+    if (this.syncsRunning > 0) logStall.noteRunning(steadyNowMs);
+    if (this.syncsRunning > 0 && (heldReplies.awaitsLog || shutdown.isInProgress || this.awaitsEarlierFile))
+      logStall.noteWaiting(steadyNowMs);
+    this.buffer.shrink();
+    this.report();
+  }
+
+  /**
+   * Continues the log in another file. The old file becomes durable before the new one.
+   * @returns false when the old file could not take the bytes that belong in it; then nothing has changed
+   */
+  switchTo(handle: FileHandle, isBaseMarked: boolean): boolean {
+    if (this.isHeldBack || !this.write()) return false;
+    this.earlierFiles.push(this.handle);
+    this.handle = handle;
+    this.fileBytes = 0;
+    this.hasCurrentFileFailed = false;
+    this.buffer.beginFile(isBaseMarked);
+    // The first mark repeats the index of the backlog, which a restart could not find in the replaced files.
+    this.lastMarkMs = -Infinity;
+    this.startSync(() => undefined, [...this.earlierFiles]);
+    return true;
+  }
+
+  /** Writes everything. `done` is called when it is durable. */
+  flushAndSync(done: (error: Error | null) => void): void {
+    this.mark();
+    if (!this.write()) {
+      done(new Error('the log could not be written'));
+      return;
+    }
+    this.startSync(done);
+  }
+
+  /** Writes everything, makes it durable and closes the file. Nothing may be appended afterwards. */
+  close(done: (error: Error | null) => void): void {
+    this.flushAndSync((error) => {
+      this.isClosed = true;
+      this.report();
+      for (const file of this.earlierFiles) file.close(() => undefined);
+      this.handle.close(() => done(error));
+    });
+    this.backlog?.onClosed();
+    this.backlog = null;
+  }
+
+  private flush(): void {
+    const { server, policy } = this;
+    const skipsSync = this.owner.maySkipSync();
+    if (policy === 'always' && !skipsSync) server.heldReplies.waitFor(server.logPosition);
+    if (this.isHeldBack) return this.syncIfDue();
+    if (this.buffer.length === 0 || this.mustWait()) return;
+    this.postponedSinceMs = -1;
+    if (this.write()) this.syncIfDue();
+  }
+
+  /**
+   * Whether an earlier file could not be made durable. Nothing is written to the current file until it is, because a
+   * power failure could otherwise lose the earlier file and keep the later one. Clients are refused writes meanwhile.
+   */
+  private get isHeldBack(): boolean {
+    return this.earlierFiles.length > 0 && this.syncProblem !== null;
+  }
+
+  /** A gap between two files would not show in the position after it, and a durable group relies on that position. */
+  private get awaitsEarlierFile(): boolean {
+    return this.earlierFiles.length > 0 && this.server.config.values['min-replicas-to-acknowledge'] > 0;
+  }
+
+  /**
+   * Whether writing is postponed because of a running fsync. The operating system would block the write, and with it
+   * all clients.
+   */
+  private mustWait(): boolean {
+    const { server, policy } = this;
+    if (this.syncsRunning === 0) return false;
+    if (this.awaitsEarlierFile) return true;
+    if (policy === 'no') return false;
+    if (policy === 'always' || server.heldReplies.awaitsLog) return true;
+    if (server.config.values['min-replicas-to-acknowledge'] > 0) return false;
+    const nowMs = server.platform.clock.monotonicMs();
+    if (this.postponedSinceMs < 0) this.postponedSinceMs = nowMs;
+    if (nowMs - this.postponedSinceMs < LONGEST_POSTPONEMENT_MS) return true;
+    server.persistenceStatus.aofDelayedSyncs++;
+    server.log.notice(
+      'Asynchronous AOF fsync is taking too long (disk is busy?). Writing the AOF buffer without waiting for ' +
+        'fsync to complete, this may slow down the server.',
+    );
+    return false;
+  }
+
+  /**
+   * Writes the buffer to the operating system. After a failure it returns false and keeps the buffer for the next
+   * attempt.
+   */
+  private write(): boolean {
+    const { buffer, server } = this;
+    if (this.isTorn) {
+      this.repair();
+      return false;
+    }
+    if (buffer.length === 0) return true;
+    server.stalls.noteBytes(buffer.length);
+    this.mark();
+    if (this.flushDelayMs > 0) server.platform.processes.blockingSleep(this.flushDelayMs);
+    try {
+      this.handle.writeSync(buffer.bytes, buffer.length);
+    } catch (error) {
+      this.writeFailed(error);
+      return false;
+    }
+    this.fileBytes += buffer.length;
+    this.written += buffer.length;
+    this.writtenOffset = server.replicationOffset;
+    this.writtenMark = buffer.lastMark;
+    buffer.clear();
+    this.backlog?.onWritten();
+    if (this.writeProblem !== null) {
+      server.log.warning('AOF write error looks solved. The server can write again.');
+      this.writeProblem = null;
+      this.owner.onProblem(this.syncProblem);
+    }
+    return true;
+  }
+
+  /** Notes the present position in the stream, if the log does not end with it already. */
+  mark(): void {
+    const { buffer, server } = this;
+    const position = this.owner.position();
+    this.isMarkRequested &&= server.suspension.isActive;
+    if (buffer.isMarked(position) || (position === null && buffer.length === 0)) return;
+    const lengthBefore = buffer.length;
+    const { backlog } = this;
+    if (position === null || backlog === null) buffer.mark(position, '');
+    else {
+      const isAdvance = continues(position, buffer.lastMark);
+      buffer.mark(
+        position,
+        backlog.annotate(position, buffer, this.fileBytes + buffer.sectionStart, isAdvance),
+      );
+      backlog.onMarked(this.sizeBytes);
+    }
+    server.logPosition += buffer.length - lengthBefore;
+    this.lastMarkMs = server.steadyNowMs;
+  }
+
+  private writeFailed(error: unknown): void {
+    const { server, policy } = this;
+    const text = systemErrorText(error);
+    this.isTorn = true;
+    if (policy === 'always') {
+      server.log.warning(
+        `Can't recover from AOF write error when the AOF fsync policy is 'always': ${text}. Exiting...`,
+      );
+      server.platform.processes.exit(1);
+      return;
+    }
+    const nowMs = server.platform.clock.monotonicMs();
+    if (nowMs - this.lastWarningMs >= WARNING_INTERVAL_MS) {
+      this.lastWarningMs = nowMs;
+      server.log.warning(`Error writing to the AOF file: ${text}`);
+    }
+    this.writeProblem = text;
+    this.owner.onProblem(text);
+    this.repair();
+  }
+
+  /** Cuts off what a failed write may have left. Writing is tried again only after that. */
+  private repair(): void {
+    if (this.isRepairing) return;
+    this.isRepairing = true;
+    this.handle.truncate(this.fileBytes, (error) => {
+      this.isRepairing = false;
+      if (error === null) this.isTorn = false;
+      else if (!this.hasFailedToRepair)
+        this.server.log.warning(
+          `Could not remove short write from the append-only file: ${systemErrorText(error)}`,
+        );
+      this.hasFailedToRepair = error !== null;
+    });
+  }
+
+  private syncIfDue(): void {
+    const { policy, server } = this;
+    if (this.syncsRunning > 0) return;
+    const isPeriodic = policy === 'everysec' || this.isHeldBack;
+    const isDue =
+      policy === 'always' || (isPeriodic && Math.abs(server.nowMs - this.lastSyncMs) >= SYNC_INTERVAL_MS);
+    const isWanted = server.heldReplies.awaitsLog || (isDue && !this.owner.maySkipSync());
+    if (isWanted) this.startSync(() => undefined);
+  }
+
+  private startSync(
+    done: (error: Error | null) => void,
+    files: readonly FileHandle[] = [...this.earlierFiles, this.handle],
+  ): void {
+    const { server, written, writtenOffset, writtenMark } = this;
+    this.lastSyncMs = server.platform.clock.nowMs();
+    this.syncsRunning++;
+    this.syncInOrder(files, (error) => {
+      this.syncsRunning--;
+      if (error === null) this.becameDurable(written, writtenOffset, writtenMark);
+      else this.syncFailed(error);
+      server.logStall.noteProgress();
+      done(error);
+      if (this.isClosed) return;
+      if (this.buffer.length > 0) this.flush();
+      else if (!this.isSynced && server.heldReplies.awaitsLog) this.syncIfDue();
+    });
+  }
+
+  /** Makes the files durable one after the other, so that a power failure leaves no gap between them. */
+  private syncInOrder(files: readonly FileHandle[], done: (error: Error | null) => void): void {
+    const { earlierFiles, handle } = this;
+    const next = files.findIndex((file) => file === handle || earlierFiles.includes(file));
+    if (next === -1) return done(null);
+    const file = files[next];
+    file.sync((error) => {
+      if (error !== null) return done(error);
+      const place = earlierFiles.indexOf(file);
+      if (place !== -1) {
+        earlierFiles.splice(place, 1);
+        file.close(() => undefined);
+      }
+      this.syncInOrder(files.slice(next + 1), done);
+    });
+  }
+
+  private becameDurable(position: number, offset: number, mark: StreamPosition | null): void {
+    if (position >= this.durable) this.syncedMark = mark;
+    this.durable = Math.max(this.durable, position);
+    this.durableOffset = Math.max(this.durableOffset, offset);
+    if (this.syncProblem !== null) {
+      this.syncProblem = null;
+      this.owner.onProblem(this.writeProblem);
+    }
+    this.server.heldReplies.advance(position);
+    this.owner.onDurable();
+  }
+
+  private syncFailed(error: Error): void {
+    const { server } = this;
+    const text = systemErrorText(error);
+    if (this.policy === 'always' || server.heldReplies.awaitsLog) {
+      // The waiting replies are never sent, because it is unknown which of these writes are on disk.
+      server.log.warning(
+        `Can't persist AOF for fsync error when the AOF fsync policy is 'always': ${text}. Exiting...`,
+      );
+      server.platform.processes.exit(1);
+      return;
+    }
+    server.log.warning(`Fail to fsync the AOF file: ${text}`);
+    this.syncProblem = text;
+    this.hasFailedToSync = this.hasCurrentFileFailed = true;
+    this.owner.onProblem(text);
+  }
+
+  private report(): void {
+    const { persistenceStatus: status } = this.server;
+    status.aofBufferedBytes = this.isClosed ? 0 : this.buffer.length;
+    status.aofPendingSyncs = this.isClosed ? 0 : this.syncsRunning;
+  }
+}

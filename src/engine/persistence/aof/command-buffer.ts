@@ -1,0 +1,154 @@
+/**
+ * Collects commands in the form that they have in the append-only file: with SELECT where the database changes, with
+ * timestamps if they are configured, and with marks of the position in the replication stream.
+ */
+import { allocateBytes, copyBytes } from '../../../base/resp/byte-ranges.js';
+import { encodeCommands } from '../../../base/resp/command-writer.js';
+import { LONGEST_BUFFER_BYTES } from '../../../base/resp/string-limits.js';
+import { NO_DATABASE } from '../../server/dispatch/propagation.js';
+import type { StreamPosition } from '../snapshot/snapshot-frame.js';
+import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
+import type { LogSection } from './log-backlog.js';
+import { LONGEST_MARK_BYTES, termLine, writeMark, type LogEnd } from './position-marks.js';
+
+const INITIAL_BYTES = 64 * 1024;
+const LARGEST_KEPT_BYTES = 1024 * 1024;
+/** Under heavy writes the buffer fills during each fsync, so a large one outlasts the second between two of them. */
+const MOST_IDLE_CHECKS = 15;
+
+export class CommandBuffer implements LogSection {
+  bytes = allocateBytes(INITIAL_BYTES);
+  sectionStart = 0;
+  /** The length of the buffer. Reading it from a Buffer takes longer. */
+  private capacity = INITIAL_BYTES;
+  private used = 0;
+  private idleChecks = 0;
+  private selected = NO_DATABASE;
+  private lastTimestamp = 0;
+  /** The position of the last mark in the present file. */
+  lastMark: StreamPosition | null = null;
+  private endsWithMark = false;
+
+  /** Whether the log has a mark with a position that no `none` follows. */
+  private namesPosition: boolean;
+  /** The checksum of the present file up to `checkedBytes` of the buffer. */
+  private checksum: number;
+  private checkedBytes = 0;
+
+  constructor({ isMarked, checksum }: LogEnd) {
+    this.namesPosition = isMarked;
+    this.checksum = checksum;
+  }
+
+  get length(): number {
+    return this.used;
+  }
+
+  get sectionChecksum(): number {
+    return extendChecksum(this.checksum, this.bytes, this.checkedBytes, this.sectionStart);
+  }
+
+  /** @param databaseIndex -1 for MULTI and EXEC, which need no SELECT */
+  add(databaseIndex: number, bytes: Buffer, start = 0, end = bytes.length): void {
+    if (databaseIndex >= 0 && databaseIndex !== this.selected) this.select(databaseIndex);
+    this.addBytes(bytes, start, end);
+    this.endsWithMark = false;
+  }
+
+  /** Adds a timestamp before the next command, at most one for each second. */
+  addTimestamp(seconds: number): void {
+    if (seconds <= this.lastTimestamp) return;
+    this.lastTimestamp = seconds;
+    this.addLine(timestampLine(seconds));
+  }
+
+  /** Whether the log says already that the dataset is at this position now. */
+  isMarked(position: StreamPosition | null): boolean {
+    const { lastMark } = this;
+    if (position === null) return !this.namesPosition;
+    return (
+      this.endsWithMark &&
+      lastMark?.replid === position.replid &&
+      lastMark.offset === position.offset &&
+      lastMark.term === position.term
+    );
+  }
+
+  /** Adds the position to which the commands up to here have brought the dataset; null if it has none any more. */
+  mark(position: StreamPosition | null, annotations: string): void {
+    const lines = annotations + termLine(position, this.lastMark);
+    if (lines !== '') this.addLine(lines);
+    this.updateChecksum();
+    this.reserve(LONGEST_MARK_BYTES);
+    this.used = writeMark(this.bytes, this.used, position, this.lastMark, this.checksum);
+    this.sectionStart = this.used;
+    this.lastMark = position;
+    this.namesPosition = position !== null;
+    this.endsWithMark = true;
+  }
+
+  /**
+   * Called when another file begins, because no database is selected in it and it has no mark.
+   * @param isBaseMarked the base that will precede this file names a position
+   */
+  beginFile(isBaseMarked: boolean): void {
+    this.namesPosition ||= isBaseMarked;
+    this.selected = NO_DATABASE;
+    this.lastMark = null;
+    this.checksum = EMPTY_CHECKSUM;
+    this.endsWithMark = false;
+  }
+
+  clear(): void {
+    if (this.used > this.capacity / 8) this.idleChecks = 0;
+    this.updateChecksum();
+    this.used = 0;
+    this.sectionStart = 0;
+    this.checkedBytes = 0;
+  }
+
+  /** Periodic work: gives up a large buffer that is not needed any more. After each use it would leave much garbage. */
+  shrink(): void {
+    if (++this.idleChecks > MOST_IDLE_CHECKS && this.used === 0 && this.capacity > LARGEST_KEPT_BYTES)
+      this.bytes = allocateBytes((this.capacity = INITIAL_BYTES));
+  }
+
+  private updateChecksum(): void {
+    this.checksum = extendChecksum(this.checksum, this.bytes, this.checkedBytes, this.used);
+    this.checkedBytes = this.used;
+  }
+
+  private addLine(line: string): void {
+    this.reserve(line.length);
+    this.used += this.bytes.latin1Write(line, this.used, line.length);
+  }
+
+  private select(databaseIndex: number): void {
+    this.selected = databaseIndex;
+    const command = encodeCommands([['SELECT', String(databaseIndex)]]);
+    this.addBytes(command, 0, command.length);
+  }
+
+  private addBytes(bytes: Buffer, start: number, end: number): void {
+    this.reserve(end - start);
+    copyBytes(bytes, start, this.bytes, this.used, end - start);
+    this.used += end - start;
+  }
+
+  private reserve(count: number): void {
+    const needed = this.used + count;
+    if (needed <= this.capacity) return;
+    const doubled = Math.min(this.capacity * 2, LONGEST_BUFFER_BYTES);
+    // The mark after a large command must not cause another copy.
+    const padded = Math.min(needed + INITIAL_BYTES, LONGEST_BUFFER_BYTES);
+    const larger = allocateBytes(Math.max(needed, padded, doubled));
+    this.bytes.copy(larger, 0, 0, this.used);
+    this.bytes = larger;
+    this.capacity = larger.length;
+  }
+}
+
+/** The annotation that `aof-timestamp-enabled` adds. */
+export function timestampLine(seconds: number): string {
+  return `#TS:${seconds}\r\n`;
+}

@@ -1,0 +1,263 @@
+/**
+ * The directory of an append-only log: the paths of its files, and the manifest. A new manifest replaces the old one in
+ * these steps: temporary file, fsync, rename, fsync of the directory. Until the rename the old manifest is valid.
+ *
+ * Changes of the manifest are made one after the other, each from the result of the one before. So a change that is still
+ * under way for an aborted rewrite cannot undo a later one.
+ */
+import type { ServerConfig } from '../../../base/config/server-config.js';
+import type { Disk, FileHandle } from '../../../base/platform/platform.js';
+import { textFromBytes } from '../../../base/resp/ascii.js';
+import type { TemporaryFile, TemporaryFiles } from '../temporary-files.js';
+import {
+  EMPTY_MANIFEST,
+  filesToLoad,
+  formatManifest,
+  isEmptyManifest,
+  ManifestError,
+  parseManifest,
+  withoutHistory,
+  type LogFile,
+  type Manifest,
+} from './manifest.js';
+
+type Done = (error: Error | null) => void;
+
+/** Makes the next manifest from the present one. Null leaves it as it is. @throws the system's error */
+export type ManifestChange = (manifest: Manifest) => Manifest | null;
+
+export class LogDirectory {
+  /** The replaced increments that replicas may need. Replication sets this function. */
+  chooseKept: () => readonly LogFile[] = () => [];
+  private current: Manifest = EMPTY_MANIFEST;
+  private isLoaded = false;
+  /** The first change is under way, and the others wait. */
+  private readonly changes: { readonly change: ManifestChange; readonly done: Done }[] = [];
+
+  constructor(
+    private readonly config: ServerConfig,
+    private readonly disk: Disk,
+    readonly temporaries: TemporaryFiles,
+  ) {}
+
+  /** The manifest that the directory has. */
+  get manifest(): Manifest {
+    return this.current;
+  }
+
+  /** `appendfilename` */
+  get baseName(): string {
+    return this.config.values.appendfilename;
+  }
+
+  /** The path of the directory. */
+  get path(): string {
+    return this.inDataDirectory(this.config.values.appenddirname);
+  }
+
+  /** The path of a file of the log. */
+  pathOf(name: string): string {
+    return `${this.path}/${textFromBytes(name)}`;
+  }
+
+  /** A path in the server's data directory. */
+  inDataDirectory(name: string): string {
+    return textFromBytes(`${this.config.values.dir}/${name}`);
+  }
+
+  get manifestPath(): string {
+    return this.pathOf(`${this.baseName}.manifest`);
+  }
+
+  /** The size of a file in bytes, or null when the file does not exist. */
+  sizeOf(name: string): number | null {
+    return this.disk.statusSync(this.pathOf(name))?.sizeBytes ?? null;
+  }
+
+  /** The size in bytes of all files that would be loaded. */
+  sizeBytes(manifest: Manifest): number {
+    return filesToLoad(manifest).reduce((sum, { name }) => sum + (this.sizeOf(name) ?? 0), 0);
+  }
+
+  /** @throws the system's error */
+  make(): void {
+    this.disk.makeDirectorySync(this.path);
+  }
+
+  /**
+   * Creates a file of the log that the manifest does not name yet. A file that a failed rewrite has left under this name is
+   * removed first, because its writer may not have closed it yet.
+   * @throws the system's error
+   */
+  create(name: string): FileHandle {
+    const path = this.pathOf(name);
+    if (this.sizeOf(name) !== null) this.disk.unlinkSync(path);
+    return this.disk.openSync(path, 'create');
+  }
+
+  /**
+   * Reads the manifest. Without one the log is empty.
+   * @throws ManifestError, or the system's error
+   */
+  load(): void {
+    const { disk, manifestPath } = this;
+    const exists = disk.statusSync(manifestPath) !== null;
+    this.current = exists ? parseManifest(disk.readFileSync(manifestPath).latin1Slice()) : EMPTY_MANIFEST;
+    this.isLoaded = true;
+  }
+
+  /**
+   * Reads the manifest of an earlier log, if the server has started without one. A rewrite must not take the names of its
+   * files, because a crash could then leave a mixture of both logs.
+   * @throws the system's error
+   */
+  loadEarlier(): void {
+    try {
+      if (!this.isLoaded) this.load();
+    } catch (error) {
+      // No start can load the files of a damaged manifest, so they may be replaced.
+      if (!(error instanceof ManifestError)) throw error;
+      this.isLoaded = true;
+    }
+  }
+
+  /**
+   * Changes the manifest when the earlier changes have ended.
+   * @param done called when the new manifest is durable. After an error {@link manifest} says which one the directory has.
+   */
+  update(change: ManifestChange, done: Done): void {
+    this.changes.push({ change, done });
+    if (this.changes.length === 1) this.beginChange();
+  }
+
+  private beginChange(): void {
+    const { change, done } = this.changes[0];
+    const end: Done = (error) => {
+      this.changes.shift();
+      if (this.changes.length > 0) this.beginChange();
+      done(error);
+    };
+    let manifest: Manifest | null;
+    let file: TemporaryFile | null = null;
+    try {
+      manifest = change(this.current);
+      if (manifest !== null) file = this.write(manifest);
+    } catch (error) {
+      return end(error as Error);
+    }
+    if (manifest === null || file === null) end(null);
+    else this.publish(file, manifest, end);
+  }
+
+  /** @throws the system's error */
+  private write(manifest: Manifest): TemporaryFile {
+    const file = this.temporaries.create('manifest');
+    try {
+      file.handle.writeSync(Buffer.from(formatManifest(manifest), 'latin1'));
+    } catch (error) {
+      file.discard();
+      throw error;
+    }
+    return file;
+  }
+
+  private publish(file: TemporaryFile, manifest: Manifest, done: Done): void {
+    file.handle.sync((syncError) => {
+      let problem: Error | null = syncError;
+      try {
+        if (problem === null) file.replace(this.manifestPath);
+      } catch (error) {
+        problem = error as Error;
+      }
+      file.discard();
+      if (problem !== null) return done(problem);
+      this.current = manifest;
+      this.disk.syncDirectory(this.path, done);
+    });
+  }
+
+  /** Cuts a file that is not open, durably. */
+  truncate(path: string, sizeBytes: number, done: Done): void {
+    this.disk.open(path, 'append', (openError, handle) => {
+      if (handle === null) return done(openError);
+      let problem: Error | null = null;
+      handle.truncate(sizeBytes, (error) => (problem = error));
+      handle.sync((error) => {
+        problem ??= error;
+        handle.close(() => done(problem));
+      });
+    });
+  }
+
+  /**
+   * Makes files durable that an earlier process wrote. That process may have been killed before its fsync, and the
+   * commands that are logged from now on are useless without these files.
+   */
+  syncFiles(files: readonly LogFile[], done: Done): void {
+    let remaining = files.length;
+    let problem: Error | null = null;
+    const finished = (error: Error | null): void => {
+      problem ??= error;
+      if (--remaining === 0) done(problem);
+    };
+    if (remaining === 0) return done(null);
+    for (const { name } of files) {
+      this.disk.open(this.pathOf(name), 'append', (openError, file) => {
+        if (file === null) return finished(openError);
+        file.sync((error) => file.close(() => finished(error)));
+      });
+    }
+  }
+
+  /**
+   * Deletes the files that rewrites have replaced and removes them from the manifest. A failure does no harm, because
+   * the next rewrite or start tries again.
+   */
+  deleteHistory(done: () => void): void {
+    const kept = this.chooseKept();
+    const history = this.current.history.filter((file) => !kept.includes(file));
+    if (history.length === 0 || this.config.values['aof-disable-auto-gc']) return done();
+    // The manifest that declares them history may not be durable yet, if its last step has failed.
+    this.disk.syncDirectory(this.path, (error) => {
+      if (error !== null) return done();
+      let remaining = history.length;
+      for (const { name } of history) {
+        this.disk.unlink(this.pathOf(name), () => {
+          if (--remaining === 0) this.update((manifest) => withoutHistory(manifest, history), done);
+        });
+      }
+    });
+  }
+
+  /**
+   * Moves the single log file of a Redis before 7.0 into the directory. After a crash it can be repeated.
+   * @returns false when there is no such file
+   * @throws the system's error
+   */
+  upgrade(): boolean {
+    const { manifest } = this;
+    const oldPath = this.inDataDirectory(this.baseName);
+    if (this.disk.statusSync(oldPath)?.isFile !== true) return false;
+    const isHalfDone =
+      manifest.increments.length === 0 &&
+      manifest.base?.name === this.baseName &&
+      this.sizeOf(this.baseName) === null;
+    const isUnused = this.disk.statusSync(this.path) === null || isEmptyManifest(manifest);
+    if (!isHalfDone && !isUnused) return false;
+    const upgraded: Manifest = {
+      ...EMPTY_MANIFEST,
+      base: { name: this.baseName, sequence: 1 },
+      baseSequence: 1,
+    };
+    this.make();
+    const file = this.write(upgraded);
+    try {
+      file.publishSync(this.manifestPath);
+    } finally {
+      file.discard();
+    }
+    this.current = upgraded;
+    this.disk.renameSync(oldPath, this.pathOf(this.baseName));
+    return true;
+  }
+}

@@ -1,0 +1,204 @@
+/**
+ * Loads an append-only log: its base, then its increments, in the order of the manifest. Problems are reported in
+ * Redis's words. The caller ends the loading state. An incomplete end is truncated if `aof-load-truncated` allows that;
+ * apart from this, files are not changed.
+ */
+import { systemErrorText } from '../../../base/platform/system-errors.js';
+import type { Server } from '../../server/server.js';
+import type { Loading } from '../loading.js';
+import { LogFileLoad, type FileOutcome } from './log-file-load.js';
+import type { LogDirectory } from './log-directory.js';
+import { filesToLoad, type LogFile, type Manifest } from './manifest.js';
+import type { StreamPosition } from '../snapshot/snapshot-frame.js';
+import { EMPTY_CHECKSUM } from './checksum.js';
+import { LoadedPosition, type LogEdit, type LogEnd } from './position-marks.js';
+import { Replay } from './replay.js';
+
+const NOT_LAST = 'Fatal error: the truncated file is not the last file';
+
+export interface LogLoadParts {
+  readonly server: Server;
+  readonly loading: Loading;
+  readonly directory: LogDirectory;
+  readonly manifest: Manifest;
+  /** Installs the function libraries of a snapshot. Returns the problem with them, or null. */
+  readonly takeFunctions: (sources: readonly string[]) => string | null;
+}
+
+/**
+ * What follows the last position that a log names. `cut`: the beginning of a write that was not completed, or that another program
+ * has cut. `unplaced`: complete writes.
+ */
+export type LogEnding = 'mark' | 'cut' | 'unplaced';
+
+/** The result of loading. */
+export type LogLoadResult =
+  | {
+      readonly kind: 'loaded';
+      /** The position of the dataset in the replication stream; null if the log does not say it. */
+      readonly position: StreamPosition | null;
+      /** As {@link LoadedPosition.latest}. */
+      readonly lastPosition: StreamPosition | null;
+      /** As {@link LoadedPosition.isAhead}. */
+      readonly isAhead: boolean;
+      readonly edit: LogEdit | null;
+      readonly ending: LogEnding;
+      readonly end: LogEnd;
+    }
+  /** There are no files, or all of them are empty. */
+  | { readonly kind: 'empty' }
+  | { readonly kind: 'failed'; readonly problem: string };
+
+export class LogLoad {
+  private readonly files: readonly LogFile[];
+  private readonly replay: Replay;
+  private readonly position = new LoadedPosition();
+  private loadedBytes = 0;
+  private wasTruncated = false;
+  /** The checksum of the last increment. */
+  private checksum = EMPTY_CHECKSUM;
+
+  /** @param done called once, possibly before the constructor returns */
+  constructor(
+    private readonly parts: LogLoadParts,
+    private readonly done: (result: LogLoadResult) => void,
+  ) {
+    const { server, directory, manifest, loading } = parts;
+    this.files = filesToLoad(manifest);
+    this.replay = new Replay(server);
+    let totalBytes = 0;
+    for (const { name } of this.files) {
+      const size = directory.sizeOf(name);
+      if (size === null) {
+        const problem = `Unable to obtain the AOF file ${name} length. stat: No such file or directory`;
+        done({ kind: 'failed', problem });
+        return;
+      }
+      totalBytes += size;
+    }
+    if (totalBytes === 0) {
+      done({ kind: 'empty' });
+      return;
+    }
+    loading.begin(totalBytes, false);
+    this.load(0);
+  }
+
+  private load(index: number): void {
+    const { server, loading, directory, takeFunctions } = this.parts;
+    const file = this.files[index];
+    if (file === undefined) {
+      const { current: position, latest: lastPosition, isMarked, edit, hasUnplacedWrites } = this.position;
+      const isCut = this.wasTruncated || position === null;
+      return this.done({
+        kind: 'loaded',
+        position,
+        lastPosition,
+        isAhead: this.position.isAhead,
+        edit,
+        ending: hasUnplacedWrites ? 'unplaced' : isCut ? 'cut' : 'mark',
+        end: { isMarked, checksum: this.checksum, index: this.position.index },
+      });
+    }
+    const startedAtMs = server.platform.clock.monotonicMs();
+    const isBase = file === this.parts.manifest.base;
+    // No snapshot is empty. Redis goes on, but the later files would give this copy a position whose data it lacks.
+    const isEmptied = isBase && file.name.endsWith('.rdb') && directory.sizeOf(file.name) === 0;
+    if (isEmptied && server.config.values['min-replicas-to-acknowledge'] > 0)
+      return this.fail(
+        `The base file ${file.name} is empty, so the append only log lacks its earlier writes`,
+      );
+    new LogFileLoad(
+      {
+        server,
+        loading,
+        replay: this.replay,
+        path: directory.pathOf(file.name),
+        position: this.position,
+        onProgress: (bytes) => loading.setLoadedBytes(this.loadedBytes + bytes),
+        onSnapshot: (loader) => takeFunctions(loader.facts.functions),
+      },
+      (outcome) => {
+        if (!isBase && 'checksum' in outcome) this.checksum = outcome.checksum;
+        const next = (): void => {
+          const seconds = (server.platform.clock.monotonicMs() - startedAtMs) / 1000;
+          server.log.notice(
+            `DB loaded from ${isBase ? 'base' : 'incr'} file ${file.name}: ${seconds.toFixed(3)} seconds`,
+          );
+          this.loadedBytes += directory.sizeOf(file.name) ?? 0;
+          if (isBase || index + 1 < this.files.length) this.position.nextFile(isBase);
+          this.load(index + 1);
+        };
+        if (outcome.kind === 'loaded') next();
+        else if (outcome.kind === 'torn') this.truncateEnd(index, outcome, next);
+        else this.fail(failureText(file, isBase, outcome));
+      },
+    );
+  }
+
+  /** Truncates an incomplete end, if the configuration allows it and all later files are empty. */
+  private truncateEnd(index: number, torn: Extract<FileOutcome, { kind: 'torn' }>, next: () => void): void {
+    const { server, directory } = this.parts;
+    const { log, config } = server;
+    const { name } = this.files[index];
+    if (torn.inTransaction) {
+      log.warning(`Revert incomplete MULTI/EXEC transaction in AOF file ${name}`);
+    }
+    if (!config.values['aof-load-truncated']) {
+      return this.fail(
+        `Unexpected end of file reading the append only file ${name}. You can: ` +
+          '1) Make a backup of your AOF file, then use ./redis-check-aof --fix <filename.manifest>. ' +
+          "2) Alternatively you can set the 'aof-load-truncated' configuration option to yes and restart the server.",
+      );
+    }
+    // A rewrite opens the next increment before the last one is complete, so empty files may follow an incomplete one.
+    const isLast = this.files.slice(index + 1).every((later) => directory.sizeOf(later.name) === 0);
+    // As in Redis, the next start would load the truncated file and the later ones. A durable group would rely on that dataset.
+    if (!isLast && config.values['min-replicas-to-acknowledge'] > 0) return this.fail(NOT_LAST);
+    this.wasTruncated = true;
+    log.warning(`!!! Warning: short read while loading the AOF file ${name}!!!`);
+    log.warning(`!!! Truncating the AOF ${name} at offset ${torn.wholeBytes} !!!`);
+    directory.truncate(directory.pathOf(name), torn.wholeBytes, (error) => {
+      if (error !== null) {
+        log.warning(`Error truncating the AOF file ${name}: ${systemErrorText(error)}`);
+      } else if (isLast) {
+        log.warning(`AOF ${name} loaded anyway because aof-load-truncated is enabled`);
+        return next();
+      }
+      this.fail(NOT_LAST);
+    });
+  }
+
+  private fail(problem: string): void {
+    this.done({ kind: 'failed', problem });
+  }
+}
+
+function failureText(
+  { name }: LogFile,
+  isBase: boolean,
+  outcome: Exclude<FileOutcome, { kind: 'loaded' | 'torn' }>,
+): string {
+  switch (outcome.kind) {
+    case 'malformed':
+      return (
+        `At byte ${outcome.offset}: ${outcome.reason}\n` +
+        `Bad file format reading the append only file ${name}: make a backup of your AOF file, then use ` +
+        './redis-check-aof --fix <filename.manifest>'
+      );
+    case 'unknown command':
+      return `Unknown command '${outcome.name}' reading the append only file ${name}, at byte ${outcome.offset}`;
+    case 'failed command':
+      return (
+        `Can't execute the command '${outcome.error.commandName}' reading the append only file ${name}, ` +
+        `at byte ${outcome.offset}: ${outcome.error.text}\n` +
+        'Start the server that wrote the file, or start with --propagation-error-behavior ignore to load it without this write.'
+      );
+    case 'bad snapshot': {
+      const what = isBase && !name.endsWith('.base.rdb') ? 'RDB preamble of the AOF file' : 'RDB base file';
+      return `${outcome.reason}\nError reading the ${what} ${name}, AOF loading aborted`;
+    }
+    case 'unreadable':
+      return `Fatal error: can't open the append log file ${name} for reading: ${outcome.reason}`;
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Executes the commands of an append-only file with an internal client. Replies are discarded, nothing is propagated,
+ * and access rules do not apply. Expired keys stay visible until the log deletes them.
+ */
+import type { Request } from '../../../base/resp/request.js';
+import type { Client } from '../../server/clients/client.js';
+import { ReplayWatch, type ReplayError } from '../../server/dispatch/replay-watch.js';
+import type { Server } from '../../server/server.js';
+
+/** The server answers its clients after commands of this duration, however few bytes they have. */
+const SLICE_MS = 25;
+
+export class Replay {
+  private readonly client: Client;
+  private readonly watch: ReplayWatch;
+  private sliceEndMs = Infinity;
+
+  constructor(private readonly server: Server) {
+    this.client = server.clients.createInternal('normal');
+    this.client.propagates = false;
+    // A log lacks the writes that were not propagated (redis.set_repl, DEBUG POPULATE), so later commands may meet other data.
+    this.watch = new ReplayWatch(this.client, {
+      mayDiffer: () => true,
+      onError: (error) => this.logError(error),
+    });
+  }
+
+  /** The error after which the load must not go on; null without one. */
+  get failure(): ReplayError | null {
+    return this.watch.failure;
+  }
+
+  /** Whether MULTI has been read and EXEC has not. */
+  get isInTransaction(): boolean {
+    return this.client.transaction !== null;
+  }
+
+  isKnown(request: Request): boolean {
+    return this.server.commands.findRequested(request) !== undefined;
+  }
+
+  /** Each file begins with database 0 selected. */
+  beginFile(): void {
+    this.client.database = this.server.keyspace.databases[0];
+  }
+
+  /**
+   * Whether a long script is suspended. The following commands wait for it, and the server answers clients meanwhile.
+   */
+  get isSuspended(): boolean {
+    return this.server.suspension.isActive;
+  }
+
+  /** Calls back when the suspended script has ended. */
+  afterwards(callback: () => void): void {
+    this.server.suspension.afterwards(callback);
+  }
+
+  /** The commands of this call of {@link within} have had their time. The statistics tell that without another look at the clock. */
+  get isSliceOver(): boolean {
+    return this.server.statistics.commandMilliseconds >= this.sliceEndMs;
+  }
+
+  /** Runs several commands. The keyspace's time does not advance meanwhile. */
+  within(run: () => void): void {
+    const { keyspace, statistics, stalls } = this.server;
+    const modeForClients = keyspace.expiryMode;
+    this.server.beginTurn();
+    keyspace.expiryMode = 'see';
+    this.sliceEndMs = statistics.commandMilliseconds + SLICE_MS;
+    stalls.setReplaying(true);
+    run();
+    stalls.setReplaying(false);
+    const restore = (): void => {
+      keyspace.expiryMode = modeForClients;
+    };
+    if (this.isSuspended) this.afterwards(restore);
+    else restore();
+  }
+
+  /** Executes a command, or adds it to the transaction that is being read. */
+  execute(request: Request): void {
+    const { server, client } = this;
+    this.watch.beginCommand();
+    server.dispatcher.process(client, request);
+    if (this.isSuspended) this.afterwards(() => client.reply.clear());
+    else client.reply.clear();
+  }
+
+  /** Discards a transaction that the file ends in. */
+  discardTransaction(): void {
+    this.server.discardTransaction(this.client);
+  }
+
+  private logError({ text, commandName }: ReplayError): void {
+    const { log, config, platform } = this.server;
+    log.warning(
+      `== CRITICAL == This AOF-loading-client is sending an error to its server: '${text}' ` +
+        `after processing the command '${commandName}'`,
+    );
+    if (config.values['propagation-error-behavior'] === 'panic') platform.processes.exit(1);
+  }
+}

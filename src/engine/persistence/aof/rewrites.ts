@@ -1,0 +1,179 @@
+/**
+ * Starts the rewrites of an append-only log: on request, when the log has grown, and again after a failure. Keeps their
+ * figures for INFO.
+ */
+import type { FileHandle } from '../../../base/platform/platform.js';
+import type { Server } from '../../server/server.js';
+import type { Snapshots } from '../snapshots.js';
+import type { TemporaryFile } from '../temporary-files.js';
+import type { LogDirectory } from './log-directory.js';
+import { Rewrite, type RewriteMode, type RewriteOwner } from './rewrite.js';
+import { RewriteLimit } from './rewrite-limit.js';
+
+/**
+ * A short command can take long, and takes as long again at each start. So its time counts as growth of the log: with the default
+ * settings 8 s bring a rewrite. A rewrite is several times faster than this rate, so it adds little to those commands.
+ */
+const BYTES_PER_DEAR_MS = 8 * 1024;
+
+/** The log that is rewritten. */
+export interface RewrittenLog {
+  /** The effect that a rewrite has on the log in its present state. */
+  readonly rewriteMode: RewriteMode;
+  readonly sizeBytes: number;
+  /** The size of the log when its base was new. */
+  readonly baseBytes: number;
+  /** See {@link RewriteOwner.switchLogTo}. */
+  switchTo(handle: FileHandle, mode: RewriteMode): boolean;
+  /** Called when a rewrite has succeeded or failed. Not called after {@link Rewrites.abort}. */
+  onRewriteEnd(mode: RewriteMode, succeeded: boolean): void;
+}
+
+export class Rewrites {
+  private current: Rewrite | null = null;
+  private isScheduled = false;
+  /** The time of the dear writes that the base contains, and that the base of the running rewrite will. */
+  private dearMsInBase = 0;
+  private dearMsInRewrite = 0;
+  private readonly limit: RewriteLimit;
+
+  constructor(
+    private readonly server: Server,
+    private readonly snapshots: Snapshots,
+    private readonly directory: LogDirectory,
+    private readonly log: RewrittenLog,
+  ) {
+    this.limit = new RewriteLimit(server.log);
+    snapshots.idleListeners.push(() => this.current?.onSnapshotIdle());
+  }
+
+  get isRunning(): boolean {
+    return this.current !== null;
+  }
+
+  /** Whether another snapshot is being taken or written to its file. */
+  get isBusyElsewhere(): boolean {
+    const { backgroundSaveInProgress } = this.server.persistenceStatus;
+    return backgroundSaveInProgress || (this.snapshots.isRunning && !this.isRunning);
+  }
+
+  /** Whether BGREWRITEAOF can only schedule a rewrite now. */
+  get mustWait(): boolean {
+    return this.isBusyElsewhere || this.server.dispatcher.deniesBlocking;
+  }
+
+  /** The size of the log at which a rewrite begins; 0 if none begins by itself. */
+  get dueAtBytes(): number {
+    const { values } = this.server.config;
+    const percentage = values['auto-aof-rewrite-percentage'];
+    if (percentage === 0) return 0;
+    const grownBytes = Math.ceil((Math.max(1, this.log.baseBytes) * (100 + percentage)) / 100);
+    return Math.max(values['auto-aof-rewrite-min-size'] + 1, grownBytes);
+  }
+
+  /** Begins a rewrite. The caller makes sure that no other rewrite is running. */
+  begin(): void {
+    const { server } = this;
+    server.persistenceStatus.aofRewrites++;
+    server.statistics.totalForks++;
+    server.log.notice(
+      `Background append only file rewriting started by pid ${server.platform.processes.pid}`,
+    );
+    this.beginWith(null);
+  }
+
+  /** As {@link begin}. @param received the first base of a log, if that need not be written */
+  beginWith(received: TemporaryFile | null): void {
+    const { server } = this;
+    const mode = this.log.rewriteMode;
+    this.isScheduled = false;
+    this.dearMsInRewrite = server.dispatcher.timing.dearWriteMs;
+    server.persistenceStatus.aofRewriteStartedAtMs = server.nowMs;
+    const rewrite = new Rewrite(server, this.snapshots, this.directory, mode, this.ownerOf(mode), received);
+    this.current = rewrite;
+    this.report();
+    rewrite.begin();
+  }
+
+  /** Schedules the rewrite that a client asked for. Earlier failures do not delay it. */
+  request(): void {
+    this.server.persistenceStatus.aofRewriteFailuresInARow = 0;
+    this.schedule();
+  }
+
+  /** Makes a rewrite begin as soon as possible. */
+  schedule(): void {
+    this.isScheduled = true;
+    this.report();
+  }
+
+  unschedule(): void {
+    this.isScheduled = false;
+    this.report();
+  }
+
+  /** Aborts the running rewrite. Returns false if there is none, or if it is too late and the rewrite will complete. */
+  abort(): boolean {
+    if (this.current?.abort() !== true) return false;
+    this.ended();
+    return true;
+  }
+
+  /** Begins a rewrite if one is scheduled or the log has grown enough. */
+  beginIfDue(): void {
+    const { persistenceStatus: status, config, log, steadyNowMs: nowMs } = this.server;
+    if (this.isRunning || this.isBusyElsewhere || status.loading !== null || status.isDatasetLost) return;
+    const failures = status.aofRewriteFailuresInARow;
+    if (this.isScheduled) {
+      // A copy does not count in its durable group until it has a log.
+      const isUrgent = this.log.rewriteMode === 'begin' && config.values['min-replicas-to-acknowledge'] > 0;
+      if (!this.limit.holds(failures, nowMs, isUrgent)) this.begin();
+      return;
+    }
+    const { rewriteMode, sizeBytes, baseBytes } = this.log;
+    const { dueAtBytes } = this;
+    if (rewriteMode !== 'continue' || dueAtBytes === 0) return;
+    const dearMs = this.server.dispatcher.timing.dearWriteMs - this.dearMsInBase;
+    if (sizeBytes + dearMs * BYTES_PER_DEAR_MS < dueAtBytes || this.limit.holds(failures, nowMs)) return;
+    const growth = Math.floor((sizeBytes * 100) / Math.max(1, baseBytes)) - 100;
+    const dear = sizeBytes < dueAtBytes ? ` and ${Math.ceil(dearMs)} ms of slow writes` : '';
+    log.notice(`Starting automatic rewriting of AOF on ${growth}% growth${dear}`);
+    this.begin();
+  }
+
+  private ownerOf(mode: RewriteMode): RewriteOwner {
+    const { log } = this;
+    return {
+      switchLogTo: (handle) => log.switchTo(handle, mode),
+      onDone: (error) => this.done(mode, error === null),
+    };
+  }
+
+  private done(mode: RewriteMode, succeeded: boolean): void {
+    const { persistenceStatus: status, log } = this.server;
+    this.ended();
+    status.aofLastRewriteOk = succeeded;
+    if (succeeded) {
+      this.dearMsInBase = this.dearMsInRewrite;
+      status.aofRewriteFailuresInARow = 0;
+      log.notice('Background AOF rewrite finished successfully');
+    } else {
+      status.aofRewriteFailuresInARow++;
+      log.warning('Background AOF rewrite terminated with error');
+    }
+    this.log.onRewriteEnd(mode, succeeded);
+  }
+
+  private ended(): void {
+    const { persistenceStatus: status, platform } = this.server;
+    this.current = null;
+    status.aofLastRewriteSeconds = Math.floor((platform.clock.nowMs() - status.aofRewriteStartedAtMs) / 1000);
+    this.report();
+  }
+
+  private report(): void {
+    const { persistenceStatus: status } = this.server;
+    status.aofRewriteInProgress = this.isRunning;
+    status.aofRewriteScheduled = this.isScheduled;
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * Composes the persistence of a server: snapshots, saving, loading and the append-only log, with their commands.
+ * Replication uses the same parts to send datasets to replicas and to load those of masters.
+ */
+
+import { replacementPrefix } from '../../base/platform/temporary-paths.js';
+import type { Server } from '../server/server.js';
+import { Aof } from './aof/aof.js';
+import { aofCommands, aofDebugSubcommands } from './aof/commands.js';
+import { persistenceCommands, persistenceDebugSubcommands } from './commands.js';
+import { DatasetLoss } from './dataset-loss.js';
+import { followFreeSpace } from './free-space.js';
+import { Loading } from './loading.js';
+import type { SnapshotFacts } from './loading/keyspace-loader.js';
+import { decodeFunctionsPayload, DumpEncoder, encodeFunctionsPayload } from './rdb/dump-payload.js';
+import { ReplicaSnapshots } from './replica-snapshots.js';
+import { Saving } from './saving.js';
+import type { StreamPosition } from './snapshot/snapshot-frame.js';
+import { Snapshots } from './snapshots.js';
+import { TemporaryFiles } from './temporary-files.js';
+
+export class Persistence {
+  readonly snapshots: Snapshots;
+  readonly saving: Saving;
+  readonly loading: Loading;
+  readonly aof: Aof;
+  readonly temporaries: TemporaryFiles;
+  readonly datasetLoss: DatasetLoss;
+  /** Makes the snapshots that replication sends. */
+  readonly replicaSnapshots: ReplicaSnapshots;
+  /** False after DEBUG SET-SKIP-CHECKSUM-VALIDATION: RESTORE then accepts payloads with a wrong checksum. */
+  verifiesChecksums = true;
+
+  constructor(private readonly server: Server) {
+    this.snapshots = new Snapshots(server);
+    this.loading = new Loading(server);
+    this.temporaries = new TemporaryFiles(server);
+    // The log is created before Saving, so that a shutdown makes the log durable before it takes a last snapshot.
+    this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries);
+    this.saving = new Saving(server, this.snapshots, this.temporaries);
+    this.datasetLoss = new DatasetLoss(server, () => this.saving.path);
+    this.replicaSnapshots = new ReplicaSnapshots(server, this.snapshots, this.saving);
+    followFreeSpace(server, () => this.aof.path);
+    server.payloadOf = (value) =>
+      new DumpEncoder({ compression: false }).whole(value, server.config.values['rdb-dialect']);
+    server.functionPayloads = {
+      encode: encodeFunctionsPayload,
+      decode: (payload, mayExpand) => {
+        const decoded = decodeFunctionsPayload(
+          Buffer.from(payload, 'latin1'),
+          this.verifiesChecksums,
+          mayExpand,
+        );
+        if (decoded.ok) return decoded.content;
+        if (decoded.problem === 'memory') return 'too-large';
+        return decoded.problem === 'footer' ? null : 'broken';
+      },
+    };
+    server.commands.register([...persistenceCommands(this), ...aofCommands(this.aof)]);
+    for (const [name, handler] of [...persistenceDebugSubcommands(this), ...aofDebugSubcommands(this.aof)]) {
+      server.debugSubcommands.set(name, handler);
+    }
+  }
+
+  /** The server has started with a log that it had written before. An empty log means that the data were deleted. */
+  hasFoundLog = false;
+
+  /** The beginnings of the paths of all temporary files. */
+  get temporaryPrefixes(): string[] {
+    return [...this.temporaries.prefixes, replacementPrefix(this.datasetLoss.path)];
+  }
+
+  /** Clients get MISCONF for writes, because the disk does not take the data. */
+  get refusesWrites(): boolean {
+    return this.saving.refusesWrites || !this.server.persistenceStatus.aofLastWriteOk;
+  }
+
+  /** Whether the disk has taken the data so far. A log that could not be begun again refuses no writes. */
+  get worksOnDisk(): boolean {
+    const { config, logStall } = this.server;
+    return !this.refusesWrites && !logStall.isOverdue && (!config.values.appendonly || this.aof.isComplete);
+  }
+
+  /** A member of a durable group always needs its position, to show which acknowledged writes it has. */
+  private get resumesFromLog(): boolean {
+    const { values } = this.server.config;
+    return values['aof-resume-replication'] || values['min-replicas-to-acknowledge'] !== 0;
+  }
+
+  /**
+   * Loads the dataset when the server starts: from the append-only log if it is switched on, otherwise from the
+   * snapshot file if there is one. Clients get -LOADING meanwhile.
+   * @param done called with the text of the problem, or with null and the facts of the snapshot; these are null without a
+   * file, and for a log whose position in the replication stream is unknown or not to be used
+   */
+  loadAtStart(done: (problem: string | null, facts: SnapshotFacts | null) => void): void {
+    const { server, saving, loading, snapshots, aof } = this;
+    if (server.config.values.appendonly) {
+      aof.loadAtStart((problem, position) =>
+        done(problem, position !== null && this.resumesFromLog ? factsOf(position) : null),
+      );
+      this.hasFoundLog = !aof.isNew;
+      return;
+    }
+    const { path } = saving;
+    if (server.config.values.dbfilename === '' || server.platform.disk.statusSync(path) === null) {
+      done(null, null);
+      return;
+    }
+    const startedAtMs = server.platform.clock.monotonicMs();
+    loading.loadFile(path, server.role === 'master', (problem, facts) => {
+      if (problem !== null || facts === null) {
+        done(problem?.logText ?? null, null);
+        return;
+      }
+      const functionProblem = snapshots.takeFunctions(facts.functions);
+      if (functionProblem !== null) {
+        done(functionProblem, null);
+        return;
+      }
+      const seconds = (server.platform.clock.monotonicMs() - startedAtMs) / 1000;
+      server.log.notice(`DB loaded from disk: ${seconds.toFixed(3)} seconds`);
+      done(null, facts);
+    });
+  }
+}
+
+/** The facts of a dataset that comes from a log. */
+function factsOf({ replid, offset, streamDatabase, term }: StreamPosition): SnapshotFacts {
+  return { replication: { id: replid, offset, term }, streamDatabase, functions: [], expiredKeys: [] };
+}

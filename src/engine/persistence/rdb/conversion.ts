@@ -1,0 +1,115 @@
+/** Decides in which form a value reaches a server, and converts the values that the server cannot take as they are. */
+import type { DetachedValue } from '../../../data/keyspace/value.js';
+import { DumpEncoder } from './dump-payload.js';
+import { withLoadedValue } from './value-extent.js';
+import { cannotHold } from '../snapshot/version-choice.js';
+import {
+  holds,
+  NEWEST_CLASSIC_VERSION,
+  NEWEST_REDIS_VERSION,
+  VALKEY_VERSION,
+} from '../../../data/rdb/dialect.js';
+import { corrupt } from '../../../data/rdb/errors.js';
+import { DEFAULT_RDB_VERSION, ValueTypeCode } from '../../../data/rdb/format.js';
+import { RdbInput, UNDERFLOW } from '../../../data/rdb/input.js';
+import { SHORTEST_BORDER_BYTES } from '../../../data/rdb/listpack-size.js';
+import { extensionOf, typeOf } from '../../../data/value-types/index.js';
+import { STREAM } from '../../../data/value-types/stream/type.js';
+import type { RawEntry } from './entry-scanner.js';
+
+/** A server answers nobody while it decodes a payload. A larger value is sent as commands. */
+const LARGEST_PAYLOAD_BYTES = 16 * 1024 * 1024;
+/** Commands lose the times of consumers and the pending ids of deleted entries. Servers accept arguments of 512 MB. */
+const LARGEST_STREAM_PAYLOAD_BYTES = 256 * 1024 * 1024;
+
+const input = new RdbInput();
+
+/** The oldest version of the format that has the type of an entry, but at least the version of Redis 7.0. */
+export function versionOf({ type, version }: RawEntry): number {
+  if (type === ValueTypeCode.Module) return Math.max(version, DEFAULT_RDB_VERSION);
+  if (type <= ValueTypeCode.Stream2) return DEFAULT_RDB_VERSION;
+  if (type <= ValueTypeCode.Stream3) return NEWEST_CLASSIC_VERSION;
+  if (type <= ValueTypeCode.HashListpackEx) return 12;
+  if (type === ValueTypeCode.StreamWithProducers) return 13;
+  return type === ValueTypeCode.ValkeyHashWithExpiry ? VALKEY_VERSION : NEWEST_REDIS_VERSION;
+}
+
+/** Whether Vedette cannot decode the value. Only a server that has its type takes it. */
+export function isForeign(type: ValueTypeCode): boolean {
+  return type === ValueTypeCode.Module || type === ValueTypeCode.Array;
+}
+
+/** Decodes a value that is not foreign for the time of a call. Throws MalformedPart. */
+export function withValue<Result>(entry: RawEntry, use: (value: DetachedValue) => Result): Result {
+  input.restart(entry.bytes, entry.end);
+  input.rewind(entry.valueStart);
+  input.version = entry.version;
+  try {
+    return withLoadedValue(input, entry.type, use);
+  } catch (problem) {
+    if (problem === UNDERFLOW) corrupt('A value ends too early');
+    throw problem;
+  }
+}
+
+export interface ConvertedSink {
+  onPayload(payload: Buffer): void;
+  /** The commands expect that the key does not exist. */
+  onCommands(commands: Iterable<readonly string[]>): void;
+}
+
+export class Conversion {
+  private readonly encoder: DumpEncoder;
+
+  /**
+   * @param versions the versions of payloads that all masters accept
+   * @param refuse called for a value that the masters cannot hold
+   */
+  constructor(
+    private readonly versions: readonly number[],
+    private readonly refuse: (reason: string) => never,
+  ) {
+    const version = versions.includes(NEWEST_CLASSIC_VERSION) ? NEWEST_CLASSIC_VERSION : DEFAULT_RDB_VERSION;
+    this.encoder = new DumpEncoder({ version, compression: false });
+  }
+
+  /** Whether the bytes of the value can be the payload of RESTORE. */
+  isAcceptedAsItIs(entry: RawEntry): boolean {
+    const { type } = entry;
+    if (type === ValueTypeCode.String || isForeign(type)) return true;
+    // Stock servers abort on a listpack with the other form of back lengths, which only long elements have.
+    const mayHaveBorderElement =
+      type >= ValueTypeCode.Stream && entry.longestStringBytes >= SHORTEST_BORDER_BYTES;
+    if (mayHaveBorderElement || hasFieldExpiry(type) || isTooLarge(entry)) return false;
+    return this.versions.includes(versionOf(entry));
+  }
+
+  convert(entry: RawEntry, sink: ConvertedSink): void {
+    withValue(entry, (value) => {
+      const extension = extensionOf(value);
+      if (extension !== null && !this.versions.some((version) => holds(version, extension))) {
+        const key = { databaseIndex: entry.database, key: entry.keyText, extension };
+        this.refuse(cannotHold(key, 'the target'));
+      }
+      if (value.isEmptied) return;
+      const type = typeOf(value);
+      // Servers differ in how RESTORE treats fields that have expired, and agree on HPEXPIREAT.
+      if (isTooLarge(entry) || extension === 'field-expiry' || type.hasBorderElement(value))
+        sink.onCommands(type.commands(entry.keyText, value));
+      else sink.onPayload(this.encoder.whole(value));
+    });
+  }
+}
+
+function hasFieldExpiry(type: ValueTypeCode): boolean {
+  return (
+    (type >= ValueTypeCode.HashMetadataPreRelease && type <= ValueTypeCode.HashListpackEx) ||
+    type === ValueTypeCode.ValkeyHashWithExpiry
+  );
+}
+
+function isTooLarge({ type, valueStart, end, longestStringBytes }: RawEntry): boolean {
+  const sizeBytes = Math.max(end - valueStart, longestStringBytes);
+  if (sizeBytes <= LARGEST_PAYLOAD_BYTES) return false;
+  return STREAM.loaders[type] === undefined || sizeBytes > LARGEST_STREAM_PAYLOAD_BYTES;
+}

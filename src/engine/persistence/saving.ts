@@ -1,0 +1,291 @@
+/**
+ * Saves the dataset to the snapshot file: for SAVE, BGSAVE, save points, the shutdown, and replicas that are served
+ * from the file. Keeps the figures for INFO, and refuses writes (MISCONF) while saving fails.
+ */
+
+import { textFromBytes } from '../../base/resp/ascii.js';
+import { GateRank, needsDisk, type Gate } from '../server/dispatch/gates.js';
+import type { Server } from '../server/server.js';
+import type { ShutdownOptions } from '../server/shutdown.js';
+import { DATASET_LOST } from './dataset-loss.js';
+import { dueSave, type DueSave } from './due-save.js';
+import type { Snapshots } from './snapshots.js';
+import type { StreamPosition } from './snapshot/snapshot-frame.js';
+import { SnapshotFile, SynchronousSnapshotFile, type SnapshotTarget } from './snapshot/snapshot-file.js';
+import type { SnapshotWalk } from './snapshot/snapshot-walk.js';
+import { UnwritableData, type SnapshotFormat } from './snapshot/version-choice.js';
+import type { TemporaryFile, TemporaryFiles } from './temporary-files.js';
+
+const MISCONF =
+  "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. Commands that " +
+  'may modify the data set are disabled, because this instance is configured to report errors during writes if RDB ' +
+  'snapshotting fails (stop-writes-on-bgsave-error option). Please check the Redis logs for details about the RDB ' +
+  'error.';
+
+/** Called at the end of a background save: with null, or with the reason why there is no new file. */
+export type BackgroundSaveListener = (error: Error | null) => void;
+
+interface RunningSave {
+  readonly walk: SnapshotWalk;
+  readonly file: SnapshotFile;
+  /** On the server's steady clock. */
+  readonly startedAtMs: number;
+  readonly dirtyAtStart: number;
+  readonly listener: BackgroundSaveListener;
+}
+
+export class Saving {
+  /** Called whenever a background save has ended. */
+  readonly idleListeners: (() => void)[] = [];
+  private running: RunningSave | null = null;
+  private isScheduled = false;
+  /** When the final work of a shutdown began. Redis does that work at once, so no command can take its snapshot away. */
+  private hadSavePoints = false;
+  /** Both times are on the server's steady clock, because saving must go on when the wall clock is set back. */
+  private lastAttemptAtMs = 0;
+  private lastSuccessAtMs: number;
+  private readonly misconfigured: Gate = {
+    rank: GateRank.Misconfiguration,
+    refusal: (_client, command, _request, writes) =>
+      needsDisk(command, writes) && this.refusesWrites ? MISCONF : null,
+  };
+
+  constructor(
+    private readonly server: Server,
+    private readonly snapshots: Snapshots,
+    private readonly temporaries: TemporaryFiles,
+  ) {
+    server.persistenceStatus.lastSaveAtMs = server.nowMs;
+    this.lastSuccessAtMs = server.steadyClock.nowMs();
+    server.cronTasks.push(() => this.cron());
+    server.flushAllListeners.push(() => this.dataFlushed());
+    server.shutdown.addParticipant({
+      report: () => (this.hadSavePoints = server.config.values.save.length > 0),
+      finish: (options, done) => done(this.finish(options)),
+    });
+  }
+
+  /** The path of the snapshot file, from the current `dir` and `dbfilename`. */
+  get path(): string {
+    const { dir, dbfilename } = this.server.config.values;
+    return textFromBytes(`${dir}/${dbfilename}`);
+  }
+
+  /** Whether a background save is running. It ends when the new file is in its place. */
+  get isRunning(): boolean {
+    return this.running !== null;
+  }
+
+  /** Whether SAVE and BGSAVE have to wait. */
+  get isBusy(): boolean {
+    return this.running !== null || this.snapshots.isRunning;
+  }
+
+  /** The data that the dialect of the file cannot hold; null without such data. */
+  get obstacle(): UnwritableData | null {
+    const version = this.snapshots.fileVersion;
+    return version instanceof UnwritableData ? version : null;
+  }
+
+  /** Saves synchronously, and returns the error or null. The caller makes sure that no snapshot is running. */
+  save(position: StreamPosition | null = this.snapshots.filePosition()): Error | null {
+    const { server, snapshots } = this;
+    const { processes } = server.platform;
+    if (server.persistenceStatus.isDatasetLost) return new Error(DATASET_LOST);
+    const version = snapshots.ownVersion;
+    // Inside a transaction the dataset has writes that are not in the stream yet, so it is at no position.
+    const frame = snapshots.newFrame(version, server.propagation.isEmpty ? position : null);
+    const file = new SynchronousSnapshotFile(this.target(this.obstacle), frame);
+    if (file.error === null) {
+      const walk = snapshots.begin(file, version);
+      walk.runToEnd((ms) => processes.blockingSleep(ms));
+    }
+    server.persistenceStatus.saves++;
+    if (file.error !== null) {
+      server.log.warning(`Failed to save the DB: ${file.error.message}`);
+      return file.error;
+    }
+    server.log.notice('DB saved on disk');
+    this.saved(server.keyspace.dirty);
+    return null;
+  }
+
+  /**
+   * Begins a background save. The caller makes sure that no snapshot is running.
+   * @param listener called when the new file is in its place, or when the save has failed
+   * @param forReplicas the format that replicas need, in place of that of `rdb-dialect`
+   */
+  begin(
+    listener: BackgroundSaveListener = () => undefined,
+    position: StreamPosition | null = this.snapshots.filePosition(),
+    forReplicas: SnapshotFormat | null = null,
+  ): SnapshotWalk {
+    const { server, snapshots } = this;
+    const version = forReplicas?.version ?? snapshots.ownVersion;
+    const { log, persistenceStatus: status, keyspace } = server;
+    this.isScheduled = false;
+    const startedAtMs = server.steadyClock.nowMs();
+    this.lastAttemptAtMs = startedAtMs;
+    const file: SnapshotFile = new SnapshotFile(
+      server.platform,
+      this.target(forReplicas === null ? this.obstacle : null),
+      snapshots.newFrame(version, position),
+      server.config.values['rdb-save-incremental-fsync'],
+      {
+        onBackpressure: (isBehind) => (isBehind ? walk.pause() : walk.resume()),
+        onDone: (error) => {
+          // A save that was aborted after its rename still reports its end.
+          if (this.running?.file === file) this.fileDone(this.running, error);
+        },
+      },
+    );
+    const walk = snapshots.begin(file, version, forReplicas?.backLengths);
+    this.running = { walk, file, listener, startedAtMs, dirtyAtStart: keyspace.dirty };
+    status.backgroundSaveInProgress = true;
+    status.backgroundSaveStartedAtMs = server.nowMs;
+    status.saves++;
+    server.statistics.totalForks++;
+    log.notice(`Background saving started by pid ${server.platform.processes.pid}`);
+    return walk;
+  }
+
+  /** Makes a background save begin as soon as no other is running. */
+  schedule(): void {
+    this.isScheduled = true;
+  }
+
+  /** Takes {@link schedule} back. False if no save was scheduled. */
+  unschedule(): boolean {
+    const wasScheduled = this.isScheduled;
+    this.isScheduled = false;
+    return wasScheduled;
+  }
+
+  /** Aborts a running background save. */
+  abort(reason: string): void {
+    const { running } = this;
+    if (running === null) return;
+    running.walk.abort(reason);
+    running.file.onAborted();
+    this.ended(running);
+    this.server.log.warning(`Background saving aborted: ${reason}`);
+    running.listener(new Error(reason));
+    for (const listener of this.idleListeners) listener();
+  }
+
+  private fileDone(running: RunningSave, error: Error | null): void {
+    const { server } = this;
+    const { persistenceStatus: status, log } = server;
+    if (error !== null) running.walk.abort(error.message);
+    this.ended(running);
+    if (error === null) {
+      log.notice('DB saved on disk');
+      log.notice('Background saving terminated with success');
+      this.saved(running.dirtyAtStart);
+    } else {
+      log.warning(`Background saving error: ${error.message}`);
+      status.lastBackgroundSaveOk = false;
+      if (this.refusesWrites) server.gates.add(this.misconfigured);
+    }
+    running.listener(error);
+    for (const listener of this.idleListeners) listener();
+  }
+
+  private ended(running: RunningSave): void {
+    const { persistenceStatus: status, steadyClock } = this.server;
+    this.running = null;
+    status.backgroundSaveInProgress = false;
+    status.lastBackgroundSaveSeconds = Math.floor((steadyClock.nowMs() - running.startedAtMs) / 1000);
+  }
+
+  private saved(dirtyAtStart: number): void {
+    const { persistenceStatus: status, platform, steadyClock, gates } = this.server;
+    status.dirtyAtLastSave = dirtyAtStart;
+    status.lastSaveAtMs = platform.clock.nowMs();
+    this.lastSuccessAtMs = steadyClock.nowMs();
+    status.lastBackgroundSaveOk = true;
+    gates.remove(this.misconfigured);
+  }
+
+  /** Clients get MISCONF for writes, because the last save has failed. */
+  get refusesWrites(): boolean {
+    const { config, persistenceStatus: status } = this.server;
+    const { save, 'stop-writes-on-bgsave-error': stopWrites } = config.values;
+    return stopWrites && save.length > 0 && !status.lastBackgroundSaveOk;
+  }
+
+  private cron(): void {
+    const { server } = this;
+    // The directives that decide about refusing writes may have changed since the save failed.
+    if (this.refusesWrites) server.gates.add(this.misconfigured);
+    const { loading, isDatasetLost } = server.persistenceStatus;
+    if (this.isBusy || loading !== null || isDatasetLost) return;
+    const due = this.dueNow();
+    if (due === null) return;
+    const cause = causeOf(due);
+    if (cause !== null) server.log.notice(cause);
+    this.begin();
+  }
+
+  private dueNow(): DueSave | null {
+    const { persistenceStatus: status, keyspace, config, steadyNowMs: nowMs } = this.server;
+    return dueSave({
+      savePoints: config.values.save,
+      changes: keyspace.dirty - status.dirtyAtLastSave,
+      sinceSuccessMs: nowMs - this.lastSuccessAtMs,
+      sinceAttemptMs: nowMs - this.lastAttemptAtMs,
+      lastSaveFailed: !status.lastBackgroundSaveOk,
+      isScheduled: this.isScheduled,
+      refusesWrites: this.refusesWrites,
+    });
+  }
+
+  /**
+   * After FLUSHALL a running save is aborted and an empty dataset is saved, so that a restart does not bring the old
+   * keys back. A FLUSHALL in a log that is being loaded is older than the snapshot file may be.
+   */
+  private dataFlushed(): void {
+    if (this.server.persistenceStatus.loading?.isAsync === false) return;
+    this.abort('the dataset was flushed');
+    // FLUSHALL is not in the stream yet. With the present position, a restart would resume it with the wrong dataset.
+    if (this.server.config.values.save.length > 0 && !this.snapshots.isRunning) this.save(null);
+  }
+
+  /** Saves at shutdown if that is wanted. Returns false when the save failed and the server should not exit. */
+  private finish({ save }: ShutdownOptions): boolean {
+    const { server } = this;
+    if (this.running !== null) {
+      server.log.warning('There is a child saving an .rdb. Killing it!');
+      this.abort('the server is shutting down');
+    }
+    const hasSavePoints = this.hadSavePoints || server.config.values.save.length > 0;
+    const wanted = save === 'save' || (save === 'default' && hasSavePoints);
+    if (!wanted) return true;
+    server.log.notice('Saving the final RDB snapshot before exiting.');
+    this.snapshots.abort('the server is shutting down');
+    if (this.save() === null) return true;
+    server.log.warning("Error trying to save the DB, can't exit.");
+    return false;
+  }
+
+  /** With an obstacle the save fails like one whose file cannot be created. */
+  private target(obstacle: UnwritableData | null): SnapshotTarget {
+    const createTemporary = (): TemporaryFile => {
+      if (obstacle !== null) throw obstacle;
+      return this.temporaries.create('snapshot');
+    };
+    return { createTemporary, path: this.path };
+  }
+}
+
+/** The log text before a save that begins by itself, or null when a client asked for it. */
+function causeOf(due: DueSave): string | null {
+  switch (due.reason) {
+    case 'save-point':
+      return `${due.point.changes} changes in ${due.point.seconds} seconds. Saving...`;
+    case 'scheduled':
+      return null;
+    case 'writes-refused':
+      return 'Writes are refused until the dataset is saved. Saving again...';
+  }
+}

@@ -1,0 +1,185 @@
+/**
+ * Begins snapshots, of which only one can run at a time: for the snapshot file, for replicas, or for the base of a log.
+ * Adds the header fields that come from the configuration and the server's state.
+ */
+
+import { REDIS_VERSION } from '../../base/config/version.js';
+import type { RestorePolicy } from '../server/function-libraries.js';
+import type { Server } from '../server/server.js';
+import { accessReader } from './access-marks.js';
+import { NEWEST_REDIS_VERSION } from '../../data/rdb/dialect.js';
+import type { WritableRdbVersion } from '../../data/rdb/format.js';
+import type { BackLengthForm } from '../../data/rdb/listpack-size.js';
+import { auxFields, SnapshotFrame, type StreamPosition } from './snapshot/snapshot-frame.js';
+import { SnapshotWalk, type SnapshotOptions, type SnapshotReceiver } from './snapshot/snapshot-walk.js';
+import {
+  configuredBackLengths,
+  configuredReader,
+  newestExtendedKey,
+  UnwritableData,
+  versionOfKey,
+  type Reader,
+} from './snapshot/version-choice.js';
+
+export class Snapshots {
+  /** The function libraries of a server that cannot run functions. Its snapshots still include them. */
+  private keptFunctions: readonly string[] = [];
+  /** Returns the current position of the replication stream. Replication sets this function. */
+  streamPosition: () => StreamPosition | null = () => null;
+  /** The same for a snapshot that replaces this server's own files. That can have a position while the stream has none. */
+  filePosition: () => StreamPosition | null = () => null;
+  /** By name: functions that return the fields of states that travel with the dataset. An empty field is left out. */
+  readonly ownFields = new Map<string, () => string>();
+  /** Returns the commands that stand for such fields in a base of commands. */
+  baseCommands: () => readonly (readonly string[])[] = () => [];
+  /** Called whenever a snapshot has begun. */
+  readonly beginListeners: (() => void)[] = [];
+  /** Called whenever a snapshot has ended and another may begin. */
+  readonly idleListeners: (() => void)[] = [];
+
+  private walk: SnapshotWalk | null = null;
+
+  constructor(private readonly server: Server) {
+    server.cronTasks.push(() => this.reportProgress());
+    server.config.follow(['rdb-key-save-delay'], (values) =>
+      this.walk?.changeKeyDelay(values['rdb-key-save-delay']),
+    );
+  }
+
+  get isRunning(): boolean {
+    return this.walk !== null;
+  }
+
+  /** The sources of the function libraries, which are part of each snapshot. */
+  get functions(): readonly string[] {
+    return this.server.functions?.sources() ?? this.keptFunctions;
+  }
+
+  /**
+   * Installs the function libraries of a loaded snapshot: in place of the present ones, or in addition to them. Returns
+   * the problem with them, or null.
+   */
+  takeFunctions(sources: readonly string[], policy: RestorePolicy = 'flush'): string | null {
+    const { server } = this;
+    if (server.functions === null) {
+      this.keptFunctions = sources;
+      return null;
+    }
+    const problem = server.functions.restore(sources, policy);
+    if (problem !== null) server.log.warning(`Failed loading the functions of a snapshot: ${problem}`);
+    return problem;
+  }
+
+  /** The frame of a snapshot that is about to begin. */
+  newFrame(
+    version: WritableRdbVersion,
+    position: StreamPosition | null,
+    withFunctions = true,
+  ): SnapshotFrame {
+    return this.frame(version, position, withFunctions, false);
+  }
+
+  /** The frame of the base of an append-only log. */
+  newBaseFrame(version: WritableRdbVersion, position: StreamPosition | null = null): SnapshotFrame {
+    return this.frame(version, position, true, true);
+  }
+
+  /** `rdb-version`: the version for data without extensions. */
+  get classicVersion(): WritableRdbVersion {
+    return this.server.config.values['rdb-version'] === 11 ? 11 : 10;
+  }
+
+  /** The version of a snapshot of the present dataset for a reader. */
+  versionFor(reader: Reader): WritableRdbVersion | UnwritableData {
+    const found = newestExtendedKey(this.server.keyspace);
+    return found === null ? this.classicVersion : versionOfKey(found, reader);
+  }
+
+  /** The version of a file with the present dataset, by `rdb-dialect`. */
+  get fileVersion(): WritableRdbVersion | UnwritableData {
+    return this.versionFor(configuredReader(this.server.config.values['rdb-dialect']));
+  }
+
+  /** A version that holds the present dataset: that of a file, if that is possible. */
+  get ownVersion(): WritableRdbVersion {
+    const version = this.fileVersion;
+    return version instanceof UnwritableData ? NEWEST_REDIS_VERSION : version;
+  }
+
+  private frame(
+    version: WritableRdbVersion,
+    position: StreamPosition | null,
+    withFunctions: boolean,
+    isAofBase: boolean,
+  ): SnapshotFrame {
+    const { server } = this;
+    const aux = auxFields({
+      redisVersion: REDIS_VERSION,
+      nowMs: server.platform.clock.nowMs(),
+      usedMemoryBytes: server.platform.memory.heapUsedBytes(),
+      position,
+      isAofBase,
+    });
+    for (const [name, read] of this.ownFields) {
+      const value = read();
+      if (value !== '') aux.push([name, value]);
+    }
+    return new SnapshotFrame({
+      version,
+      aux,
+      functions: withFunctions ? this.functions : [],
+      checksum: server.config.values.rdbchecksum,
+    });
+  }
+
+  /**
+   * Begins a snapshot of the current dataset. The caller does this between two execution units, and only if no snapshot
+   * is running. The receiver gets the first bytes in the next turn of the event loop.
+   */
+  begin(
+    receiver: SnapshotReceiver,
+    version: WritableRdbVersion,
+    backLengths = configuredBackLengths(this.server.config),
+  ): SnapshotWalk {
+    const { keyspace, platform } = this.server;
+    const walk = new SnapshotWalk(
+      keyspace,
+      platform.timers,
+      this.options(version, backLengths),
+      receiver,
+      () => {
+        this.server.persistenceStatus.lastSaveCopiedBytes = walk.copiedBytes;
+        this.walk = null;
+        this.reportProgress();
+        for (const listener of this.idleListeners) listener();
+      },
+    );
+    this.walk = walk;
+    this.reportProgress();
+    for (const listener of this.beginListeners) listener();
+    return walk;
+  }
+
+  /** Aborts the running snapshot, if there is one. */
+  abort(reason: string): void {
+    this.walk?.abort(reason);
+  }
+
+  private options(version: WritableRdbVersion, backLengths: BackLengthForm): SnapshotOptions {
+    const { values } = this.server.config;
+    return {
+      version,
+      backLengths,
+      compression: values.rdbcompression,
+      keyDelayMicroseconds: values['rdb-key-save-delay'],
+      accessOf: accessReader(values['maxmemory-policy'], this.server.keyspace.accessMark),
+    };
+  }
+
+  private reportProgress(): void {
+    const status = this.server.persistenceStatus;
+    status.saveKeysProcessed = this.walk?.processedKeys ?? 0;
+    status.saveKeysTotal = this.walk?.totalKeys ?? 0;
+    status.saveCopiedBytes = this.walk?.copiedBytes ?? 0;
+  }
+}

@@ -1,0 +1,251 @@
+/**
+ * Lua tables. The elements 1..n are in a dense array, all others in a hash. A removed entry of the hash leaves an empty
+ * slot, so that a traversal can go on. Empty slots are removed when the hash grows.
+ */
+import { safeKeyOf } from '../../../base/resp/bytes-map.js';
+import type { Heap } from './heap.js';
+import type { LuaValue } from './value.js';
+
+/** An empty table, with its place in the lists of a measurement. */
+const TABLE_BYTES = 180;
+/** V8 gives an array 16 spare places when it first grows. */
+const SPARE_BYTES = 144;
+const ARRAY_ELEMENT_BYTES = 8;
+const HASH_ENTRY_BYTES = 64;
+/** V8 ends the process when an array grows to about twice as many. */
+const MOST_ELEMENTS = 2 ** 26;
+/** A hash with fewer empty slots is not compacted. */
+const COMPACT_MINIMUM = 16;
+/** Up to this number of keys are searched one by one, which costs less than making a Map. */
+const MOST_UNINDEXED_KEYS = 16;
+/** The keys and values of all tables that have none. It is never changed. */
+const NOTHING: LuaValue[] = [];
+
+export class LuaTable {
+  readonly typeName = 'table';
+  /** The elements 1..n. The last one is never nil. */
+  readonly array: LuaValue[];
+  metatable: LuaTable | null = null;
+  /** Scripts cannot change the table. The machine and the library functions check this, {@link set} does not. */
+  isReadOnly = false;
+
+  private slots: Map<LuaValue, number> | null = null;
+  private keys = NOTHING;
+  private values = NOTHING;
+  private emptySlots = 0;
+
+  /** @param array the elements 1..n, none of them nil. The table keeps the array. */
+  constructor(
+    private readonly heap: Heap,
+    array: LuaValue[] = [],
+  ) {
+    this.array = array;
+    heap.allocatedBytes += TABLE_BYTES + array.length * ARRAY_ELEMENT_BYTES;
+  }
+
+  get(key: LuaValue): LuaValue {
+    if (typeof key === 'number' && key >= 1 && key <= this.array.length && (key | 0) === key) {
+      const element = this.array[key - 1];
+      if (element !== undefined) return element;
+    }
+    const slot = this.slotOf(key);
+    return slot === undefined ? undefined : this.values[slot];
+  }
+
+  /** Like {@link getString}. It tries the slot `hints[index]` first, and stores there the slot that it has found. */
+  getWithHint(key: string, hints: Int32Array, index: number): LuaValue {
+    const hint = hints[index];
+    if (hint < this.keys.length && this.keys[hint] === key) return this.values[hint];
+    const slot = this.slotOf(key);
+    if (slot === undefined) return undefined;
+    hints[index] = slot;
+    return this.values[slot];
+  }
+
+  /** Whether all entries are in {@link array}. */
+  get isList(): boolean {
+    return this.keys.length === this.emptySlots;
+  }
+
+  getString(key: string): LuaValue {
+    const slot = this.slotOf(key);
+    return slot === undefined ? undefined : this.values[slot];
+  }
+
+  /** Sets an element and ignores metatables and {@link isReadOnly}. `key` must not be nil or NaN. */
+  set(key: LuaValue, value: LuaValue): void {
+    if (typeof key === 'number') {
+      const { array } = this;
+      const index = key - 1;
+      if (index >= 0 && index < array.length && Number.isInteger(index)) {
+        array[index] = value;
+        if (value === undefined && index === array.length - 1) this.dropTail();
+        return;
+      }
+      if (index === array.length) {
+        if (value === undefined) {
+          this.setHashed(key, undefined);
+          return;
+        }
+        this.append(value);
+        return;
+      }
+    }
+    this.setHashed(key, value);
+  }
+
+  /** Adds an element after the last one. */
+  append(value: LuaValue): void {
+    const { array } = this;
+    this.accountElements(1);
+    array.push(value);
+    if (this.keys.length === 0) return;
+    this.setHashed(array.length, undefined);
+    // Elements in the hash that now follow the array move into it.
+    for (let next = this.slotOf(array.length + 1); next !== undefined; next = this.slotOf(array.length + 1)) {
+      const moved = this.values[next];
+      if (moved === undefined) break;
+      this.setHashed(array.length + 1, undefined);
+      array.push(moved);
+    }
+  }
+
+  /** Puts an element, which is not nil, before the one at a position of the array. */
+  insert(position: number, value: LuaValue): void {
+    this.accountElements(1);
+    this.array.splice(position - 1, 0, value);
+  }
+
+  /** Sets the elements of a constructor from index `from` on to `values[start]` up to `values[end - 1]`. Some may be nil. */
+  setList(from: number, values: readonly LuaValue[], start: number, end: number): void {
+    if (from !== this.array.length + 1) {
+      for (let i = start; i < end; i++) this.set(from + i - start, values[i]);
+      return;
+    }
+    this.accountElements(end - start);
+    for (let i = start; i < end; i++) this.array.push(values[i]);
+    this.dropTail();
+  }
+
+  /** The result of the operator `#`. */
+  get length(): number {
+    return this.array.length;
+  }
+
+  /** The number of entries that are not nil. */
+  get entryCount(): number {
+    let count = this.keys.length - this.emptySlots;
+    for (const element of this.array) if (element !== undefined) count++;
+    return count;
+  }
+
+  /**
+   * The position after a key in a traversal, or -1 for an unknown key. The elements of the array have the positions
+   * 0..n-1; the slots of the hash follow.
+   */
+  positionAfter(key: LuaValue): number {
+    if (key === undefined) return 0;
+    if (typeof key === 'number' && Number.isInteger(key) && key >= 1 && key <= this.array.length) return key;
+    const slot = this.slotOf(key);
+    if (slot !== undefined) return this.array.length + slot + 1;
+    // The array may have become shorter during the traversal.
+    return typeof key === 'number' && key > this.array.length ? this.array.length : -1;
+  }
+
+  /** The first position from `position` on with an entry, or -1 at the end. */
+  nextOccupied(position: number): number {
+    const { array, values } = this;
+    let at = position;
+    for (; at < array.length; at++) if (array[at] !== undefined) return at;
+    for (let slot = at - array.length; slot < values.length; slot++) {
+      if (values[slot] !== undefined) return array.length + slot;
+    }
+    return -1;
+  }
+
+  keyAt(position: number): LuaValue {
+    return position < this.array.length ? position + 1 : this.keys[position - this.array.length];
+  }
+
+  valueAt(position: number): LuaValue {
+    return position < this.array.length ? this.array[position] : this.values[position - this.array.length];
+  }
+
+  /** Visits every entry in the order of `next`. */
+  forEach(visit: (key: LuaValue, value: LuaValue) => void): void {
+    for (let at = this.nextOccupied(0); at !== -1; at = this.nextOccupied(at + 1)) {
+      visit(this.keyAt(at), this.valueAt(at));
+    }
+  }
+
+  /** The estimated memory of the table without its keys and values. */
+  get ownBytes(): number {
+    const { array, keys } = this;
+    const grownArrays = (array.length > 0 ? 1 : 0) + (keys.length > 1 ? 2 : 0);
+    return (
+      TABLE_BYTES +
+      grownArrays * SPARE_BYTES +
+      array.length * ARRAY_ELEMENT_BYTES +
+      keys.length * HASH_ENTRY_BYTES
+    );
+  }
+
+  private accountElements(count: number): void {
+    if (this.array.length + count > MOST_ELEMENTS) throw new RangeError('table overflow');
+    this.heap.allocatedBytes += count * ARRAY_ELEMENT_BYTES + (this.array.length === 0 ? SPARE_BYTES : 0);
+  }
+
+  private slotOf(key: LuaValue): number | undefined {
+    const { slots, keys } = this;
+    if (slots !== null) return slots.get(slotKeyOf(key));
+    for (let slot = 0; slot < keys.length; slot++) {
+      const other = keys[slot];
+      // A comparison of two strings is a call in V8, even if their lengths differ.
+      if (typeof key === 'string' && (typeof other !== 'string' || other.length !== key.length)) continue;
+      if (other === key) return slot;
+    }
+    return undefined;
+  }
+
+  private setHashed(key: LuaValue, value: LuaValue): void {
+    const slot = this.slotOf(key);
+    if (slot !== undefined) {
+      if (value === undefined && this.values[slot] !== undefined) this.emptySlots++;
+      else if (value !== undefined && this.values[slot] === undefined) this.emptySlots--;
+      this.values[slot] = value;
+      return;
+    }
+    if (value === undefined) return;
+    this.heap.allocatedBytes += HASH_ENTRY_BYTES + (this.keys.length === 1 ? 2 * SPARE_BYTES : 0);
+    if (this.keys === NOTHING) {
+      this.keys = [key];
+      this.values = [value];
+      return;
+    }
+    if (this.emptySlots > COMPACT_MINIMUM && this.emptySlots > this.keys.length / 2) this.compact();
+    this.slots?.set(slotKeyOf(key), this.keys.length);
+    this.keys.push(key);
+    this.values.push(value);
+    if (this.slots === null && this.keys.length > MOST_UNINDEXED_KEYS) {
+      this.slots = new Map();
+      for (let each = 0; each < this.keys.length; each++) this.slots.set(slotKeyOf(this.keys[each]), each);
+    }
+  }
+
+  private compact(): void {
+    const { keys, values } = this;
+    this.keys = keys.filter((_, slot) => values[slot] !== undefined);
+    this.values = values.filter((value) => value !== undefined);
+    this.emptySlots = 0;
+    this.slots = null;
+  }
+
+  private dropTail(): void {
+    const { array } = this;
+    while (array.length > 0 && array[array.length - 1] === undefined) array.pop();
+  }
+}
+
+function slotKeyOf(key: LuaValue): LuaValue {
+  return typeof key === 'string' ? safeKeyOf(key) : key;
+}

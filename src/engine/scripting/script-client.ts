@@ -1,0 +1,220 @@
+/**
+ * The client that runs the commands of scripts. It has no connection, and its replies become Lua values. It takes the
+ * user, the database and the permissions from the client that called the script.
+ */
+import { ALL_SLOTS } from '../../base/resp/all-shard-calls.js';
+import type { Request } from '../../base/resp/request.js';
+import { requestOf } from '../../base/resp/command-writer.js';
+import type { ProtocolVersion } from '../../base/resp/reply-sink.js';
+import { Client } from '../server/clients/client.js';
+import { CommandFailure } from '../server/dispatch/command-failure.js';
+import type { Command } from '../server/dispatch/command.js';
+import { GateRank } from '../server/dispatch/gates.js';
+import { DOES_NOT_FIT } from '../server/memory/process-memory.js';
+import type { Server } from '../server/server.js';
+import { CallEncoder } from './call-encoder.js';
+import { LuaError } from './lua/error.js';
+import type { Heap } from './lua/heap.js';
+import { LuaTable } from './lua/table.js';
+import type { LuaValue } from './lua/value.js';
+import { ReplyCollector } from './reply-collector.js';
+import type { ScriptRun } from './script-run.js';
+import { ShardGuard, type Undoer } from './shard-guard.js';
+
+const SHORT_REQUEST_BYTES = 64 * 1024;
+
+const STALE = 'ERR Can not execute the command on a stale replica.';
+
+export class ScriptClient implements Undoer {
+  private readonly client: Client;
+  private readonly collector: ReplyCollector;
+  private readonly encoder: CallEncoder;
+  private run: ScriptRun | null = null;
+  /** Null unless the caller is a client of a cluster's proxy, and other shards have keys. */
+  private guard: ShardGuard | null = null;
+  private readonly ruleOnGate = (rank: GateRank, command: Command): string | null =>
+    rulingOf(this.run!, rank, command);
+
+  constructor(
+    private readonly server: Server,
+    /** Whether DEBUG SET-DISABLE-DENY-SCRIPTS allows the commands that are denied to scripts. */
+    private readonly allowsDeniedCommands: () => boolean,
+    heap: Heap,
+  ) {
+    this.encoder = new CallEncoder(server.commands);
+    this.collector = new ReplyCollector(server.chunkPool, heap);
+    this.client = new Client(server, 0, null, 0, this.collector);
+    this.client.isScript = true;
+  }
+
+  /** The database that the script has selected. */
+  get databaseIndex(): number {
+    return this.client.database.index;
+  }
+
+  set protocol(version: ProtocolVersion) {
+    this.collector.protocol = version;
+  }
+
+  /** Prepares the client for a script that begins. */
+  begin(run: ScriptRun): void {
+    const { client } = this;
+    const caller = run.client;
+    const rules = caller.fence === null ? null : this.server.slotRules;
+    this.run = run;
+    this.guard =
+      rules === null || rules.hasAllKeysOf(ALL_SLOTS)
+        ? null
+        : new ShardGuard(caller, rules, run.parts.origin, this);
+    client.caller = caller;
+    client.tracking = caller.tracking;
+    client.user = caller.user;
+    client.authenticated = true;
+    client.database = caller.database;
+    client.isTrusted = caller.isTrusted;
+    client.isReadOnlyMode = caller.isReadOnlyMode;
+    client.noTouch = caller.noTouch;
+    client.name = caller.name;
+    this.collector.protocol = 2;
+  }
+
+  /** Clears the state of the script that has ended. */
+  end(): void {
+    this.guard?.release();
+    this.run = this.guard = null;
+    this.collector.clear();
+    this.encoder.clear();
+    this.client.transaction = null;
+    this.client.caller = null;
+    this.client.tracking = null;
+  }
+
+  /**
+   * Runs a command of a script and returns its reply, which may be an error. The words of the command are `count` values
+   * from `values[from]` on, and its request takes `mostBytes` at most.
+   */
+  call(
+    run: ScriptRun,
+    values: readonly LuaValue[],
+    from: number,
+    count: number,
+    mostBytes: number,
+  ): LuaValue {
+    const { client, collector, server } = this;
+    if (!this.hasRoomFor(mostBytes)) {
+      server.statistics.countError(DOES_NOT_FIT);
+      collector.error(DOES_NOT_FIT);
+      return collector.takeValue();
+    }
+    const { request, named } = this.encoder.encode(values, from, count, mostBytes);
+    const command = named?.calledBy(request);
+    const refusal = this.refusal(run, command, request);
+    if (refusal !== null || command === undefined) {
+      if (command !== undefined) command.rejectedCalls++;
+      const text = refusal ?? 'ERR Unknown Redis command called from script';
+      server.statistics.countError(text);
+      run.client.replay?.noteScriptError(command ?? null, text);
+      collector.error(text);
+      return collector.takeValue();
+    }
+    if (command.isWrite) run.hasWritten = true;
+    this.execute(command, request);
+    if (client.blocked !== null) server.blocking.forget(client);
+    run.client.lastWriteOffset = server.replicationOffset;
+    return collector.takeValue();
+  }
+
+  repair(words: readonly string[]): boolean {
+    const command = this.server.commands.findFull(words[0].toLowerCase());
+    if (command === undefined) return false;
+    this.server.propagation.audience = 'all';
+    this.execute(command, requestOf(words));
+    const reply = this.collector.takeValue();
+    return !(reply instanceof LuaTable && reply.getString('err') !== undefined);
+  }
+
+  /**
+   * The error of the first check that refuses the command, in Redis's order, or null.
+   * @throws LuaError if the guard ends the script
+   */
+  private refusal(run: ScriptRun, command: Command | undefined, request: Request): string | null {
+    if (command === undefined) return 'ERR Unknown Redis command called from script';
+    if (!command.isCallable || !command.acceptsArgumentCount(request.count)) {
+      return 'ERR Wrong number of args calling Redis command from script';
+    }
+    if (command.deniedInScripts && !this.allowsDeniedCommands()) {
+      return 'ERR This Redis command is not allowed from script';
+    }
+    const { server } = this;
+    const caller = run.client;
+    if (!caller.user.allowsEverything && !caller.isTrusted) {
+      const denial = server.acl.denialFor(caller, command, request, 'lua', this.databaseIndex);
+      if (denial !== null) return denial.replace(/^NOPERM /, 'NOPERM ACL failure in script: ');
+    }
+    if ((command.isWrite || command.mayReplicate) && run.parts.isReadOnly) {
+      return 'ERR Write commands are not allowed from read-only scripts.';
+    }
+    if (!server.gates.isEmpty && !caller.isTrusted) {
+      const writes = command.isWrite || command.mayReplicate;
+      const refused = server.gates.refusalInScript(this.client, command, request, writes, this.ruleOnGate);
+      if (refused !== null) return refused;
+    }
+    const foreign = server.slotRules?.scriptRefusal(caller, command, request, run) ?? null;
+    const { guard } = this;
+    if (guard === null) return foreign;
+    const error =
+      foreign === null ? guard.admit(command, request) : guard.onForeignKeys(command, request, foreign);
+    if (error === null) return foreign;
+    const { machine } = run.parts.engine;
+    command.rejectedCalls++;
+    const value = new LuaTable(machine.heap);
+    value.set('err', error);
+    // The proxy's mark must stay at the end of the error.
+    throw new LuaError(value, guard.isPostponed ? null : machine.position(), true);
+  }
+
+  /** A script can name one long string thousands of times. The value and the propagation copy the request. */
+  private hasRoomFor(bytes: number): boolean {
+    return (
+      bytes <= SHORT_REQUEST_BYTES || this.server.memory.process.take(3 * bytes) || this.client.isTrusted
+    );
+  }
+
+  /** @throws CommandFailure if the handler has thrown */
+  private execute(command: Command, request: Request): void {
+    try {
+      this.server.dispatcher.execute(this.client, command, request);
+    } catch (cause) {
+      // The exception has skipped the dispatcher's return to the state of the script's own command.
+      this.server.dispatcher.suppressPropagation();
+      throw new CommandFailure(command.fullName, { cause });
+    }
+  }
+}
+
+/** The effect of a gate on a script; see `Gates.refusalInScript`. */
+function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | string | null {
+  const { flags, isOutOfMemory } = run.parts;
+  switch (rank) {
+    // The call of the script has passed these gates. The slot rules check the keys of each command.
+    case GateRank.Admission:
+    case GateRank.Cluster:
+    case GateRank.Redirect:
+    case GateRank.Loading:
+    case GateRank.StalledLog:
+    case GateRank.Busy:
+      return 'ignore';
+    case GateRank.OutOfMemory:
+      return !isOutOfMemory || run.hasWritten || flags.allowsOutOfMemory ? 'ignore' : null;
+    case GateRank.StaleReplica:
+      return STALE;
+    case GateRank.NotLeading:
+    case GateRank.Misconfiguration:
+    case GateRank.NotEnoughReplicas:
+    case GateRank.ReadOnlyReplica:
+      // A replica never refuses PUBLISH, but its gate disconnects a publisher that was looking for the master.
+      if (rank === GateRank.ReadOnlyReplica && command.isPubSub) return null;
+      // A script that has written goes on to its end, although these conditions may have changed meanwhile.
+      return command.isWrite && !run.hasWritten ? null : 'ignore';
+  }
+}

@@ -1,0 +1,34 @@
+/** The hooks of a server or sentinel that is a part of `vedette serve` (src/instance/administration/). */
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from './clients/client.js';
+import type { Command } from './dispatch/command.js';
+
+export interface Administration {
+  /** This master is about to become a replica. */
+  beforeDemotion?(): void;
+  /** `--clients-without-password`. Protected mode is off, and AUTH succeeds, because tools and backups send the group's password. */
+  readonly isOpenToClients: boolean;
+  /** Called before a command is queued or executed. Returns an error text, true if it has postponed the command, or false. */
+  intercept(client: Client, command: Command, request: Request): string | boolean;
+  /** Whether CONFIG GET leaves out the directive for this client. */
+  hides(client: Client, directive: string): boolean;
+  /** The running command has set these users or directives. Its reply is written when the group has the change. */
+  acknowledge(
+    client: Client,
+    kind: 'user' | 'setting',
+    names: readonly string[],
+    writeReply: () => void,
+  ): void;
+}
+
+/** Replies to a command that has set users or directives: at once, or under `vedette serve` when the group has the change. */
+export function acknowledgeChange(
+  client: Client,
+  kind: 'user' | 'setting',
+  names: readonly string[],
+  writeReply: () => void,
+): void {
+  const { administration } = client.server;
+  if (administration === null) writeReply();
+  else administration.acknowledge(client, kind, names, writeReply);
+}

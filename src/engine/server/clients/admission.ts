@@ -1,0 +1,124 @@
+/**
+ * Decides whether the server has room for a connection.
+ *
+ * The users of `maxclients-exempt-users` always have room. But the user of a connection is known only after its login. So a full
+ * server takes a connection on probation, and refuses it at its first command unless that is the login of such a user.
+ * It also has a few places for `vedette status` and backups, which name themselves in their login.
+ */
+import { isWord, splitWords } from '../../../base/resp/ascii.js';
+import { OBSERVER_NAME } from '../../../base/resp/observers.js';
+import type { Request } from '../../../base/resp/request.js';
+import type { Command } from '../dispatch/command.js';
+import { GateRank, type Gate } from '../dispatch/gates.js';
+import type { Server } from '../server.js';
+import type { Client } from './client.js';
+
+/** A connection on probation has this time for its login. */
+const PROBATION_MS = 2000;
+/** The descriptors that are kept for exempt users. At most half of them are for connections on probation. */
+const MOST_RESERVED_DESCRIPTORS = 512;
+const RESERVED_SHARE = 1 / 8;
+/** Any client can take the name of an observer, so their number is limited. Each tool needs two to four connections. */
+const OBSERVER_PLACES = 32;
+
+export class Admission implements Gate {
+  readonly rank = GateRank.Admission;
+  /** The descriptors from this number on are for files. The system gives out the lowest free one, so the others are in use then. */
+  firstSpareDescriptor = Infinity;
+  /** The oldest first. */
+  private readonly onProbation = new Set<Client>();
+  private readonly observers = new Set<Client>();
+
+  constructor(private readonly server: Server) {}
+
+  get refusalText(): string {
+    return `ERR max number of ${this.server.cluster === null ? 'clients' : 'clients + cluster connections'} reached`;
+  }
+
+  /** @param descriptor that of the new connection */
+  judge(descriptor: number): 'admit' | 'probation' | 'refuse' {
+    const { clients, clusterUsage, config } = this.server;
+    if (descriptor >= this.firstSpareDescriptor) return 'refuse';
+    const isFull =
+      clients.shownCount - this.onProbation.size + clusterUsage().connections >= config.values.maxclients;
+    if (isFull) this.server.sharedLinks.probe();
+    if (config.values['maxclients-exempt-users'] === '') return isFull ? 'refuse' : 'admit';
+    return isFull || descriptor >= this.firstSpareDescriptor - this.reservedDescriptors
+      ? 'probation'
+      : 'admit';
+  }
+
+  /** The oldest connection makes room, because one of an exempt user logs in at once. */
+  beginProbation(client: Client): void {
+    this.onProbation.add(client);
+    this.server.gates.add(this);
+    for (const oldest of this.onProbation) {
+      if (2 * this.onProbation.size <= this.reservedDescriptors || oldest === client) return;
+      this.endProbation(oldest);
+    }
+  }
+
+  forget(client: Client): void {
+    this.observers.delete(client);
+    if (this.onProbation.delete(client) && this.onProbation.size === 0) this.server.gates.remove(this);
+  }
+
+  cron(): void {
+    const sinceMs = this.server.steadyNowMs - PROBATION_MS;
+    for (const client of this.onProbation) if (client.createdAtMs < sinceMs) this.endProbation(client);
+  }
+
+  refusal(client: Client, command: Command, request: Request): string | null {
+    if (!this.onProbation.has(client) || this.admits(client)) return null;
+    // A replica sends PING before its login.
+    if (command.name === 'ping' || this.isExempt(userInLogin(command, request))) return null;
+    if (command.name === 'hello' && this.hasPlaceFor(request.text(request.count - 1))) return null;
+    this.server.statistics.rejectedConnections++;
+    client.closeAfterReply = true;
+    return this.refusalText;
+  }
+
+  private get reservedDescriptors(): number {
+    return Math.min(MOST_RESERVED_DESCRIPTORS, Math.floor(this.firstSpareDescriptor * RESERVED_SHARE));
+  }
+
+  private isExempt(user: string | null): boolean {
+    return (
+      user !== null &&
+      splitWords(this.server.config.values['maxclients-exempt-users'])?.includes(user) === true
+    );
+  }
+
+  private hasPlaceFor(clientName: string): boolean {
+    return (
+      clientName === OBSERVER_NAME &&
+      this.observers.size < Math.min(OBSERVER_PLACES, this.reservedDescriptors / 4)
+    );
+  }
+
+  /** Ends the probation of a client that may stay. */
+  private admits(client: Client): boolean {
+    const isExempt = this.isExempt(client.user.name);
+    if (client.needsAuthentication || !(isExempt || this.hasPlaceFor(client.name))) return false;
+    this.forget(client);
+    if (!isExempt) this.observers.add(client);
+    return true;
+  }
+
+  private endProbation(client: Client): void {
+    if (this.admits(client)) return;
+    this.forget(client);
+    if (client.closeAfterReply) return client.close();
+    this.server.statistics.rejectedConnections++;
+    client.closeWithError(this.refusalText);
+  }
+}
+
+/** Null for a command that is no login. */
+function userInLogin({ name }: Command, request: Request): string | null {
+  if (name === 'auth') return request.count === 3 ? request.text(1) : 'default';
+  if (name !== 'hello') return null;
+  const words = request.texts();
+  const at = words.findIndex((word) => isWord(word, 'auth'));
+  return at < 0 ? null : (words[at + 1] ?? null);
+}

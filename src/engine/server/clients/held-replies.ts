@@ -1,0 +1,177 @@
+/**
+ * Replies that wait until what they tell of is safe: on disk (`appendfsync always`), and in a durable group on enough
+ * replicas.
+ *
+ * One watermark for each condition applies to all clients: while any write is not safe, all new replies wait, because a
+ * reader may have seen that write. The replies of a client keep their order. Replies for a position that is never
+ * reached are never sent.
+ */
+import { Deque } from '../../../data/keyspace/store/deque.js';
+import type { Client } from './client.js';
+
+/**
+ * The confirmations of a durable group's replicas to this master. Times are those of the monotonic clock, offsets
+ * those of the replication stream.
+ */
+export interface ReplicaConfirmation {
+  readonly nowMs: number;
+  /** Replies that are made now tell of nothing after this offset. */
+  readonly requiredOffset: number;
+  /** Enough replicas have the stream up to this offset. */
+  readonly reachedOffset: number;
+  /** Enough replicas have confirmed that this server was their master at this time. */
+  readonly confirmedMs: number;
+  /** They have promised that it still is. */
+  readonly isStillMaster: boolean;
+  /** A reply needs the confirmation: it waits, or {@link isStillMaster} will end soon. */
+  noteNeed(): void;
+}
+
+/** Such a reply may be that to a replica's handshake, without which no confirmation would ever come. */
+const LOG_ALONE = -1;
+
+interface Held {
+  readonly client: Client;
+  pieces: readonly Buffer[];
+  bytes: number;
+  /** In bytes of the append-only log. */
+  readonly position: number;
+  /** {@link LOG_ALONE} if it was made without durable mode. */
+  readonly offset: number;
+  sinceMs: number;
+}
+
+export class HeldReplies {
+  /** True while {@link mustHold} decides about new output. */
+  isHolding = false;
+  /** In a durable group dispatch counts the bytes of replies that tell nothing of the dataset. They do not wait. */
+  sparesPlainReplies = false;
+  private required = 0;
+  private reached = 0;
+  private replicas: ReplicaConfirmation | null = null;
+  private readonly queue = new Deque<Held>();
+  /** The last held replies of the clients whose replies all date from before durable mode. */
+  private readonly earlier = new Map<Client, Held>();
+
+  /** Whether replies wait for the append-only log. */
+  get awaitsLog(): boolean {
+    return this.reached < this.required;
+  }
+
+  get isEmpty(): boolean {
+    return this.queue.length === 0;
+  }
+
+  /** Since when the first reply has waited, on the monotonic clock. Only for replies that wait for replicas. */
+  get oldestMs(): number {
+    return this.isEmpty ? Infinity : this.queue.at(0).sinceMs;
+  }
+
+  /** Holds all replies from now on until the log is durable up to this position. */
+  waitFor(position: number): void {
+    this.required = position;
+    this.isHolding = this.awaitsLog || this.replicas !== null;
+  }
+
+  /** The present reply of this client promises that the log is durable. */
+  includeReplyOf(client: Client): void {
+    client.promisedLogPosition = this.required;
+  }
+
+  /** The log is durable up to this position. Writes the replies that waited for it. */
+  advance(position: number): void {
+    this.reached = Math.max(this.reached, position);
+    // In a durable group the replies are written at the end of the turn, when the clock has been read.
+    if (this.replicas === null) this.release();
+  }
+
+  /**
+   * Writes the replies whose conditions hold. A master of a durable group calls it at the end of each turn.
+   * @param replicas null: replies do not wait for replicas
+   */
+  update(replicas: ReplicaConfirmation | null): void {
+    if (this.replicas === null && replicas !== null) this.restartWaits(replicas.nowMs);
+    this.replicas = replicas;
+    this.release();
+  }
+
+  /** Whether new output of a client must wait. */
+  mustHold(client: Client): boolean {
+    const { replicas } = this;
+    const { pendingBytes } = client.reply;
+    if (replicas === null || client.heldBytes > 0) return pendingBytes + client.heldBytes > 0;
+    if (pendingBytes === client.plainReplyBytes)
+      return this.awaitsLog && client.promisedLogPosition > this.reached;
+    replicas.noteNeed();
+    return this.awaitsLog || !replicas.isStillMaster || replicas.reachedOffset < replicas.requiredOffset;
+  }
+
+  /** Takes the content of a client's output buffer. */
+  hold(client: Client): void {
+    const bytes = client.reply.pendingBytes;
+    if (bytes === 0) return;
+    const { replicas } = this;
+    const isPlain = bytes === client.plainReplyBytes;
+    const needsOnlyLog = isPlain && client.heldBytes === 0;
+    client.heldBytes += bytes;
+    client.plainReplyBytes = 0;
+    if (this.earlier.size > 0 && this.joinsEarlier(client, isPlain)) return;
+    this.queue.pushBack({
+      client,
+      pieces: client.reply.take(),
+      bytes,
+      position: this.required,
+      offset: replicas === null || needsOnlyLog ? LOG_ALONE : replicas.requiredOffset,
+      sinceMs: replicas === null ? 0 : replicas.nowMs,
+    });
+  }
+
+  /** Closes the connections of the clients whose replies have waited since this time or longer, with an error. */
+  drop(errorText: string, sinceMs = Infinity): void {
+    while (this.oldestMs <= sinceMs && !this.isEmpty) this.takeFirst().client.closeWithError(errorText);
+  }
+
+  /** These replies waited for the log alone, which has no time limit. */
+  private restartWaits(nowMs: number): void {
+    for (let i = 0; i < this.queue.length; i++) {
+      const held = this.queue.at(i);
+      held.sinceMs = nowMs;
+      this.earlier.set(held.client, held);
+    }
+  }
+
+  /** A reply without data waits no longer than the one before it. */
+  private joinsEarlier(client: Client, isPlain: boolean): boolean {
+    const held = this.earlier.get(client);
+    if (held === undefined || !isPlain) {
+      this.earlier.delete(client);
+      return false;
+    }
+    held.bytes += client.reply.pendingBytes;
+    held.pieces = held.pieces.concat(client.reply.take());
+    return true;
+  }
+
+  private takeFirst(): Held {
+    const held = this.queue.at(0);
+    this.queue.popFront();
+    if (this.earlier.size > 0 && this.earlier.get(held.client) === held) this.earlier.delete(held.client);
+    return held;
+  }
+
+  private release(): void {
+    const { queue, replicas } = this;
+    while (queue.length > 0 && this.isReady(queue.at(0))) {
+      const held = this.takeFirst();
+      held.client.release(held.pieces, held.bytes);
+    }
+    this.isHolding = this.awaitsLog || replicas !== null;
+  }
+
+  private isReady({ position, offset, sinceMs }: Held): boolean {
+    const { replicas } = this;
+    if (position > this.reached) return false;
+    if (replicas === null || offset === LOG_ALONE) return true;
+    return offset <= replicas.reachedOffset && (replicas.isStillMaster || sinceMs <= replicas.confirmedMs);
+  }
+}

@@ -1,0 +1,77 @@
+/** Encoding of push messages. Their receivers are chosen in pubsub.ts and tracking.ts. */
+import { UNKEPT_NOTICE } from '../../../base/resp/message-notices.js';
+import type { Client } from './client.js';
+import { HELLO_CHANNEL } from '../hello-channel.js';
+
+/** A pub/sub message. */
+export interface Message {
+  readonly word: 'message' | 'pmessage' | 'smessage';
+  readonly pattern: string | null;
+  readonly channel: string;
+  readonly text: string;
+}
+
+/**
+ * Writes a message. CLIENT REPLY suppresses replies only, so the message is written in any case.
+ * @param notice what a listener (kept-messages.ts) is told about the message
+ */
+export function writeMessage(
+  client: Client,
+  word: Message['word'],
+  pattern: string | null,
+  channel: string,
+  text: string,
+  notice: string | null,
+): void {
+  const { reply } = client;
+  const { isMuted, pendingBytes } = reply;
+  reply.isMuted = false;
+  if (notice !== null && client.listener !== null) reply.raw(`@${notice}\r\n`);
+  reply.pushHeader(pattern === null ? 3 : 4);
+  reply.bulk(word);
+  if (pattern !== null) reply.bulk(pattern);
+  reply.bulk(channel);
+  reply.bulk(text);
+  if (channel === HELLO_CHANNEL) client.plainReplyBytes += reply.pendingBytes - pendingBytes;
+  reply.isMuted = isMuted;
+  client.scheduleFlush();
+}
+
+/**
+ * Tells a client which cached keys are invalid; null: all of them. RESP2 has no push type, so there it has the form
+ * of a pub/sub message.
+ */
+export function writeInvalidation(client: Client, keys: readonly string[] | null): void {
+  const { reply } = client;
+  const { isMuted } = reply;
+  reply.isMuted = false;
+  if (reply.protocol === 3) {
+    reply.pushHeader(2);
+    reply.bulk('invalidate');
+  } else {
+    if (client.listener !== null) reply.raw(`@${UNKEPT_NOTICE}\r\n`);
+    reply.pushHeader(3);
+    reply.bulk('message');
+    reply.bulk('__redis__:invalidate');
+  }
+  if (keys === null) {
+    reply.nullBulk();
+  } else {
+    reply.arrayHeader(keys.length);
+    for (const key of keys) reply.bulk(key);
+  }
+  reply.isMuted = isMuted;
+  client.scheduleFlush();
+}
+
+/** Tells a client that the client to which its invalidations were redirected is gone. */
+export function writeRedirectionBroken(client: Client, targetId: number): void {
+  const { reply } = client;
+  const { isMuted } = reply;
+  reply.isMuted = false;
+  reply.pushHeader(2);
+  reply.bulk('tracking-redir-broken');
+  reply.integer(targetId);
+  reply.isMuted = isMuted;
+  client.scheduleFlush();
+}

@@ -1,0 +1,25 @@
+/**
+ * Which replies tell nothing of the dataset. In a durable group they do not wait for replicas, so that a master without
+ * replicas can still be asked how it is.
+ */
+import type { Request } from '../../../base/resp/request.js';
+import type { Command } from '../dispatch/command.js';
+import { HELLO_CHANNEL } from '../hello-channel.js';
+import type { Client } from './client.js';
+
+/**
+ * Whether the reply to this call may depend on what clients have written. EXEC is judged by its queue, and by the watched
+ * keys, because it tells whether they have changed.
+ */
+export function tellsOfData(client: Client, command: Command, request: Request): boolean {
+  if (!command.tellsOfData) return false;
+  if (command.name === 'exec') {
+    return client.transaction?.tellsOfData === true || client.watched !== null;
+  }
+  return !command.isPubSub || request.count < 2 || !request.is(1, HELLO_CHANNEL);
+}
+
+/** Whether a refusal tells of the dataset: these redirections say that a key is not on this node. */
+export function refusalTellsOfData(text: string): boolean {
+  return text.startsWith('ASK ') || text.startsWith('TRYAGAIN ');
+}

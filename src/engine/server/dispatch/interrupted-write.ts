@@ -1,0 +1,75 @@
+/**
+ * Brings the replicas and the log to the state that a write has left when it threw an exception. Nobody knows how far the write
+ * had come, so its keys are propagated as they are. If that is not possible, everybody gets a new copy of the dataset.
+ */
+import type { Entry } from '../../../data/keyspace/entry.js';
+import { BlockRefused } from '../../../data/keyspace/store/blocks.js';
+import { TypeCode } from '../../../data/keyspace/value.js';
+import type { Request } from '../../../base/resp/request.js';
+import { commandsOfKey } from '../../../data/value-types/index.js';
+import type { Client } from '../clients/client.js';
+import { DamagedValue, storyOf } from './command-failure.js';
+import type { Command } from './command.js';
+
+/** More would hold up other clients, and need much memory when it is short. */
+const MOST_PROPAGATED_BYTES = 16 * 1024 * 1024;
+/** These commands may write to a database that their keys do not tell. */
+const WITH_OTHER_DATABASE: ReadonlySet<string> = new Set(['move', 'copy']);
+
+/** @throws DamagedValue if a collection may be in the middle of a change. Strings change only after they have their memory. */
+export function settleInterruptedWrite(
+  client: Client,
+  command: Command,
+  request: Request,
+  cause: unknown,
+): void {
+  const { keyspace, propagation, log, divergenceListeners } = client.server;
+  propagation.dropIncomplete();
+  // The commands inside a script have been settled one by one.
+  if (!command.isWrite && (!command.mayReplicate || command.spec.group === 'scripting')) return;
+  const keys = writtenKeys(command, request);
+  if (keys.length === 0 && !command.isWrite) return;
+  const isCollection = ({ exists, type }: Entry): boolean => exists && type !== TypeCode.String;
+  if (cause instanceof BlockRefused && keys.some((key) => isCollection(client.database.named(key)))) {
+    throw new DamagedValue(`Out of memory in '${command.fullName}': ${cause.message}`, { cause });
+  }
+  keyspace.dirty++;
+  const { length } = propagation;
+  try {
+    const bytes = keys.reduce((sum, key) => sum + tidy(client.database.named(key)), 0);
+    if (!propagation.isActive) return;
+    if (keys.length > 0 && !WITH_OTHER_DATABASE.has(command.name) && bytes <= MOST_PROPAGATED_BYTES) {
+      for (const key of keys) {
+        for (const words of commandsOfKey(client.database.named(key)))
+          propagation.add(client.database.index, words);
+      }
+      return;
+    }
+  } catch (error) {
+    propagation.truncate(length);
+    log.warning(
+      `The keys of '${command.fullName}' cannot be propagated: ${storyOf(error).split('\n', 1)[0]}`,
+    );
+  }
+  log.warning(
+    `'${command.fullName}' may have changed data in part. Replicas and the log get a new copy of the dataset.`,
+  );
+  for (const listener of divergenceListeners) listener();
+}
+
+function writtenKeys(command: Command, request: Request): string[] {
+  // The flags of keys that a command finds by itself are not exact.
+  const flags = command.spec.findKeys === undefined ? command.keys.flagsOf(request) : [];
+  const { positions, count } = command.keys.find(request);
+  return positions
+    .slice(0, count)
+    .filter((_, index) => flags[index]?.includes('RO') !== true)
+    .map((position) => request.text(position));
+}
+
+/** Does what a write does at its end: removes an empty collection, and tells the key's observers. Returns the key's memory. */
+function tidy(entry: Entry): number {
+  if (entry.exists && entry.isEmptied) entry.remove();
+  entry.touch();
+  return entry.exists ? entry.memoryBytes : 0;
+}

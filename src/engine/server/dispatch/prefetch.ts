@@ -1,0 +1,87 @@
+/**
+ * Brings the keys of several commands into the processor's cache before the commands run. In a large database a look-up waits
+ * for memory twice: for the index and for the record. The processor can wait for many places at once, but only if the code
+ * asks for them right after each other.
+ */
+import type { KeyTable } from '../../../data/keyspace/store/key-table.js';
+import type { Prefetchable } from '../../../data/keyspace/store/prefetchable.js';
+import { equalBytes } from '../../../base/resp/byte-ranges.js';
+import { MOST_HASHED_ARGUMENTS, type Request } from '../../../base/resp/request.js';
+import type { Command } from './command.js';
+
+/** A smaller table stays in the cache by itself. */
+const FEWEST_KEYS = 4 * 1024;
+/** A shorter batch has so few keys that to find them costs more than to wait for them. */
+const FEWEST_ARGUMENTS = 11;
+/** To find all keys of a longer one costs more than its first keys gain. Its handler calls {@link prefetchAhead}. */
+const MOST_ARGUMENTS = 16 * 1024;
+const MOST_KEYS = 128;
+const KEYS_AHEAD = 32;
+
+const hashes = new Int32Array(MOST_KEYS);
+
+/** The hashes of the keys stay in the requests for the look-ups. A wrong guess only costs time. */
+export function prefetchKeys(
+  table: KeyTable,
+  requests: readonly Request[],
+  commands: readonly (Command | undefined)[],
+  count: number,
+): void {
+  let argumentCount = 0;
+  for (let i = 0; i < count; i++) argumentCount += requests[i].count;
+  if (argumentCount < FEWEST_ARGUMENTS || argumentCount > MOST_ARGUMENTS) return;
+  if (count > 1 && prefetchMembers(table, requests, count)) return;
+  if (table.size < FEWEST_KEYS) return;
+  let found = 0;
+  for (let i = 0; i < count; i++) {
+    const request = requests[i];
+    const { buffer, keyHashes } = request;
+    const command = commands[i]?.calledBy(request);
+    if (command === undefined || keyHashes === null || !command.acceptsArgumentCount(request.count)) continue;
+    const keys = command.keys.find(request);
+    for (let k = 0; k < keys.count && found < MOST_KEYS; k++) {
+      const index = keys.positions[k];
+      const hash = table.hashOfBytes(buffer, request.startOf(index), request.endOf(index));
+      hashes[found++] = hash;
+      if (index >= MOST_HASHED_ARGUMENTS) continue;
+      keyHashes[index] = hash;
+      request.hashedKeys |= 1 << index;
+    }
+  }
+  if (found > 1) table.prefetch(hashes, found);
+}
+
+/** For each round of a loop over the arguments of one long command, which are keys or members of this table. */
+export function prefetchAhead(
+  table: Prefetchable | null | undefined,
+  request: Request,
+  index: number,
+  step = 1,
+): void {
+  if (index < MOST_KEYS || index % KEYS_AHEAD >= step || !table || table.size < FEWEST_KEYS) return;
+  let found = 0;
+  for (let i = index; i < Math.min(index + KEYS_AHEAD, request.count); i += step)
+    hashes[found++] = table.hashOfBytes(request.buffer, request.startOf(i), request.endOf(i));
+  table.prefetch(hashes, found);
+}
+
+/** If the first two commands have the same large collection, the arguments after the key are taken for its members. */
+function prefetchMembers(table: KeyTable, requests: readonly Request[], count: number): boolean {
+  const first = requests[0];
+  const second = requests[1];
+  if (first.count < 3 || second.count < 3) return false;
+  const { buffer } = first;
+  const start = first.startOf(1);
+  const length = first.lengthOf(1);
+  if (second.lengthOf(1) !== length || !equalBytes(buffer, start, second.buffer, second.startOf(1), length))
+    return false;
+  const members = table.membersOf(buffer, start, start + length);
+  if (members === null || members.size < FEWEST_KEYS) return false;
+  let found = 0;
+  for (; found < count && requests[found].count > 2; found++) {
+    const request = requests[found];
+    hashes[found] = members.hashOfBytes(request.buffer, request.startOf(2), request.endOf(2));
+  }
+  members.prefetch(hashes, found);
+  return true;
+}

@@ -1,0 +1,193 @@
+/**
+ * The single point where writes leave the server, for the append-only log and for the replicas' stream.
+ *
+ * An execution unit is a command with all its effects, a whole EXEC, or a script. Its writes are collected as bytes and sent
+ * when it ends. A single write is sent as it is; several are sent between MULTI and EXEC. All sinks get the same bytes, unless a
+ * command is for one destination only (a published message, redis.set_repl); each sink then gets a unit of its own.
+ *
+ * Sinks only append to their buffers here. The order in which the buffers are written is that of before-replies.ts.
+ */
+import { withView } from '../../../base/resp/byte-ranges.js';
+import { CommandWriter, encodeCommands } from '../../../base/resp/command-writer.js';
+import { Request } from '../../../base/resp/request.js';
+
+/** The two destinations of propagated commands. */
+export type Destination = 'log' | 'replicas';
+
+/** The destinations that receive a command. */
+export type Audience = 'all' | Destination | 'nobody';
+
+/** In the place of a database: the command needs no SELECT, like MULTI and EXEC. */
+export const NO_DATABASE = -1;
+
+/** Receives encoded commands in order. */
+export interface PropagationSink {
+  readonly destination: Destination;
+  /** Gets one command in RESP. Its bytes are valid during the call. */
+  append(databaseIndex: number, bytes: Buffer, start: number, end: number): void;
+}
+
+/** The sessions whose commands are adding to the unit. */
+export interface UnitOwner {
+  /** Called when the unit is about to end. Returns true if it has added a command that must not be separated from the others. */
+  completeUnit(): boolean;
+  /** Ends the unit that clients have left open. */
+  endSharedUnit(): void;
+}
+
+const MULTI = withView(encodeCommands([['MULTI']]));
+const EXEC = withView(encodeCommands([['EXEC']]));
+const MOST_KEPT_COMMANDS = 4096;
+const LARGEST_KEPT_BYTES = 4 * 1024 * 1024;
+
+export class Propagation {
+  /** The audience of the commands that are added now. */
+  audience: Audience = 'all';
+  owner: UnitOwner | null = null;
+  /** Clients of a shared link have left the unit open for the short writes of the next ones. */
+  isShared = false;
+  private sinks: PropagationSink[] = [];
+  private readonly writer = new CommandWriter(LARGEST_KEPT_BYTES);
+  /** The commands of the unit. */
+  private count = 0;
+  private starts: number[] = [];
+  private databaseIndexes: number[] = [];
+  private audiences: Audience[] = [];
+  /** Replicas must get the unit whole or not at all. */
+  private isBound = false;
+
+  addSink(sink: PropagationSink): void {
+    this.sinks = [...this.sinks, sink];
+  }
+
+  removeSink(sink: PropagationSink): void {
+    this.sinks = this.sinks.filter((other) => other !== sink);
+  }
+
+  /** False without sinks: commands need not be collected then. */
+  get isActive(): boolean {
+    return this.sinks.length > 0;
+  }
+
+  get sinkCount(): number {
+    return this.sinks.length;
+  }
+
+  /** The number of commands in the unit. */
+  get length(): number {
+    return this.count;
+  }
+
+  get sizeBytes(): number {
+    return this.writer.length;
+  }
+
+  /** True if no command was added since the last unit ended. */
+  get isEmpty(): boolean {
+    return this.count === 0;
+  }
+
+  /**
+   * Adds a write to the current execution unit. The caller writes `count` arguments at once, the name first.
+   * @returns null if the write has no receiver
+   */
+  begin(databaseIndex: number, count: number): CommandWriter | null {
+    return this.next(databaseIndex) ? this.writer.begin(count) : null;
+  }
+
+  /** As {@link begin}, with the arguments as strings. */
+  add(databaseIndex: number, words: readonly string[]): void {
+    if (this.next(databaseIndex)) this.writer.words(words);
+  }
+
+  /** As {@link begin}, for a command that is propagated as it was sent. */
+  addRequest(databaseIndex: number, { buffer, start, end }: Request, widest: Audience = 'all'): void {
+    if (this.next(databaseIndex, widest)) this.writer.raw(buffer, start, end);
+  }
+
+  /** Adds an encoded record, whatever the audience is. The replicas get it inseparably from the other commands of the unit. */
+  addForReplicas(bytes: Buffer, length: number): void {
+    const { audience } = this;
+    this.audience = 'replicas';
+    this.isBound = this.next(NO_DATABASE);
+    if (this.isBound) this.writer.raw(bytes, 0, length);
+    this.audience = audience;
+  }
+
+  /**
+   * Ends the execution unit and sends the collected commands. `separate` sends them without MULTI and EXEC (active
+   * expiry).
+   */
+  endUnit(separate = false): void {
+    if (this.count === 0) return;
+    const isMarked = this.owner !== null && this.owner.completeUnit();
+    const { sinks, count } = this;
+    this.starts[count] = this.writer.length;
+    for (let i = 0; i < sinks.length; i++) this.send(sinks[i], count, separate && !isMarked);
+    this.discardUnit();
+  }
+
+  /** Must be called before anything but a short command runs, and before any reply is written. */
+  endSharedUnit(): void {
+    if (this.isShared) this.owner?.endSharedUnit();
+  }
+
+  /** Takes back the commands that were added since {@link length} had this value. */
+  truncate(length: number): void {
+    if (length >= this.count) return;
+    this.writer.length = this.starts[length];
+    this.count = length;
+  }
+
+  /** Takes back the last command if an exception has kept its writer from completing it. */
+  dropIncomplete(): void {
+    const { count, writer } = this;
+    if (count > 0 && !new Request().locate(writer.buffer, this.starts[count - 1], writer.length))
+      this.truncate(count - 1);
+  }
+
+  /** Forgets the collected commands. */
+  discardUnit(): void {
+    if (this.count > MOST_KEPT_COMMANDS) {
+      this.starts = [];
+      this.databaseIndexes = [];
+      this.audiences = [];
+    }
+    this.count = 0;
+    this.isBound = false;
+    this.writer.clear();
+  }
+
+  private next(databaseIndex: number, widest: Audience = 'all'): boolean {
+    const { count } = this;
+    const audience = commonAudience(this.audience, widest);
+    if (this.sinks.length === 0 || audience === 'nobody') return false;
+    this.audiences[count] = audience;
+    this.starts[count] = this.writer.length;
+    this.databaseIndexes[count] = databaseIndex;
+    this.count++;
+    return true;
+  }
+
+  private send(sink: PropagationSink, count: number, separate: boolean): void {
+    const { starts, audiences } = this;
+    let sent = 0;
+    for (let i = 0; i < count && sent < 2; i++) if (includes(audiences[i], sink)) sent++;
+    const isWrapped = sent > 1 && (!separate || (this.isBound && sink.destination === 'replicas'));
+    if (isWrapped) sink.append(NO_DATABASE, MULTI, 0, MULTI.length);
+    for (let i = 0; i < count; i++) {
+      if (includes(audiences[i], sink))
+        sink.append(this.databaseIndexes[i], this.writer.buffer, starts[i], starts[i + 1]);
+    }
+    if (isWrapped) sink.append(NO_DATABASE, EXEC, 0, EXEC.length);
+  }
+}
+
+function commonAudience(first: Audience, second: Audience): Audience {
+  if (second === 'all' || second === first) return first;
+  return first === 'all' ? second : 'nobody';
+}
+
+function includes(audience: Audience, sink: PropagationSink): boolean {
+  return audience === 'all' || audience === sink.destination;
+}

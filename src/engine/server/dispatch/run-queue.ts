@@ -1,0 +1,216 @@
+/**
+ * Bounds the time that commands take in one turn of the event loop, so that an overloaded server still sends heartbeats and answers votes
+ * and health checks. docs/internals/requests.md has the rules.
+ *
+ * Commands run as they arrive until the turn's time is used up. From then on clients wait here, with their commands still in their
+ * input, until the queue is empty again. Durations come from command-timing.ts, so the usual path reads no further clock.
+ */
+import type { Timer } from '../../../base/platform/platform.js';
+import type { Request } from '../../../base/resp/request.js';
+import type { Client } from '../clients/client.js';
+import { tellsOfData } from '../clients/plain-replies.js';
+import type { Server } from '../server.js';
+import type { CommandTiming } from './command-timing.js';
+import type { Command } from './command.js';
+import { FairLanes, type Lane } from './fair-lanes.js';
+import { OverloadMeter, type Overload } from './overload.js';
+
+/** No further data command begins in a turn after this time. Control commands and a master's stream each have as much again. */
+const TURN_MS = 8;
+/** A queued client runs for this long before the next one. */
+const SLICE_MS = 2;
+/**
+ * A handshake or the replacement of a file needs many turns, and must not wait for a slow command in each of them. So data commands
+ * rest after a long turn, for this share of its time.
+ */
+const REST_SHARE = 1 / 20;
+const SHORTEST_REST_MS = 1;
+const LONGEST_REST_MS = 50;
+
+/** Unknown commands have no key. */
+export type ClientLane = Lane<Command | undefined, Client>;
+type ClientLanes = FairLanes<Command | undefined, Client>;
+
+export class RunQueue {
+  /** From this monotonic time on the running client must ask {@link defers} before each command. */
+  sliceEndMs = 0;
+  /** The time that a master's stream may still take in this turn. */
+  streamBudgetMs = TURN_MS;
+  /** Counts the turns in which the queue was served. */
+  turns = 0;
+
+  private readonly control: ClientLanes = new FairLanes();
+  private readonly data: ClientLanes = new FairLanes();
+  private readonly meter = new OverloadMeter();
+  /** Commands do not run as they arrive. */
+  private isActive = false;
+  private isThrottled = false;
+  private isScheduled = false;
+  private isClosed = false;
+  private rest: Timer | null = null;
+  private spentMs = 0;
+  private sliceBeganMs = 0;
+  /** The client that was taken from the queue, and its lane if that is one of control commands. */
+  private served: Client | null = null;
+  private controlLane: ClientLane | null = null;
+
+  /** @param flush does the work of the end of a turn, and writes the output */
+  constructor(
+    private readonly server: Server,
+    private readonly timing: CommandTiming,
+    private readonly flush: () => void,
+  ) {}
+
+  /** Null unless clients have had to wait for a second or longer. */
+  get overload(): Overload | null {
+    return this.meter.read(this.server.steadyClock.nowMs(), this.control.size + this.data.size);
+  }
+
+  /** While the replicas are too far behind, only control commands run. */
+  setThrottled(isThrottled: boolean): void {
+    if (isThrottled === this.isThrottled) return;
+    this.isThrottled = isThrottled;
+    this.schedule();
+  }
+
+  /** Called before the commands of a client are executed. */
+  beginSlice(client: Client): void {
+    const nowMs = (this.sliceBeganMs = this.timing.lastTimeMs);
+    if (!this.isActive) this.sliceEndMs = nowMs + TURN_MS - this.spentMs;
+    else this.sliceEndMs = client === this.served && this.controlLane === null ? nowMs + SLICE_MS : -Infinity;
+  }
+
+  endSlice(client: Client): void {
+    const elapsedMs = this.timing.lastTimeMs - this.sliceBeganMs;
+    this.spentMs += elapsedMs;
+    if (!this.isActive && this.spentMs >= TURN_MS) this.schedule();
+    if (this.isActive) this.meter.noteSlice(client, elapsedMs);
+  }
+
+  /**
+   * Queues the client, unless this command may run now.
+   * @param named the entry for the command's name in the table
+   */
+  defers(client: Client, request: Request, named: Command | undefined): boolean {
+    // Replies and the throttle wait for its acknowledgements.
+    if (client.kind === 'replica') return false;
+    const command = named?.calledBy(request);
+    if (!isControl(client, command, request)) {
+      this.meter.noteBacklog(this.server.steadyNowMs);
+      client.lane = this.data.add(command, client);
+      if (this.mayServeData) this.schedule();
+      return true;
+    }
+    const hasTurn = client === this.served && this.controlLane !== null && this.controlLane.key === command;
+    if (hasTurn && this.timing.lastTimeMs - this.sliceBeganMs < SLICE_MS) return false;
+    this.addControl(client, command);
+    return true;
+  }
+
+  /** Looks at the input of a queued client again in this turn, because its next command may not be needed any more. */
+  reconsider(client: Client): void {
+    this.remove(client);
+    this.addControl(client, undefined);
+  }
+
+  remove(client: Client): void {
+    client.lane?.waiting.delete(client);
+    client.lane = null;
+  }
+
+  /** Called when the output of a turn has been written. */
+  endTurn(): void {
+    if (!this.isActive) this.spentMs = 0;
+    if (!this.isActive || this.streamBudgetMs < TURN_MS) this.streamBudgetMs = TURN_MS;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.rest?.cancel();
+  }
+
+  private get mayServeData(): boolean {
+    return !this.isThrottled && this.rest === null;
+  }
+
+  private addControl(client: Client, command: Command | undefined): void {
+    client.lane = this.control.add(command, client);
+    this.schedule();
+  }
+
+  private schedule(): void {
+    this.isActive = true;
+    if (this.isScheduled) return;
+    this.isScheduled = true;
+    this.server.platform.timers.endOfTurn(this.serveTurn);
+  }
+
+  private readonly serveTurn = (): void => {
+    if (this.isClosed) return;
+    const { sharedLinks, propagation } = this.server;
+    const { spentMs } = this;
+    this.turns++;
+    this.spentMs = 0;
+    this.serve(this.control);
+    this.spentMs = spentMs;
+    // Control replies, and those that the replicas have just confirmed, must not wait for another slow command.
+    this.flushUnlessClosed();
+    if (this.mayServeData && this.spentMs < TURN_MS && this.data.size > 0) {
+      sharedLinks.isReading = true;
+      this.serve(this.data);
+      sharedLinks.isReading = false;
+      propagation.endSharedUnit();
+      this.flushUnlessClosed();
+    }
+    this.isScheduled = false;
+    this.planNextTurn();
+  };
+
+  /** A command may have shut the server down. */
+  private flushUnlessClosed(): void {
+    if (!this.isClosed) this.flush();
+  }
+
+  private serve(lanes: ClientLanes): void {
+    for (let lane; this.spentMs < TURN_MS && (lane = lanes.next()) !== null;) {
+      const beforeMs = this.spentMs;
+      this.controlLane = lanes === this.control ? lane : null;
+      for (const client of lane.waiting) {
+        this.remove(client);
+        this.served = client;
+        this.server.beginTurn();
+        client.resume();
+        if (this.spentMs - beforeMs >= SLICE_MS) break;
+      }
+      lane.servedMs += this.spentMs - beforeMs;
+    }
+    this.served = this.controlLane = null;
+  }
+
+  private planNextTurn(): void {
+    const { control, data, spentMs, server } = this;
+    this.spentMs = 0;
+    // The readers of a replica get no more time than the stream, for which the master's clients wait.
+    this.streamBudgetMs = Math.max(this.streamBudgetMs, spentMs);
+    const restMs = Math.min(spentMs * REST_SHARE, LONGEST_REST_MS);
+    if (data.size === 0) this.meter.noteIdle(server.steadyClock.nowMs());
+    else if (restMs >= SHORTEST_REST_MS) this.rest ??= server.platform.timers.after(restMs, this.endRest);
+    if (control.size > 0 || (data.size > 0 && this.mayServeData)) return this.schedule();
+    if (!this.mayServeData) return;
+    this.isActive = false;
+    control.reset();
+    data.reset();
+  }
+
+  private readonly endRest = (): void => {
+    this.rest = null;
+    this.schedule();
+  };
+}
+
+/** Logins, health checks, votes and all that members send except moving slots. Sentinels and proxies have no special login, so the command decides. */
+function isControl(client: Client, command: Command | undefined, request: Request): boolean {
+  if ((client.isHidden && !client.isImportingSlots) || command === undefined || command.allowedWhenBusy)
+    return true;
+  return command.parent?.name === 'session' || !tellsOfData(client, command, request);
+}

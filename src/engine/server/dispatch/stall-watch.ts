@@ -1,0 +1,243 @@
+/**
+ * Tells others which command is running, because a server that is stuck or has crashed cannot be asked.
+ *
+ * A proxy gets notices on its link, past all replies that are buffered or held: `@+name` for a command that may end the
+ * process, `@-` when such commands have ended quickly, and `@!name` when any other command has turned out slow. A command may end
+ * the process if it was in flight when another master was lost, has broken an invariant, or is a script that takes much memory.
+ * With `watchdog-period` a file names the command, too.
+ */
+import { PULSE_FILE, STALL_FILE } from '../../../failover/stalled-command.js';
+import type { Watchdog } from '../../../base/platform/platform.js';
+import { systemErrorText } from '../../../base/platform/system-errors.js';
+import type { Request } from '../../../base/resp/request.js';
+import { BeforeRepliesRank } from '../before-replies.js';
+import type { Client } from '../clients/client.js';
+import { addressOf, socketAddressOf } from '../clients/clients.js';
+import type { Server } from '../server.js';
+import { commandDigest, familyDigest, isEval, textDigest, withScript } from './command-digest.js';
+import type { Command } from './command.js';
+
+const SLOW_MS = 250;
+/** The guard of the process's memory keeps more than this free, so a script that takes less does not exhaust it. */
+const GREEDY_BYTES = 16 * 1024 * 1024;
+/** From this size on, copying or writing data may take long enough to look like a frozen server. */
+const BULK_BYTES = 8 * 1024 * 1024;
+/** As in Redis. */
+const LEAST_PERIOD_MS = 200;
+
+/** A proxy sends these itself when it makes a link, so they do not count as the commands that it has sent again. */
+const SETUP_COMMANDS: ReadonlySet<string> = new Set(
+  'session auth hello select client multi monitor subscribe psubscribe ssubscribe'.split(' '),
+);
+
+export class StallWatch {
+  /** Set by the member of this server. */
+  hasBusyTimeout = false;
+  /** The latest slow command or replay, on the monotonic clock. */
+  readonly lastSlow = { durationMs: 0, endMs: -Infinity };
+  private beganMs = 0;
+  /** Since when this turn has moved large data; null if it has not. */
+  private bulkSinceMs: number | null = null;
+  private sliceBeganMs = 0;
+  private userDigest = 0;
+  private digest = 0;
+  private family = 0;
+  /** The running command, which may be part of a transaction, is EVAL or one of its variants. */
+  private runsEval = false;
+  private watchdog: Watchdog | null = null;
+  /** The client whose command is running or suspended. */
+  private client: Client | null = null;
+  private name = '';
+  /** When the command becomes slow; Infinity if no proxy has to be told. */
+  private slowAtMs = Infinity;
+  /** The proxy was told that the command may end the process. */
+  private isDangerous = false;
+  /** The last notice for the input that is being executed. */
+  private announced: { readonly client: Client; readonly name: string; readonly isSlow: boolean } | null =
+    null;
+
+  constructor(private readonly server: Server) {}
+
+  /** The members give a slow command more time than any other silence. They know of it only from the watchdog. */
+  get excusesSlowCommands(): boolean {
+    return this.hasBusyTimeout && this.watchdog !== null;
+  }
+
+  start(): void {
+    const { config, platform, log } = this.server;
+    this.server.beforeReplies.add(BeforeRepliesRank.BulkWork, this.endBulk);
+    config.follow(['watchdog-period', 'dir'], ({ 'watchdog-period': periodMs }) => {
+      this.close();
+      if (periodMs === 0) return;
+      const path = platform.disk.absolutePath(STALL_FILE);
+      const pulsePath = platform.disk.absolutePath(PULSE_FILE);
+      const onError = (error: Error): void =>
+        log.warning(`The watchdog has failed: ${systemErrorText(error)}`);
+      const options = { path, pulsePath, periodMs: Math.max(periodMs, LEAST_PERIOD_MS), onError };
+      this.watchdog = platform.processes.startWatchdog?.(options) ?? null;
+    });
+  }
+
+  close(): void {
+    this.watchdog?.close();
+    this.watchdog = null;
+  }
+
+  /** Writes of the log or of the master have ended once before. So they are no stall, however long they take. */
+  setReplaying(isReplaying: boolean): void {
+    if (this.watchdog === null || this.client !== null || this.bulkSinceMs !== null) return;
+    this.watchdog.setPulsing(isReplaying);
+    if (isReplaying) this.beganMs = this.server.dispatcher.timing.lastTimeMs;
+    else this.noteDuration();
+  }
+
+  /**
+   * A client's input is about to be executed. Even a constant-time command may copy a huge value. Watching each of them would cost too
+   * much, so the slice counts as one piece of work.
+   */
+  beginSlice(): void {
+    this.sliceBeganMs = this.server.dispatcher.timing.lastTimeMs;
+    this.resumeSlice();
+  }
+
+  resumeSlice(): void {
+    if (this.bulkSinceMs === null) this.watchdog?.setPulsing(true);
+  }
+
+  /** Also called before the log is written within a slice, because a blocked disk must not look like work. */
+  endSlice(): void {
+    if (this.bulkSinceMs === null) this.watchdog?.setPulsing(false);
+    if (this.server.dispatcher.timing.lastTimeMs > this.lastSlow.endMs) this.noteDuration(this.sliceBeganMs);
+  }
+
+  /** So many bytes are about to be copied or written outside a command. If they are many, the rest of this turn counts as slow work. */
+  noteBytes(bytes: number): void {
+    if (bytes < BULK_BYTES || this.watchdog === null || this.bulkSinceMs !== null) return;
+    const { server } = this;
+    // The command that has made the bytes belongs to the same silence.
+    this.bulkSinceMs = server.steadyClock.toMonotonic(server.steadyNowMs);
+    this.watchdog.setPulsing(true);
+    server.scheduleTurnEnd();
+  }
+
+  private readonly endBulk = (): void => {
+    if (this.bulkSinceMs === null) return;
+    this.noteDuration(this.bulkSinceMs, this.server.platform.clock.monotonicMs());
+    this.bulkSinceMs = null;
+    this.watchdog?.setPulsing(false);
+  };
+
+  /** Returns true if {@link end} must follow. */
+  begin(client: Client, command: Command, request: Request): boolean {
+    const { watchdog } = this;
+    const isProxied = client.proxiedAddress !== null;
+    if ((watchdog === null && !isProxied) || this.client !== null) return false;
+    if (client.connection === null || client.isTrusted) return false;
+    this.client = client;
+    this.name = (command.parent ?? command).name;
+    this.slowAtMs = isProxied ? this.server.platform.clock.monotonicMs() + SLOW_MS : Infinity;
+    this.isDangerous = false;
+    this.beganMs = this.server.dispatcher.timing.lastTimeMs;
+    watchdog?.enter(command.fullName, (client.label ??= `${client.id} ${describeOrigin(client)}`));
+    if (watchdog !== null) {
+      this.userDigest = textDigest(client.user.name);
+      this.digest = commandDigest(this.userDigest, client, command, request);
+      this.noteFamily(client, command, request);
+    }
+    if (client.suspectCommands > 0 && !SETUP_COMMANDS.has(this.name)) {
+      client.suspectCommands--;
+      this.isDangerous = true;
+      this.announce(client, false);
+    }
+    return true;
+  }
+
+  /** A transaction belongs to the family of the command that it is running. */
+  noteFamily(client: Client, command: Command, request: Request): void {
+    if (this.watchdog === null || client !== this.client) return;
+    this.runsEval = isEval(command.name);
+    this.family = familyDigest(this.userDigest, command, request);
+    this.watchdog.setDigests(this.digest, this.family);
+  }
+
+  /** A script with this SHA-1 begins. */
+  noteScript(sha: string): void {
+    if (this.client === null || !this.runsEval) return;
+    const digest = this.name === 'exec' ? this.digest : withScript(this.digest, sha);
+    this.watchdog?.setDigests(digest, withScript(this.family, sha));
+  }
+
+  /** Called now and then by a command that takes long. */
+  check(): void {
+    if (this.slowAtMs !== Infinity && this.server.platform.clock.monotonicMs() >= this.slowAtMs)
+      this.noteSlow();
+  }
+
+  /** As {@link check}, with a time that has been read anyway. */
+  checkAt(monotonicMs: number): void {
+    if (monotonicMs >= this.slowAtMs) this.noteSlow();
+  }
+
+  noteSlow(): void {
+    if (this.client !== null && this.slowAtMs !== Infinity) this.announce(this.client, true);
+    this.slowAtMs = Infinity;
+  }
+
+  /** @param bytes the memory that the running script has taken, or is about to take */
+  noteScriptMemory(bytes: number): void {
+    if (bytes >= GREEDY_BYTES) this.noteDanger();
+  }
+
+  /** The command may end the process at any moment. */
+  noteDanger(): void {
+    const { client } = this;
+    if (client === null || client.proxiedAddress === null || this.isDangerous) return;
+    this.isDangerous = true;
+    this.announce(client, true);
+  }
+
+  /** The command has ended, unless it is suspended. */
+  end(): void {
+    if (this.server.suspension.isActive) return;
+    this.check();
+    if (this.client !== null) this.noteDuration();
+    this.watchdog?.leave();
+    this.client = null;
+    this.slowAtMs = Infinity;
+  }
+
+  /** No further command of this client is executed now. A slow command stays blamed until its reply, which may never be sent. */
+  endInput(): void {
+    const { announced } = this;
+    if (announced === null) return;
+    this.announced = null;
+    if (!announced.isSlow) send(announced.client, '-');
+  }
+
+  private noteDuration(beganMs = this.beganMs, endMs = this.server.dispatcher.timing.lastTimeMs): void {
+    if (endMs - beganMs < SLOW_MS) return;
+    this.lastSlow.durationMs = endMs - beganMs;
+    this.lastSlow.endMs = endMs;
+  }
+
+  private announce(client: Client, isSlow: boolean): void {
+    const { announced, name } = this;
+    if (!isSlow && announced?.client === client && (announced.isSlow || announced.name === name)) return;
+    this.announced = { client, name, isSlow };
+    send(client, `${this.isDangerous ? '+' : '!'}${name}`);
+  }
+}
+
+/** The address of a client for the log. A proxy's word about its own client is not checked, so both addresses are shown. */
+export function describeOrigin({ connection, proxiedAddress }: Client): string {
+  if (proxiedAddress === null || connection === null) return addressOf(connection, 'remote');
+  return `${proxiedAddress} (through the proxy at ${socketAddressOf(connection, 'remote')})`;
+}
+
+function send(client: Client, notice: string): void {
+  // A notice must not end up inside a reply, or on a link that the proxy passes on without a look.
+  const isInsideReply = client.mayHaveHalfReply && client.reply.pendingBytes + client.heldBytes > 0;
+  if (client.closed || isInsideReply || client.kind !== 'normal') return;
+  client.connection?.write(Buffer.from(`@${notice}\r\n`, 'latin1'));
+  client.connection?.sendNow?.();
+}

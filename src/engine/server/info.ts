@@ -1,0 +1,84 @@
+/** The sections of INFO. Each part of the server registers its own. */
+import { oneLine } from '../../base/log/one-line.js';
+import { BytesSet } from '../../base/resp/bytes-map.js';
+
+/** A text as one value of a list such as `name=a,status=ok`. Its commas are escaped, so that it cannot add values. */
+export function listedValue(text: string): string {
+  return text.replaceAll(',', '\\x2c');
+}
+
+/** Collects the lines of one section. Every line ends with CRLF, and has no other line break. */
+export class InfoWriter {
+  private text = '';
+
+  field(name: string, value: string | number | bigint | boolean): void {
+    this.text += `${oneLine(`${name}:${typeof value === 'boolean' ? Number(value) : value}`)}\r\n`;
+  }
+
+  toString(): string {
+    return this.text;
+  }
+}
+
+export interface InfoSection {
+  /** Lower case, as an argument of INFO. */
+  readonly name: string;
+  /** The text of the header line. */
+  readonly title: string;
+  /** Shown by INFO without arguments. */
+  readonly isDefault: boolean;
+  /** Shown by `everything` and `all`. Some sections are shown only by name. */
+  readonly inAll: boolean;
+  /** Whether there is anything to show. Always, if absent. */
+  readonly isPresent?: () => boolean;
+  readonly write: (info: InfoWriter) => void;
+}
+
+/** The order of the sections in Redis, for {@link Info.add}. */
+export const INFO_ORDER = {
+  server: 10,
+  tls: 15,
+  clients: 20,
+  memory: 30,
+  persistence: 40,
+  stats: 50,
+  replication: 60,
+  sessions: 65,
+  cpu: 70,
+  modules: 80,
+  commandstats: 90,
+  errorstats: 100,
+  latencystats: 110,
+  cluster: 120,
+  keyspace: 130,
+  sentinel: 140,
+  debug: 150,
+} as const;
+
+export class Info {
+  private sections: { readonly order: number; readonly section: InfoSection }[] = [];
+
+  /** Adds a section at the position `order`. A section of the same name is replaced. */
+  add(order: number, section: InfoSection): void {
+    this.sections = this.sections.filter((other) => other.section.name !== section.name);
+    this.sections.push({ order, section });
+    this.sections.sort((a, b) => a.order - b.order);
+  }
+
+  /** The text of the named sections (lower case), or of the default ones if `names` is empty. */
+  render(names: readonly string[]): string {
+    const wanted = new BytesSet(names.length === 0 ? ['default'] : names);
+    const texts: string[] = [];
+    for (const { section } of this.sections) {
+      const selected =
+        wanted.has(section.name) ||
+        ((wanted.has('all') || wanted.has('everything')) && section.inAll) ||
+        (wanted.has('default') && section.isDefault);
+      if (!selected || section.isPresent?.() === false) continue;
+      const writer = new InfoWriter();
+      section.write(writer);
+      texts.push(`# ${section.title}\r\n${writer.toString()}`);
+    }
+    return texts.join('\r\n');
+  }
+}

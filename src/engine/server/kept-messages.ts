@@ -1,0 +1,37 @@
+/**
+ * The recent messages of a durable group, from which a proxy gets what a subscriber has missed. src/instance/sessions/messages/ implements
+ * them, because the server must not import replication.
+ */
+import { RANK_NOTICE } from '../../base/resp/message-notices.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from './clients/client.js';
+
+/** A proxy's connection that has sent SESSION LISTEN. */
+export interface Listener {
+  /** It gets no message before SESSION REPLAY. */
+  isPaused: boolean;
+  /** The last place that it was told. */
+  place: string;
+  /** The last rank that it was told. */
+  rank: string;
+}
+
+/** The notice that the caller must send before a message with this rank; null if the listener needs none. */
+export function takeRankNotice(listener: Listener | null, rank: string): string | null {
+  if (listener === null || rank === '' || rank === listener.rank) return null;
+  listener.rank = rank;
+  return RANK_NOTICE + rank;
+}
+
+export interface KeptMessages {
+  /** False while no proxy needs them. */
+  readonly isOn: boolean;
+  /** The rank of the message that was kept last; empty if it belongs to no slot. */
+  readonly rank: string;
+  /** Called while {@link isOn}, before PUBLISH or SPUBLISH is propagated. Returns false if the message is not kept. */
+  keepPublished(client: Client, request: Request, isSharded: boolean): boolean;
+  /** The same for a keyspace event. */
+  keepEvent(channel: string, text: string): boolean;
+  /** Called before a listener's subscriptions change. */
+  beforeChange(client: Client): void;
+}

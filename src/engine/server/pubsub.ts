@@ -1,0 +1,244 @@
+/** Subscriptions to channels and patterns, and delivery of messages. */
+import { BytesMap, type BytesSet } from '../../base/resp/bytes-map.js';
+import { isEventChannel } from '../../base/resp/event-channels.js';
+import { UNKEPT_NOTICE } from '../../base/resp/message-notices.js';
+import { matchesGlob } from '../../base/resp/glob.js';
+import type { Client } from './clients/client.js';
+import { writeMessage, type Message } from './clients/message.js';
+import { Subscriptions } from './clients/subscriptions.js';
+import { takeRankNotice, type KeptMessages } from './kept-messages.js';
+
+type SubscriberMap = BytesMap<Set<Client>>;
+
+/** The three kinds of subscription. */
+export type SubscriptionKind = 'channel' | 'pattern' | 'shard';
+
+/** Where a message comes from. That decides which clients of proxies get it. */
+export const enum Origin {
+  /** It is among the kept messages of this server. */
+  Kept,
+  Unkept,
+  /** Another master of the cluster has published it. A proxy that subscribes there too gets it from that master. */
+  OtherMaster,
+  /** It is the event of a key that moves between nodes. The clients of a cluster's proxy see one server. */
+  Move,
+  /** It is a step of a failover, on one of Sentinel's channels. */
+  Failover,
+}
+
+const WORDS = {
+  channel: { subscribe: 'subscribe', unsubscribe: 'unsubscribe' },
+  pattern: { subscribe: 'psubscribe', unsubscribe: 'punsubscribe' },
+  shard: { subscribe: 'ssubscribe', unsubscribe: 'sunsubscribe' },
+} as const;
+
+const NO_CLIENTS: ReadonlySet<Client> = new Set();
+
+export class PubSub {
+  /** Counts the calls of PUBLISH and SPUBLISH, so that a session can tell whether a script has published. */
+  publishedCount = 0;
+  /** Null on a sentinel. */
+  kept: KeptMessages | null = null;
+  /** The channels of this server's group. Empty on a plain server. A pattern that begins with a wildcard gets no message of the group. */
+  ownChannels: readonly string[] = [];
+  readonly channels: SubscriberMap = new BytesMap();
+  readonly patterns: SubscriberMap = new BytesMap();
+  readonly shardChannels: SubscriberMap = new BytesMap();
+  /** Parts of this server that read the messages of a channel. */
+  private readonly observers = new Map<string, (message: string) => void>();
+
+  /** Subscribes a client and writes the confirmation. */
+  subscribe(client: Client, kind: SubscriptionKind, name: string): void {
+    if (client.listener !== null) this.kept?.beforeChange(client);
+    const subscriptions = (client.subscriptions ??= new Subscriptions());
+    const own = ownSet(subscriptions, kind);
+    if (!own.has(name)) {
+      own.add(name);
+      const map = this.mapOf(kind);
+      const subscribers = map.get(name);
+      if (subscribers === undefined) map.set(name, new Set([client]));
+      else subscribers.add(client);
+    }
+    if (client.kind === 'normal') client.kind = 'pubsub';
+    this.confirm(client, WORDS[kind].subscribe, name, countOf(subscriptions, kind));
+  }
+
+  /** Unsubscribes a client. Unless `silent`, it writes the confirmation, also if there was no such subscription. */
+  unsubscribe(client: Client, kind: SubscriptionKind, name: string, silent = false): void {
+    const { subscriptions } = client;
+    if (client.listener !== null && !silent) this.kept?.beforeChange(client);
+    if (subscriptions !== null && ownSet(subscriptions, kind).delete(name)) {
+      const map = this.mapOf(kind);
+      const subscribers = map.get(name);
+      subscribers?.delete(client);
+      if (subscribers?.size === 0) map.delete(name);
+      if (subscriptions.isEmpty) {
+        client.subscriptions = null;
+        if (client.kind === 'pubsub') client.kind = 'normal';
+      }
+    }
+    if (!silent) {
+      this.confirm(
+        client,
+        WORDS[kind].unsubscribe,
+        name,
+        subscriptions === null ? 0 : countOf(subscriptions, kind),
+      );
+    }
+  }
+
+  /** Ends all subscriptions of a kind and confirms each. Without any there is one confirmation with null. */
+  unsubscribeAll(client: Client, kind: SubscriptionKind): void {
+    const names = client.subscriptions === null ? [] : [...ownSet(client.subscriptions, kind)];
+    for (const name of names) this.unsubscribe(client, kind, name);
+    if (names.length > 0) return;
+    const remaining = client.subscriptions === null ? 0 : countOf(client.subscriptions, kind);
+    this.confirm(client, WORDS[kind].unsubscribe, null, remaining);
+  }
+
+  /** Removes a client that closes. */
+  release(client: Client): void {
+    if (client.subscriptions === null) return;
+    for (const name of [...client.subscriptions.channels]) this.unsubscribe(client, 'channel', name, true);
+    for (const name of [...(client.subscriptions?.patterns ?? [])]) {
+      this.unsubscribe(client, 'pattern', name, true);
+    }
+    for (const name of [...(client.subscriptions?.shardChannels ?? [])]) {
+      this.unsubscribe(client, 'shard', name, true);
+    }
+  }
+
+  /**
+   * Delivers a message to the subscribers of the channel and of matching patterns. Returns the number of
+   * deliveries.
+   */
+  publish(channel: string, message: string, origin = Origin.Unkept): number {
+    if (this.observers.size > 0) this.observers.get(channel)?.(message);
+    let receivers = 0;
+    for (const client of this.channels.get(channel) ?? NO_CLIENTS) {
+      if (deliver(client, 'message', null, channel, message, origin)) receivers++;
+    }
+    if (this.patterns.size === 0) return receivers;
+    let patterns = matchingPatterns(this.patterns.keys(), channel);
+    if (this.ownChannels.length > 0 && (origin === Origin.Failover || this.ownChannels.includes(channel)))
+      patterns = patternsThatName(patterns, channel);
+    // A replay on another server must have the same order.
+    if (origin === Origin.Kept && patterns.length > 1) patterns.sort();
+    for (const pattern of patterns) {
+      for (const client of this.patterns.get(pattern) ?? NO_CLIENTS) {
+        if (deliver(client, 'pmessage', pattern, channel, message, origin)) receivers++;
+      }
+    }
+    return receivers;
+  }
+
+  /** False if no message on an ordinary channel would reach a client. Such a message need not be published. */
+  get hasListeners(): boolean {
+    return this.channels.size > 0 || this.patterns.size > 0;
+  }
+
+  /** The number of clients that a message on a channel reaches. */
+  countReceivers(channel: string, isSharded: boolean): number {
+    if (isSharded) return this.shardChannels.get(channel)?.size ?? 0;
+    let receivers = this.countSubscribers(channel);
+    for (const [pattern, clients] of this.patterns)
+      if (matchesGlob(pattern, channel)) receivers += clients.size;
+    return receivers;
+  }
+
+  /** Members subscribe only to the channels of the group. */
+  countHiddenSubscribers(channel: string): number {
+    if (!this.ownChannels.includes(channel)) return 0;
+    return [...(this.channels.get(channel) ?? NO_CLIENTS)].filter(({ isHidden }) => isHidden).length;
+  }
+
+  get shownChannelCount(): number {
+    const hidden = this.ownChannels.filter(
+      (name) => this.channels.get(name)?.size === this.countHiddenSubscribers(name),
+    );
+    return this.channels.size - hidden.length;
+  }
+
+  countSubscribers(channel: string): number {
+    return this.channels.get(channel)?.size ?? 0;
+  }
+
+  /** Calls a part of this server for each message to a channel. */
+  observe(channel: string, observer: (message: string) => void): void {
+    this.observers.set(channel, observer);
+  }
+
+  publishToShard(channel: string, message: string, origin: Origin): number {
+    const subscribers = this.shardChannels.get(channel) ?? NO_CLIENTS;
+    for (const client of subscribers) deliver(client, 'smessage', null, channel, message, origin);
+    return subscribers.size;
+  }
+
+  private confirm(client: Client, word: string, name: string | null, count: number): void {
+    const { reply } = client;
+    const { isMuted } = reply;
+    reply.isMuted = false;
+    reply.pushHeader(3);
+    reply.bulk(word);
+    if (name === null) reply.nullBulk();
+    else reply.bulk(name);
+    reply.integer(count);
+    reply.isMuted = isMuted;
+    client.scheduleFlush();
+  }
+
+  private mapOf(kind: SubscriptionKind): SubscriberMap {
+    return kind === 'channel' ? this.channels : kind === 'pattern' ? this.patterns : this.shardChannels;
+  }
+}
+
+function patternsThatName(patterns: readonly string[], channel: string): string[] {
+  return patterns.filter((pattern) => pattern.startsWith(channel[0]));
+}
+
+export function matchingPatterns(patterns: Iterable<string>, channel: string): string[] {
+  const matching: string[] = [];
+  for (const pattern of patterns) if (matchesGlob(pattern, channel)) matching.push(pattern);
+  return matching;
+}
+
+/**
+ * Delivers a message to a client. A message that a client sends to itself comes after the reply to the command. Returns false if the
+ * message is not for this client.
+ */
+function deliver(
+  client: Client,
+  word: Message['word'],
+  pattern: string | null,
+  channel: string,
+  text: string,
+  origin: Origin,
+): boolean {
+  const { fence, listener } = client;
+  if (fence !== null && origin === Origin.Move) return false;
+  if (fence !== null && origin === Origin.OtherMaster && (listener !== null || isEventChannel(channel)))
+    return false;
+  // It gets the message with its replay.
+  if (listener?.isPaused === true) return true;
+  const notice =
+    origin === Origin.Kept ? takeRankNotice(listener, client.server.pubsub.kept?.rank ?? '') : UNKEPT_NOTICE;
+  if (client.isReplying) {
+    client.messagesAfterReply.push(() => writeMessage(client, word, pattern, channel, text, notice));
+  } else {
+    writeMessage(client, word, pattern, channel, text, notice);
+  }
+  return true;
+}
+
+function ownSet(subscriptions: Subscriptions, kind: SubscriptionKind): BytesSet {
+  return kind === 'channel'
+    ? subscriptions.channels
+    : kind === 'pattern'
+      ? subscriptions.patterns
+      : subscriptions.shardChannels;
+}
+
+/** Channels and patterns have one count, shard channels another. */
+function countOf(subscriptions: Subscriptions, kind: SubscriptionKind): number {
+  return kind === 'shard' ? subscriptions.shardChannels.size : subscriptions.count;
+}

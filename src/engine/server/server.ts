@@ -1,0 +1,593 @@
+/**
+ * A server accepts clients, executes their commands on a keyspace and writes the replies.
+ *
+ * It does not know replication, Sentinel or Cluster. These register their commands, gates, INFO sections,
+ * propagation sinks, periodic tasks and tasks before replies here. All state is in this object, so a process can
+ * hold many servers.
+ */
+import { ConfigWriter } from '../../base/config/config-writer.js';
+import type { ServerConfig } from '../../base/config/server-config.js';
+import type { Trial } from '../../failover/checks.js';
+import { AccessFrequency } from '../../data/keyspace/access-frequency.js';
+import { Keyspace, type KeyspaceHooks } from '../../data/keyspace/keyspace.js';
+import type { Value } from '../../data/keyspace/value.js';
+import type { Logger } from '../../base/log/logger.js';
+import { knobsOf, type Knobs } from '../../base/platform/knobs.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Listener, Platform, Timer } from '../../base/platform/platform.js';
+import { SteadyClock } from '../../base/platform/steady-clock.js';
+import { ChunkPool } from '../../base/resp/output-buffer.js';
+import { Acl } from './acl/acl.js';
+import type { Administration } from './administration.js';
+import { BeforeReplies } from './before-replies.js';
+import type { Client } from './clients/client.js';
+import { addressOf, Clients } from './clients/clients.js';
+import { HeldReplies } from './clients/held-replies.js';
+import type { ClusterMessaging } from './cluster-messaging.js';
+import { CronTimer } from './cron-timer.js';
+import { CommandTable } from './dispatch/command-table.js';
+import type { Command, CommandHandler } from './dispatch/command.js';
+import { SharedLinks } from './clients/shared-links.js';
+import { Dispatcher } from './dispatch/dispatcher.js';
+import { Gates } from './dispatch/gates.js';
+import { LongArguments } from './dispatch/long-arguments.js';
+import { Pause } from './dispatch/pause.js';
+import { Propagation } from './dispatch/propagation.js';
+import { RunQueue } from './dispatch/run-queue.js';
+import type { SlotRules } from './dispatch/slot-rules.js';
+import { StallWatch } from './dispatch/stall-watch.js';
+import { Suspension } from './dispatch/suspension.js';
+import {
+  NO_SCRIPT_MEMORY,
+  type FunctionLibraries,
+  type FunctionPayloads,
+  type ScriptMemory,
+} from './function-libraries.js';
+import { Info } from './info.js';
+import { Blocking } from './keys/blocking.js';
+import { KeyHolds } from './keys/key-holds.js';
+import { Notifications } from './keys/notifications.js';
+import type { TargetCopies } from './keys/target-copies.js';
+import { Tracking } from './keys/tracking.js';
+import { Watching } from './keys/watching.js';
+import { LogStall } from './log-stall.js';
+import { ActiveExpiry } from './memory/active-expiry.js';
+import { Compaction } from './memory/compaction.js';
+import { encodingLimitsOf } from './memory/encoding-limits.js';
+import { MemoryUsage } from './memory/memory-usage.js';
+import { SlotDeletion } from './memory/slot-deletion.js';
+import { PersistenceStatus } from './persistence-status.js';
+import { PubSub } from './pubsub.js';
+import { Shutdown } from './shutdown.js';
+import { LatencyMonitor } from './statistics/latency-monitor.js';
+import { formatForMonitor } from './statistics/shown-arguments.js';
+import { createCommandLogs, type CommandLogs } from './statistics/command-log.js';
+import { Statistics } from './statistics/statistics.js';
+import { wallMicroseconds } from './statistics/wall-clock.js';
+import { ServerTls } from './tls/server-tls.js';
+
+/** Memory of the replication stream. The server has one copy of it for all replicas. */
+export interface ReplicationMemory {
+  /** The part that is within the size of the backlog. */
+  readonly backlogBytes: number;
+  /** The part beyond the size of the backlog. It is kept because a replica has not received it yet. */
+  readonly beyondBacklogBytes: number;
+}
+
+/** Connections and memory of the cluster bus. They count towards this server's limits. */
+export interface ClusterUsage {
+  readonly connections: number;
+  readonly memoryBytes: number;
+}
+
+const NO_CLUSTER_USAGE: ClusterUsage = { connections: 0, memoryBytes: 0 };
+
+const NO_REPLICATION_MEMORY: ReplicationMemory = { backlogBytes: 0, beyondBacklogBytes: 0 };
+
+export interface ServerParts {
+  readonly platform: Platform;
+  readonly config: ServerConfig;
+  readonly log: Logger;
+  /** INFO and HELLO show it. */
+  readonly mode: 'standalone' | 'sentinel' | 'cluster';
+}
+
+/** Pause between two slices of active expiry while expired keys are left. Clients are served in it. */
+const EXPIRY_PAUSE_MS = 1;
+
+/** Output above this size is compared with the client's output limit before it is written. */
+const LARGE_OUTPUT_BYTES = 16 * 1024;
+
+/** Directives that every command needs, and that the server therefore keeps in fields of its own. */
+const COMMAND_LIMITS = [
+  'slowlog-log-slower-than',
+  'commandlog-request-larger-than',
+  'commandlog-reply-larger-than',
+  'latency-monitor-threshold',
+  'latency-tracking',
+  'proto-max-bulk-len',
+  'client-query-buffer-limit',
+] as const;
+
+export class Server {
+  readonly platform: Platform;
+  readonly knobs: Knobs;
+  readonly config: ServerConfig;
+  readonly configWriter: ConfigWriter;
+  readonly log: Logger;
+  readonly mode: ServerParts['mode'];
+  /** 40 random hexadecimal characters, new at every start. */
+  readonly runId: string;
+
+  readonly keyspace: Keyspace;
+  readonly commands = new CommandTable();
+  readonly acl: Acl;
+  readonly chunkPool = new ChunkPool();
+  readonly statistics = new Statistics();
+  readonly propagation = new Propagation();
+  readonly gates = new Gates();
+  readonly heldReplies = new HeldReplies();
+  readonly pubsub = new PubSub();
+  readonly notifications: Notifications;
+  readonly blocking: Blocking;
+  readonly pause: Pause;
+  readonly keyHolds: KeyHolds;
+  readonly longArguments: LongArguments;
+  readonly shutdown: Shutdown;
+  readonly clients: Clients;
+  readonly sharedLinks = new SharedLinks(this);
+  readonly dispatcher: Dispatcher;
+  readonly runQueue: RunQueue;
+  readonly tracking: Tracking;
+  readonly watching: Watching;
+  readonly suspension: Suspension;
+  readonly stalls = new StallWatch(this);
+  readonly activeExpiry: ActiveExpiry;
+  readonly slotDeletion: SlotDeletion;
+  readonly commandLogs: CommandLogs;
+  readonly latencyMonitor = new LatencyMonitor();
+  readonly persistenceStatus = new PersistenceStatus();
+  readonly logStall: LogStall;
+  readonly memory: MemoryUsage;
+  readonly compaction: Compaction;
+  readonly info = new Info();
+  readonly monitors = new Set<Client>();
+  readonly tls: ServerTls;
+
+  /** Set in cluster mode; null without it. */
+  cluster: ClusterMessaging | null = null;
+  /** Set under `vedette serve`; null otherwise. */
+  administration: Administration | null = null;
+  /** Set by replication, shown by HELLO. */
+  role: 'master' | 'replica' = 'master';
+  /** Set by replication, shown by INFO. */
+  replicationMemory: () => ReplicationMemory = () => NO_REPLICATION_MEMORY;
+  /** Set by replication, run by CONFIG CKFAILOVER. */
+  memberTrials: () => readonly Trial[] = () => [];
+  /** Set in cluster mode, shown by INFO. */
+  clusterUsage: () => ClusterUsage = () => NO_CLUSTER_USAGE;
+  /** Set by migration, shown by INFO: idle connections to targets of MIGRATE that are cached for the next call. */
+  cachedMigrationLinks: () => number = () => 0;
+  /** Set by scripting. */
+  functions: FunctionLibraries | null = null;
+  /** Set by persistence. */
+  functionPayloads: FunctionPayloads | null = null;
+  /** Set by persistence: the payload for RESTORE of a value, which may be frozen. */
+  payloadOf: (value: Value) => Buffer | null = () => null;
+  scriptMemory: () => ScriptMemory = () => NO_SCRIPT_MEMORY;
+  /** The memory of cached scripts and of functions. Unlike {@link scriptMemory}, it is cheap enough for every command. */
+  scriptBytes: () => number = () => 0;
+  /** Set in cluster mode. */
+  slotRules: SlotRules | null = null;
+  /** Null outside cluster mode. */
+  targetCopies: TargetCopies | null = null;
+  /** Wall-clock time of this turn of the event loop. */
+  nowMs = 0;
+  /** The time of this turn on a clock that never jumps, for measuring durations. */
+  steadyNowMs = 0;
+  readonly steadyClock: SteadyClock;
+  /** Whether expired keys that no client asks for are not deleted yet. Replication sets this function. */
+  keepsExpiredKeys: () => boolean = () => false;
+  /** Offset of the replication stream after the last propagated unit. Replication updates it. */
+  replicationOffset = 0;
+  /** Number of bytes given to the append-only log since the start. The log updates it. */
+  logPosition = 0;
+  /**
+   * A command that takes at least this long goes to the slow log or to the latency monitor. Infinity: both are off.
+   */
+  slowCommandMs = Infinity;
+  /** A command with a larger request or reply goes to COMMANDLOG. */
+  largeRequestBytes = Infinity;
+  largeReplyBytes = Infinity;
+  /** Keys are evicted by the time of their last change, so reads leave their access marks alone. */
+  marksOnlyWrites = false;
+  /** `proto-max-bulk-len` and `client-query-buffer-limit`. They are copied here because every read needs them. */
+  maxBulkBytes = 0;
+  queryBufferLimitBytes = 0;
+  /** `latency-tracking`: every command has a latency histogram. */
+  tracksLatency = true;
+  /**
+   * Monotonic time. A turn that begins later calls {@link onStandstill}, because the process was stopped. Cluster
+   * mode keeps moving the time forward.
+   */
+  standstillAtMs = Infinity;
+  onStandstill: () => void = () => undefined;
+  /** DEBUG PAUSE-CRON: periodic work is stopped. */
+  cronPaused = false;
+  /** DEBUG subcommands that other parts register (RELOAD, LOADAOF and others), by lower-case name. */
+  readonly debugSubcommands = new Map<string, CommandHandler>();
+
+  /** Tasks that run before replies are written. */
+  readonly beforeReplies = new BeforeReplies();
+  readonly cronTimer: CronTimer;
+  /** Periodic tasks. They run ten times a second, unless the timer rests. */
+  readonly cronTasks: ((nowMs: number) => void)[] = [];
+  /** Called after FLUSHALL has emptied the keyspace. A save that is running is then useless. */
+  readonly flushAllListeners: (() => void)[] = [];
+  /** Called when the dataset may have a change that cannot be propagated. Replicas and the log then need a new copy. */
+  readonly divergenceListeners: (() => void)[] = [];
+  /** Called when the server is closed, so that the parts free their files, timers and connections. */
+  readonly closeListeners: (() => void)[] = [];
+  readonly clientCloseListeners: ((client: Client) => void)[] = [];
+
+  private readonly accessFrequency: AccessFrequency;
+  private flushList: Client[] = [];
+  private resumeList: Client[] = [];
+  private turnEndScheduled = false;
+  /** Monotonic time at the start of the turn, and the number of commands executed before it. */
+  private turnBeganMs = -1;
+  private commandsBeforeTurn = 0;
+  private evictedBeforeTurn = 0;
+  private expiryTimer: Timer | null = null;
+  private cronRuns = 0;
+  readonly listeners: Listener[] = [];
+
+  constructor(parts: ServerParts) {
+    this.platform = parts.platform;
+    this.knobs = knobsOf(parts.platform);
+    this.steadyClock = new SteadyClock(parts.platform.clock);
+    this.config = parts.config;
+    this.configWriter = new ConfigWriter(parts.config, parts.platform.disk);
+    this.log = parts.log;
+    this.mode = parts.mode;
+    this.tls = new ServerTls(parts);
+    this.runId = parts.platform.random.hex(40);
+    this.keyspace = new Keyspace(
+      parts.config.values.databases,
+      encodingLimitsOf(parts.config, parts.platform.random.secret()),
+      parts.mode === 'cluster',
+    );
+    this.accessFrequency = new AccessFrequency(parts.platform.random, () => ({
+      logFactor: this.config.values['lfu-log-factor'],
+      decayMinutes: this.config.values['lfu-decay-time'],
+    }));
+    this.commandLogs = createCommandLogs(this.config);
+    this.acl = new Acl(this);
+    this.notifications = new Notifications(
+      this.pubsub,
+      parts.config,
+      this.keyspace,
+      (key) => this.cluster?.isForeign(key) === true,
+    );
+    this.blocking = new Blocking(this);
+    this.pause = new Pause(this);
+    this.keyHolds = new KeyHolds(this);
+    this.longArguments = new LongArguments(this);
+    this.shutdown = new Shutdown({
+      log: this.log,
+      timers: this.platform.timers,
+      pause: this.pause,
+      nowMs: () => this.platform.clock.nowMs(),
+      timeoutMs: () => this.config.values['shutdown-timeout'] * 1000,
+      mustWait: () =>
+        this.cronPaused || this.isCommandIncomplete || this.pause.purposes.includes('opening the log'),
+      mustNotSave: () =>
+        this.mode === 'sentinel' ||
+        this.persistenceStatus.loading !== null ||
+        this.persistenceStatus.isDatasetLost,
+      name: this.mode === 'sentinel' ? 'Sentinel' : 'Redis',
+    });
+    this.shutdown.addParticipant({
+      finish: (_options, done) => this.configWriter.whenIdle(() => done(true)),
+    });
+    this.clients = new Clients(this);
+    const mayRest = (): boolean => this.clients.ownTraffic.isAlone && this.persistenceStatus.loading === null;
+    this.cronTimer = new CronTimer(this.platform.timers, () => this.cron(), mayRest);
+    this.dispatcher = new Dispatcher(this);
+    this.runQueue = new RunQueue(this, this.dispatcher.timing, () => this.finishTurn());
+    this.suspension = new Suspension(this);
+    this.logStall = new LogStall(this.log);
+    this.memory = new MemoryUsage(this);
+    this.compaction = new Compaction(this);
+    this.tracking = new Tracking({
+      gates: this.gates,
+      observed: this.keyspace.observed,
+      findClient: (id) => this.clients.find(id),
+      allClients: () => this.clients.all(),
+      maxKeys: () => this.config.values['tracking-table-max-keys'],
+      scheduleTurnEnd: () => this.scheduleTurnEnd(),
+    });
+    this.watching = new Watching();
+    this.activeExpiry = new ActiveExpiry(this.keyspace, () => this.config.values['active-expire-effort']);
+    this.slotDeletion = new SlotDeletion(this);
+    this.keyspace.hooks = this.keyspaceHooks();
+    this.statistics.startedAtMs = this.platform.clock.nowMs();
+    this.followConfig();
+    this.beginTurn();
+  }
+
+  /** Starts periodic work. Listening is separate, so that a server can load its data first. */
+  start(): void {
+    this.memory.start();
+    this.stalls.start();
+    this.cronTimer.start();
+  }
+
+  /** Stops everything that this server owns. The process continues. */
+  close(): void {
+    this.cronTimer.cancel();
+    this.expiryTimer?.cancel();
+    this.slotDeletion.close();
+    this.compaction.close();
+    this.tls.close();
+    this.pause.close();
+    this.runQueue.close();
+    this.suspension.close();
+    this.stalls.close();
+    for (const listener of this.listeners) listener.close();
+    this.listeners.length = 0;
+    this.clients.closeAll();
+    this.sharedLinks.closeAll();
+    for (const listener of this.closeListeners) listener();
+  }
+
+  /** Reads the clock. Every event handler calls this first. */
+  beginTurn(): void {
+    const { clock } = this.platform;
+    this.nowMs = clock.nowMs();
+    const datasetMs = clock.datasetMs?.() ?? this.nowMs;
+    // A suspended unit continues with the time at which it began.
+    if (!this.dispatcher.isExecuting) this.keyspace.nowMs = datasetMs;
+    const { frequency } = this.keyspace;
+    this.keyspace.accessMark =
+      frequency === null ? Math.floor(datasetMs / 1000) & 0xffffff : frequency.firstMark(datasetMs);
+    const monotonicMs = clock.monotonicMs();
+    this.steadyNowMs = this.steadyClock.at(monotonicMs);
+    this.dispatcher.timing.beginTurn(monotonicMs);
+    if (monotonicMs > this.standstillAtMs) this.onStandstill();
+    if (this.turnBeganMs >= 0) return;
+    this.turnBeganMs = monotonicMs;
+    this.commandsBeforeTurn = this.statistics.totalCommandsProcessed;
+  }
+
+  /** Schedules writing of a client's output for the end of this turn. The client calls it. */
+  scheduleFlush(client: Client): void {
+    this.flushList.push(client);
+    this.scheduleTurnEnd();
+  }
+
+  /**
+   * Writes a client's output at once, for a pipeline with large replies. The tasks before replies run first. If the
+   * client has an output limit, the output stays in its buffer, so that the limit is checked before anything is
+   * sent.
+   */
+  flushEarly(client: Client): void {
+    if (client.isStalled || this.clients.isOutputLimited(client)) {
+      this.clients.checkOutputLimit(client);
+      return;
+    }
+    this.propagation.endSharedUnit();
+    this.stalls.endSlice();
+    this.beforeReplies.run();
+    this.stalls.resumeSlice();
+    client.flush();
+    client.flushScheduled = false;
+    this.clients.checkOutputLimit(client);
+  }
+
+  /** Checks large unwritten output against the client's limit. */
+  checkLargeOutput(client: Client): void {
+    if (client.reply.pendingBytes > LARGE_OUTPUT_BYTES) this.clients.checkOutputLimit(client);
+  }
+
+  /** Schedules a client that was blocked to continue with its input after the current event. */
+  resumeLater(client: Client): void {
+    this.resumeList.push(client);
+    this.scheduleTurnEnd();
+  }
+
+  /** Schedules the end of this turn, so that {@link beforeReplies} runs even if no client has output. */
+  scheduleTurnEnd(): void {
+    if (this.turnEndScheduled) return;
+    this.turnEndScheduled = true;
+    this.platform.timers.endOfTurn(this.endTurn, true);
+  }
+
+  /** Discards MULTI and WATCH state. */
+  discardTransaction(client: Client): void {
+    client.transaction = null;
+    this.watching.unwatchAll(client);
+  }
+
+  isTransactionDirty(client: Client): boolean {
+    return this.watching.isDirty(client);
+  }
+
+  /** Sends a command to the clients in MONITOR mode. */
+  monitorFeed(client: Client, args: readonly string[]): void {
+    const micros = wallMicroseconds(this.platform.clock);
+    const seconds = Math.floor(micros / 1e6);
+    const fraction = String(micros % 1e6).padStart(6, '0');
+    const source = client.connection === null ? 'lua' : addressOf(client.connection, 'remote');
+    const line = `${seconds}.${fraction} [${client.database.index} ${source}] ${formatForMonitor(args)}`;
+    for (const monitor of this.monitors) {
+      monitor.reply.simple(line);
+      monitor.scheduleFlush();
+    }
+  }
+
+  /** Records a slow command for SLOWLOG and LATENCY. */
+  recordSlow(client: Client, command: Command, request: Request, elapsedMs: number): void {
+    const { values } = this.config;
+    this.latencyMonitor.note(command.isFast ? 'fast-command' : 'command', elapsedMs, this.nowMs);
+    const slowerThan = values['slowlog-log-slower-than'];
+    if (slowerThan < 0 || elapsedMs * 1000 < slowerThan) return;
+    this.commandLogs.slow.add(client, command, request, elapsedMs * 1000);
+  }
+
+  private readonly endTurn = (): void => {
+    this.turnEndScheduled = false;
+    this.finishTurn();
+  };
+
+  private finishTurn(): void {
+    this.sharedLinks.beginTurnEnd();
+    if (this.resumeList.length > 0) {
+      const resuming = this.resumeList;
+      this.resumeList = [];
+      this.beginTurn();
+      for (const client of resuming) client.resume();
+    }
+    // Keys can also expire when a part other than a command reads them.
+    if (!this.propagation.isEmpty && !this.dispatcher.isExecuting) this.propagation.endUnit(true);
+    this.tracking.broadcast();
+    this.beforeReplies.run();
+    const flushing = this.flushList;
+    this.flushList = [];
+    for (const client of flushing) {
+      this.checkLargeOutput(client);
+      client.flush();
+      if (client.pendingOutputBytes > 0) this.clients.checkOutputLimit(client);
+      if (this.clients.measuresMemory) this.clients.remeasure(client);
+    }
+    if (this.clients.measuresMemory) this.clients.evictSurplus();
+    this.sharedLinks.endTurn();
+    if (this.statistics.evictedKeys !== this.evictedBeforeTurn) this.compaction.work();
+    this.evictedBeforeTurn = this.statistics.evictedKeys;
+    this.runQueue.endTurn();
+    this.accountTurn();
+  }
+
+  private accountTurn(): void {
+    if (this.turnBeganMs < 0) return;
+    const elapsedMs = this.platform.clock.monotonicMs() - this.turnBeganMs;
+    this.turnBeganMs = -1;
+    const commands = this.statistics.totalCommandsProcessed - this.commandsBeforeTurn;
+    if (commands > 0) this.cronTimer.noteUse();
+    this.statistics.endTurn(elapsedMs, commands);
+  }
+
+  private cron(): void {
+    if (this.cronPaused) return;
+    if (this.suspension.isActive) {
+      this.shutdown.runScheduled();
+      return;
+    }
+    this.beginTurn();
+    const beganMs = this.platform.clock.monotonicMs();
+    this.cronRuns++;
+    const { nowMs } = this;
+    this.statistics.sample(nowMs);
+    this.keyspace.clearEntries();
+    this.memory.check();
+    this.compaction.check();
+    this.tracking.cron();
+    if (this.expiryTimer === null) this.expireActively();
+    if (this.cronRuns % 10 === 0) this.clients.cron();
+    for (const task of this.cronTasks) task(nowMs);
+    this.shutdown.runScheduled();
+    this.statistics.cronMilliseconds += this.platform.clock.monotonicMs() - beganMs;
+    // Nothing else happens in this turn, so it ends here unless its end is already scheduled.
+    if (!this.turnEndScheduled) this.endTurn();
+  }
+
+  /**
+   * A suspended command has made some of its changes only, so the dataset must not be saved. A dataset that is
+   * being loaded is never saved either, and needs no such check.
+   */
+  private get isCommandIncomplete(): boolean {
+    return this.suspension.isActive && this.persistenceStatus.loading === null;
+  }
+
+  /**
+   * The dataset is being loaded into the live keyspace. Keys in it may have expired, but the commands still to be
+   * loaded need them.
+   */
+  private get isLoadingInPlace(): boolean {
+    const { loading } = this.persistenceStatus;
+    return loading !== null && !loading.isAsync;
+  }
+
+  /** Runs a slice of active expiry, and schedules another one if many keys have expired. */
+  private expireActively(): void {
+    this.expiryTimer = null;
+    const standsStill =
+      this.pause.pausesWrites || this.cronPaused || this.suspension.isActive || this.keepsExpiredKeys();
+    if (standsStill || this.isLoadingInPlace) return;
+    const { clock, timers } = this.platform;
+    const beganMs = clock.monotonicMs();
+    if (this.activeExpiry.slice()) {
+      this.expiryTimer = timers.after(EXPIRY_PAUSE_MS, () => {
+        this.beginTurn();
+        this.expireActively();
+        this.scheduleTurnEnd();
+      });
+    }
+    this.propagation.endUnit(true);
+    const elapsedMs = clock.monotonicMs() - beganMs;
+    this.statistics.expireCycleMilliseconds += elapsedMs;
+    this.latencyMonitor.note('expire-cycle', elapsedMs, this.nowMs);
+  }
+
+  private followConfig(): void {
+    const { config } = this;
+    config.follow(COMMAND_LIMITS, (values) => {
+      const slowMicroseconds = values['slowlog-log-slower-than'];
+      const slowMs = slowMicroseconds < 0 ? Infinity : slowMicroseconds / 1000;
+      const latencyMs = values['latency-monitor-threshold'];
+      this.latencyMonitor.thresholdMs = latencyMs;
+      this.slowCommandMs = Math.min(slowMs, latencyMs === 0 ? Infinity : latencyMs);
+      const limitOf = (bytes: number): number => (bytes < 0 ? Infinity : bytes);
+      this.largeRequestBytes = limitOf(values['commandlog-request-larger-than']);
+      this.largeReplyBytes = limitOf(values['commandlog-reply-larger-than']);
+      this.tracksLatency = values['latency-tracking'];
+      this.maxBulkBytes = values['proto-max-bulk-len'];
+      this.queryBufferLimitBytes = values['client-query-buffer-limit'];
+    });
+    config.follow(['maxmemory-policy'], ({ 'maxmemory-policy': policy }) => {
+      this.marksOnlyWrites = policy.endsWith('-lrm');
+      this.keyspace.frequency = policy.endsWith('-lfu') ? this.accessFrequency : null;
+      this.beginTurn();
+    });
+  }
+
+  private keyspaceHooks(): KeyspaceHooks {
+    return {
+      observesRange: (entry) => this.targetCopies?.arePossible === true || this.tracking.hasPrefixOf(entry),
+      keyEvent: (entry, event) => this.notifications.publish(entry, event),
+      tableReplaced: (database, before) => this.watching.tableReplaced(database, before),
+      keyRemoved: (database, key) => this.blocking.keyRemoved(database, key),
+      keyTouched: (database, key) => {
+        this.watching.keyTouched(database, key);
+        if (!this.keyHolds.isIdle) this.keyHolds.noteChange(database, key);
+        const isHeld = !this.keyHolds.isIdle && this.keyHolds.has(key);
+        if (isHeld || this.targetCopies?.arePossible === true) this.targetCopies?.noteChange(key, isHeld);
+        this.tracking.keyTouched(key);
+      },
+      keyReady: (database, key) => this.blocking.keyReady(database, key),
+      keyExpired: (database, key) => {
+        this.tracking.keyExpired(key);
+        const word = this.config.values['lazyfree-lazy-expire'] ? 'UNLINK' : 'DEL';
+        this.propagation.add(database.index, [word, key]);
+        if (!this.dispatcher.isExecuting) this.scheduleTurnEnd();
+      },
+      fieldExpired: ({ database, key }, field, start, end) => {
+        this.tracking.keyExpired(key);
+        this.propagation.begin(database.index, 3)?.text('HDEL').text(key).bytes(field, start, end);
+        if (!this.dispatcher.isExecuting) this.scheduleTurnEnd();
+      },
+      isMoving: (entry) =>
+        (!this.keyHolds.isIdle && this.keyHolds.has(entry.key)) || this.cluster?.defersExpiry(entry) === true,
+    };
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * A server's gate is closed while it may lack a change that its group has acknowledged: after its start, after its promotion, and as a
+ * replica that was cut off. Commands that depend on users and settings wait until its member has asked the others.
+ */
+import type { Timer } from '../../base/platform/platform.js';
+import type { Request } from '../../base/resp/request.js';
+import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { tellsOfData } from '../../engine/server/clients/plain-replies.js';
+import type { Command } from '../../engine/server/dispatch/command.js';
+import type { Server } from '../../engine/server/server.js';
+import { isOwnPart } from './guards.js';
+import { OWN_USER_PREFIX } from './protocol.js';
+import { CLIENT_WAIT_MS } from './times.js';
+
+const REFUSAL = 'LOADING This member has not got the users and settings of its group yet';
+
+export class AccessGate {
+  /** The number of the present closing; 0 while the gate is open. */
+  closing = 0;
+  private count = 0;
+  private isPromoted = false;
+  /** After this timer commands get an error at once. */
+  private holding: Timer | null = null;
+  private readonly waiting = new Set<Client>();
+
+  constructor(
+    private readonly server: Server,
+    private readonly onChange: () => void,
+  ) {
+    server.clientCloseListeners.push((client) => this.waiting.delete(client));
+    server.closeListeners.push(() => this.holding?.cancel());
+  }
+
+  close(cause: 'start' | 'promotion' | 'absence'): void {
+    if (cause === 'absence' && this.closing !== 0) return;
+    this.closing = ++this.count;
+    this.isPromoted = cause === 'promotion';
+    this.holding?.cancel();
+    this.holding = this.server.platform.timers.after(CLIENT_WAIT_MS, () => {
+      this.dismissListeners();
+      this.release();
+    });
+    this.onChange();
+  }
+
+  open(closing: number): void {
+    if (closing !== this.closing) return;
+    this.closing = 0;
+    this.release();
+  }
+
+  /** As `Administration.intercept`, for a client that is no part of a member. */
+  intercept(client: Client, command: Command, request: Request): string | boolean {
+    if (client.transaction !== null && command.isQueued) return false;
+    // `vedette status` must be able to ask the servers of a group that does not work.
+    const isNeeded =
+      (loginIn(command, request) ?? client.user.name) !== 'default' ||
+      (this.server.role === 'master' && tellsOfData(client, command, request));
+    if (loginIn(command, request)?.startsWith(OWN_USER_PREFIX) === true) return false;
+    if (this.holding === null) return isNeeded && REFUSAL;
+    if (!isNeeded && !(this.isPromoted && command.isAdmin && command.parent !== null)) return false;
+    client.postponed = request.keep();
+    this.waiting.add(client);
+    return true;
+  }
+
+  /** These clients get data without sending a command, so no error reaches them. The group may have revoked their users. */
+  private dismissListeners(): void {
+    const { clients } = this.server;
+    for (const client of [...clients.all()]) {
+      const { kind, isMonitor, tracking, blocked, user } = client;
+      const isListener =
+        kind === 'pubsub' || kind === 'replica' || isMonitor || tracking !== null || blocked !== null;
+      if (isListener && user.name !== DEFAULT_USER && !isOwnPart(client))
+        clients.dismiss(client, 'this member cannot tell whether its user is still valid');
+    }
+  }
+
+  private release(): void {
+    this.holding?.cancel();
+    this.holding = null;
+    for (const client of this.waiting) this.server.resumeLater(client);
+    this.waiting.clear();
+  }
+}
+
+/** The user as which a command logs in; null for other commands. */
+function loginIn({ name }: Command, request: Request): string | null {
+  if (name === 'auth') return request.count > 2 ? request.text(1) : 'default';
+  for (let i = 2; name === 'hello' && i < request.count - 1; i++)
+    if (request.isWord(i, 'auth')) return request.text(i + 1);
+  return null;
+}

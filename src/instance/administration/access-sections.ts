@@ -1,0 +1,69 @@
+/**
+ * Two sections of INFO for backups, shown only by name. With ACL LIST they give the users and settings of the group, so a backup needs
+ * only rights that the user default always has. They have no secret, and no name of a user.
+ */
+import type { Directive } from '../../base/config/directive.js';
+import { DIRECTIVES } from '../../base/config/directives/index.js';
+import { directiveNameOf } from '../../base/config/server-config.js';
+import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
+import { INFO_ORDER } from '../../engine/server/info.js';
+import type { Server } from '../../engine/server/server.js';
+import { fingerprintOf, ORIGINS_SECTION, REVISION_SECTION, type AccessOrigins } from './access-origins.js';
+import { partsOf, subjectOf, type Subject } from './changes.js';
+import type { GroupValues } from './group-values.js';
+import { isOfGroup } from './guards.js';
+import { FENCE } from './harmful-values.js';
+
+export function addAccessSections(server: Server, values: GroupValues): void {
+  const add = (name: string, title: string, value: () => string): void =>
+    server.info.add(INFO_ORDER.debug, {
+      name,
+      title,
+      isDefault: false,
+      inAll: false,
+      write: (info) => info.field(name, value()),
+    });
+  add(REVISION_SECTION, 'Access revision', () => `${server.runId}-${values.revision}`);
+  add(ORIGINS_SECTION, 'Access origins', () =>
+    Buffer.from(JSON.stringify(originsOf(server, values))).toString('base64'),
+  );
+}
+
+function originsOf({ platform }: Server, values: GroupValues): AccessOrigins {
+  const { horizon, list } = values.changes.all();
+  const isChanged = (subject: Subject): boolean => (values.changes.get(subject)?.words ?? null) !== null;
+  const lines = values.files.map(([subject]) => subject);
+  const changes = list.map(({ subject }) => subject).filter((subject) => partsOf(subject).kind !== 'file');
+  const users = [
+    subjectOf('user', DEFAULT_USER),
+    ...lines.filter((subject) => partsOf(subject).kind === 'user'),
+  ];
+  const fingerprint = (subject: Subject): string => fingerprintOf(platform.hash, partsOf(subject).name);
+  return {
+    // The horizon has moved if a deletion was forgotten.
+    hasChanges: horizon > 0 || changes.length > 0,
+    hasFile: lines.length > 0,
+    fileUsers: users.filter((subject) => !isChanged(subject)).map(fingerprint),
+    overriddenUsers: users.filter(isChanged).map(fingerprint),
+    settings: [...new Set([...lines, ...changes.filter(isChanged)])].sort().flatMap((subject) => {
+      const { kind, name } = partsOf(subject);
+      if (kind !== 'setting' || !isPortable(name)) return [];
+      const [value] = values.read(subject);
+      // The fence of a group that moves out must not stop the writes of its successor.
+      if (name === FENCE[0] && value === FENCE[1]) return [];
+      return {
+        name,
+        value,
+        isFromFile: !isChanged(subject),
+        startValue: values.atStart.get(subject)?.[0] ?? value,
+      };
+    }),
+  };
+}
+
+function isPortable(text: string): boolean {
+  const name = directiveNameOf(text);
+  if (name === null || !isOfGroup(name)) return false;
+  const directive: Directive<unknown> = DIRECTIVES[name];
+  return directive.immutable !== true && directive.protected !== true && directive.sensitive !== true;
+}

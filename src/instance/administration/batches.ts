@@ -1,0 +1,148 @@
+/**
+ * Makes the commands that change users and settings writes of the group.
+ *
+ * Such a command waits until the member has the group's latest changes and its turn. Then all waiting commands run as one batch, and
+ * their replies wait until the group has the results. So the server checks the arguments as it always does, and the other members get
+ * only values, with hashed passwords.
+ */
+import type { Timer } from '../../base/platform/platform.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { LateReply } from '../../engine/server/clients/late-reply.js';
+import type { Server } from '../../engine/server/server.js';
+import type { Assignment, Subject, Words } from './changes.js';
+import type { Instruction, ServerStatus } from './protocol.js';
+import { CLIENT_WAIT_MS } from './times.js';
+
+const NOT_MADE =
+  'TRYAGAIN The change was not made, because the member of this server does not answer. Restart the member that `vedette status` names';
+const NOT_CONFIRMED =
+  'INCOMPLETE The member of this server has not confirmed the change, which may still take effect';
+
+type Finish = (problem: string | null) => void;
+
+interface Batch {
+  /** The clients whose next change belongs to this batch. */
+  readonly invited: Set<Client>;
+  readonly assignments: Map<Subject, Words>;
+  readonly finishes: Finish[];
+  isOpen: boolean;
+}
+
+export class Batches {
+  private number = 0;
+  private batch: Batch | null = null;
+  private waiting = new Set<Client>();
+  private readonly refused = new WeakMap<Client, string>();
+  private timeout: Timer | null = null;
+
+  constructor(
+    private readonly server: Server,
+    private readonly onChange: () => void,
+  ) {
+    server.clientCloseListeners.push((client) => this.waiting.delete(client));
+    server.closeListeners.push(() => this.timeout?.cancel());
+  }
+
+  get status(): Pick<ServerStatus, 'wantedBatch' | 'isOpen' | 'batch'> {
+    const { batch, number } = this;
+    return {
+      wantedBatch: batch === null && this.waiting.size > 0 ? number + 1 : null,
+      isOpen: batch?.isOpen === true,
+      batch: batch?.isOpen === false ? { number, assignments: [...batch.assignments] } : null,
+    };
+  }
+
+  /** As `Administration.intercept`, for a command that changes the group. */
+  intercept(client: Client, request: Request): string | boolean {
+    const refusal = this.refused.get(client);
+    this.refused.delete(client);
+    if (refusal !== undefined) return refusal;
+    if (this.batch?.invited.delete(client) === true) return false;
+    client.postponed = request.keep();
+    this.waiting.add(client);
+    if (this.waiting.size === 1) this.restartTimeout();
+    this.onChange();
+    return true;
+  }
+
+  /** Adds the results of the running command to the open batch. */
+  add(client: Client, assignments: readonly Assignment[], writeReply: () => void): void {
+    const { server, batch } = this;
+    // A transaction whose script was suspended outlasts its batch. Its results begin another one.
+    const own = batch ?? this.open(new Set());
+    if (!own.isOpen) this.number++;
+    for (const [subject, words] of assignments) own.assignments.set(subject, words);
+    if (server.blocking.mayBlock(client) && !client.closeAfterReply) {
+      const late = new LateReply(client);
+      own.finishes.push((problem) =>
+        late.give(problem === null ? writeReply : () => client.reply.error(problem)),
+      );
+      late.wait();
+    } else {
+      // A transaction cannot wait, but its reply can. No error can take the place of that reply.
+      const release = client.holdReplies();
+      writeReply();
+      own.finishes.push((problem) => {
+        if (problem === null) return release();
+        server.log.warning(`A client is disconnected instead of getting its reply: ${problem}`);
+        server.clients.dismiss(client, 'the group has not confirmed its change');
+      });
+    }
+    if (!own.isOpen) this.onChange();
+  }
+
+  follow({ turn, outcome }: Instruction): void {
+    if (outcome?.batch === this.number && this.batch?.isOpen === false) {
+      this.finish(outcome.problem);
+      this.batch = null;
+      this.restartTimeout();
+    }
+    if (turn?.batch === this.number + 1 && this.batch === null) {
+      const clients = this.resumeWaiting(turn.refusal);
+      if (turn.refusal === null) this.open(clients);
+      else this.number++;
+    }
+  }
+
+  private resumeWaiting(refusal: string | null): Set<Client> {
+    const clients = this.waiting;
+    this.waiting = new Set();
+    for (const client of clients) {
+      if (refusal !== null) this.refused.set(client, refusal);
+      client.skipsRunQueue = true;
+      this.server.resumeLater(client);
+    }
+    return clients;
+  }
+
+  private open(invited: Set<Client>): Batch {
+    const batch: Batch = { invited, assignments: new Map(), finishes: [], isOpen: true };
+    this.batch = batch;
+    this.number++;
+    this.restartTimeout();
+    // The server has scheduled the end of this turn already, and the invited commands run there.
+    this.server.platform.timers.endOfTurn(() => {
+      batch.isOpen = false;
+      invited.clear();
+      if (batch.assignments.size === 0) this.batch = null;
+      this.onChange();
+    });
+    return batch;
+  }
+
+  private finish(problem: string | null): void {
+    for (const finish of this.batch?.finishes.splice(0) ?? []) finish(problem);
+  }
+
+  /** No client waits for ever. The results of a batch stay until the member has taken them. */
+  private restartTimeout(): void {
+    this.timeout?.cancel();
+    this.timeout = this.server.platform.timers.after(CLIENT_WAIT_MS, () => {
+      this.timeout = null;
+      this.server.beginTurn();
+      this.finish(NOT_CONFIRMED);
+      this.resumeWaiting(NOT_MADE);
+    });
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * The changes of users and settings that a group has made by command. Each member has a copy, and copies are merged: for each
+ * user and directive the latest change wins (change-log.ts). Pure.
+ */
+import * as v from 'valibot';
+import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
+
+/** `user NAME` or `setting NAME`, as bytes. `file NAME` describes the file of `--config` of a member. */
+export type Subject = string;
+
+/** The rules of a user with hashed passwords, or the value of a directive as one word. A user without words does not exist. */
+export type Words = readonly string[];
+
+export type Assignment = readonly [Subject, Words];
+
+export interface Change {
+  readonly subject: Subject;
+  /** Null: the change was taken back, and each member follows its own file. */
+  readonly words: Words | null;
+  /** Greater than that of the change before, and otherwise the time in Unix milliseconds. */
+  readonly version: number;
+  /** The name of the member that has made it. */
+  readonly author: string;
+  /** The fingerprints of the lines that were in the members' files when a command made this change. */
+  readonly overrides: readonly string[];
+}
+
+export type NewChange = Pick<Change, 'subject' | 'words' | 'overrides'>;
+
+export interface Changes {
+  /** All members have had the changes up to this version. So one that is missing here has been forgotten on purpose. */
+  readonly horizon: number;
+  readonly list: readonly Change[];
+  /** The list lacks changes that the reader has already. With a new horizon it has all tombstones that stay below it. */
+  readonly isPartial?: boolean;
+}
+
+/** A moment in the history of one member's copy. A run may reuse the sequence numbers that a crash has lost. */
+export interface Position {
+  readonly run: string;
+  readonly sequence: number;
+}
+
+export const NO_CHANGES: Changes = { horizon: 0, list: [] };
+
+const words = v.array(v.string());
+
+export const assignmentShape: Shape<Assignment> = v.strictTuple([v.string(), words]);
+
+export const positionShape: Shape<Position> = v.object({ run: hex, sequence: count });
+
+export const changesFields = {
+  horizon: count,
+  list: v.array(
+    v.object({
+      subject: v.string(),
+      words: v.nullable(words),
+      version: count,
+      author: v.string(),
+      overrides: words,
+    }),
+  ),
+  isPartial: v.optional(v.boolean()),
+};
+export const changesShape: Shape<Changes> = v.object(changesFields);
+
+export function subjectOf(kind: 'user' | 'setting' | 'file', name: string): Subject {
+  return `${kind} ${name}`;
+}
+
+export function partsOf(subject: Subject): { readonly kind: string; readonly name: string } {
+  const blank = subject.indexOf(' ');
+  return { kind: subject.slice(0, blank), name: subject.slice(blank + 1) };
+}
+
+export function isSameWords(a: Words | null | undefined, b: Words | null | undefined): boolean {
+  return JSON.stringify(a) === JSON.stringify(b);
+}

@@ -1,0 +1,139 @@
+/** Gives a server the users and directives of its group: the group's changes, and otherwise the values of its own files. */
+import { DIRECTIVES } from '../../base/config/directives/index.js';
+import type { OtherLines } from '../../base/config/config-file.js';
+import { directiveNameOf } from '../../base/config/server-config.js';
+import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { toLowerAscii } from '../../base/resp/ascii.js';
+import type { Server } from '../../engine/server/server.js';
+import { ChangeLog } from './change-log.js';
+import {
+  isSameWords,
+  NO_CHANGES,
+  partsOf,
+  subjectOf,
+  type Assignment,
+  type Changes,
+  type Subject,
+  type Words,
+} from './changes.js';
+import { isPasswordRule } from './default-user.js';
+import { isOfGroup } from './guards.js';
+import { harmOf } from './harmful-values.js';
+import { OWN_USER_PREFIX } from './protocol.js';
+
+const PERMISSIONS = { protectedAllowed: false, loading: false };
+
+export class GroupValues {
+  /** The part of the values at the start that comes from the file of `--config`. */
+  readonly files: readonly Assignment[];
+  /** Those of its directives whose values CONFIG SET would refuse. */
+  readonly harmful: readonly Subject[];
+  readonly atStart: ReadonlyMap<Subject, Words>;
+  readonly changes = new ChangeLog(NO_CHANGES);
+  /** Grows with each new change. */
+  revision = 0;
+
+  constructor(
+    private readonly server: Server,
+    lines: OtherLines,
+  ) {
+    const names = lines.users.flatMap(({ includedFrom, words }) => (includedFrom === null ? [] : [words[1]]));
+    const users = [...new Set(names)].map((name) => subjectOf('user', name));
+    const settingsOf = (directives: readonly string[]): Subject[] =>
+      directives.filter(isOfGroup).map((name) => subjectOf('setting', name));
+    const read = (subject: Subject): Assignment => [subject, this.read(subject)];
+    this.atStart = new Map(
+      [subjectOf('user', DEFAULT_USER), ...users, ...settingsOf(Object.keys(DIRECTIVES))].map(read),
+    );
+    const renamings = lines.renamedCommands.map(({ words }) => toLowerAscii(words.slice(1).join(' '))).sort();
+    this.files = [
+      ...[...users, ...settingsOf(server.config.includedNames)].sort().map(read),
+      ...(renamings.length === 0 ? [] : [[subjectOf('setting', 'rename-command'), renamings] as const]),
+    ];
+    const { config, acl } = server;
+    // Each change of the role rewrites the file. The other users are in the ledger or in `--config`, and may be many.
+    acl.rewrittenNames = lines.users.flatMap(({ includedFrom, words }) =>
+      includedFrom === null ? [words[1]] : [],
+    );
+    this.harmful = settingsOf(
+      config.includedNames.filter((name) => harmOf(name, config.values, !acl.defaultUser.isOpen) !== null),
+    );
+  }
+
+  read(subject: Subject): Words {
+    const { kind, name } = partsOf(subject);
+    if (kind === 'setting') {
+      const directive = directiveNameOf(name);
+      return directive === null ? [] : [this.server.config.wholeText(directive)];
+    }
+    const rules = this.server.acl.find(name)?.rules() ?? [];
+    return name === DEFAULT_USER ? rules.filter((rule) => !isPasswordRule(rule)) : rules;
+  }
+
+  /** Merges these changes with the known ones, and applies the new ones. */
+  take(changes: Changes): void {
+    // One directive can change another, so all servers apply them in the order in which they were made.
+    const inOrder = this.changes
+      .merge(changes, 0)
+      .sort((a, b) => (a.after?.version ?? 0) - (b.after?.version ?? 0) || (a.subject < b.subject ? -1 : 1));
+    this.revision += inOrder.length;
+    for (const { subject, before, after } of inOrder)
+      if (after !== undefined || before?.words !== null) this.apply(subject, after?.words ?? null);
+  }
+
+  /** The reason why this server would not take a value; null if it would. */
+  problemOf([subject, words]: Assignment): string | null {
+    const { kind, name } = partsOf(subject);
+    if (kind === 'user') return this.server.acl.problemOfRules(name, words);
+    return this.server.config.problemOfValue(name, words[0] ?? '');
+  }
+
+  /** Redis lets the clients of a user that is switched off go on. In a group the next failover would end them anyway. */
+  endClientsIfOff(name: string, requester: Client | null): void {
+    const user = this.server.acl.find(name);
+    if (user?.enabled === false)
+      this.server.acl.disconnectClientsOf(new Set([user]), requester, 'its user was switched off');
+  }
+
+  private apply(subject: Subject, changed: Words | null): void {
+    const { kind, name } = partsOf(subject);
+    const words = changed ?? this.atStart.get(subject) ?? [];
+    if (kind === 'user' && !name.startsWith(OWN_USER_PREFIX)) {
+      if (isSameWords(words, this.read(subject))) return;
+      if (name === DEFAULT_USER) this.setDefaultRights(words);
+      else this.setUser(name, words);
+    } else if (kind === 'setting' && isOfGroup(name) && words.length === 1) {
+      this.setDirective(name, words[0]);
+      // A size switches this directive off, also at a server that has just that size.
+      if (name === 'repl-backlog-size')
+        this.apply(subjectOf('setting', 'repl-backlog-follows-maxmemory'), changed && ['no']);
+    }
+  }
+
+  private setDefaultRights(rules: Words): void {
+    const { acl, log } = this.server;
+    const problem = acl.restoreUser(DEFAULT_USER, [
+      ...rules,
+      ...acl.defaultUser.rules().filter(isPasswordRule),
+    ]);
+    if (problem !== null)
+      log.warning(`This server cannot take the group's rights of the user default: ${problem}`);
+  }
+
+  private setUser(name: string, rules: Words): void {
+    const { acl, log } = this.server;
+    const problem = rules.length === 0 ? null : acl.restoreUser(name, rules);
+    // The former rules may allow what the group has revoked.
+    if (problem !== null) log.warning(`The group's user '${name}' cannot log in at this server: ${problem}`);
+    if (problem !== null || rules.length === 0) acl.deleteUsers([name], null);
+    else this.endClientsIfOff(name, null);
+  }
+
+  private setDirective(name: string, value: string): void {
+    const { config, log } = this.server;
+    config.set([[name, value]], PERMISSIONS, (error) => {
+      if (error !== null) log.warning(`This server cannot take the group's value of ${name}: ${error}`);
+    });
+  }
+}

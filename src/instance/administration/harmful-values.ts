@@ -1,0 +1,97 @@
+/** The values of directives that would stop the writes, copies, failovers or restarts of a group. Pure. */
+import type { ConfigValues, DirectiveName } from '../../base/config/directives/index.js';
+
+const KB = 1024;
+const MB = 1024 * KB;
+const REPLICAS_OF_SHARD = 2;
+
+/** A take-over stops the writes of its source with this setting, because no master has so many replicas. The source may be a group. */
+export const FENCE = ['min-replicas-to-write', '1000000', 'min-replicas-max-lag', '10'];
+
+/** Returns the harm and the right way, or null. It gets all values as they would be after the command. */
+type Rule = (values: ConfigValues, hasPassword: boolean) => string | null;
+type NumericName = {
+  [Name in DirectiveName]: ConfigValues[Name] extends number ? Name : never;
+}[DirectiveName];
+type Rules = Readonly<Partial<Record<DirectiveName, Rule>>>;
+
+const NO_LINK = 'the links between the members would break';
+const NO_COPY = 'a new member would wait too long for its copy';
+const NO_START = 'a server that loads its data would seem to hang';
+const NO_OUTCOME = 'a failover would lose the replies to commands in flight';
+
+const RULES: Rules = {
+  ...atLeast('repl-timeout', 20, NO_LINK),
+  ...atMost('repl-ping-replica-period', 10, NO_LINK),
+  ...atMost('repl-diskless-sync-delay', 60, NO_COPY),
+  ...atMost('rdb-key-save-delay', 1000, NO_COPY),
+  ...atMost('key-load-delay', 1000, NO_COPY),
+  ...atMost('loading-process-events-interval-bytes', 16 * MB, NO_START),
+  ...atLeast('session-max-memory', MB, NO_OUTCOME),
+  ...atLeast('session-max-reply-bytes', KB, NO_OUTCOME),
+  ...atLeast('session-timeout', 30, NO_OUTCOME),
+  ...atLeast('shutdown-timeout', 1, 'a master that stops could not hand over'),
+  'min-replicas-to-write': tooManyReplicas,
+  'min-replicas-max-lag': tooManyReplicas,
+  'aof-load-truncated': (values) =>
+    values['aof-load-truncated']
+      ? null
+      : 'The members could not start after a power failure. Keep aof-load-truncated yes.',
+  'repl-backlog-size': ({ maxmemory, 'repl-backlog-size': bytes }) =>
+    maxmemory > 0 && bytes > maxmemory / 2
+      ? 'The backlog would take the memory of the data. Give repl-backlog-size at most half of maxmemory.'
+      : null,
+  maxmemory: ({ maxmemory, 'repl-backlog-size': bytes, 'repl-backlog-follows-maxmemory': follows }) =>
+    !follows && maxmemory > 0 && bytes > maxmemory / 2
+      ? 'The backlog would take the memory of the data. Give maxmemory at least twice repl-backlog-size, or lower that size first.'
+      : null,
+  'client-output-buffer-limit': ({ 'client-output-buffer-limit': limits }) =>
+    [limits.normal, limits.replica, limits.pubsub].some(
+      ({ hardBytes, softBytes }) => isTight(hardBytes) || isTight(softBytes),
+    )
+      ? tightBuffer('client-output-buffer-limit')
+      : null,
+  'cluster-link-sendbuf-limit': (values) =>
+    isTight(values['cluster-link-sendbuf-limit']) ? tightBuffer('cluster-link-sendbuf-limit') : null,
+  'protected-mode': (values, hasPassword) =>
+    values['protected-mode'] && !hasPassword && replicaCount(values) > 0
+      ? 'Without a password protected-mode would lock the other members out. See --password-file.'
+      : null,
+};
+
+export function harmOf(name: DirectiveName, values: ConfigValues, hasPassword: boolean): string | null {
+  return RULES[name]?.(values, hasPassword) ?? null;
+}
+
+function atLeast(name: NumericName, least: number, harm: string): Rules {
+  const rule: Rule = (values) =>
+    values[name] < least ? `With that value ${harm}. Give ${name} at least ${least}.` : null;
+  return { [name]: rule };
+}
+
+function atMost(name: NumericName, most: number, harm: string): Rules {
+  const rule: Rule = (values) =>
+    values[name] > most ? `With that value ${harm}. Give ${name} at most ${most}.` : null;
+  return { [name]: rule };
+}
+
+function isTight(limitBytes: number): boolean {
+  return limitBytes > 0 && limitBytes < 64 * KB;
+}
+
+function tightBuffer(name: DirectiveName): string {
+  return `With that value ${NO_LINK}. Give ${name} at least 64kb, or 0 for no limit.`;
+}
+
+function replicaCount(values: ConfigValues): number {
+  return values['cluster-enabled'] ? REPLICAS_OF_SHARD : values['durable-peers'].length;
+}
+
+function tooManyReplicas(values: ConfigValues): string | null {
+  const replicas = replicaCount(values);
+  const hasFailover = replicas > 1 || values['durable-witness'] !== null;
+  const most = hasFailover ? replicas - 1 : replicas;
+  if (values['min-replicas-to-write'] <= most || values['min-replicas-max-lag'] === 0) return null;
+  const when = values['min-replicas-to-write'] > replicas ? 'at once' : 'when one member fails';
+  return `Writes would stop ${when}. Give min-replicas-to-write at most ${most}. For more copies of each write, change --members.`;
+}

@@ -1,0 +1,37 @@
+/** The load of a server, for the view of its member. */
+import { describeOrigin } from '../../engine/server/dispatch/stall-watch.js';
+import type { Server } from '../../engine/server/server.js';
+
+/** Several periods of a CPU quota. */
+const SHORTEST_SAMPLE_MS = 500;
+
+export class LoadFacts {
+  private sampledAtMs = -Infinity;
+  private cpuMs = 0;
+  private usedCores = 0;
+
+  constructor(private readonly server: Server) {}
+
+  read(): Record<string, string | number> {
+    const { overload } = this.server.runQueue;
+    this.sampleCpu();
+    return {
+      used_cores: this.usedCores.toFixed(3),
+      ...(overload && {
+        overload_command: overload.command,
+        overload_client: describeOrigin(overload.client),
+        overload_since_ms: overload.sinceMs,
+      }),
+    };
+  }
+
+  private sampleCpu(): void {
+    const { steadyNowMs, platform } = this.server;
+    if (steadyNowMs - this.sampledAtMs < SHORTEST_SAMPLE_MS) return;
+    const { user, system } = platform.processes.cpuSeconds();
+    const cpuMs = 1000 * (user + system);
+    this.usedCores = (cpuMs - this.cpuMs) / (steadyNowMs - this.sampledAtMs);
+    this.cpuMs = cpuMs;
+    this.sampledAtMs = steadyNowMs;
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * Tells the member of this server its role, its leader, its record and its reason for waiting when they change.
+ *
+ * `MEMBER VIEW ms` is postponed until the view differs from the last one on its connection, or for that time at most. The reply
+ * has the number of changes so far, the fields in the form of INFO, the record, and news of the slow log. Commands behind it run in the same turn.
+ */
+import { formatAddress } from '../../client/address.js';
+import { formatRecord } from '../../failover/durable/group-record.js';
+import type { Timer } from '../../base/platform/platform.js';
+import { writeGroupFields } from '../../replication/group/group-section.js';
+import type { Replication } from '../../replication/replication.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { InfoWriter } from '../../engine/server/info.js';
+import type { Server } from '../../engine/server/server.js';
+import { LoadFacts } from './load-facts.js';
+import { SlowLogFeed } from './slow-log-feed.js';
+
+/** The offset moves with each write, so it only travels along. */
+const OFFSET = /^durable_history_offset:.*/m;
+
+export class MemberView {
+  /** Set in cluster mode. The member asks for the nodes behind this command. */
+  cluster: { readonly fingerprint: string } | null = null;
+  private revision = 0;
+  private readonly load: LoadFacts;
+  private readonly slowLog: SlowLogFeed;
+  /** Null after a step of the group, or when time has passed. */
+  private knownGroupState: string | null = null;
+  private told: { readonly client: Client; readonly server: string; readonly group: string } | null = null;
+  private waiting: { readonly client: Client; readonly timer: Timer; isOver: boolean } | null = null;
+
+  constructor(
+    private readonly server: Server,
+    private readonly replication: Replication,
+  ) {
+    this.load = new LoadFacts(server);
+    this.slowLog = new SlowLogFeed(server);
+    replication.group.stepListeners.push(() => this.check());
+    server.cronTasks.push(() => {
+      this.slowLog.tick();
+      if (this.serverState !== this.told?.server) this.check();
+    });
+    server.closeListeners.push(() => this.waiting?.timer.cancel());
+  }
+
+  /** Runs the postponed command again at the end of this turn, when the state is consistent. */
+  private check(): void {
+    this.knownGroupState = null;
+    if (this.waiting !== null) this.server.resumeLater(this.waiting.client);
+  }
+
+  answer(client: Client, request: Request): void {
+    const { told, waiting, serverState } = this;
+    const groupState = (this.knownGroupState ??= this.groupState);
+    const hasChanged = told?.client !== client || told.server !== serverState || told.group !== groupState;
+    if (!hasChanged && waiting?.isOver !== true) return this.postpone(client, request);
+    // A question on another connection ends the wait.
+    if (waiting?.client !== client) this.check();
+    waiting?.timer.cancel();
+    this.waiting = null;
+    this.told = { client, server: serverState, group: groupState };
+    if (hasChanged) {
+      this.revision++;
+      this.server.cronTimer.noteUse();
+    }
+    const { reply } = client;
+    reply.arrayHeader(4);
+    reply.integer(this.revision);
+    reply.bulk(this.fields);
+    reply.bulk(this.recordText);
+    reply.bulk(hasChanged ? this.slowLog.takeNews(told?.client !== client) : '');
+  }
+
+  private postpone(client: Client, request: Request): void {
+    client.postponed = request.keep();
+    if (this.waiting !== null) return;
+    const timer = this.server.platform.timers.after(Math.max(0, request.safeInteger(2) || 0), () => {
+      waiting.isOver = true;
+      this.check();
+    });
+    const waiting = { client, timer, isOver: false };
+    this.waiting = waiting;
+  }
+
+  private get fields(): string {
+    const status = this.server.persistenceStatus;
+    const info = new InfoWriter();
+    info.field('run_id', this.server.runId);
+    for (const [name, value] of Object.entries(this.discoveryFacts)) info.field(name, value);
+    info.field('loading', status.loading?.isAsync === false);
+    if (status.loading !== null) {
+      info.field('loading_total_bytes', status.loading.totalBytes);
+      info.field('loading_loaded_bytes', status.loading.loadedBytes);
+      info.field('loading_eta_seconds', status.loading.pace.secondsLeft);
+    }
+    info.field('aof_rewrite_in_progress', status.aofRewriteInProgress);
+    info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);
+    info.field('aof_last_write_status', status.aofLastWriteOk ? 'ok' : 'err');
+    for (const [name, value] of Object.entries(this.fitnessFacts)) info.field(name, value);
+    for (const [name, value] of Object.entries(this.load.read())) info.field(name, value);
+    return this.server.info.render(['replication']) + info.toString();
+  }
+
+  /** For the port for Sentinel clients; INFO does not have these. */
+  private get discoveryFacts(): Record<string, string> {
+    const { group, replicas } = this.replication;
+    // A member's login hides its connection. That also identifies a member that is joining or leaving, and is in no list.
+    const ofMembers = [...replicas.all()]
+      .filter(({ client }) => client.isHidden)
+      .map(({ address, port }) => formatAddress({ host: address, port }));
+    return { promised_to: group.promised.owner, replicas_of_members: ofMembers.join() };
+  }
+
+  /** INFO does not have these. They only travel along, and end no wait. */
+  private get fitnessFacts(): Record<string, boolean | number> {
+    const { config, logStall, steadyNowMs } = this.server;
+    const { values } = config;
+    const zone = values[this.cluster === null ? 'durable-preferred-zone' : 'cluster-preferred-zone'];
+    return {
+      in_preferred_zone: zone !== '' && zone === values['availability-zone'],
+      never_fails_over: this.cluster !== null && values['cluster-replica-no-failover'],
+      leads_by_order: this.replication.group.wasOrdered,
+      usual_fsync_ms: logStall.usualFsyncMs(steadyNowMs),
+    };
+  }
+
+  private get recordText(): string {
+    const { record } = this.replication.group;
+    return record === null ? '' : formatRecord(record);
+  }
+
+  private get groupState(): string {
+    const info = new InfoWriter();
+    writeGroupFields(info, this.replication.group, this.server.role === 'master');
+    return info.toString().replace(OFFSET, '') + this.recordText;
+  }
+
+  /** The facts that can change without a step of the group. They are few, because the periodic work compares them. */
+  private get serverState(): string {
+    const status = this.server.persistenceStatus;
+    const { role, replicas, priority, group } = this.replication;
+    return [
+      status.loading === null,
+      status.aofRewriteInProgress || status.aofRewriteScheduled,
+      status.aofLastWriteOk,
+      role?.link.host,
+      role?.link.port,
+      role?.link.isUp,
+      role?.progress === null,
+      replicas.count,
+      priority,
+      group.hasStarted,
+      this.cluster?.fingerprint,
+      this.slowLog.revision,
+      this.server.runQueue.overload === null,
+    ].join();
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * The command with which a member talks to its own server.
+ *
+ * - `MEMBER TELL json` carries an {@link Instruction}, and the reply is a {@link ServerStatus}. An instruction may be repeated.
+ * - `MEMBER ANNOUNCED masters` says that the ports for Sentinel clients name other masters than before.
+ * - `MEMBER WAIT revision` replies when the status has another revision, at the next TELL on its connection, or after `LONGEST_WAIT_MS`.
+ * - `MEMBER SILENT address` says that the machine of the master or only replica at this address is silent. An empty address takes that back.
+ * - `MEMBER BUSY json` carries a {@link BusyNotice}, and `MEMBER LIMITS json` the {@link CommandLimits}.
+ * - `MEMBER CHANGES ALL` comes from a master whose gate stays closed. The reply is the server's {@link Changes}, or an error on a new disk.
+ */
+import * as v from 'valibot';
+import { count, type Shape } from '../../base/platform/json-shapes.js';
+import {
+  assignmentShape,
+  changesShape,
+  positionShape,
+  type Assignment,
+  type Changes,
+  type Position,
+} from './changes.js';
+
+export const MEMBER_COMMAND = 'member';
+export { OWN_USER_PREFIX } from '../../base/resp/observers.js';
+
+export interface Instruction {
+  /** The run to which the numbers below refer. A server tells its files to a member that does not know its run. */
+  readonly runId: string;
+  /** The changes after the position in the server's status. */
+  readonly ledger?: { readonly digest: string; readonly position?: Position; readonly changes: Changes };
+  /** The server has all changes that were acknowledged before this closing of its gate. */
+  readonly confirms?: number;
+  /** The member hears too few others, so a replica may miss changes. */
+  readonly isCutOff?: boolean;
+  /** The waiting commands may run as the batch with this number, or get this error. */
+  readonly turn?: { readonly batch: number; readonly refusal: string | null };
+  /** The group has the changes of this batch, or their commands get this error. */
+  readonly outcome?: { readonly batch: number; readonly problem: string | null };
+  /** To be checked, and not applied. */
+  readonly trial?: readonly Assignment[];
+  /** The secret has changed. Replicas at other addresses than these have to log in again. */
+  readonly keptReplicas?: readonly string[];
+}
+
+export interface ServerStatus {
+  readonly runId: string;
+  readonly revision: number;
+  /** The digest of the last ledger. */
+  readonly digest: string;
+  /** The server has the member's changes up to here. */
+  readonly position?: Position;
+  /** `AccessGate.closing`, under the name that a member of 0.3.0 reads. */
+  readonly doubt: number;
+  readonly isMaster: boolean;
+  /** The number of the next batch, if commands wait for it. */
+  readonly wantedBatch: number | null;
+  /** The commands of a batch are running. */
+  readonly isOpen: boolean;
+  /** The changes whose commands wait for their replies. */
+  readonly batch: { readonly number: number; readonly assignments: readonly Assignment[] } | null;
+  /** The users and directives of the group in the file of `--config`. */
+  readonly files?: readonly Assignment[];
+  /** The subjects whose lines in that file would stop the group. */
+  readonly harmful: readonly string[];
+  /** For each assignment of the trial: its problem, or null. */
+  readonly problems?: readonly (string | null)[];
+}
+
+/** Other servers were running a slow command this long ago. */
+export interface BusyNotice {
+  /** The names of their members, and in a cluster also their node ids. */
+  readonly peers: readonly string[];
+  readonly ageMs: number;
+}
+
+export interface QuarantinedCall {
+  readonly command: string;
+  readonly digest: number;
+  /** Equal for calls that differ only in their arguments or database. */
+  readonly family: number;
+  /** The flag whose limit it has exceeded. */
+  readonly setting: string;
+  readonly durationSeconds: number;
+  /** The call is still running on a master. Only that master's successor refuses it. */
+  readonly isTentative: boolean;
+}
+
+export interface CommandLimits {
+  readonly hasBusyTimeout: boolean;
+  readonly quarantine: readonly QuarantinedCall[];
+}
+
+const text = v.string();
+const assignments = v.array(assignmentShape);
+
+export const instructionShape: Shape<Instruction> = v.object({
+  runId: text,
+  ledger: v.optional(v.object({ digest: text, position: v.optional(positionShape), changes: changesShape })),
+  confirms: v.optional(count),
+  isCutOff: v.optional(v.boolean()),
+  turn: v.optional(v.object({ batch: count, refusal: v.nullable(text) })),
+  outcome: v.optional(v.object({ batch: count, problem: v.nullable(text) })),
+  trial: v.optional(assignments),
+  keptReplicas: v.optional(v.array(text)),
+});
+
+export const statusShape: Shape<ServerStatus> = v.object({
+  runId: text,
+  revision: count,
+  digest: text,
+  position: v.optional(positionShape),
+  doubt: count,
+  isMaster: v.boolean(),
+  wantedBatch: v.nullable(count),
+  isOpen: v.boolean(),
+  batch: v.nullable(v.object({ number: count, assignments })),
+  files: v.optional(assignments),
+  harmful: v.array(text),
+  problems: v.optional(v.array(v.nullable(text))),
+});
+
+export const busyNoticeShape: Shape<BusyNotice> = v.object({ peers: v.array(text), ageMs: count });
+
+export const quarantinedCallShape: Shape<QuarantinedCall> = v.object({
+  command: text,
+  digest: v.number(),
+  family: v.number(),
+  setting: text,
+  durationSeconds: count,
+  isTentative: v.boolean(),
+});
+
+export const commandLimitsShape: Shape<CommandLimits> = v.object({
+  hasBusyTimeout: v.boolean(),
+  quarantine: v.array(quarantinedCallShape),
+});

@@ -1,0 +1,67 @@
+/**
+ * Opens the gate of a master whose member hangs, or does not reach the other members. The master asks its replicas for their changes.
+ * Most servers have applied a change before it is acknowledged, so the replicas that can acknowledge a write have all that it lacks.
+ */
+import { sameAddress } from '../../client/address.js';
+import type { CommandLink } from '../../client/command-link.js';
+import { parseJson } from '../../base/platform/json-shapes.js';
+import { openPeerLink } from '../../replication/peer-link.js';
+import type { Replication } from '../../replication/replication.js';
+import { textFromBytes } from '../../base/resp/ascii.js';
+import type { Server } from '../../engine/server/server.js';
+import type { AccessGate } from './access-gate.js';
+import { changesShape, type Changes } from './changes.js';
+import { isOwnPart } from './guards.js';
+import { MEMBER_COMMAND } from './protocol.js';
+import { REACTION_MS } from './times.js';
+
+export class ReplicaInquiry {
+  private links: CommandLink[] = [];
+  private number = 0;
+  private dueAtMs = 0;
+
+  constructor(
+    private readonly server: Server,
+    private readonly replication: Replication,
+    private readonly gate: AccessGate,
+    private readonly take: (changes: Changes) => void,
+  ) {
+    server.closeListeners.push(() => this.close());
+  }
+
+  /** @param isInformed this server's own changes count: it is not on a new disk */
+  tick(isInformed: boolean): void {
+    const { server } = this;
+    const number = this.replication.group.isLeading ? this.gate.closing : 0;
+    const isNew = number !== this.number;
+    if (!isNew && (number === 0 || server.steadyNowMs < this.dueAtMs)) return;
+    this.close();
+    this.number = number;
+    this.dueAtMs = server.steadyNowMs + REACTION_MS;
+    if (!isNew) this.ask(number, server.config.values['min-replicas-to-acknowledge'] + Number(!isInformed));
+  }
+
+  private ask(number: number, neededCount: number): void {
+    const { server } = this;
+    const peers = server.config.values['durable-peers'];
+    // A new member that the others do not list yet need not have a change.
+    const addresses = this.replication.replicas.list
+      .filter(({ client }) => isOwnPart(client))
+      .map(({ address, port }) => ({ host: address, port }))
+      .filter((address) => peers.length === 0 || peers.some((peer) => sameAddress(peer, address)));
+    let count = 0;
+    this.links = addresses.map((address) => openPeerLink(server, address, () => undefined));
+    for (const link of this.links)
+      link.send([MEMBER_COMMAND, 'CHANGES', 'ALL'], (reply) => {
+        const changes = typeof reply === 'string' ? parseJson(textFromBytes(reply), changesShape) : null;
+        if (changes === null) return;
+        server.beginTurn();
+        this.take(changes);
+        if (++count === neededCount) this.gate.open(number);
+      });
+  }
+
+  private close(): void {
+    for (const link of this.links.splice(0)) link.close();
+  }
+}

@@ -1,0 +1,311 @@
+/**
+ * The data server of a member of `vedette serve`. Its users and settings are those of the group, which its member brings (protocol.ts).
+ * They never enter the replication stream, the AOF or a snapshot, so no other replica has them.
+ */
+import { dirname, join } from 'node:path';
+import * as v from 'valibot';
+import { formatAddress } from '../../client/address.js';
+import type { OtherLines } from '../../base/config/config-file.js';
+import type { ConfigLine } from '../../base/config/errors.js';
+import { directiveNameOf } from '../../base/config/server-config.js';
+import { parseJson } from '../../base/platform/json-shapes.js';
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import type { Replication } from '../../replication/replication.js';
+import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
+import type { Request } from '../../base/resp/request.js';
+import type { Administration } from '../../engine/server/administration.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Command } from '../../engine/server/dispatch/command.js';
+import type { Server } from '../../engine/server/server.js';
+import { AccessGate } from './access-gate.js';
+import { addAccessSections } from './access-sections.js';
+import { Batches } from './batches.js';
+import { CHANGES_FILE, changesLineFields, parseChangesFile } from './changes-file.js';
+import { subjectOf, type Assignment, type Position } from './changes.js';
+import { GroupValues } from './group-values.js';
+import { isOfGroup, isHiddenFrom, isOwnPart, refusalOf, shareOfGroup } from './guards.js';
+import { MemberView } from './member-view.js';
+import {
+  busyNoticeShape,
+  commandLimitsShape,
+  instructionShape,
+  MEMBER_COMMAND,
+  OWN_USER_PREFIX,
+  type Instruction,
+  type QuarantinedCall,
+  type ServerStatus,
+} from './protocol.js';
+import { quarantineRefusal } from './quarantine.js';
+import { ReplicaInquiry } from './replica-inquiry.js';
+import { LONGEST_WAIT_MS, REACTION_MS, STANDSTILL_MS } from './times.js';
+
+const lineShape = v.object(changesLineFields);
+
+/** A member of an earlier release may start a server of this one, and would never confirm it. Only later members have this rule. */
+export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolean {
+  return userLines.some(
+    ({ words }) => words[1] === `${OWN_USER_PREFIX}member` && words.includes(`+${MEMBER_COMMAND}`),
+  );
+}
+
+export class ServedServer implements Administration {
+  readonly view: MemberView;
+  isOpenToClients = false;
+  private readonly gate: AccessGate;
+  private readonly batches: Batches;
+  private readonly inquiry: ReplicaInquiry;
+  /** This copy has once had all acknowledged changes. */
+  private isInformed = false;
+  /** Null before the start. */
+  private values: GroupValues | null = null;
+  private quarantine: readonly QuarantinedCall[] = [];
+  private digest = '';
+  private position: Position | undefined;
+  private revision = 0;
+  private waitingClient: Client | null = null;
+  private endWait: (() => void) | null = null;
+  private waitEndMs = 0;
+  private toldAtMs = -Infinity;
+  private tickedAtMs = Infinity;
+  private fileVersion: string | null = null;
+
+  constructor(
+    private readonly server: Server,
+    private readonly replication: Replication,
+  ) {
+    const onChange = (): void => {
+      this.revision++;
+      this.endWait?.();
+    };
+    this.gate = new AccessGate(server, onChange);
+    this.batches = new Batches(server, onChange);
+    this.inquiry = new ReplicaInquiry(server, replication, this.gate, (changes) =>
+      this.values?.take(changes),
+    );
+    this.gate.close('start');
+    server.administration = this;
+    this.view = new MemberView(server, replication);
+    server.commands.registerUnlisted({
+      name: MEMBER_COMMAND,
+      summary: 'Exchanges users and settings with the member of this server.',
+      since: '7.2.0',
+      group: 'server',
+      arity: 3,
+      flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'skip_slowlog'],
+      handler: (client, request) => this.answerMember(client, request),
+    });
+  }
+
+  /** Applies the member's copy of the changes. Called before the data are loaded, because some settings concern the load. */
+  start(lines: OtherLines): void {
+    const { acl, config } = this.server;
+    // The member's own lines decide, because an earlier CONFIG SET of protected-mode would lock the other members out.
+    this.isOpenToClients = acl.defaultUser.isOpen && !config.values['protected-mode'];
+    this.values = new GroupValues(this.server, lines);
+    this.readFile(this.values);
+    addAccessSections(this.server, this.values);
+    this.server.cronTasks.push(() => this.tick());
+  }
+
+  /** Half of a script must not enter this server's history. It is not in the log yet, so a restart takes it back. */
+  beforeDemotion(): void {
+    const { suspension, propagation, log, platform } = this.server;
+    if (!suspension.isActive || propagation.isEmpty) return;
+    log.warning(
+      'This master was replaced during a script that has written. It exits to discard those writes.',
+    );
+    platform.processes.exit(1);
+  }
+
+  roleChanged(): void {
+    this.gate.close(this.server.role === 'master' ? 'promotion' : 'absence');
+  }
+
+  intercept(client: Client, command: Command, request: Request): string | boolean {
+    const { gate, server } = this;
+    if (server.role !== 'master') this.noticeStandstill();
+    if (server.suspension.isActive && server.suspension.holds(client, command, request)) return true;
+    const stalled =
+      this.quarantine.length > 0 ? quarantineRefusal(this.quarantine, client, command, request) : null;
+    if (stalled !== null) return stalled;
+    if (gate.closing === 0 && !command.isAdmin && client.transaction === null) return false;
+    if (isOwnPart(client)) return false;
+    const refusal = command.isAdmin ? refusalOf(client, command, request) : null;
+    if (refusal !== null) return refusal;
+    const verdict = gate.closing !== 0 && gate.intercept(client, command, request);
+    if (verdict !== false) return verdict;
+    return isChange(client, command, request) && this.batches.intercept(client, request);
+  }
+
+  hides(client: Client, directive: string): boolean {
+    return isHiddenFrom(client, directive);
+  }
+
+  acknowledge(
+    client: Client,
+    kind: 'user' | 'setting',
+    names: readonly string[],
+    writeReply: () => void,
+  ): void {
+    const { values } = this;
+    const shared =
+      kind === 'user' ? names : names.filter(isOfGroup).flatMap((name) => directiveNameOf(name) ?? []);
+    if (values === null || shared.length === 0 || isOwnPart(client)) return writeReply();
+    if (kind === 'user') for (const name of names) values.endClientsIfOff(name, client);
+    const subjects = shared.map((name) => subjectOf(kind, name));
+    this.batches.add(
+      client,
+      subjects.map((subject): Assignment => [subject, values.read(subject)]),
+      writeReply,
+    );
+  }
+
+  private answerMember(client: Client, request: Request): void {
+    const { reply } = client;
+    client.noEvict = true;
+    client.hideArgument(2);
+    if (request.isWord(1, 'view')) return this.view.answer(client, request);
+    if (request.isWord(1, 'announced')) {
+      this.replication.misdirectedClients.onSentinelSwitched();
+      return reply.ok();
+    }
+    if (request.isWord(1, 'wait')) return this.wait(client, request.safeInteger(2));
+    if (request.isWord(1, 'changes')) return this.tellChanges(client);
+    if (request.isWord(1, 'busy')) return this.takeBusyNotice(client, request.text(2));
+    if (request.isWord(1, 'limits')) return this.takeLimits(client, request.text(2));
+    if (request.isWord(1, 'silent')) {
+      this.replication.group.silence.noteReport(request.text(2));
+      return reply.ok();
+    }
+    if (client === this.waitingClient) this.endWait?.();
+    const instruction = parseJson(textFromBytes(request.text(2)), instructionShape);
+    if (instruction === null) reply.error('ERR Invalid instruction');
+    else if (this.values === null) reply.error('LOADING The server is starting');
+    else reply.bulk(bytesFromText(JSON.stringify(this.follow(instruction, this.values))));
+  }
+
+  private takeBusyNotice({ reply }: Client, json: string): void {
+    const notice = parseJson(json, busyNoticeShape);
+    if (notice === null) return reply.error('ERR Invalid notice');
+    this.replication.group.busyPeers.noteReport(notice.peers, notice.ageMs);
+    reply.ok();
+  }
+
+  private takeLimits({ reply }: Client, json: string): void {
+    const limits = parseJson(json, commandLimitsShape);
+    if (limits === null) return reply.error('ERR Invalid limits');
+    this.server.stalls.hasBusyTimeout = limits.hasBusyTimeout;
+    this.quarantine = limits.quarantine;
+    reply.ok();
+  }
+
+  private tellChanges({ reply }: Client): void {
+    const { values } = this;
+    if (values !== null) this.readFile(values);
+    if (values === null || !this.isInformed) reply.error('LOADING This server has not got the changes yet');
+    else reply.bulk(bytesFromText(JSON.stringify(values.changes.all())));
+  }
+
+  /** The reply is held, because a blocked client would show in INFO. */
+  private wait(client: Client, revision: number): void {
+    this.endWait?.();
+    if (revision === this.revision) {
+      const release = client.holdReplies();
+      this.waitingClient = client;
+      this.waitEndMs = this.server.steadyNowMs + LONGEST_WAIT_MS;
+      this.endWait = () => {
+        this.endWait = this.waitingClient = null;
+        release();
+      };
+    }
+    client.reply.ok();
+  }
+
+  private follow(instruction: Instruction, values: GroupValues): ServerStatus {
+    const { server, gate, batches } = this;
+    const { ledger, confirms, isCutOff, trial, keptReplicas } = instruction;
+    const isKnown = instruction.runId === server.runId;
+    this.toldAtMs = server.steadyNowMs;
+    if (isKnown && ledger !== undefined) {
+      values.take(ledger.changes);
+      this.digest = ledger.digest;
+      this.position = ledger.position;
+    }
+    if (isKnown && confirms !== undefined) gate.open(confirms);
+    if (isCutOff === true && server.role !== 'master') gate.close('absence');
+    if (isKnown) batches.follow(instruction);
+    if (keptReplicas !== undefined) this.dismissReplicas(keptReplicas);
+    return {
+      runId: server.runId,
+      revision: this.revision,
+      digest: this.digest,
+      position: this.position,
+      doubt: gate.closing,
+      isMaster: server.role === 'master',
+      ...batches.status,
+      files: isKnown ? undefined : values.files,
+      harmful: values.harmful,
+      problems: trial?.map((assignment) => values.problemOf(assignment)),
+    };
+  }
+
+  private dismissReplicas(kept: readonly string[]): void {
+    for (const { client, address, port } of this.replication.replicas.receivers) {
+      if (isOwnPart(client) && !kept.includes(formatAddress({ host: address, port })))
+        this.server.clients.dismiss(client, 'the secret of the members has changed');
+    }
+  }
+
+  private tick(): void {
+    const { server, values } = this;
+    if (server.role !== 'master') this.noticeStandstill();
+    const isMemberSilent = server.steadyNowMs - this.toldAtMs > LONGEST_WAIT_MS + REACTION_MS;
+    // A member that hangs brings no change, and the others go on without it.
+    if (server.role !== 'master' && isMemberSilent) this.gate.close('absence');
+    this.isInformed ||= this.gate.closing === 0;
+    this.inquiry.tick(this.isInformed);
+    this.tickedAtMs = server.steadyNowMs;
+    if (server.steadyNowMs >= this.waitEndMs) this.endWait?.();
+    // A setting can cut the member's connection, and the file may take that setting back.
+    if (values !== null && isMemberSilent) this.readFile(values);
+  }
+
+  private noticeStandstill(): void {
+    if (this.server.steadyNowMs - this.tickedAtMs <= STANDSTILL_MS) return;
+    this.tickedAtMs = this.server.steadyNowMs;
+    this.gate.close('absence');
+  }
+
+  /** The member reports a damaged file, and sends its changes anyway. */
+  private readFile(values: GroupValues): void {
+    const { config, platform, log } = this.server;
+    const path = join(dirname(config.filePath ?? ''), CHANGES_FILE);
+    const version = platform.disk.versionSync(path);
+    if (version === this.fileVersion) return;
+    this.fileVersion = version;
+    try {
+      if (platform.disk.statusSync(path) === null) return;
+      const file = parseChangesFile(platform.disk.readFileSync(path), lineShape);
+      if (file === null) return;
+      values.take(file.changes.all());
+      this.position = file.runs.at(-1);
+      this.isInformed ||= file.isInformed;
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      log.warning(bytesFromText(`Cannot read ${path}: ${systemErrorText(error)}`));
+    }
+  }
+}
+
+function isChange({ transaction }: Client, command: Command, request: Request): boolean {
+  if (transaction === null) return command.isAdmin && changesGroup(command, request);
+  if (command.name !== 'exec' || transaction.failed) return false;
+  const { commands } = transaction;
+  for (let i = 0; i < commands.length; i++)
+    if (commands[i].isAdmin && changesGroup(commands[i], transaction.requestAt(i))) return true;
+  return false;
+}
+
+function changesGroup({ fullName }: Command, request: Request): boolean {
+  return shareOfGroup(fullName, () => request.texts(2)) !== 'none';
+}

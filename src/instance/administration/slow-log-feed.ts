@@ -1,0 +1,73 @@
+/** Gives the member of this server the new entries of the slow log, which it adds to that of the group. */
+import * as v from 'valibot';
+import { count, hex, type Shaped } from '../../base/platform/json-shapes.js';
+import { OBSERVER_NAME } from '../../base/resp/observers.js';
+import type { Server } from '../../engine/server/server.js';
+import { REACTION_MS } from './times.js';
+
+export const MOST_SLOW_COMMANDS = 128;
+/** All members get each entry, so it is shorter than in SLOWLOG. */
+const MOST_WORDS = 8;
+const LONGEST_WORD_BYTES = 100;
+
+/** Texts are bytes. */
+export const slowCommandFields = {
+  id: count,
+  atSeconds: count,
+  microseconds: count,
+  words: v.array(v.string()),
+  clientAddress: v.string(),
+  clientName: v.string(),
+};
+
+export const slowLogNewsShape = v.object({
+  runId: hex,
+  /** The calls of SLOWLOG RESET in this run. */
+  resets: count,
+  /** The newest first. */
+  entries: v.array(v.object(slowCommandFields)),
+});
+
+export type SlowLogNews = Shaped<typeof slowLogNewsShape>;
+
+export class SlowLogFeed {
+  /** Changes when there are news, but not more often than the member would ask anyway. */
+  revision = 0;
+  private changedAtMs = -Infinity;
+  private nextId = 0;
+
+  constructor(private readonly server: Server) {}
+
+  tick(): void {
+    const { commandLogs, steadyNowMs } = this.server;
+    const revision = commandLogs.slow.nextId + commandLogs.slow.resets;
+    if (revision === this.revision || steadyNowMs - this.changedAtMs < REACTION_MS) return;
+    this.revision = revision;
+    this.changedAtMs = steadyNowMs;
+  }
+
+  /** JSON, or nothing if the log was never used. @param repeatsAll the former news may not have arrived */
+  takeNews(repeatsAll: boolean): string {
+    if (this.revision === 0) return '';
+    const { runId, commandLogs } = this.server;
+    const entries = commandLogs.slow
+      .latest(MOST_SLOW_COMMANDS)
+      .filter(({ id, isReplayed }) => !isReplayed && (repeatsAll || id >= this.nextId))
+      // On a starved machine each look at the log would add its own questions.
+      .filter(({ clientName }) => clientName !== OBSERVER_NAME)
+      .map(({ id, atSeconds, amount, args, clientAddress, clientName }) => ({
+        id,
+        atSeconds,
+        microseconds: amount,
+        words: [...args.slice(0, MOST_WORDS).map(shortened), ...(args.length > MOST_WORDS ? ['...'] : [])],
+        clientAddress,
+        clientName: shortened(clientName),
+      }));
+    this.nextId = commandLogs.slow.nextId;
+    return JSON.stringify({ runId, resets: commandLogs.slow.resets, entries } satisfies SlowLogNews);
+  }
+}
+
+function shortened(word: string): string {
+  return word.length > LONGEST_WORD_BYTES ? `${word.slice(0, LONGEST_WORD_BYTES)}...` : word;
+}

@@ -1,0 +1,156 @@
+/**
+ * Composes a data server: the server core with its commands, persistence, replication and, in cluster mode, the
+ * cluster.
+ */
+
+import { hasAdministeringMember, ServedServer } from '../administration/served-server.js';
+import { ConfigFileError } from '../../base/config/errors.js';
+import type { ConfigLine } from '../../base/config/errors.js';
+import { registerConfigDebugging } from '../../engine/commands/config.js';
+import { dataCommands } from '../../engine/commands/index.js';
+import { addServerSections } from '../../engine/commands/info/index.js';
+import { serverCommands } from '../../engine/commands/server-commands.js';
+import { Cluster } from '../../cluster/cluster.js';
+import { openNodes } from '../../cluster/nodes-file/opening.js';
+import { registerClusterCommands, registerCommandsWithoutCluster } from '../../cluster/register-commands.js';
+import type { ClusterView } from '../../cluster/view/cluster-view.js';
+import { replicationPortOf } from '../../cluster/view/ports.js';
+import { Migration } from '../../engine/key-transfer/migration.js';
+import type { SnapshotFacts } from '../../engine/persistence/loading/keyspace-loader.js';
+import { Persistence } from '../../engine/persistence/persistence.js';
+import { learnAddress } from '../../base/platform/host-names.js';
+import { Replication } from '../../replication/replication.js';
+import { toLowerAscii } from '../../base/resp/ascii.js';
+import { Scripting } from '../../engine/scripting/scripting.js';
+import { isAbsentCommand } from '../../engine/server/acl/absent-commands.js';
+import { Server } from '../../engine/server/server.js';
+import { Sessions } from '../sessions/sessions.js';
+import { removeLeftoversAtStart } from './leftovers.js';
+import { reportLoadFailure } from './member-files.js';
+import { READY, type ServiceParts, type Service } from './service.js';
+
+export interface DataService extends Service {
+  /** Null outside cluster mode. */
+  readonly cluster: Cluster | null;
+  readonly replication: Replication;
+  readonly persistence: Persistence;
+  readonly sessions: Sessions;
+}
+
+/** @throws {ClusterStartError} if the server is to be a cluster node and cannot start as one */
+export function composeDataServer(parts: ServiceParts): DataService {
+  const { platform, config, log, lines, onRoleChange } = parts;
+  const runningMode = config.values['cluster-enabled'] ? 'cluster' : 'standalone';
+  const nodes = runningMode === 'cluster' ? openNodes(platform, config, log) : null;
+  // The role in the cluster decides how the dataset is loaded, so it is set first.
+  if (nodes !== null) config.assign('replicaof', masterAddress(nodes.view));
+  const server = new Server({ platform, config, log, mode: runningMode });
+  server.commands.register([...dataCommands, ...serverCommands]);
+  registerConfigDebugging(server);
+  addServerSections(server);
+  new Scripting(server);
+  const persistence = new Persistence(server);
+  const migration = new Migration(server);
+  let cluster: Cluster | null = null;
+  const replication = new Replication({
+    server,
+    persistence,
+    onRoleChange: (role) => {
+      migration.roleChanged();
+      sessions.roleChanged();
+      cluster?.roleChanged();
+      served?.roleChanged();
+      onRoleChange(role);
+    },
+  });
+  const sessions = new Sessions(server, replication, persistence);
+  const served = hasAdministeringMember(lines.users) ? new ServedServer(server, replication) : null;
+  cluster = nodes === null ? null : new Cluster({ server, replication, persistence, nodes });
+  if (cluster === null) registerCommandsWithoutCluster(server);
+  else registerClusterCommands(server, cluster.actions);
+  if (served !== null) {
+    served.view.cluster = cluster?.view ?? null;
+    server.clients.ownTraffic.hide();
+  }
+  server.acl.loadAtStart(lines.users);
+  renameCommands(server, lines.renamedCommands);
+  return {
+    server,
+    cluster,
+    replication,
+    persistence,
+    sessions,
+    runningMode,
+    status: () => statusOf(replication),
+    release() {
+      cluster?.close();
+      persistence.temporaries.removeAll();
+    },
+    start(done) {
+      removeLeftoversAtStart(server, persistence.temporaryPrefixes);
+      served?.start(lines);
+      server.start();
+      const onLoaded = (problem: string | null, facts: SnapshotFacts | null): void => {
+        if (problem === null) replication.start(facts);
+        else reportLoadFailure(config, platform.disk, problem);
+        if (problem === null && cluster !== null) cluster.start(done);
+        else done(problem);
+      };
+      replication.rewind.beforeLoad((loads) =>
+        loads ? persistence.loadAtStart(onLoaded) : onLoaded(null, null),
+      );
+      warmUpConfigRewrite(server);
+      learnAddressesOfGroup(server, replication);
+    },
+  };
+}
+
+function statusOf({ role }: Replication): string {
+  if (role === null) return READY;
+  return role.link.isUp
+    ? `MASTER <-> REPLICA sync: Finished with success. ${READY} in read-write mode.`
+    : `${READY} in read-only mode. Waiting for MASTER <-> REPLICA sync`;
+}
+
+/** The address of this replica's master in nodes.conf, or null for a master. */
+function masterAddress(view: ClusterView): { host: string; port: number } | null {
+  const { master } = view.myself;
+  return master === null || master.host === ''
+    ? null
+    : { host: master.host, port: replicationPortOf(master, view) };
+}
+
+/** The name server may fail together with the master. The election then needs the addresses of all members. */
+function learnAddressesOfGroup({ cronTasks, platform }: Server, { group }: Replication): void {
+  let learned: typeof group.record = null;
+  cronTasks.push(() => {
+    if (group.record === learned) return;
+    learned = group.record;
+    for (const { host } of learned?.members ?? []) learnAddress(platform.network, host);
+  });
+}
+
+/** Runs `ConfigWriter.warmUp` once, a few ticks after the start, when there is no more urgent work. */
+function warmUpConfigRewrite(server: Server): void {
+  const { configWriter, cronTasks } = server;
+  let ticksLeft = 5;
+  // The task stays in the list, because removing it during the tick would skip the next task.
+  cronTasks.push(() => {
+    if (ticksLeft > 0 && --ticksLeft === 0) configWriter.warmUp();
+  });
+}
+
+/** Applies the `rename-command` lines. Called after all parts have registered their commands. */
+export function renameCommands(server: Server, lines: readonly ConfigLine[]): void {
+  for (const line of lines) {
+    const [, name = '', newName = ''] = line.words;
+    if (server.commands.find(name) === undefined) {
+      if (isAbsentCommand(toLowerAscii(name))) continue;
+      throw new ConfigFileError('No such command in rename-command', line);
+    }
+    if (newName !== '' && server.commands.find(newName) !== undefined) {
+      throw new ConfigFileError('Target command name already exists', line);
+    }
+    server.commands.rename(name, newName);
+  }
+}

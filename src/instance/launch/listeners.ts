@@ -1,0 +1,195 @@
+/**
+ * The listening sockets of a server: the plain port and the TLS port on each address of `bind`, and the Unix socket.
+ * CONFIG SET of `port`, `tls-port` and `bind` changes them.
+ *
+ * Each change makes the open sockets match the configuration. Restoring the old configuration after a failure is
+ * therefore the same operation.
+ */
+
+import type { Applier, ServerConfig } from '../../base/config/server-config.js';
+import type { Logger } from '../../base/log/logger.js';
+import type {
+  Address,
+  Connection,
+  Listener,
+  ListenOptions,
+  Network,
+  TlsListenOptions,
+} from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+import type { TlsServerSettings } from '../../base/platform/tls.js';
+import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
+
+/** Errors of address families that this machine does not support. Their addresses are skipped. */
+const UNSUPPORTED_FAMILY: ReadonlySet<string> = new Set([
+  'EAFNOSUPPORT',
+  'ENOPROTOOPT',
+  'EPFNOSUPPORT',
+  'EPROTONOSUPPORT',
+  'ESOCKTNOSUPPORT',
+]);
+
+/** The kind of a listener, as the log names it. */
+export type ListenerKind = 'tcp' | 'tls' | 'unix';
+
+interface Wanted {
+  readonly kind: ListenerKind;
+  readonly address: Address;
+  /** Identifies a socket: one that is open stays open as long as a socket with the same key is wanted. */
+  readonly key: string;
+  /** Whether the server may start without this socket. */
+  readonly optional: boolean;
+}
+
+interface Open {
+  readonly wanted: Wanted;
+  readonly listener: Listener;
+}
+
+/** Turns a `bind` address into one to listen on: `*` is any IPv4 address, `::*` any IPv6 one. */
+export function hostOf(bindAddress: string): string {
+  if (bindAddress === '*') return '0.0.0.0';
+  return bindAddress === '::*' ? '::' : textFromBytes(bindAddress);
+}
+
+/** Whether a server starts without a socket that has failed with this error. */
+export function mayBeSkipped(code: string, isOptional: boolean): boolean {
+  return UNSUPPORTED_FAMILY.has(code) || (isOptional && code === 'EADDRNOTAVAIL');
+}
+
+export interface ListenersParts {
+  readonly network: Pick<Network, 'listen'>;
+  readonly config: ServerConfig;
+  readonly log: Logger;
+  readonly onConnection: (connection: Connection) => void;
+  /** The settings for the next connection to the TLS port. */
+  readonly tlsSettings: () => TlsServerSettings;
+  /** Whether the next connection to the TLS port may begin its handshake. */
+  readonly admitsHandshake: (descriptor: number) => boolean;
+}
+
+export class Listeners {
+  private open: Open[] = [];
+
+  constructor(private readonly parts: ListenersParts) {}
+
+  /** The kinds of the open listeners, each once. */
+  get kinds(): ListenerKind[] {
+    return [...new Set(this.open.map(({ wanted }) => wanted.kind))];
+  }
+
+  /**
+   * Opens all configured sockets, and follows changes of the configuration from now on.
+   * @param done called with null, or with the log line that describes the failure
+   */
+  start(done: (problem: string | null) => void): void {
+    const follow: Applier = (changed, applied) => {
+      const problem =
+        changed.has('port') || changed.has('tls-port')
+          ? 'Unable to listen on this port. Check server logs.'
+          : 'Failed to bind to specified addresses.';
+      this.applyConfiguration((failed) => applied(failed === null ? null : problem));
+    };
+    const { config } = this.parts;
+    config.applyWith(['port', 'tls-port', 'bind'], follow, { takesTime: true });
+    this.applyConfiguration((failed) => {
+      if (failed !== null) {
+        this.close();
+        const { kind, address } = failed;
+        const place = 'port' in address ? `port ${address.port} (${kind})` : 'the Unix socket';
+        done(`Failed listening on ${place}, aborting.`);
+      } else {
+        done(this.open.length === 0 ? 'Configured to not listen anywhere, exiting.' : null);
+      }
+    });
+  }
+
+  /** Stops accepting connections. Accepted connections stay open. */
+  close(): void {
+    for (const { listener } of this.open) listener.close();
+    this.open = [];
+  }
+
+  private wanted(): Wanted[] {
+    const { port, 'tls-port': tlsPort, bind, unixsocket } = this.parts.config.values;
+    const all: Wanted[] = [];
+    for (const [kind, wantedPort] of [['tcp', port] as const, ['tls', tlsPort] as const]) {
+      if (wantedPort === 0) continue;
+      for (const entry of bind) {
+        const optional = entry.startsWith('-');
+        const host = hostOf(optional ? entry.slice(1) : entry);
+        const key = `${host} ${wantedPort} ${kind}`;
+        all.push({ kind, address: { host, port: wantedPort }, key, optional });
+      }
+    }
+    if (unixsocket !== '') {
+      const path = textFromBytes(unixsocket);
+      all.push({ kind: 'unix', address: { path }, key: path, optional: false });
+    }
+    return all;
+  }
+
+  /** Opens the missing sockets and closes the unwanted ones. Stops at the first socket that cannot be opened. */
+  private applyConfiguration(done: (failed: Wanted | null) => void): void {
+    const wanted = this.wanted();
+    const keys = new Set(wanted.map(({ key }) => key));
+    const stale = this.open.filter((each) => !keys.has(each.wanted.key));
+    // On the same port new addresses may overlap old ones, so the old sockets are closed first.
+    this.closeAll(
+      stale.filter(({ wanted: { address } }) => 'port' in address && this.isPortKept(address.port)),
+    );
+    const missing = wanted.filter(({ key }) => !this.open.some((each) => each.wanted.key === key));
+    const next = (index: number): void => {
+      const one = missing[index];
+      if (one === undefined) {
+        this.closeAll(stale);
+        done(null);
+        return;
+      }
+      this.openOne(one, (opened) => {
+        if (opened) next(index + 1);
+        else done(one);
+      });
+    };
+    next(0);
+  }
+
+  private isPortKept(port: number): boolean {
+    const { values } = this.parts.config;
+    return port === values.port || port === values['tls-port'];
+  }
+
+  private openOne(wanted: Wanted, done: (opened: boolean) => void): void {
+    const { network, log, onConnection } = this.parts;
+    network.listen(wanted.address, this.optionsFor(wanted), onConnection, (error, listener) => {
+      if (listener !== null) {
+        this.open.push({ wanted, listener });
+        done(true);
+        return;
+      }
+      const code = error?.code ?? '';
+      const { address } = wanted;
+      const place = 'path' in address ? address.path : `${address.host}:${address.port}`;
+      const reason = systemErrorText(error);
+      log.warning(bytesFromText(`Warning: Could not create server listening socket ${place}: ${reason}`));
+      done(mayBeSkipped(code, wanted.optional));
+    });
+  }
+
+  private optionsFor({ kind, address }: Wanted): ListenOptions {
+    const { config, log, tlsSettings: settings, admitsHandshake: admits } = this.parts;
+    const { 'tcp-backlog': backlog, unixsocketperm: mode } = config.values;
+    if (kind === 'unix') return mode === 0 ? { backlog } : { backlog, mode };
+    if (kind === 'tcp' || 'path' in address) return { backlog };
+    const onFailure: TlsListenOptions['onFailure'] = (error, peer) => {
+      const places = `addr=${peer.host}:${peer.port} laddr=${address.host}:${address.port}`;
+      log.warning(bytesFromText(`Error accepting a client connection: ${error.message} (${places})`));
+    };
+    return { backlog, tls: { settings, admits, onFailure } };
+  }
+
+  private closeAll(unwanted: readonly Open[]): void {
+    for (const { listener } of this.open.filter((each) => unwanted.includes(each))) listener.close();
+    this.open = this.open.filter((each) => !unwanted.includes(each));
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Limits `maxclients` to the number of files that the operating system lets this process open. Node raises that limit
+ * to its maximum when it starts.
+ */
+
+import type { ServerConfig } from '../../base/config/server-config.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { Disk } from '../../base/platform/platform.js';
+
+/** Redis reserves this number of descriptors. It is the least reserve here, too. */
+const LEAST_RESERVED_DESCRIPTORS = 32;
+/**
+ * No client gets one of the last descriptors. They are for what may be open at one time: a snapshot, a rewrite of the log and
+ * the configuration file with their directories, the log's files, the transfer from a master, and the pipes of a child process.
+ */
+const SPARE_DESCRIPTORS = 20;
+/** Open for good besides the listeners: the append-only log, the link to a master, and Node's own for signals and errors. */
+const LASTING_DESCRIPTORS = 6;
+
+type ProcessFiles = Pick<Disk, 'readFileSync' | 'listDirectorySync'>;
+
+/** The number of files that this process may have open, or null if the system does not say. */
+export function openFilesLimit(disk: Pick<Disk, 'readFileSync'>): number | null {
+  try {
+    const limits = disk.readFileSync('/proc/self/limits').latin1Slice();
+    const soft = /^Max open files +(\d+)/m.exec(limits)?.[1];
+    return soft === undefined ? null : Number(soft);
+  } catch {
+    return null;
+  }
+}
+
+/** The number of open descriptors, or null if the system does not say. Node's own differ from release to release. */
+function openDescriptors(disk: ProcessFiles): number | null {
+  try {
+    return disk.listDirectorySync('/proc/self/fd').length;
+  } catch {
+    return null;
+  }
+}
+
+/** The descriptors that the server needs besides those of its clients. Called before it listens. */
+function reservedDescriptors({ values }: ServerConfig, disk: ProcessFiles): number {
+  const open = openDescriptors(disk);
+  if (open === null) return LEAST_RESERVED_DESCRIPTORS;
+  const ports = [values.port > 0, values['tls-port'] > 0, values['cluster-enabled']].filter(Boolean).length;
+  const listeners = ports * values.bind.length + (values.unixsocket === '' ? 0 : 1);
+  return Math.max(LEAST_RESERVED_DESCRIPTORS, open + listeners + LASTING_DESCRIPTORS + SPARE_DESCRIPTORS);
+}
+
+/** The lowest descriptor that no client may have. It keeps the spare ones free when links to other servers take more than the reserve. */
+export function firstSpareDescriptor(disk: ProcessFiles): number {
+  const limit = openFilesLimit(disk) ?? Infinity;
+  // With a very low limit there must still be room for the operator.
+  return limit - Math.min(SPARE_DESCRIPTORS, Math.floor((limit - (openDescriptors(disk) ?? 0)) / 3));
+}
+
+/** Lowers `maxclients` to the possible value with a warning, and refuses CONFIG SET of a higher one. */
+export function limitClients(config: ServerConfig, disk: ProcessFiles, log: Logger): void {
+  const limit = openFilesLimit(disk);
+  if (limit === null) return;
+  const possible = Math.max(1, limit - reservedDescriptors(config, disk));
+  const wanted = config.values.maxclients;
+  if (wanted > possible) {
+    log.warning(
+      `Current maximum open files is ${limit}. maxclients has been reduced from ${wanted} to ${possible} to ` +
+        "compensate for low ulimit. If you need higher maxclients increase 'ulimit -n'.",
+    );
+    config.assign('maxclients', possible);
+  }
+  config.applyWith(['maxclients'], (_changed, done) => {
+    done(
+      config.values.maxclients <= possible
+        ? null
+        : `The operating system is not able to handle the specified number of clients, try with ${possible}`,
+    );
+  });
+}

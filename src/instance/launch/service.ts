@@ -1,0 +1,45 @@
+/** The interface between launch.ts and a composed server of either kind. */
+
+import type { OtherLines } from '../../base/config/config-file.js';
+import type { ServerConfig } from '../../base/config/server-config.js';
+import type { ServerLog } from '../../base/log/logger.js';
+import type { Platform } from '../../base/platform/platform.js';
+import type { Server } from '../../engine/server/server.js';
+
+/** The status of a server that accepts connections. */
+export const READY = 'Ready to accept connections';
+
+/** The current role of a data server. */
+export type Role = 'master' | 'replica';
+
+/** The parts from which a server is composed. */
+export interface ServiceParts {
+  readonly platform: Platform;
+  readonly config: ServerConfig;
+  readonly log: ServerLog;
+  /** The configuration lines that the composed parts parse. */
+  readonly lines: OtherLines;
+  /** Called when a data server changes its role. */
+  readonly onRoleChange: (role: Role) => void;
+}
+
+/** A composed server. It does not listen yet. */
+export interface Service {
+  readonly server: Server;
+  readonly runningMode: 'standalone' | 'sentinel' | 'cluster';
+  /**
+   * Called when the server listens: loads its data and starts its work.
+   * @param done called with null when the server is ready, or with the reason why it cannot start
+   */
+  start(done: (problem: string | null) => void): void;
+  /** The status that a supervisor shows, in Redis's words. */
+  status(): string;
+  /** Releases resources that would outlive the process, such as lock files. Called at an orderly shutdown. */
+  readonly release?: () => void;
+}
+
+/**
+ * Composes a server.
+ * @throws {ConfigFileError} for a line that one of the parts refuses
+ */
+export type Compose = (ingredients: ServiceParts) => Service;

@@ -1,0 +1,152 @@
+/**
+ * The subscribers of proxies at a master: tells them their places in the backlog of messages, and replays the messages after a place.
+ *
+ * A place does not come with each message. The proxy counts the messages since the last place, and a replay leaves out that many. The
+ * count holds for one set of subscriptions, so a place precedes each change of them.
+ */
+import type { Client } from '../../../engine/server/clients/client.js';
+import { writeMessage, type Message } from '../../../engine/server/clients/message.js';
+import { CHECKPOINT_NOTICE, END_NOTICE, PLACE_NOTICE } from '../../../base/resp/message-notices.js';
+import { takeRankNotice } from '../../../engine/server/kept-messages.js';
+import { matchingPatterns } from '../../../engine/server/pubsub.js';
+import type { Server } from '../../../engine/server/server.js';
+import type { KeptMessage, MessageBacklog } from './message-backlog.js';
+
+/** A replay reads all messages after its place, so places are renewed after this time at the latest. */
+const PLACE_INTERVAL_MS = 1000;
+const PLACE = /^(\w{1,64}):(\d{1,15})$/;
+
+export class Listeners {
+  private readonly clients = new Set<Client>();
+  private toldAtMs = 0;
+  private toldPosition = 0;
+  private isHolding = false;
+
+  constructor(private readonly server: Server) {
+    server.clientCloseListeners.push((client) => this.clients.delete(client));
+  }
+
+  get isEmpty(): boolean {
+    return this.clients.size === 0;
+  }
+
+  has(client: Client): boolean {
+    return this.clients.has(client) && client.subscriptions !== null;
+  }
+
+  /** The subscriptions of a listener are about to change. */
+  add(client: Client, backlog: MessageBacklog | null): void {
+    // A notice would be inside the reply to EXEC. The proxy only passes bytes on after such a transaction.
+    if (this.server.dispatcher.deniesBlocking) client.listener = null;
+    this.clients.add(client);
+    tell(client, placeIn(backlog));
+  }
+
+  tick(backlog: MessageBacklog | null): void {
+    const isDue =
+      this.server.steadyNowMs - this.toldAtMs >= PLACE_INTERVAL_MS ||
+      (backlog?.end ?? 0) - this.toldPosition >= this.server.knobs.messagePositionIntervalBytes;
+    if (isDue) this.tellAll(backlog);
+  }
+
+  tellAll(backlog: MessageBacklog | null): void {
+    const place = placeIn(backlog);
+    this.toldAtMs = this.server.steadyNowMs;
+    this.toldPosition = backlog?.end ?? 0;
+    for (const client of this.clients) {
+      if (client.listener === null || client.subscriptions === null) this.clients.delete(client);
+      else tell(client, place);
+    }
+  }
+
+  /** The messages of a suspended script are not in the stream yet, so a failover would take them back. */
+  holdUntilUnitEnds(): void {
+    const { suspension, propagation } = this.server;
+    if (this.isHolding || !suspension.isActive || propagation.isEmpty) return;
+    this.isHolding = true;
+    const releases = Array.from(this.clients, (client) => client.holdReplies());
+    suspension.afterwards(() => {
+      this.isHolding = false;
+      for (const release of releases) release();
+    });
+  }
+
+  /** The role has changed. The proxies get the further messages from the next master, if the shard has one. */
+  closeAll(): void {
+    for (const client of this.clients) {
+      if (client.listener === null || client.subscriptions === null) continue;
+      if (!client.listener.isPaused && !client.isReplying) notify(client, END_NOTICE);
+      client.listener.isPaused = true;
+      client.closeAfterReply = true;
+      client.scheduleFlush();
+    }
+    this.clients.clear();
+  }
+
+  /**
+   * Gives a paused listener the messages after a place, and then the new ones. Returns the reason if some may be missing.
+   * @param passed so many of them have reached the proxy
+   */
+  replay(client: Client, backlog: MessageBacklog | null, place: string, passed: number): string | null {
+    const match = PLACE.exec(place);
+    if (match === null || client.listener?.isPaused !== true) return 'the place is not valid';
+    const spans = backlog?.spansAfter(match[1], Number(match[2])) ?? 'its group is not durable';
+    if (typeof spans === 'string') return spans;
+    let skipped = 0;
+    const deliver = (
+      word: Message['word'],
+      pattern: string | null,
+      { channel, text, rank }: KeptMessage,
+    ): void => {
+      if (skipped < passed) skipped++;
+      else writeMessage(client, word, pattern, channel, text, takeRankNotice(client.listener, rank));
+    };
+    const take = (message: KeptMessage): void => {
+      const { subscriptions } = client;
+      if (subscriptions === null) return;
+      if (message.isSharded) {
+        if (subscriptions.shardChannels.has(message.channel)) deliver('smessage', null, message);
+        return;
+      }
+      if (subscriptions.channels.has(message.channel)) deliver('message', null, message);
+      for (const pattern of matchingPatterns(subscriptions.patterns, message.channel).sort())
+        deliver('pmessage', pattern, message);
+    };
+    client.listener.isPaused = false;
+    for (const span of spans) {
+      // The count must not go on over the messages of two masters.
+      if (span !== spans[0]) tell(client, `${span.id}:${span.start}`);
+      if (backlog?.read(span, take) === true && skipped === passed) continue;
+      client.listener.isPaused = true;
+      return 'it lacks messages of the former master';
+    }
+    tell(client, placeIn(backlog));
+    return null;
+  }
+}
+
+/** Empty if no messages are kept. */
+function placeIn(backlog: MessageBacklog | null): string {
+  return backlog === null ? '' : `${backlog.id}:${backlog.end}`;
+}
+
+function tell(client: Client, place: string): void {
+  const { listener } = client;
+  if (listener === null || listener.isPaused || listener.place === place) return;
+  listener.place = place;
+  notify(client, PLACE_NOTICE + place);
+}
+
+export function tellRank(client: Client, rank: string): void {
+  const notice = client.listener?.isPaused === false ? takeRankNotice(client.listener, rank) : null;
+  if (notice !== null) notify(client, notice);
+}
+
+export function tellCheckpoint(client: Client, number: number): void {
+  if (client.listener?.isPaused === false) notify(client, `${CHECKPOINT_NOTICE}${number}`);
+}
+
+function notify(client: Client, notice: string): void {
+  client.reply.raw(`@${notice}\r\n`);
+  client.scheduleFlush();
+}

@@ -1,0 +1,223 @@
+/**
+ * Keeps the same backlog of messages on all servers of a durable group, while a proxy has subscribers.
+ *
+ * Each kept message is in the replication stream, in the unit of its command. Output waits for the replicas, so no listener gets a
+ * message that the next master lacks. A group's PUBLISH is in the stream anyway. Keyspace events and the messages of a cluster are
+ * added as records, which only fill the backlog: a replica's own events differ from its master's, and a node gets messages by the bus.
+ *
+ * The record `message backlog <id> <former id> <position>` tells the replicas where the master is, and `message backlog` ends it.
+ */
+import type { Backlog } from '../../../replication/backlog.js';
+import { MESSAGE_BACKLOG_RECORD } from '../../../replication/commands/sync-commands.js';
+import type { Replication } from '../../../replication/replication.js';
+import { CommandWriter } from '../../../base/resp/command-writer.js';
+import { keyOfEvent } from '../../../base/resp/event-channels.js';
+import type { Request } from '../../../base/resp/request.js';
+import { BeforeRepliesRank } from '../../../engine/server/before-replies.js';
+import type { Client } from '../../../engine/server/clients/client.js';
+import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
+import type { KeptMessages } from '../../../engine/server/kept-messages.js';
+import type { Server } from '../../../engine/server/server.js';
+import { recordCommand } from '../records.js';
+import { Listeners, tellRank } from './listeners.js';
+import { MessageBacklog, messageRecord } from './message-backlog.js';
+
+/** An id begins with so many characters of its master's replication id, and ends with random ones. */
+const REPLID_CHARACTERS = 12;
+
+export class MessageKeeper implements KeptMessages {
+  isOn = false;
+  rank = '';
+  readonly listeners: Listeners;
+  private current: MessageBacklog | null = null;
+  /** The replication id under which this master has begun its own messages. */
+  private replid = '';
+  /** The id that the replicas have, if this master continues it. */
+  private formerId = '-';
+  /** The replicas that have been told the state of the backlog. */
+  private toldReplicas: Replication['replicas']['list'] | null = null;
+  /** The stream that has brought the messages. A copy of all data replaces it, and leaves a gap in them. */
+  private stream: Backlog | null = null;
+  private onlineReplicas = 0;
+  private neededAtMs = 0;
+  private readonly writer = new CommandWriter();
+
+  constructor(
+    private readonly server: Server,
+    private readonly replication: Replication,
+  ) {
+    this.listeners = new Listeners(server);
+    server.pubsub.kept = this;
+    server.cronTasks.push(() => this.tick());
+    server.beforeReplies.add(BeforeRepliesRank.KeptMessages, () => this.endTurn());
+    server.config.follow(['message-backlog-size'], () => this.current?.resize(this.sizeBytes));
+    replication.onMessageRecord = (request) => this.apply(request);
+    replication.datasetListeners.push(() => {
+      if (replication.history.stream.backlog !== this.stream) this.replace(null);
+    });
+  }
+
+  get memoryBytes(): number {
+    return this.current?.memoryBytes ?? 0;
+  }
+
+  keepPublished(client: Client, request: Request, isSharded: boolean): boolean {
+    const { cluster, propagation, role } = this.server;
+    // Sentinels publish during a hand-over too, when the stream must not grow.
+    if (request.is(1, HELLO_CHANNEL) || (role === 'replica' && client.kind !== 'master')) return false;
+    if (role === 'master') {
+      if (cluster !== null || propagation.audience === 'log' || propagation.audience === 'nobody')
+        return this.record(isSharded, request.text(1), request.text(2));
+      this.announce();
+    }
+    this.current?.append(request.buffer, request.start, request.end);
+    return true;
+  }
+
+  keepEvent(channel: string, text: string): boolean {
+    return this.server.role === 'master' && this.record(false, channel, text);
+  }
+
+  beforeChange(client: Client): void {
+    if (this.mayKeep && this.current === null) this.begin(null);
+    const { cluster } = this.server;
+    const isNew = !this.listeners.has(client);
+    this.listeners.add(client, this.ownBacklog());
+    if (cluster !== null && isNew) tellRank(client, cluster.rankOf(null));
+  }
+
+  /** SESSION REPLAY. Returns the reason if messages may be missing. */
+  replay(client: Client, place: string, passed: number): string | null {
+    return this.listeners.replay(client, this.ownBacklog(), place, passed);
+  }
+
+  /** A successor keeps messages until the subscribers of its former master have had the time to come. */
+  roleChanged(): void {
+    this.neededAtMs = this.server.steadyNowMs;
+    this.listeners.closeAll();
+  }
+
+  private get sizeBytes(): number {
+    return this.server.config.values['message-backlog-size'];
+  }
+
+  private get mayKeep(): boolean {
+    return this.server.role === 'master' && this.replication.group.isEnabled;
+  }
+
+  private replace(backlog: MessageBacklog | null): void {
+    this.current = backlog;
+    this.isOn = backlog !== null;
+  }
+
+  /** Null on a replica. After a promotion the backlog gets an id of this master. */
+  private ownBacklog(): MessageBacklog | null {
+    const { current } = this;
+    if (current === null || this.server.role !== 'master') return null;
+    const { replid, previous } = this.replication.history.identity;
+    if (replid === this.replid) return current;
+    // A master of an earlier release may have been in between, and has recorded no events.
+    const isWhole = previous !== null && current.id.startsWith(previous.replid.slice(0, REPLID_CHARACTERS));
+    this.begin(isWhole ? current : null);
+    return this.current;
+  }
+
+  private begin(former: MessageBacklog | null): void {
+    const { server } = this;
+    this.replid = this.replication.history.identity.replid;
+    const id = this.replid.slice(0, REPLID_CHARACTERS) + server.platform.random.hex(8);
+    this.formerId = former?.id ?? '-';
+    former?.continueUnder(id);
+    this.replace(former ?? new MessageBacklog(id, 0, this.sizeBytes));
+    this.toldReplicas = null;
+    this.neededAtMs = server.steadyNowMs;
+  }
+
+  private record(isSharded: boolean, channel: string, text: string): boolean {
+    this.announce();
+    this.rank = this.rankOf(isSharded, channel, text);
+    if (channel.length + text.length <= this.sizeBytes) {
+      this.keep(messageRecord({ isSharded, rank: this.rank, channel, text }));
+    } else {
+      // No earlier place is of use after a message that the backlog cannot hold.
+      this.begin(null);
+      this.announce();
+    }
+    return true;
+  }
+
+  private rankOf(isSharded: boolean, channel: string, text: string): string {
+    const { cluster } = this.server;
+    if (cluster === null) return '';
+    const key = isSharded ? channel : keyOfEvent(channel, text);
+    return key === null ? '' : cluster.rankOf(key);
+  }
+
+  private keep(record: string): void {
+    const { buffer, length } = this.propagate(record);
+    this.current?.append(buffer, 0, length);
+  }
+
+  /** Returns true if replicas needed the state of the backlog: it is new, or one of them may have just started. */
+  private announce(): boolean {
+    const backlog = this.ownBacklog();
+    const { list } = this.replication.replicas;
+    if (backlog === null || list === this.toldReplicas) return false;
+    this.toldReplicas = list;
+    this.stream = this.replication.history.stream.backlog;
+    this.propagate(`${MESSAGE_BACKLOG_RECORD} ${backlog.id} ${this.formerId} ${backlog.end}`);
+    return true;
+  }
+
+  /** The result is valid until the next call. */
+  private propagate(record: string): CommandWriter {
+    const command = this.writer.clear().words(recordCommand(record));
+    this.server.propagation.addForReplicas(command.buffer, command.length);
+    this.server.scheduleTurnEnd();
+    return command;
+  }
+
+  private apply(request: Request): void {
+    const { current } = this;
+    if (!request.startsWith(2, MESSAGE_BACKLOG_RECORD))
+      return current?.append(request.buffer, request.start, request.end);
+    const [, , id, formerId, positionText] = request.text(2).split(' ');
+    const position = Number(positionText);
+    this.stream = this.replication.history.stream.backlog;
+    if (!Number.isSafeInteger(position) || position < 0) this.replace(null);
+    else if (current?.end === position && current.id === formerId) current.continueUnder(id);
+    else if (current?.end !== position || current.id !== id)
+      this.replace(new MessageBacklog(id, position, this.sizeBytes));
+  }
+
+  private endTurn(): void {
+    if (!this.isOn) return;
+    const { dispatcher, pause, propagation } = this.server;
+    if (dispatcher.isExecuting) return this.listeners.holdUntilUnitEnds();
+    // The stream of a replica that copies all data begins only with its snapshot, and that from the disk has no messages.
+    let onlineReplicas = 0;
+    for (const { isOnline, readsDisk } of this.replication.replicas.list)
+      if (isOnline && !readsDisk) onlineReplicas++;
+    if (onlineReplicas > this.onlineReplicas) this.toldReplicas = null;
+    this.onlineReplicas = onlineReplicas;
+    if (pause.isActive || !this.announce()) return;
+    propagation.endUnit(true);
+    // A new replica has no earlier messages.
+    this.listeners.tellAll(this.current);
+  }
+
+  private tick(): void {
+    const { server, listeners } = this;
+    // During a pause a replica may be taking over, and must reach the end of the stream.
+    if ((!this.isOn && listeners.isEmpty) || server.role !== 'master' || server.pause.isActive) return;
+    if (!listeners.isEmpty) this.neededAtMs = server.steadyNowMs;
+    const isNeeded =
+      this.mayKeep && server.steadyNowMs - this.neededAtMs < server.config.values['session-timeout'] * 1000;
+    if (isNeeded && !this.isOn) this.begin(null);
+    if (!isNeeded && this.isOn) {
+      this.replace(null);
+      this.propagate(MESSAGE_BACKLOG_RECORD);
+    }
+    listeners.tick(this.ownBacklog());
+  }
+}

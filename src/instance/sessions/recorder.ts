@@ -1,0 +1,350 @@
+/**
+ * Numbers the commands of a client with a session, keeps their replies, and puts a mark into each unit that they change.
+ *
+ * A mark has the number of the unit's last write, and all replies up to it that are neither confirmed nor in an earlier mark.
+ * That includes earlier reads: if they ran again after the write, they would see its effect.
+ *
+ * Short commands that arrive together share one unit and one mark, on a shared link also those of several clients (open-unit.ts).
+ * The unit ends before any other command, and before a reply is written.
+ */
+import { allocateBytes } from '../../base/resp/byte-ranges.js';
+import { NO_REQUEST, type Request } from '../../base/resp/request.js';
+import type { ClientSession } from '../../engine/server/clients/client-session.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Command } from '../../engine/server/dispatch/command.js';
+import type { Server } from '../../engine/server/server.js';
+import type { OpenUnit } from './open-unit.js';
+import { parseRecord, propagateRecord, StateEncoder, withEntries, type Place } from './records.js';
+import { collectReads, type References, type Source } from './references.js';
+import type { ReplyTagger } from './reply-tagger.js';
+import { beforeScript, markRefusal, wasRefused, type ScriptStart } from './script-refusals.js';
+import { isHarmless, isRepeatable, LONGEST_HARMLESS_BYTES, mayTellSecret } from './secrets.js';
+import type { SessionTable } from './session-table.js';
+import type { Session } from './session.js';
+
+/** The first byte of the line that tells the proxy the count of writes. No reply begins with it. */
+const WRITE_COUNT = 64;
+/** After these errors the proxy sends a command again. */
+const TEMPORARY_REFUSAL = /^(?:EXECABORT .*: )?(?:NOREPLICAS|NOTLEADING|LOADING|MISCONF) /;
+
+/** A replica that has dropped a session for lack of memory can only take it again from a mark with its whole id. */
+const WHOLE_MARK_INTERVAL_MS = 10_000;
+
+export interface RecorderOwner {
+  readonly table: SessionTable;
+  readonly references: References;
+  readonly unit: OpenUnit;
+  /** The proxy has ended the session. */
+  onEnded(session: Session): void;
+  /** The replicas hold many bytes of replies. */
+  onLargeMark(recorder: Recorder): void;
+}
+
+const enum State {
+  Idle,
+  Running,
+  /** The command is blocked or suspended, or its wait has just ended. */
+  Waiting,
+}
+
+export class Recorder implements ClientSession {
+  /** Whether the client has left its writes in the open unit. */
+  isParked = false;
+  private readonly unit: OpenUnit;
+  private readonly server: Server;
+  private readonly table: SessionTable;
+  private readonly encoder: StateEncoder;
+  private state = State.Idle;
+  private command: Command | undefined;
+  /** Valid while the state is {@link State.Running}. */
+  private request = NO_REQUEST;
+  /** Null unless the present command calls a script. */
+  private scriptStart: ScriptStart | null = null;
+  private secrecy: 'none' | 'repeatable' | 'secret' = 'none';
+  /** The reads of the present command, if it is an EXEC. */
+  private queuedReads: string[][] | null = null;
+  /** The reads that may give parts of the replies which are in no mark yet. */
+  private sources: Source[] = [];
+  /** Counts from before the present command. */
+  private outputBefore = 0;
+  private dirtyBefore = 0;
+  private unitLengthBefore = 0;
+  private errorsBefore = 0;
+  /** The end of the last mark, and the last command that has added to a unit. */
+  private readonly marked: Place = { number: 0, position: 0 };
+  private readonly changed: Place = { number: 0, position: 0 };
+  /** A unit has ended, or will end, and the client does not have its offset for WAIT yet. */
+  private hasWritten = false;
+  private reportedWrites = 0;
+  private wholeMarkAtMs: number;
+
+  constructor(
+    private readonly client: Client,
+    readonly session: Session,
+    private readonly owner: RecorderOwner,
+    /** Null if the proxy has not asked for tags. */
+    private readonly tagger: ReplyTagger | null,
+  ) {
+    this.server = client.server;
+    this.table = owner.table;
+    this.unit = owner.unit;
+    this.wholeMarkAtMs = this.server.steadyNowMs + WHOLE_MARK_INTERVAL_MS;
+    this.encoder = new StateEncoder(session);
+  }
+
+  beginCommand(request: Request, command: Command | undefined): boolean {
+    const { client } = this;
+    const { dispatcher, keyspace, propagation } = this.server;
+    this.endWait();
+    const isOwn = command?.name === 'session';
+    if (isOwn) this.tagger?.skipCommand();
+    else this.tagger?.beginCommand(this.session.replies.last + 1, command);
+    if (isOwn && this.takeNotice(request)) return false;
+    this.scriptStart = this.queuedReads = null;
+    this.secrecy = 'none';
+    if (command?.isTimedInRuns !== true) {
+      this.endUnit();
+      this.examine(request, command);
+    }
+    // While the script of another client is suspended, the unit is that client's.
+    if (!dispatcher.isExecuting) this.unit.running = this;
+    // SESSION commands have no numbers.
+    this.state = isOwn ? State.Idle : State.Running;
+    this.command = command;
+    this.request = request;
+    this.outputBefore = client.totalBytesOut + client.heldBytes + client.reply.pendingBytes;
+    this.dirtyBefore = keyspace.dirty;
+    this.errorsBefore = client.reply.errorCount;
+    this.unitLengthBefore = propagation.length;
+    return true;
+  }
+
+  endCommand(): void {
+    const { client } = this;
+    const { propagation, blocking, knobs } = this.server;
+    if (client.postponed !== null) this.state = State.Idle;
+    else if (client.blocked !== null) this.state = State.Waiting;
+    else if (this.state !== State.Idle) this.record(this.hasChangedDataset);
+    if (propagation.length > this.unitLengthBefore) this.noteChange();
+    // The unit must end before the server writes output in the middle of a pipeline.
+    const isShared =
+      this.command?.isTimedInRuns === true &&
+      client.reply.pendingBytes < knobs.clientEarlyFlushBytes / 2 &&
+      propagation.length < knobs.sessionUnitCommands &&
+      !blocking.hasReadyKeys;
+    if (!isShared) this.endUnit();
+  }
+
+  endInput(): void {
+    const { dispatcher, sharedLinks, propagation, knobs } = this.server;
+    this.tagger?.tagNextReply();
+    const staysOpen =
+      sharedLinks.isReading && !dispatcher.isExecuting && propagation.sizeBytes < knobs.sessionOpenUnitBytes;
+    if (!staysOpen) return this.endUnit();
+    if (this.hasWritten) this.unit.park(this);
+    this.leaveUnit();
+  }
+
+  /** The unit in which the client has left its writes has ended. */
+  onUnitEnded(): void {
+    const { client, server } = this;
+    this.isParked = false;
+    client.lastWriteOffset = server.replicationOffset;
+    client.lastLogPosition = server.logPosition;
+  }
+
+  beforeFlush(): void {
+    const { client, session } = this;
+    this.endWait();
+    // A suspended script may have written half a reply.
+    if (session.writes === this.reportedWrites || this.server.dispatcher.isExecuting) return;
+    this.reportedWrites = session.writes;
+    client.reply.numberLine(WRITE_COUNT, session.writes);
+  }
+
+  /** Called when the unit ends while this client's commands are executed. Returns true if it has added a mark. */
+  completeUnit(): boolean {
+    const { dispatcher, propagation } = this.server;
+    // A command such as REPLICAOF ends the unit in the middle of a transaction.
+    if (dispatcher.isExecuting && propagation.length > this.unitLengthBefore) {
+      this.giveUpReply();
+      this.noteChange();
+    }
+    this.unitLengthBefore = 0;
+    return this.addMark();
+  }
+
+  /** Returns false if all changes have their mark. */
+  addMark(): boolean {
+    const { marked, changed } = this;
+    const { propagation, steadyNowMs } = this.server;
+    if (changed.number === marked.number) return false;
+    if (this.sources.length > 0) {
+      propagateRecord(propagation, this.markWithReferences());
+    } else if (steadyNowMs >= this.wholeMarkAtMs || !this.unit.share(this.session, marked, changed)) {
+      this.encoder.propagate(propagation, marked, changed);
+      this.wholeMarkAtMs = steadyNowMs + WHOLE_MARK_INTERVAL_MS;
+    }
+    if (this.session.replies.sizeBytes > this.server.knobs.sessionLargeMarkBytes)
+      this.owner.onLargeMark(this);
+    marked.number = changed.number;
+    marked.position = changed.position;
+    return true;
+  }
+
+  /** A snapshot in the middle of a command (FLUSHALL) has changes of it, so the command counts as executed there. */
+  stateForSnapshot(): string {
+    const isRunning = this.state !== State.Idle && this.unit.running === this;
+    return this.encoder.whole(isRunning && this.hasChangedDataset);
+  }
+
+  private endUnit(): void {
+    const { dispatcher, propagation } = this.server;
+    if (dispatcher.isExecuting) return;
+    if (this.hasWritten) dispatcher.propagateUnit(this.client, false);
+    this.leaveUnit();
+    propagation.endSharedUnit();
+  }
+
+  private leaveUnit(): void {
+    this.hasWritten = false;
+    this.unitLengthBefore = 0;
+    if (this.unit.running === this) this.unit.running = null;
+  }
+
+  /** Notes what the record of a command must know from before its execution. */
+  private examine(request: Request, named: Command | undefined): void {
+    const { client } = this;
+    const { transaction } = client;
+    const command = named?.calledBy(request);
+    if (command === undefined || mayTellSecret(command)) {
+      this.secrecy = isRepeatable(command) ? 'repeatable' : 'secret';
+    } else if (command.name === 'exec' && transaction !== null) {
+      if (transaction.commands.some(mayTellSecret)) this.secrecy = 'secret';
+      const reads: string[][] = (this.queuedReads = []);
+      transaction.commands.forEach((queued, index) =>
+        collectReads(queued, transaction.requestAt(index), reads),
+      );
+    } else if (command.spec.group === 'scripting' && command.parent === null && this.session.version === 2) {
+      this.scriptStart = beforeScript(client);
+    }
+  }
+
+  private markWithReferences(): string {
+    const { marked, changed, sources } = this;
+    this.sources = sources.filter(({ number }) => number > changed.number);
+    const text = this.encoder.between(marked, changed);
+    const record = parseRecord(text);
+    // A command that is still running may change the keys again.
+    if (record?.kind !== 'state' || this.server.dispatcher.isExecuting) return text;
+    return withEntries(record, (entries) => this.owner.references.shorten(entries, record.first, sources));
+  }
+
+  private noteSources(isRequestValid: boolean): void {
+    const { client, command, session } = this;
+    const reads = this.queuedReads ?? [];
+    if (isRequestValid && command !== undefined) collectReads(command, this.request, reads);
+    const { protocol } = client.reply;
+    for (const words of reads)
+      this.sources.push({ number: session.replies.last, database: client.database.index, protocol, words });
+  }
+
+  private get hasChangedDataset(): boolean {
+    return this.server.keyspace.dirty !== this.dirtyBefore && this.command?.isReadOnly === false;
+  }
+
+  /** Takes SESSION CONFIRM and SESSION END. They have no reply, and work inside a transaction. */
+  private takeNotice(request: Request): boolean {
+    if (request.count === 3 && request.isWord(1, 'confirm')) {
+      const number = request.safeInteger(2);
+      if (Number.isNaN(number)) return false;
+      this.session.replies.dropBefore(number + 1);
+      if (this.sources.length > 0) this.sources = this.sources.filter((source) => source.number > number);
+      return true;
+    }
+    if (request.count !== 2 || !request.isWord(1, 'end')) return false;
+    this.endUnit();
+    this.owner.onEnded(this.session);
+    return true;
+  }
+
+  /** Records the reply of a wait that has ended without another execution, for example by its timeout. */
+  private endWait(): void {
+    if (this.state === State.Waiting && this.client.blocked === null) this.record(false);
+  }
+
+  private record(isWrite: boolean): void {
+    const { client, session, table } = this;
+    const { reply } = client;
+    let length = client.totalBytesOut + client.heldBytes + reply.pendingBytes - this.outputBefore;
+    // Output that was written during a wait consists of messages.
+    if (this.state === State.Waiting && !client.mayHaveHalfReply)
+      length = Math.min(length, reply.pendingBytes);
+    if (reply.errorCount !== this.errorsBefore) length += this.noteError(length);
+    if (isWrite) session.writes++;
+    const isRequestValid = this.state === State.Running;
+    this.state = State.Idle;
+    if (client.closed || length > reply.pendingBytes) {
+      this.recordMissing();
+    } else if (this.secrecy !== 'none' && !this.isReplyHarmless(length)) {
+      const isKept = this.secrecy === 'repeatable' && session.version === 2 && table.mayKeep(session, 3);
+      this.tagger?.tagNextReply();
+      if (isKept) session.replies.appendRepeatable();
+      else this.recordMissing();
+    } else if (table.mayKeep(session, length)) {
+      session.replies.append(reply, length, this.tagger?.tag);
+      if (length >= this.server.knobs.sessionReferencedBytes && session.version === 2)
+        this.noteSources(isRequestValid);
+    } else {
+      this.recordMissing();
+    }
+  }
+
+  /** Returns the bytes by which the reply has grown. */
+  private noteError(length: number): number {
+    const { client, scriptStart } = this;
+    const { lastError, pendingBytes } = client.reply;
+    if (!TEMPORARY_REFUSAL.test(lastError)) return 0;
+    // The error belongs to a command inside the transaction.
+    if (this.queuedReads !== null && !lastError.startsWith('EXECABORT ')) return 0;
+    const isWholeReply = length === `-${lastError}\r\n`.length && length <= pendingBytes;
+    if (scriptStart !== null && !(isWholeReply && wasRefused(client, scriptStart))) return 0;
+    // Later commands of the pipeline must not overtake a command that is sent again.
+    client.closeAfterReply = true;
+    return scriptStart === null ? 0 : markRefusal(client, scriptStart);
+  }
+
+  private isReplyHarmless(length: number): boolean {
+    if (length > LONGEST_HARMLESS_BYTES) return false;
+    const bytes = allocateBytes(length);
+    this.client.reply.copyLast(length, bytes, 0);
+    return isHarmless(bytes.latin1Slice());
+  }
+
+  private giveUpReply(): void {
+    if (this.state === State.Idle) return;
+    this.state = State.Idle;
+    this.recordMissing();
+  }
+
+  private recordMissing(): void {
+    const { session, table } = this;
+    table.droppedReplies++;
+    this.tagger?.tagNextReply();
+    if (table.mayKeep(session, 1)) session.replies.appendMissing();
+    else session.replies.restartAt(session.replies.last + 2);
+  }
+
+  /** The commands up to the last recorded one need a mark in the present unit. */
+  private noteChange(): void {
+    const { changed } = this;
+    const { propagation } = this.server;
+    const { replies } = this.session;
+    changed.number = replies.last;
+    changed.position = replies.endPosition;
+    this.hasWritten = true;
+    this.unit.running = this;
+    // A suspended script goes on adding to the unit.
+    if (this.state === State.Idle) this.unitLengthBefore = propagation.length;
+  }
+}

@@ -1,0 +1,210 @@
+/**
+ * Records about sessions, which travel with the dataset: in the replication stream, in the log and in snapshots.
+ *
+ * - `session <id> <user> <writes> <first unconfirmed> <first> <last> <entries>`: the commands up to `last` have run, and those
+ *   from `first` on had these replies (reply-log.ts). Such a record in the unit of a write is its mark.
+ * - `session  <bytes>`: the marks of several sessions in few bytes (shared-mark.ts).
+ * - `session ended <id> <id> ...`: nobody will ask for these sessions.
+ *
+ * A record is sent as a capability of REPLCONF, because Redis silently ignores capabilities that it does not know.
+ */
+import { SESSION_RECORD_PREFIX } from '../../replication/commands/sync-commands.js';
+import { allocateBytes, copyBytes, withView } from '../../base/resp/byte-ranges.js';
+import { integerLength, writeInteger } from '../../base/resp/number-bytes.js';
+import { NO_DATABASE, type Propagation } from '../../engine/server/dispatch/propagation.js';
+import { endOfEntryIn, endOfPrefixed, hasPlaceholderAt } from './reply-log.js';
+import type { Session } from './session.js';
+
+/** How far a session has got. The entries are a range of the bytes that were read, because a replica gets this with each write. */
+export interface Progress {
+  readonly bytes: Buffer;
+  readonly writes: number;
+  readonly firstUnconfirmed: number;
+  readonly first: number;
+  readonly last: number;
+  readonly entriesStart: number;
+  readonly end: number;
+}
+
+export interface SessionState extends Progress {
+  readonly kind: 'state';
+  readonly idStart: number;
+  /** The name of the user follows after a space. */
+  readonly idEnd: number;
+  readonly userEnd: number;
+  /** An entry stands for a reply that it does not contain. */
+  readonly hasPlaceholders: boolean;
+}
+
+export type SessionRecord = SessionState | { readonly kind: 'ended'; readonly ids: readonly string[] };
+
+/** A place in a session's replies: after the entry of a command. */
+export interface Place {
+  number: number;
+  position: number;
+}
+
+const ENDED = `${SESSION_RECORD_PREFIX}ended `;
+const SPACE = 32;
+const ZERO = 48;
+const MOST_DIGITS = 15;
+/** Four numbers with their spaces. */
+const NUMBERS_BYTES = 4 * 17;
+const SCRATCH = allocateBytes(16 * 1024);
+
+/** The four numbers of the state that is being read. */
+const numbers = [0, 0, 0, 0];
+
+/** Null for a record that is damaged, or of a kind that this version does not know. */
+export function readRecord(bytes: Buffer, start: number, end: number): SessionRecord | null {
+  if (beginsWith(bytes, start, end, ENDED))
+    return { kind: 'ended', ids: bytes.latin1Slice(start + ENDED.length, end).split(' ') };
+  if (!beginsWith(bytes, start, end, SESSION_RECORD_PREFIX)) return null;
+  const idStart = start + SESSION_RECORD_PREFIX.length;
+  const idEnd = endOfWord(bytes, idStart, end);
+  const userEnd = endOfWord(bytes, idEnd + 1, end);
+  const entriesStart = readNumbers(bytes, userEnd + 1, end);
+  if (idEnd === idStart || entriesStart < 0) return null;
+  let count = 0;
+  let hasPlaceholders = false;
+  for (let at = entriesStart, next; at < end; at = next, count++) {
+    next = endOfEntryIn(bytes, at, end);
+    if (next < 0) return null;
+    hasPlaceholders ||= hasPlaceholderAt(bytes, at, next);
+  }
+  const first = numbers[2];
+  const last = numbers[3];
+  if (count !== last + 1 - first) return null;
+  return {
+    kind: 'state',
+    bytes,
+    idStart,
+    idEnd,
+    userEnd,
+    writes: numbers[0],
+    firstUnconfirmed: numbers[1],
+    first,
+    last,
+    entriesStart,
+    end,
+    hasPlaceholders,
+  };
+}
+
+/** As {@link readRecord}, for a text. */
+export function parseRecord(text: string): SessionRecord | null {
+  return readRecord(withView(Buffer.from(text, 'latin1')), 0, text.length);
+}
+
+/** The text of a state with changed entries. */
+export function withEntries(state: SessionState, change: (entries: string) => string): string {
+  const { bytes, idStart, entriesStart, end } = state;
+  const head = SESSION_RECORD_PREFIX + bytes.latin1Slice(idStart, entriesStart);
+  return head + change(bytes.latin1Slice(entriesStart, end));
+}
+
+export function beginsWith(bytes: Buffer, start: number, end: number, text: string): boolean {
+  if (end - start < text.length) return false;
+  for (let i = text.length - 1; i >= 0; i--) if (bytes[start + i] !== text.charCodeAt(i)) return false;
+  return true;
+}
+
+function endOfWord(bytes: Buffer, start: number, end: number): number {
+  let at = start;
+  while (at < end && bytes[at] !== SPACE) at++;
+  return at;
+}
+
+/** Fills {@link numbers}. Returns the index after the space that follows the last one; -1 for other bytes. */
+function readNumbers(bytes: Buffer, start: number, end: number): number {
+  let at = start;
+  for (let i = 0; i < numbers.length; i++, at++) {
+    const first = at;
+    let value = 0;
+    for (let digit; at < end && (digit = bytes[at] - ZERO) >= 0 && digit <= 9; at++)
+      value = value * 10 + digit;
+    if (at === first || at - first > MOST_DIGITS || at === end || bytes[at] !== SPACE) return -1;
+    numbers[i] = value;
+  }
+  return at;
+}
+
+export function endedRecord(ids: readonly string[]): string {
+  return ENDED + ids.join(' ');
+}
+
+/** Adds a record to the present execution unit. */
+export function propagateRecord(propagation: Propagation, record: string): void {
+  propagation.add(NO_DATABASE, recordCommand(record));
+}
+
+export function recordCommand(record: string): string[] {
+  return ['REPLCONF', 'CAPA', record];
+}
+
+/** Encodes the states of one session. */
+export class StateEncoder {
+  private readonly head: Buffer;
+  private bytes = SCRATCH;
+
+  constructor(private readonly session: Session) {
+    this.head = withView(Buffer.from(`${SESSION_RECORD_PREFIX}${session.id} ${session.userName} `, 'latin1'));
+  }
+
+  /** Adds a state with the replies between two places to the present execution unit. */
+  propagate(propagation: Propagation, after: Place, upTo: Place): void {
+    const length = this.encode(after, upTo);
+    propagation.begin(NO_DATABASE, 3)?.text('REPLCONF').text('CAPA').bytes(this.bytes, 0, length);
+    this.bytes = SCRATCH;
+  }
+
+  /** The state with the replies between two places, as text. */
+  between(after: Place, upTo: Place): string {
+    const length = this.encode(after, upTo);
+    const text = this.bytes.latin1Slice(0, length);
+    this.bytes = SCRATCH;
+    return text;
+  }
+
+  /** The state with all replies. @param countsRunning the running command counts as executed, without a reply */
+  whole(countsRunning = false): string {
+    const { last, endPosition } = this.session.replies;
+    const upTo = { number: last + Number(countsRunning), position: endPosition };
+    return this.between({ number: 0, position: 0 }, upTo) + (countsRunning ? '-' : '');
+  }
+
+  private encode(after: Place, upTo: Place): number {
+    const { head } = this;
+    const { replies, writes } = this.session;
+    const first = Math.min(Math.max(after.number + 1, replies.first), upTo.number + 1);
+    const from = Math.max(after.position, replies.startPosition);
+    const to = Math.max(from, upTo.position);
+    const neededBytes = head.length + NUMBERS_BYTES + to - from;
+    if (neededBytes > SCRATCH.length) this.bytes = allocateBytes(neededBytes);
+    copyBytes(head, 0, this.bytes, 0, head.length);
+    let at = this.number(head.length, writes);
+    at = this.number(at, replies.first);
+    at = this.number(at, first);
+    at = this.number(at, upTo.number);
+    return replies.copyEntries(from, to, this.bytes, at);
+  }
+
+  private number(at: number, value: number): number {
+    const end = writeInteger(this.bytes, at, value, integerLength(value));
+    this.bytes[end] = SPACE;
+    return end + 1;
+  }
+}
+
+/** The value of a snapshot's field. */
+export function joinRecords(records: readonly string[]): string {
+  return records.map((record) => `${record.length}:${record}`).join('');
+}
+
+export function splitRecords(field: string): string[] {
+  const records: string[] = [];
+  for (let at = 0, end; (end = endOfPrefixed(field, at)) > 0; at = end) {
+    records.push(field.slice(field.indexOf(':', at) + 1, end));
+  }
+  return records;
+}

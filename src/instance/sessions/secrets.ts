@@ -1,0 +1,28 @@
+/** The replies that a session never keeps, because its records reach replicas, logs and snapshots. */
+import type { Command } from '../../engine/server/dispatch/command.js';
+
+/** These commands change nothing, and their replies do not depend on the dataset. A proxy can send them again. */
+const REPEATABLE: ReadonlySet<string> = new Set([
+  'config|get',
+  'client|list',
+  'slowlog|get',
+  'commandlog|get',
+  ...['cat', 'dryrun', 'genpass', 'getuser', 'list', 'users', 'whoami'].map((name) => `acl|${name}`),
+]);
+/** A status or a number. */
+const HARMLESS_REPLY = /^(?:\+[A-Za-z ]+|:-?\d+)\r\n$/;
+export const LONGEST_HARMLESS_BYTES = 64;
+
+/** @param command undefined if the server does not know it. The error for such a command repeats its arguments. */
+export function mayTellSecret(command: Command | undefined): boolean {
+  if (command === undefined || command.isAdmin) return true;
+  return command.parent?.name === 'acl' || command.name === 'auth' || command.name === 'hello';
+}
+
+export function isRepeatable(command: Command | undefined): boolean {
+  return command === undefined || REPEATABLE.has(command.fullName);
+}
+
+export function isHarmless(reply: string): boolean {
+  return HARMLESS_REPLY.test(reply);
+}

@@ -1,0 +1,284 @@
+/** SESSION: the command that a proxy sends to a master. docs/internals/proxy.md describes the protocol. */
+import type { Request } from '../../base/resp/request.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { CommandFlag, CommandHandler, CommandSpec } from '../../engine/server/dispatch/command.js';
+import { SUBFLOW_COUNT } from '../../base/multiplexing/subflow.js';
+import { linkStateOf } from './link-states.js';
+import { tellCheckpoint } from './messages/listeners.js';
+import type { Sessions } from './sessions.js';
+import { formatToken, parseToken } from './token.js';
+
+const INVALID_TOKEN = 'ERR invalid session token';
+const NOAUTH = 'NOAUTH Authentication required.';
+const WRONG_NODE = 'WRONGNODE This is not the node that the proxy expects';
+const ADDRESS = /^[\w.:%[\]-]{1,64}$/;
+const MARK = /^\w{1,64}$/;
+/** The count stays a small integer for V8. */
+const MOST_SUSPECTS = 2 ** 30 - 1;
+/** With `no_auth` ACL rules do not apply, so every user can have sessions. The handlers check the login instead. */
+const FLAGS: readonly CommandFlag[] = ['no_auth', 'noscript', 'no_multi', 'skip_monitor', 'skip_slowlog'];
+/** A client of a proxy must reach a server in any state, for example with SCRIPT KILL. */
+const LINK_FLAGS: readonly CommandFlag[] = [...FLAGS, 'loading', 'stale', 'allow_busy'];
+
+export function sessionCommand(sessions: Sessions): CommandSpec {
+  const subcommands: CommandSpec[] = [
+    subcommand(
+      'open',
+      'Numbers the following commands and keeps their replies.',
+      2,
+      ['may_replicate'],
+      (client) => open(sessions, client),
+    ),
+    // With `may_replicate` the answer waits for the replicas of a durable group, and for the end of a hand-over.
+    subcommand('resume', 'Stops a session and tells its outcome.', 4, ['may_replicate'], (client, request) =>
+      resume(sessions, client, request),
+    ),
+    subcommand('forget', 'Drops a session whose outcome the proxy knows.', 3, [], (client, request) =>
+      forget(sessions, client, request),
+    ),
+    subcommand(
+      'version',
+      'Chooses the version of the sessions of this connection.',
+      3,
+      [],
+      (client, request) => chooseVersion(sessions, client, request),
+    ),
+    {
+      ...declare('links', 'Tells the state of connections by their ids.', -3, [...FLAGS, 'loading', 'stale']),
+      handler: links,
+    },
+    {
+      ...declare('shares', 'Tells whether this connection could become a shared link.', 3, LINK_FLAGS),
+      handler: (client, request) => void answerShare(client, request),
+    },
+    {
+      ...declare('share', 'Makes this connection a link for many clients.', -4, LINK_FLAGS),
+      handler: share,
+    },
+    {
+      ...declare('join', 'Makes this connection a further one of a shared link.', 4, LINK_FLAGS),
+      handler: join,
+    },
+    {
+      ...declare('unshare', 'Ends a shared link that its proxy has given up.', 3, LINK_FLAGS),
+      handler: unshare,
+    },
+    {
+      ...declare('watch', 'Asks for notices about the commands that may stall this server.', -4, [
+        ...FLAGS,
+        'loading',
+        'stale',
+        'allow_busy',
+      ]),
+      handler: watch,
+    },
+    {
+      ...declare('fence', 'Refuses the commands that follow a redirection.', 4, LINK_FLAGS),
+      handler: fence,
+    },
+    {
+      ...declare('listen', "Asks for the places of this connection's messages.", -2, LINK_FLAGS),
+      handler: listen,
+    },
+    subcommand('checkpoint', 'Puts a notice behind the messages of another connection.', 5, [], checkpoint),
+    subcommand('replay', 'Sends the messages after a place again.', 4, ['may_replicate'], (client, request) =>
+      replay(sessions, client, request),
+    ),
+    {
+      ...declare(
+        'shards',
+        "Tells whether this node guards the scripts of a proxy's clients, and scans by slot.",
+        3,
+        LINK_FLAGS,
+      ),
+      handler: ({ reply }, request) =>
+        request.safeInteger(2) === 1
+          ? reply.ok()
+          : reply.error('ERR unknown version of the rules for shards'),
+    },
+    subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
+    subcommand('end', 'Drops the session of this connection.', 2, [], refuseNotice),
+  ];
+  return {
+    ...declare('session', 'Lets a proxy learn the outcome of its commands after a failover.', -2, []),
+    subcommands: subcommands.map((spec) => asProxyCommand(sessions, spec)),
+  };
+}
+
+/** Keeps the command out of the count of applications' commands. */
+function asProxyCommand(sessions: Sessions, spec: CommandSpec): CommandSpec {
+  return {
+    ...spec,
+    handler: (client, request) => {
+      spec.handler!(client, request);
+      sessions.server.clients.applications.onProxyCommand(client);
+    },
+  };
+}
+
+function declare(name: string, summary: string, arity: number, flags: readonly CommandFlag[]): CommandSpec {
+  return { name, summary, since: '7.2.0', group: 'connection', arity, flags };
+}
+
+function subcommand(
+  name: string,
+  summary: string,
+  arity: number,
+  flags: readonly CommandFlag[],
+  handler: CommandHandler,
+): CommandSpec {
+  return {
+    ...declare(name, summary, arity, [...FLAGS, ...flags]),
+    handler: (client, request) => {
+      const { server, reply } = client;
+      if (!client.authenticated && !server.acl.defaultUser.isOpen) reply.error(NOAUTH);
+      else if (server.role === 'replica')
+        reply.error("READONLY You can't write against a read only replica.");
+      else handler(client, request);
+    },
+  };
+}
+
+function open(sessions: Sessions, client: Client): void {
+  if (client.session !== null || (client.kind !== 'normal' && client.kind !== 'pubsub')) {
+    client.reply.error('ERR This connection cannot open another session');
+    return;
+  }
+  const token = sessions.open(client);
+  const { reply } = client;
+  if (token === null) return reply.error("OOM No room for a session within 'session-max-memory'.");
+  reply.arrayHeader(2);
+  reply.bulk(formatToken(token));
+  // The proxy needs the id for CLIENT UNBLOCK, and a later command that asks for it would get a number.
+  reply.integer(client.id);
+}
+
+function chooseVersion(sessions: Sessions, client: Client, request: Request): void {
+  const version = request.safeInteger(2);
+  if (version !== 2 && version !== 3) return client.reply.error('ERR unknown version of sessions');
+  sessions.useVersion(client, version);
+  client.reply.ok();
+}
+
+function links({ server, reply, needsAuthentication }: Client, request: Request): void {
+  if (needsAuthentication) return reply.error(NOAUTH);
+  reply.arrayHeader(request.count - 2);
+  for (let index = 2; index < request.count; index++)
+    reply.bulk(linkStateOf(server.clients, request.safeInteger(index)));
+}
+
+/** Returns true if the answer is OK. */
+function answerShare(client: Client, request: Request): boolean {
+  const { reply } = client;
+  const refusal = client.needsAuthentication ? NOAUTH : client.server.sharedLinks.refusalFor(client);
+  const error = refusal ?? (request.safeInteger(2) === 1 ? null : 'ERR unknown version of frames');
+  if (error === null) reply.ok();
+  else reply.error(error);
+  return error === null;
+}
+
+function share(client: Client, request: Request): void {
+  const name = request.text(3);
+  if (!MARK.test(name) || request.count > 5) client.reply.error('ERR syntax error');
+  else if (request.count === 5 && request.text(4) !== client.server.runId) client.reply.error(WRONG_NODE);
+  else if (answerShare(client, request)) client.server.sharedLinks.share(client, name);
+}
+
+function join(client: Client, request: Request): void {
+  const { reply, server } = client;
+  const index = request.safeInteger(3);
+  const refusal = client.needsAuthentication ? NOAUTH : server.sharedLinks.refusalFor(client);
+  if (refusal !== null) reply.error(refusal);
+  else if (!(index > 0 && index < SUBFLOW_COUNT)) reply.error('ERR syntax error');
+  else if (server.sharedLinks.join(client, request.text(2), index)) reply.ok();
+  else reply.error('ERR No such link');
+}
+
+/** It needs no right, because only the proxy knows the name. */
+function unshare({ server, reply, needsAuthentication }: Client, request: Request): void {
+  if (needsAuthentication) return reply.error(NOAUTH);
+  reply.ok();
+  server.sharedLinks.unshare(request.text(2));
+}
+
+/** It needs no login, because it comes before the client's own and changes only this connection. */
+function watch(client: Client, request: Request): void {
+  const address = request.text(2);
+  const suspects = request.safeInteger(3);
+  const expectsMaster = request.count === 5 && request.isWord(4, 'master');
+  if (!ADDRESS.test(address) || !(suspects >= 0) || (request.count > 4 && !expectsMaster))
+    return client.reply.error('ERR syntax error');
+  client.expectsMaster = expectsMaster;
+  client.proxiedAddress = address;
+  client.suspectCommands = Math.min(suspects, MOST_SUSPECTS);
+  client.label = null;
+  client.reply.ok();
+}
+
+/** Like WATCH it needs no login. */
+function fence(client: Client, request: Request): void {
+  const mark = request.text(2);
+  if (!MARK.test(mark)) return client.reply.error('ERR syntax error');
+  if (request.text(3) !== client.server.slotRules?.nodeId) return client.reply.error(WRONG_NODE);
+  client.fence = { mark, isClosed: false };
+  client.reply.ok();
+}
+
+/** Like WATCH it needs no login. */
+function listen(client: Client, request: Request): void {
+  const isPaused = request.count === 3 && request.isWord(2, 'paused');
+  if (request.count > 2 && !isPaused) return client.reply.error('ERR syntax error');
+  client.listener = { isPaused, place: '', rank: '' };
+  client.reply.ok();
+}
+
+/** It needs no right, because only the proxy knows the mark of its connections. */
+function checkpoint(client: Client, request: Request): void {
+  const { server, reply } = client;
+  const subscriber = server.clients.find(request.safeInteger(2));
+  const number = request.safeInteger(4);
+  if (!(number >= 0)) return reply.error('ERR value is not an integer or out of range');
+  if (subscriber === client || subscriber?.fence?.mark !== request.text(3))
+    return reply.error('ERR No such client');
+  tellCheckpoint(subscriber, number);
+  reply.ok();
+}
+
+function replay({ messages }: Sessions, client: Client, request: Request): void {
+  const passed = request.safeInteger(3);
+  if (!(passed >= 0)) return client.reply.error('ERR value is not an integer or out of range');
+  const problem = messages.replay(client, request.text(2), passed);
+  if (problem === null) client.reply.ok();
+  else client.reply.error(`NOMESSAGES ${problem}`);
+}
+
+function resume(sessions: Sessions, client: Client, request: Request): void {
+  const { reply } = client;
+  const token = parseToken(request.text(2));
+  const received = request.safeInteger(3);
+  if (token === null) return reply.error(INVALID_TOKEN);
+  if (!(received >= 0)) return reply.error('ERR value is not an integer or out of range');
+  if (client.session !== null) return reply.error('ERR A connection with a session cannot resume one');
+  const outcome = sessions.resume(client, token, received);
+  if (outcome === null)
+    return reply.error('NOSESSION No such session. Its commands may or may not have run.');
+  reply.arrayHeader(3);
+  reply.integer(outcome.last);
+  reply.integer(outcome.writes);
+  reply.arrayHeader(outcome.replies.length);
+  for (const bytes of outcome.replies) reply.bulkBuffer(bytes);
+}
+
+function forget(sessions: Sessions, client: Client, request: Request): void {
+  const token = parseToken(request.text(2));
+  if (token === null) return client.reply.error(INVALID_TOKEN);
+  sessions.forget(client, token);
+  client.reply.ok();
+}
+
+/** A valid CONFIRM or END on a connection with a session does not get here (recorder.ts). */
+function refuseNotice({ reply, session }: Client): void {
+  reply.error(
+    session === null ? 'ERR This connection has no session' : 'ERR value is not an integer or out of range',
+  );
+}

@@ -1,0 +1,149 @@
+/**
+ * The sessions of a dataset, and the limits of their memory.
+ *
+ * It is always safe to forget a session or a reply, because the proxy then reports an unknown outcome. It is never safe to keep
+ * a session whose last number is behind the dataset.
+ */
+import type { ConfigValues } from '../../base/config/directives/index.js';
+import { NO_BYTES, viewOf } from '../../base/resp/byte-ranges.js';
+import type { Progress, SessionState } from './records.js';
+import { ENTRY_HEADER_BYTES, type MemoryAccount } from './reply-log.js';
+import { Session } from './session.js';
+import { handleOf } from './token.js';
+
+/** The memory of a session without its replies. */
+const SESSION_BYTES = 400;
+/** A power of two. */
+const RECENT_SESSIONS = 4096;
+
+type Limits = Pick<ConfigValues, 'session-max-reply-bytes' | 'session-max-memory'>;
+
+export class SessionTable implements MemoryAccount {
+  usedBytes = 0;
+  spare = NO_BYTES;
+  /** Replies that were not kept because of a limit. */
+  droppedReplies = 0;
+  private readonly byId = new Map<string, Session>();
+  /** Of two sessions with one handle this has the later one. The earlier one has ended, or belongs to a former master. */
+  private readonly byHandle = new Map<number, Session>();
+  /** Finds the session of a state without a string. Sessions that share a place replace each other. */
+  private recent: (Session | null)[] | null = null;
+  /** The sessions without a connection, the oldest first. */
+  private readonly detached = new Set<Session>();
+
+  constructor(private readonly limits: Limits) {}
+
+  get size(): number {
+    return this.byId.size;
+  }
+
+  get detachedCount(): number {
+    return this.detached.size;
+  }
+
+  get oldestDetached(): Session | undefined {
+    return this.detached.values().next().value;
+  }
+
+  get isFull(): boolean {
+    return this.usedBytes + SESSION_BYTES > this.limits['session-max-memory'];
+  }
+
+  find(id: string): Session | undefined {
+    return this.byId.get(id);
+  }
+
+  findByHandle(handle: number): Session | undefined {
+    return this.byHandle.get(handle);
+  }
+
+  all(): IterableIterator<Session> {
+    return this.byId.values();
+  }
+
+  add(id: string, userName: string): Session {
+    const session = new Session(id, userName, this);
+    this.byId.set(id, session);
+    this.byHandle.set(session.handle, session);
+    this.usedBytes += SESSION_BYTES;
+    return session;
+  }
+
+  detach(session: Session, nowMs: number): void {
+    session.client = null;
+    session.detachedAtMs = nowMs;
+    if (this.byId.has(session.id)) this.detached.add(session);
+  }
+
+  remove(session: Session): void {
+    if (!this.byId.delete(session.id)) return;
+    this.detached.delete(session);
+    if (this.byHandle.get(session.handle) === session) this.byHandle.delete(session.handle);
+    if (this.recent?.[session.recentPlace] === session) this.recent[session.recentPlace] = null;
+    session.replies.free();
+    this.usedBytes -= SESSION_BYTES;
+  }
+
+  /** Frees the spare buffer, and the memory that sessions have kept for later replies when more than half of the limit is used. */
+  trim(): void {
+    this.spare = NO_BYTES;
+    if (2 * this.usedBytes <= this.limits['session-max-memory']) return;
+    for (const { replies } of this.byId.values()) replies.trim();
+  }
+
+  /** Whether a session may keep this many further bytes of replies. */
+  mayKeep({ replies }: Session, bytes: number): boolean {
+    const { limits } = this;
+    if (replies.sizeBytes + bytes > limits['session-max-reply-bytes']) return false;
+    return (
+      replies.hasRoomFor(bytes + ENTRY_HEADER_BYTES) || this.usedBytes + bytes <= limits['session-max-memory']
+    );
+  }
+
+  /** Takes a state from the master's stream or from a file. */
+  apply(state: SessionState, nowMs: number): void {
+    const session = this.sessionOf(state, nowMs);
+    if (session !== null) this.advance(session, state);
+  }
+
+  advance(session: Session, state: Progress): void {
+    const { replies } = session;
+    // DEBUG LOADAOF repeats the records of sessions that this server knows better.
+    if (session.client !== null || state.last < replies.last) return;
+    session.writes = state.writes;
+    replies.dropBefore(state.firstUnconfirmed);
+    if (this.mayKeep(session, state.end - state.entriesStart)) {
+      replies.appendEntries(state.first, state.last, state.bytes, state.entriesStart, state.end);
+    } else {
+      this.droppedReplies += state.last + 1 - state.first;
+      replies.restartAt(state.last + 1);
+    }
+  }
+
+  /** Adds the session if it is new. Null if there is no room for it. */
+  private sessionOf({ bytes, idStart, idEnd, userEnd }: SessionState, nowMs: number): Session | null {
+    const recent = (this.recent ??= new Array<Session | null>(RECENT_SESSIONS).fill(null));
+    // An id is random from its first digit on.
+    const place = (Math.imul(viewOf(bytes).getInt32(idStart), 0x9e3779b1) >>> 16) & (RECENT_SESSIONS - 1);
+    const known = recent[place];
+    if (known !== null && hasId(known, bytes, idStart, idEnd)) return known;
+    const id = bytes.latin1Slice(idStart, idEnd);
+    let session = this.byId.get(id);
+    if (session === undefined) {
+      // The shared marks of this session must not go to an earlier one.
+      this.byHandle.delete(handleOf(id));
+      if (this.isFull) return null;
+      session = this.add(id, bytes.latin1Slice(idEnd + 1, userEnd));
+      this.detach(session, nowMs);
+    }
+    if (recent[session.recentPlace] === session) recent[session.recentPlace] = null;
+    session.recentPlace = place;
+    return (recent[place] = session);
+  }
+}
+
+function hasId({ id }: Session, bytes: Buffer, start: number, end: number): boolean {
+  if (id.length !== end - start) return false;
+  for (let i = 0; i < id.length; i++) if (bytes[start + i] !== id.charCodeAt(i)) return false;
+  return true;
+}

@@ -1,0 +1,323 @@
+/**
+ * The sessions of a data server: composes the parts of this folder and registers them with the server.
+ *
+ * A session runs on one connection to one master. Every server that has its writes knows its state. When the connection has
+ * broken, the proxy asks the present master for that state, and continues in a new session.
+ */
+import { NO_BYTES } from '../../base/resp/byte-ranges.js';
+import type { Persistence } from '../../engine/persistence/persistence.js';
+import { SESSIONS_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
+import type { Replication } from '../../replication/replication.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { NO_DATABASE } from '../../engine/server/dispatch/propagation.js';
+import { INFO_ORDER, type InfoSection } from '../../engine/server/info.js';
+import type { Server } from '../../engine/server/server.js';
+import { MessageKeeper } from './messages/message-keeper.js';
+import { OpenUnit } from './open-unit.js';
+import { Recorder, type RecorderOwner } from './recorder.js';
+import {
+  endedRecord,
+  joinRecords,
+  parseRecord,
+  propagateRecord,
+  readRecord,
+  recordCommand,
+  splitRecords,
+  StateEncoder,
+  withEntries,
+  type SessionRecord,
+} from './records.js';
+import { References } from './references.js';
+import { ReplyTagger } from './reply-tagger.js';
+import { sessionCommand } from './session-command.js';
+import { SessionTable } from './session-table.js';
+import type { Session } from './session.js';
+import { applySharedMark, isSharedMark, SharedMarkWriter } from './shared-mark.js';
+import { SpentSession } from './spent-session.js';
+import { handleOf, hasPartedBefore, ID_LENGTHS, type Token } from './token.js';
+
+/** The outcome of a session's commands. */
+export interface Outcome {
+  /** Commands with greater numbers have not run, and never will. */
+  readonly last: number;
+  readonly writes: number;
+  /** The replies after the received ones, as far as they were kept. In version 2 an empty one stands for a missing one. */
+  readonly replies: readonly Buffer[];
+}
+
+export class Sessions implements RecorderOwner {
+  readonly table: SessionTable;
+  readonly references: References;
+  readonly unit: OpenUnit;
+  readonly messages: MessageKeeper;
+  /** The protocol version that a connection has chosen for its next session. */
+  private readonly versions = new WeakMap<Client, 2 | 3>();
+  /** The sessions of which the replicas hold many bytes of replies. */
+  private readonly largeRecorders = new Set<Recorder>();
+  private readonly recorders = new Map<Client, Recorder>();
+  /** Sessions that this master has dropped, and that its replicas still have: their ids by their handles. */
+  private readonly ended = new Map<number, string>();
+  /** A snapshot is being loaded, or its sessions have not been taken. */
+  private awaitsSnapshot = true;
+  private masterSinceMs = 0;
+  private readonly counts = { opened: 0, resumed: 0, unknown: 0, expired: 0, evicted: 0 };
+
+  constructor(
+    readonly server: Server,
+    private readonly replication: Replication,
+    { snapshots }: Persistence,
+  ) {
+    this.table = new SessionTable(server.config.values);
+    this.references = new References(server);
+    this.unit = new OpenUnit(
+      server.propagation,
+      replication.replicas,
+      new SharedMarkWriter(server.knobs.sessionSharedMarkBytes),
+    );
+    this.messages = new MessageKeeper(server, replication);
+    server.propagation.owner = this.unit;
+    server.commands.registerUnlisted(sessionCommand(this));
+    server.info.add(INFO_ORDER.sessions, this.infoSection());
+    server.cronTasks.push(() => this.tick());
+    server.clientCloseListeners.push((client) => this.detach(client));
+    replication.onSessionRecord = (request, isLive) => {
+      this.takeLoaded();
+      this.read(request.buffer, request.startOf(2), request.endOf(2));
+      // The log of a replica needs the record, too.
+      if (isLive) server.propagation.addRequest(NO_DATABASE, request);
+    };
+    replication.datasetListeners.push((event) => (event === 'given-up' ? this.discard() : this.takeLoaded()));
+    snapshots.ownFields.set(SESSIONS_FIELD, () => joinRecords(this.records()));
+    snapshots.baseCommands = () => this.records().map(recordCommand);
+  }
+
+  /** Version 3 only adds reply tags, so its sessions are stored as those of version 2. */
+  useVersion(client: Client, version: 2 | 3): void {
+    this.versions.set(client, version);
+  }
+
+  onEnded(session: Session): void {
+    this.end(session);
+  }
+
+  onLargeMark(recorder: Recorder): void {
+    this.largeRecorders.add(recorder);
+  }
+
+  /** Returns null if the limit of memory leaves no room. */
+  open(client: Client): Token | null {
+    const { server, table } = this;
+    const { identity, offset } = this.replication.history;
+    this.takeLoaded();
+    this.evict();
+    if (table.isFull) return null;
+    const version = this.versions.get(client);
+    const idLength = ID_LENGTHS[version === undefined ? 1 : 2];
+    const session = table.add(this.newId(idLength), client.user.name);
+    const recorder = new Recorder(client, session, this, version === 3 ? new ReplyTagger(client) : null);
+    session.client = client;
+    client.session = recorder;
+    this.recorders.set(client, recorder);
+    this.counts.opened++;
+    propagateRecord(server.propagation, new StateEncoder(session).whole());
+    return { id: session.id, replid: identity.replid, offset };
+  }
+
+  /** Returns null if the outcome is not known. */
+  resume(client: Client, token: Token, received: number): Outcome | null {
+    const session = this.findOwn(client, token);
+    if (session === undefined && !hasPartedBefore(this.replication.history.identity, token)) {
+      this.counts.unknown++;
+      return null;
+    }
+    this.counts.resumed++;
+    if (session === undefined) return { last: 0, writes: 0, replies: [] };
+    // Commands that are still on their way on the old connection must never run.
+    session.client?.close();
+    const { replies, writes } = session;
+    const kept = replies.repliesFrom(received + 1);
+    // A proxy of version 1 would send a read with a missing reply again, although a later write has its reply.
+    if (session.version === 1 && kept.includes(null)) kept.length = kept.indexOf(null);
+    return { last: replies.last, writes, replies: kept.map((reply) => reply ?? NO_BYTES) };
+  }
+
+  forget(client: Client, token: Token): void {
+    const session = this.findOwn(client, token);
+    if (session?.client === null) this.end(session);
+  }
+
+  /** The connections of a former master are closed, because its stream can carry no marks. Their proxies resume elsewhere. */
+  roleChanged(): void {
+    this.masterSinceMs = this.server.steadyNowMs;
+    this.messages.roleChanged();
+    for (const client of [...this.recorders.keys()]) {
+      if (client.isReplying) client.closeAfterReply = true;
+      else if (client.fence !== null && client.heldBytes === 0) this.spend(client);
+      else client.close();
+    }
+  }
+
+  private spend(client: Client): void {
+    this.detach(client);
+    client.session = new SpentSession(client);
+  }
+
+  /** The replicas still have the sessions that have just ended. */
+  private newId(length: number): string {
+    const id = this.server.platform.random.hex(length);
+    const handle = handleOf(id);
+    const isTaken = this.table.findByHandle(handle) !== undefined || this.ended.has(handle);
+    return isTaken ? this.newId(length) : id;
+  }
+
+  private findOwn({ user }: Client, { id }: Token): Session | undefined {
+    this.takeLoaded();
+    const session = this.table.find(id);
+    return session?.userName === user.name ? session : undefined;
+  }
+
+  /** The client keeps its recorder, because it may have been closed in the middle of a command. */
+  private detach(client: Client): void {
+    const recorder = this.recorders.get(client);
+    if (recorder === undefined) return;
+    this.recorders.delete(client);
+    this.table.detach(recorder.session, this.server.steadyNowMs);
+  }
+
+  private end(session: Session): void {
+    const { client } = session;
+    if (client !== null) {
+      this.recorders.delete(client);
+      client.session = null;
+      session.client = null;
+    }
+    this.table.remove(session);
+    if (this.server.role === 'master') this.ended.set(session.handle, session.id);
+  }
+
+  private tick(): void {
+    const { server } = this;
+    if (server.persistenceStatus.loading !== null) return;
+    this.takeLoaded();
+    this.table.trim();
+    this.evict();
+    if (server.role === 'master') this.expire();
+    // During a pause a replica may be taking over, and must reach the end of the stream.
+    if (server.role !== 'master' || server.pause.isActive) return;
+    const records = this.unit.takeNeedForWholeStates() ? this.records() : this.confirmedStates();
+    if (this.ended.size > 0) records.push(endedRecord([...this.ended.values()]));
+    this.ended.clear();
+    if (records.length === 0) return;
+    for (const record of records) propagateRecord(server.propagation, record);
+    server.dispatcher.endUnit(true);
+  }
+
+  /** The states that let replicas drop large replies which a proxy has confirmed. */
+  private confirmedStates(): string[] {
+    const states: string[] = [];
+    for (const recorder of this.largeRecorders) {
+      const { session } = recorder;
+      if (session.client !== null && session.replies.sizeBytes > 0) continue;
+      this.largeRecorders.delete(recorder);
+      if (session.client !== null) states.push(new StateEncoder(session).whole());
+    }
+    return states;
+  }
+
+  private expire(): void {
+    const { server, table } = this;
+    const limitMs = server.steadyNowMs - server.config.values['session-timeout'] * 1000;
+    if (this.masterSinceMs > limitMs) return;
+    for (let oldest; (oldest = table.oldestDetached) !== undefined && oldest.detachedAtMs <= limitMs;) {
+      this.end(oldest);
+      this.counts.expired++;
+    }
+  }
+
+  private evict(): void {
+    const { table } = this;
+    for (let oldest; table.isFull && (oldest = table.oldestDetached) !== undefined;) {
+      this.end(oldest);
+      this.counts.evicted++;
+    }
+  }
+
+  private records(): string[] {
+    this.takeLoaded();
+    return Array.from(this.table.all(), (session) => {
+      const recorder = session.client === null ? undefined : this.recorders.get(session.client);
+      return recorder?.stateForSnapshot() ?? new StateEncoder(session).whole();
+    });
+  }
+
+  private read(bytes: Buffer, start: number, end: number): void {
+    if (!isSharedMark(bytes, start, end)) this.apply(this.expanded(readRecord(bytes, start, end)));
+    else if (!applySharedMark(this.table, bytes, start, end)) this.apply(null);
+  }
+
+  /** Replaces the references of a record. The dataset must be that of the moment when the record was made. */
+  private expanded(record: SessionRecord | null): SessionRecord | null {
+    if (record?.kind !== 'state' || !record.hasPlaceholders) return record;
+    return parseRecord(withEntries(record, (entries) => this.references.expand(entries)));
+  }
+
+  private apply(record: SessionRecord | null): void {
+    const { table } = this;
+    if (record === null) {
+      // The record may be the mark of a write, so no session is known to be complete.
+      if (table.detachedCount > 0)
+        this.server.log.warning('Dropping the sessions of proxies: a record is not readable.');
+      this.dropDetached();
+    } else if (record.kind === 'state') {
+      table.apply(record, this.server.steadyNowMs);
+    } else {
+      for (const session of record.ids.map((id) => table.find(id)))
+        if (session?.client === null) table.remove(session);
+    }
+  }
+
+  /** Takes the sessions of the snapshot that was loaded last. */
+  private takeLoaded(): void {
+    const { loadedFields } = this.server.keyspace;
+    if (!this.awaitsSnapshot) return;
+    this.awaitsSnapshot = false;
+    for (const record of splitRecords(loadedFields.get(SESSIONS_FIELD) ?? ''))
+      this.apply(parseRecord(record));
+    loadedFields.delete(SESSIONS_FIELD);
+  }
+
+  /** The dataset is about to be replaced. */
+  private discard(): void {
+    // A client of the former master may still be reading its last reply.
+    for (const client of [...this.recorders.keys()]) client.close();
+    this.dropDetached();
+    this.ended.clear();
+    this.server.keyspace.loadedFields.delete(SESSIONS_FIELD);
+    this.awaitsSnapshot = true;
+  }
+
+  private dropDetached(): void {
+    const { table } = this;
+    for (let oldest; (oldest = table.oldestDetached) !== undefined;) table.remove(oldest);
+  }
+
+  private infoSection(): InfoSection {
+    const { table, counts } = this;
+    return {
+      name: 'sessions',
+      title: 'Sessions',
+      isDefault: false,
+      inAll: false,
+      write: (info) => {
+        info.field('sessions', table.size);
+        info.field('sessions_connected', table.size - table.detachedCount);
+        info.field('sessions_memory', table.usedBytes);
+        for (const [name, count] of Object.entries(counts)) info.field(`sessions_${name}`, count);
+        info.field('sessions_dropped_replies', table.droppedReplies);
+        info.field('message_backlog_memory', this.messages.memoryBytes);
+        info.field('shared_links', this.server.sharedLinks.count);
+        info.field('shared_link_clients', this.server.sharedLinks.clientCount);
+      },
+    };
+  }
+}

@@ -1,0 +1,36 @@
+/**
+ * Takes the place of a session when its node of a cluster has become a replica. A master that has given away its last slot has no
+ * successor that could tell what has run. So the connection stays, and each further command is refused in a way that proves that it
+ * has not run. The proxy then closes the connection.
+ */
+import type { Request } from '../../base/resp/request.js';
+import type { ClientSession } from '../../engine/server/clients/client-session.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Command } from '../../engine/server/dispatch/command.js';
+
+const TEXT = "READONLY You can't write against a read only replica.";
+/** A bulk error, which no script can make. */
+const REFUSAL = `!${TEXT.length}\r\n${TEXT}\r\n`;
+
+export class SpentSession implements ClientSession {
+  constructor(private readonly client: Client) {}
+
+  beginCommand(request: Request, named: Command | undefined): boolean {
+    const { client } = this;
+    const hasNoReply =
+      named?.name === 'session' &&
+      request.count > 1 &&
+      (request.isWord(1, 'confirm') || request.isWord(1, 'end'));
+    if (hasNoReply) return false;
+    client.scheduleFlush();
+    client.reply.raw(REFUSAL);
+    client.plainReplyBytes += REFUSAL.length;
+    return false;
+  }
+
+  endCommand(): void {}
+
+  endInput(): void {}
+
+  beforeFlush(): void {}
+}

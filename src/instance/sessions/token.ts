@@ -1,0 +1,41 @@
+/** The name by which a proxy knows a session: its id, and the end of the replication stream just before it was opened. */
+import type { Identity } from '../../replication/identity.js';
+
+export interface Token {
+  readonly id: string;
+  readonly replid: string;
+  readonly offset: number;
+}
+
+/**
+ * A session of version 2 has marked refusals, references and repeatable entries, which a proxy of version 1 cannot read. The length
+ * of the id tells the version, so that it passes through servers that know only version 1.
+ */
+export type Version = 1 | 2;
+
+/** Hexadecimal digits of an id. */
+export const ID_LENGTHS: Readonly<Record<Version, number>> = { 1: 32, 2: 34 };
+
+const TOKEN = /^([0-9a-f]+):([0-9a-zA-Z]{40}):(\d{1,15})$/;
+
+/** The first 30 bits of an id. A master gives no two of its sessions the same handle. */
+export function handleOf(id: string): number {
+  return Number.parseInt(id.slice(0, 8), 16) >>> 2;
+}
+
+export function formatToken({ id, replid, offset }: Token): string {
+  return `${id}:${replid}:${offset}`;
+}
+
+export function parseToken(text: string): Token | null {
+  const match = TOKEN.exec(text);
+  return match === null ? null : { id: match[1], replid: match[2], offset: Number(match[3]) };
+}
+
+/**
+ * Whether a master's history left the session's history before the session was opened. None of its commands is in that master's
+ * dataset then. In all other cases an unknown session may have been forgotten.
+ */
+export function hasPartedBefore({ previous }: Identity, { replid, offset }: Token): boolean {
+  return previous !== null && previous.replid === replid && previous.end <= offset + 1;
+}

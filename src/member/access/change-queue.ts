@@ -1,0 +1,41 @@
+/**
+ * The leader's member lets one server at a time make changes. Otherwise two changes of one user at two servers would begin with the
+ * same rules, and one would undo the other. The proxy of a group sends all changes to the leader, whose member then asks no other one.
+ */
+import type { Clock } from '../../base/platform/platform.js';
+import type { Outlook } from '../decisions/outlook.js';
+import type { MemberName } from '../model/member-list.js';
+import { NEWS_MS } from '../times.js';
+import { leaderOf, quorumsOf } from './quorums.js';
+
+/**
+ * The member that orders the changes. In a cluster that is the leader of the first shard whose leader answers.
+ * @param olderMembers those of 0.3.0. They ask the first name that answers, so all do while one of them runs.
+ */
+export function orderingMember(
+  outlook: Outlook,
+  olderMembers: ReadonlySet<MemberName>,
+): MemberName | undefined {
+  if (outlook.others.some(({ name }) => olderMembers.has(name)))
+    return outlook.list.names.toSorted().find((name) => outlook.reportOf(name) !== undefined);
+  // While the list of a group changes, its leader may be missing in it.
+  const quorums = outlook.list.isCluster ? quorumsOf(outlook) : [outlook.all.map(({ name }) => name)];
+  return quorums.map((names) => leaderOf(outlook, names)).find((name) => name !== undefined);
+}
+
+/** The members that want to make a change. Each member keeps this queue, so a new leader has it already. */
+export class ChangeQueue {
+  private readonly askedAtMs = new Map<MemberName, number>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /** Notes whether a member still wants its place, and returns whether it is the first. A silent member loses its place. */
+  ask(name: MemberName, wantsTurn: boolean): boolean {
+    const { askedAtMs } = this;
+    const nowMs = this.clock.monotonicMs();
+    if (wantsTurn) askedAtMs.set(name, nowMs);
+    else askedAtMs.delete(name);
+    for (const [other, atMs] of askedAtMs) if (nowMs - atMs > NEWS_MS) askedAtMs.delete(other);
+    return askedAtMs.keys().next().value === name;
+  }
+}

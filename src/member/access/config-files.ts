@@ -1,0 +1,173 @@
+/**
+ * The rule between commands and the files of `--config`: the later change wins, and an edit of a line counts when a member restarts with it.
+ * A line that the last command has overridden is no edit while another member still has it, because its rollout began before the command.
+ *
+ * The ledger has the fingerprints of each member's file, so the rule also holds while members are away, and on a new disk.
+ */
+import {
+  isSameWords,
+  partsOf,
+  subjectOf,
+  type Assignment,
+  type Change,
+  type NewChange,
+  type Subject,
+} from '../../instance/administration/changes.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { Hashing } from '../../base/platform/platform.js';
+import type { Outlook } from '../decisions/outlook.js';
+import { dataMembers, type MemberName } from '../model/member-list.js';
+import type { AccessReport } from '../model/report.js';
+import type { MemberSettings } from '../model/settings.js';
+import type { Ledger } from './ledger.js';
+
+type Fingerprints = NonNullable<AccessReport['files']>;
+type Members = Pick<Outlook, 'list' | 'others'>;
+
+const FINGERPRINT_LENGTH = 12;
+/** The record of a file is a change without words, which no server applies. With this first line it is no tombstone. */
+const HEADING = 'lines';
+
+const recordedFiles = new WeakMap<Change, Fingerprints>();
+const indexes = new WeakMap<Fingerprints, ReadonlyMap<Subject, string>>();
+
+export class ConfigFiles {
+  /** Null if no server has read this member's file. */
+  own: Fingerprints | null;
+  /** The files in which lost lines were last looked for. */
+  private searched: readonly (Fingerprints | null)[] = [];
+
+  constructor(
+    private readonly hash: Hashing,
+    private readonly self: MemberName,
+    private readonly ledger: Ledger,
+    private readonly log: Logger,
+  ) {
+    this.own = ledger.files && this.fingerprintsOf(ledger.files);
+  }
+
+  /** Returns a function that gives the fingerprints of the lines about a subject in all files. */
+  linesIn(members: Members | null): (subject: Subject) => string[] {
+    const files = [this.own, ...(members === null ? [] : this.otherFiles(members))];
+    return (subject) => [...new Set(files.flatMap((file) => lineIn(file, subject) ?? []))];
+  }
+
+  /** Records the results of commands, with the lines that they override. */
+  takeCommands(members: Members | null, assignments: readonly Assignment[]): void {
+    const linesAbout = this.linesIn(members);
+    this.ledger.record(
+      assignments.map(([subject, words]) => ({ subject, words, overrides: linesAbout(subject) })),
+    );
+  }
+
+  /**
+   * Records the file with which the server has started, and its edits. The ledger must have all acknowledged changes.
+   * @param harmful the subjects whose lines would stop the group
+   */
+  takeFile(members: Members, lines: readonly Assignment[], harmful: readonly Subject[]): void {
+    const { ledger, log, self } = this;
+    const file = this.fingerprintsOf(lines);
+    if ([this.own, recordedFile(ledger, self)].every((known) => isSameWords(known?.flat(), file.flat())))
+      return;
+    const edits = this.editsIn(members, lines, file).filter(({ subject }) => {
+      const isHarmful = harmful.includes(subject);
+      if (isHarmful)
+        log.warning(`The group keeps its ${subject}, because the value in --config would harm it.`);
+      else log.notice(`This member's configuration has changed the ${subject} for the group.`);
+      return !isHarmful;
+    });
+    const overrides = [HEADING, ...file.map(([subject, fingerprint]) => `${fingerprint} ${subject}`)];
+    this.own = file;
+    ledger.recordFile(lines, [...edits, { subject: subjectOf('file', self), words: [], overrides }]);
+  }
+
+  /** Deletes the changed users whose line is in no file any more. A member with a new folder does not take a missing line for an edit. */
+  deleteUsersOfLostLines(members: Members): void {
+    const files = [this.own, ...this.otherFiles(members)];
+    const isSearched =
+      files.length === this.searched.length && files.every((file, at) => file === this.searched[at]);
+    if (isSearched || files.includes(null)) return;
+    this.searched = files;
+    const linesAbout = this.linesIn(members);
+    const lost = this.ledger.changes
+      .all()
+      .list.filter(
+        ({ subject, words, overrides }) =>
+          overrides.length > 0 &&
+          (words?.length ?? 0) > 0 &&
+          partsOf(subject).kind === 'user' &&
+          linesAbout(subject).length === 0,
+      );
+    for (const { subject } of lost)
+      this.log.notice(`No file of --config has the ${subject} any more, so it is deleted.`);
+    this.ledger.record(lost.map(({ subject }) => ({ subject, words: [], overrides: [] })));
+  }
+
+  /** The changes with which edits replace the group's values. Other edits need none, because the server has read the file. */
+  private editsIn(members: Members, lines: readonly Assignment[], file: Fingerprints): NewChange[] {
+    const before = this.own ?? recordedFile(this.ledger, this.self);
+    if (before === null) return [];
+    const others = this.otherFiles(members);
+    const values = new Map(lines);
+    const subjects = new Set([...file, ...(this.own ?? [])].map(([subject]) => subject));
+    return [...subjects].flatMap((subject) => {
+      const { words = null, overrides = [] } = this.ledger.changes.get(subject) ?? {};
+      const line = lineIn(file, subject);
+      if (words === null || line === lineIn(before, subject)) return [];
+      const mayBeElsewhere = others.some((other) => other === null || lineIn(other, subject) === line);
+      if (line !== undefined && overrides.includes(line) && mayBeElsewhere) return [];
+      // A user whose line is gone must not return with the file of another member.
+      const edited = values.get(subject) ?? (partsOf(subject).kind === 'user' ? [] : null);
+      return isSameWords(edited, words) ? [] : [{ subject, words: edited, overrides: [] }];
+    });
+  }
+
+  /** Those of the other members with data; null for one that is not known. */
+  private otherFiles({ list, others }: Members): (Fingerprints | null)[] {
+    const unlisted = others.filter(({ name, server }) => server !== null && !list.names.includes(name));
+    return [...dataMembers(list), ...unlisted.map(({ name }) => name)]
+      .filter((name) => name !== this.self)
+      .map(
+        (name) =>
+          others.find((other) => other.name === name)?.access?.files ?? recordedFile(this.ledger, name),
+      );
+  }
+
+  /** Fingerprints tell lines apart, and show no hash of a password. */
+  private fingerprintsOf(lines: readonly Assignment[]): Fingerprints {
+    return lines.map(([subject, words]) => [
+      subject,
+      this.hash.sha256Hex([subject, ...words].join(' ')).slice(0, FINGERPRINT_LENGTH),
+    ]);
+  }
+}
+
+/** A flag that sets a directive counts as a line of the file, so that its edit replaces an earlier CONFIG SET too. */
+export function flagLinesOf({ isMaxMemoryGiven, maxMemoryBytes }: MemberSettings): Assignment[] {
+  return isMaxMemoryGiven === true ? [[subjectOf('setting', 'maxmemory'), [String(maxMemoryBytes)]]] : [];
+}
+
+/** The value that a command or this member's file has given a directive. */
+export function chosenValue({ changes, files }: Ledger, directive: string): string | undefined {
+  const subject = subjectOf('setting', directive);
+  return (changes.get(subject)?.words ?? files?.find(([each]) => each === subject)?.[1])?.[0];
+}
+
+/** The last file of a member that the ledger knows. It is the same object while that file stays. */
+export function recordedFile({ changes }: Ledger, name: MemberName): Fingerprints | null {
+  const change = changes.get(subjectOf('file', name));
+  if (change?.overrides[0] !== HEADING) return null;
+  const file: Fingerprints =
+    recordedFiles.get(change) ??
+    change.overrides
+      .slice(1)
+      .map((line) => [line.slice(FINGERPRINT_LENGTH + 1), line.slice(0, FINGERPRINT_LENGTH)]);
+  recordedFiles.set(change, file);
+  return file;
+}
+
+function lineIn(file: Fingerprints | null, subject: Subject): string | undefined {
+  if (file === null) return undefined;
+  if (!indexes.has(file)) indexes.set(file, new Map(file));
+  return indexes.get(file)?.get(subject);
+}

@@ -1,0 +1,62 @@
+/** The logins of the users in `--config`. Only a server reads that file, so a witness gets them from the other members. */
+import { partsOf, type Assignment, type Words } from '../../instance/administration/changes.js';
+import { isPasswordRule } from '../../instance/administration/default-user.js';
+import type { Platform } from '../../base/platform/platform.js';
+import type { MemberName } from '../model/member-list.js';
+import type { MemberSettings } from '../model/settings.js';
+import type { FileLogins } from '../peers/protocol.js';
+import { digestOf, type Ledger } from './ledger.js';
+
+const NO_LOGINS: FileLogins = { digest: '', users: [] };
+
+export class FileUsers {
+  private ownLines: Ledger['files'] = null;
+  private ownLogins = NO_LOGINS;
+  private readonly received = new Map<MemberName, FileLogins>();
+
+  constructor(
+    private readonly platform: Pick<Platform, 'hash'>,
+    private readonly settings: Pick<MemberSettings, 'list' | 'self'>,
+    private readonly ledger: Ledger,
+  ) {}
+
+  /** The logins that this member accepts. It is the same array until they change. */
+  current(master: MemberName): readonly Assignment[] {
+    if (!this.isWitness) return this.own.users;
+    return (this.received.get(master) ?? [...this.received.values()].at(0) ?? NO_LOGINS).users;
+  }
+
+  /** The digest for a request to this member; undefined if its logins are not needed. */
+  digestAt(name: MemberName): string | undefined {
+    return this.isWitness ? (this.received.get(name) ?? NO_LOGINS).digest : undefined;
+  }
+
+  answer(knownDigest: string | undefined): FileLogins | undefined {
+    return knownDigest === undefined || knownDigest === this.own.digest ? undefined : this.own;
+  }
+
+  take(name: MemberName, logins: FileLogins): void {
+    this.received.set(name, logins);
+  }
+
+  private get isWitness(): boolean {
+    return this.settings.list.witnesses.includes(this.settings.self);
+  }
+
+  private get own(): FileLogins {
+    const { files } = this.ledger;
+    if (files !== null && files !== this.ownLines) {
+      const users = files
+        .filter(([subject]) => partsOf(subject).kind === 'user')
+        .map(([subject, rules]): Assignment => [subject, loginRules(rules)]);
+      this.ownLines = files;
+      this.ownLogins = { users, digest: digestOf(this.platform, users) };
+    }
+    return this.ownLogins;
+  }
+}
+
+/** A user's rules without its permissions. Empty if it is disabled or deleted. */
+export function loginRules(rules: Words): Words {
+  return rules.includes('on') ? ['on', ...rules.filter(isPasswordRule)] : [];
+}

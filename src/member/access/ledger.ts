@@ -1,0 +1,259 @@
+/**
+ * A member's copy of the group's changes and of the passwords that the group has had.
+ *
+ * Each update gives it a new position. Its readers (the other members, its server and its file) get the changes after the position
+ * that they have, so the cost of a change does not depend on the number of users.
+ */
+import { ChangeLog, type Replacement } from '../../instance/administration/change-log.js';
+import {
+  NO_CHANGES,
+  partsOf,
+  type Assignment,
+  type Change,
+  type Changes,
+  type NewChange,
+  type Position,
+  type Subject,
+} from '../../instance/administration/changes.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { Platform } from '../../base/platform/platform.js';
+import type { MemberName } from '../model/member-list.js';
+import type { MemberSettings } from '../model/settings.js';
+import type { PasswordRecord, SharedLedger } from '../model/shared-ledger.js';
+import { RETRY_MS } from '../times.js';
+import { LedgerFile } from './ledger-file.js';
+
+/** A reader whose position is in an older run gets all changes. */
+const MOST_RUNS = 32;
+/** A cursor is saved with the next change, or when it has passed so many changes, which a restart would fetch again. */
+const MOST_UNSAVED_STEPS = 16;
+
+/** The content of the file, apart from the changes themselves. */
+interface Saved {
+  readonly position: Position;
+  readonly passwords: readonly PasswordRecord[];
+  readonly files: readonly Assignment[] | null;
+  readonly cursors: ReadonlyMap<string, Position>;
+}
+
+export class Ledger {
+  /** Sorted by hash. */
+  passwords: readonly PasswordRecord[];
+  /** The users and directives of `--config` at the last start of the server; null before the first one. */
+  files: readonly Assignment[] | null;
+  /** This copy has once had all acknowledged changes. */
+  isInformed: boolean;
+  /** Equal at members that have the same changes and passwords. */
+  digest = '';
+  private readonly log: ChangeLog;
+  private readonly run: string;
+  /** The last position of each run that has changed this copy. */
+  private runs: readonly Position[];
+  /** This copy has merged the ledger of each of these members up to that position. */
+  private readonly cursors: Map<string, Position>;
+  private readonly settingNames = new Set<string>();
+  /** The exclusive or of the hashes of all changes. */
+  private checksum = 0n;
+  private readonly file: LedgerFile;
+  private saved: Saved;
+  private syncedDigest = '';
+  private writer: 'idle' | 'writing' | 'writing-again' = 'idle';
+  private onClosed: (() => void) | null = null;
+
+  /** @throws ServeError */
+  constructor(
+    private readonly platform: Platform,
+    private readonly settings: Pick<MemberSettings, 'directory' | 'list' | 'self'>,
+    logger: Logger,
+    private readonly onChange: () => void,
+  ) {
+    this.file = new LedgerFile(platform.disk, settings.directory, logger);
+    const stored = this.file.read(settings.list.names.length === 1);
+    const { lines = [], runs = [] } = stored ?? {};
+    this.log = stored?.changes ?? new ChangeLog(NO_CHANGES);
+    this.isInformed = stored?.isInformed ?? false;
+    this.passwords = lines.findLast(({ passwords }) => passwords !== undefined)?.passwords ?? [];
+    this.files = lines.findLast(({ files }) => files !== undefined)?.files ?? null;
+    this.cursors = new Map(lines.flatMap(({ cursors = [] }) => cursors));
+    this.run = platform.random.hex(16);
+    this.runs = runs.length > 0 ? runs : [{ run: this.run, sequence: 0 }];
+    this.account(this.log.all().list.map((after) => ({ subject: after.subject, after })));
+    this.saved = this.state;
+    // A process that was killed may not have synced its last line.
+    if (this.file.hasAppendedLines) this.save();
+    else this.syncedDigest = this.digest;
+  }
+
+  get changes(): Pick<ChangeLog, 'get' | 'all'> {
+    return this.log;
+  }
+
+  get position(): Position {
+    return this.runs[this.runs.length - 1];
+  }
+
+  get isSaved(): boolean {
+    return this.syncedDigest === this.digest;
+  }
+
+  /** The directives that have a value for the whole group. */
+  get changedSettings(): string[] {
+    return [...this.settingNames].sort();
+  }
+
+  /** The changes for a reader at this position. The reader may have seen more of a run than a crash or a restored disk has left. */
+  changesAfter(position: Position | undefined): Changes {
+    const end = this.runs.find(({ run }) => run === position?.run);
+    return end && position ? this.log.after(Math.min(position.sequence, end.sequence)) : this.log.all();
+  }
+
+  cursorAt(name: MemberName): Position | undefined {
+    return this.cursors.get(name);
+  }
+
+  moveCursor(name: MemberName, position: Position): void {
+    this.cursors.set(name, position);
+    const saved = this.saved.cursors.get(name);
+    if (saved?.run !== position.run || position.sequence - saved.sequence > MOST_UNSAVED_STEPS) this.save();
+  }
+
+  merge({ changes, passwords }: SharedLedger): void {
+    const { log, run, position, passwords: former } = this;
+    const { horizon } = log;
+    const replacements = log.merge(changes, position.sequence + 1);
+    this.passwords = mergePasswords(former, passwords);
+    if (replacements.length === 0 && log.horizon === horizon && this.passwords === former) return;
+    const sequence = position.sequence + Math.max(replacements.length, 1);
+    this.runs = [...this.runs.filter((end) => end.run !== run), { run, sequence }].slice(-MOST_RUNS);
+    this.account(replacements);
+    this.save();
+    this.onChange();
+  }
+
+  /** Adds changes that are later than all known ones. */
+  record(added: readonly NewChange[]): void {
+    const { horizon } = this.log;
+    const least = Math.max(Math.floor(this.platform.clock.nowMs()), horizon + 1);
+    const list = added.map(({ subject, words, overrides }): Change => {
+      const version = Math.max(least, (this.log.get(subject)?.version ?? 0) + 1);
+      return { subject, words, version, author: this.settings.self, overrides };
+    });
+    this.merge({ changes: { horizon, list, isPartial: true }, passwords: [] });
+  }
+
+  /** One write has the file and the changes that follow from it, so an edit is neither lost nor repeated. */
+  recordFile(files: readonly Assignment[], added: readonly NewChange[]): void {
+    this.files = files;
+    this.record(added);
+  }
+
+  notePasswords(passwords: readonly PasswordRecord[]): void {
+    this.merge({ changes: NO_CHANGES, passwords });
+  }
+
+  noteInformed(): void {
+    if (this.isInformed) return;
+    this.isInformed = true;
+    this.save();
+    this.onChange();
+  }
+
+  /** Forgets the tombstones up to a version, because a secret store makes and deletes users all day. All members must have them. */
+  forget(horizon: number, isNeeded: (subject: Subject) => boolean): void {
+    const old = this.log.tombstonesUntil(horizon);
+    const list = old.filter(({ subject, words }) => words !== null && isNeeded(subject));
+    if (list.length < old.length) this.merge({ changes: { horizon, list, isPartial: true }, passwords: [] });
+  }
+
+  /** Leaves a file of one line, which 0.3.0 can open too. A disk that fails or hangs does not prevent the stop. */
+  close(done: () => void): void {
+    if (!this.file.hasAppendedLines) return done();
+    const finish = (): void => {
+      limit.cancel();
+      this.onClosed = null;
+      done();
+    };
+    const limit = this.platform.timers.after(RETRY_MS, finish);
+    this.onClosed = finish;
+    this.save();
+  }
+
+  private get state(): Saved {
+    const { position, passwords, files } = this;
+    return { position, passwords, files, cursors: new Map(this.cursors) };
+  }
+
+  private account(replacements: readonly Replacement[]): void {
+    for (const { subject, before, after } of replacements) {
+      this.checksum ^= this.hashOf(before) ^ this.hashOf(after);
+      const { kind, name } = partsOf(subject);
+      if (kind !== 'setting') continue;
+      if (after?.words) this.settingNames.add(name);
+      else this.settingNames.delete(name);
+    }
+    this.digest = digestOf(this.platform, [this.log.horizon, this.checksum.toString(16), this.passwords]);
+  }
+
+  private hashOf(change: Change | undefined): bigint {
+    return change === undefined ? 0n : BigInt(`0x${digestOf(this.platform, rowOf(change))}`);
+  }
+
+  /** The updates of one turn share a write. */
+  private save(): void {
+    if (this.writer === 'idle') this.platform.timers.endOfTurn(() => this.write());
+    this.writer = 'writing-again';
+  }
+
+  private write(): void {
+    const { state, saved, digest, runs, isInformed, passwords, files, file } = this;
+    this.writer = 'writing';
+    const done = (isWritten: boolean): void => {
+      if (!isWritten) return void this.platform.timers.after(RETRY_MS, () => this.write());
+      this.saved = state;
+      this.syncedDigest = digest;
+      this.onChange();
+      if (this.writer === 'writing-again') return this.write();
+      this.writer = 'idle';
+      this.onClosed?.();
+    };
+    const cursors = [...state.cursors];
+    const news = this.onClosed === null && file.mayAppend ? this.log.after(saved.position.sequence) : null;
+    if (news?.isPartial !== true)
+      return file.rewrite(
+        { changes: { runs, ...this.log.snapshot() }, isInformed, passwords, files, cursors },
+        done,
+      );
+    const line = {
+      changes: { runs: [state.position], ...news },
+      isInformed,
+      passwords: passwords === saved.passwords ? undefined : passwords,
+      files: files === saved.files ? undefined : files,
+      cursors: cursors.filter(([name, cursor]) => cursor !== saved.cursors.get(name)),
+    };
+    file.append(line, done);
+  }
+}
+
+/** The part of a change that digests cover. */
+export function rowOf({ subject, words, version, author }: Change): unknown[] {
+  return [subject, words, version, author];
+}
+
+export function digestOf({ hash }: Pick<Platform, 'hash'>, value: unknown): string {
+  return hash.sha256Hex(Buffer.from(JSON.stringify(value)).latin1Slice()).slice(0, 32);
+}
+
+/** Returns the first list itself if the second one has no news. */
+function mergePasswords(
+  known: readonly PasswordRecord[],
+  added: readonly PasswordRecord[],
+): readonly PasswordRecord[] {
+  let merged = known;
+  for (const { hash, version } of added) {
+    if (merged.some((record) => record.hash === hash && record.version >= version)) continue;
+    merged = [...merged.filter((record) => record.hash !== hash), { hash, version }].sort((a, b) =>
+      a.hash < b.hash ? -1 : 1,
+    );
+  }
+  return merged;
+}

@@ -1,0 +1,94 @@
+/** Changes the secret of the members (keyring.ts): when one has left, and at the operator's order. */
+import type { Logger } from '../../base/log/logger.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { mayHaveVote } from '../decisions/departure.js';
+import type { Outlook } from '../decisions/outlook.js';
+import type { Folder } from '../directory/folder.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import type { Contacts } from '../model/contact.js';
+import { isLater, nextStep, renewed, stampOf, type Keyring } from '../model/keyring.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
+import { NEWS_MS, RESTART_MS } from '../times.js';
+
+export class SecretKeeper {
+  private readonly conditions: ConditionTimer<'majority'>;
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly folder: Folder,
+    private readonly log: Logger,
+  ) {
+    this.conditions = new ConditionTimer(platform.clock);
+  }
+
+  /** Adopts the latest keyring of the others. Returns true if this member's own one is out of date. */
+  adopt(contacts: Contacts): boolean {
+    const own = this.folder.keyring;
+    let latest = own;
+    for (const contact of contacts.values()) {
+      const offered = contact.kind === 'answered' ? contact.keyring : undefined;
+      if (offered !== undefined && isLater(offered, latest)) latest = offered;
+    }
+    if (latest !== own) this.save(latest, () => undefined);
+    return latest !== own;
+  }
+
+  look(outlook: Outlook): void {
+    const { keyring } = this.folder;
+    if (keyring.step === 'settled') this.followList(outlook, keyring);
+    else if (this.isApplied(outlook, keyring)) this.save(nextStep(keyring), () => undefined);
+  }
+
+  /** `vedette group rotate-secret`. The callback gets the reason against it, or null when the change has begun. */
+  rotate(outlook: Outlook, done: (refusal: string | null) => void): void {
+    const { keyring } = this.folder;
+    if (!outlook.hasMajority) return done('most members do not answer');
+    if (keyring.step !== 'settled') return done('the secret is changing already; try again');
+    this.log.notice('Changing the secret of the members.');
+    this.save(renewed(keyring, membersIn(outlook), this.platform.random.hex(64)), () => done(null));
+  }
+
+  /** The first listed member notes a new list, when all have it and those that leave have no vote and no parts. */
+  private followList(outlook: Outlook, keyring: Keyring): void {
+    const names = membersIn(outlook);
+    if (names[0] !== outlook.own.name || names.join() === keyring.names.join()) return;
+    const agreed = outlook.agreementOn(outlook.list);
+    const left = keyring.names.filter((name) => !names.includes(name));
+    const isDue =
+      agreed?.every(({ isReady, access }) => isReady && access !== undefined) === true &&
+      left.every((name) => outlook.reportOf(name) === undefined && !mayHaveVote(outlook, outlook.list, name));
+    if (!isDue) return;
+    this.save(renewed(keyring, names, left.length === 0 ? null : this.platform.random.hex(64)), () => {
+      if (left.length > 0)
+        this.log.notice(`Changing the secret of the members, because ${left.join(' and ')} left.`);
+    });
+  }
+
+  private isApplied(outlook: Outlook, keyring: Keyring): boolean {
+    const stamp = stampOf(this.platform.hash, keyring);
+    const answering = keyring.names.flatMap((name) => outlook.reportOf(name) ?? []);
+    const count = answering.filter(({ access }) => access?.appliedKeyring === stamp).length;
+    // A member that does not apply a step is left behind, and catches up later. Proxies that are no members must hear of a switch.
+    const waitMs = count < answering.length ? RESTART_MS : keyring.step === 'switched' ? NEWS_MS : 0;
+    return this.conditions.isDue(
+      'majority',
+      outlook.hasAskedAll && count >= majorityOf(keyring.names.length),
+      waitMs,
+    );
+  }
+
+  private save(keyring: Keyring, then: () => void): void {
+    const isLast = keyring.step === 'settled' && this.folder.keyring.step !== 'settled';
+    this.folder.save({ secret: keyring.secret, keyring }, () => {
+      if (isLast) this.log.notice('The members have a new secret, and refuse the former one.');
+      then();
+    });
+  }
+}
+
+/** The members of a shard that is leaving still have data to hand over. */
+export function membersIn({ list, group }: Pick<Outlook, 'list' | 'group'>): MemberName[] {
+  return [
+    ...new Set([...list.names, ...(group.layout?.shards.flatMap(({ members }) => members) ?? [])]),
+  ].sort();
+}

@@ -1,0 +1,132 @@
+/** The users of the server of `--replicate-from`, and its settings on which applications depend. Pure. */
+import { subjectOf, type Assignment } from '../../instance/administration/changes.js';
+import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
+import { fieldsOf, ReplyError, type Reply } from '../../client/reply.js';
+import { DIRECTIVES, type DirectiveName } from '../../base/config/directives/index.js';
+import type { Directive } from '../../base/config/directive.js';
+import { pushAll } from '../../base/platform/arrays.js';
+
+/** They change what commands do or what clients may send. The others suit a machine, and the members have their own. */
+const BROUGHT: readonly DirectiveName[] = [
+  'acl-pubsub-default',
+  'client-output-buffer-limit',
+  'client-query-buffer-limit',
+  'hll-sparse-max-bytes',
+  'lfu-decay-time',
+  'lfu-log-factor',
+  'maxmemory-policy',
+  'maxmemory-samples',
+  'notify-keyspace-events',
+  'proto-max-bulk-len',
+  'stream-node-max-bytes',
+  'stream-node-max-entries',
+  'timeout',
+  'tracking-table-max-keys',
+];
+
+/** They stay behind, but applications may depend on a value above the default. */
+const NAMED = [
+  'maxmemory',
+  'databases',
+  'maxclients',
+  'busy-reply-threshold',
+  'hash-max-listpack-entries',
+  'hash-max-listpack-value',
+  'set-max-intset-entries',
+  'set-max-listpack-entries',
+  'set-max-listpack-value',
+  'zset-max-listpack-entries',
+  'zset-max-listpack-value',
+] as const;
+
+export const SOURCE_QUESTIONS = [
+  ['ACL', 'LIST'],
+  ['CONFIG', 'GET', '*'],
+] as const;
+
+export interface SourceAccess {
+  readonly assignments: readonly Assignment[];
+  /** Sentences about all that is left behind. */
+  readonly remarks: readonly string[];
+}
+
+/** @param passwordHashes those of the group's user default */
+export function accessOfSource(
+  [users, settings]: readonly Reply[],
+  passwordHashes: readonly string[],
+): SourceAccess {
+  const parts = [usersIn(users, passwordHashes), settingsIn(settings)];
+  return {
+    assignments: parts.flatMap((part) => part.assignments),
+    remarks: parts.flatMap((part) => part.remarks),
+  };
+}
+
+function unreadable(what: string, reply: Reply): SourceAccess {
+  const reason = reply instanceof ReplyError ? reply.message : 'its reply is not that of Redis';
+  return {
+    assignments: [],
+    remarks: [`The ${what} of the source could not be read, so the group will not have them: ${reason}`],
+  };
+}
+
+function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess {
+  if (!Array.isArray(reply)) return unreadable('users', reply);
+  const assignments: Assignment[] = [];
+  const remarks: string[] = [];
+  for (const line of reply) {
+    const [, name = '', ...rules] = String(line).split(' ');
+    // Redis 6.0 has no rules for channels.
+    const channels = rules.some((rule) => /^(&|resetchannels$|allchannels$)/.test(rule)) ? [] : ['&*'];
+    if (name === 'default') pushAll(remarks, remarksOnDefault(rules, passwordHashes));
+    else if (name.startsWith(OWN_USER_PREFIX))
+      remarks.push(`The user ${name} stays behind, because the members use such names.`);
+    else assignments.push([subjectOf('user', name), [...channels, ...rules]]);
+  }
+  return { assignments, remarks };
+}
+
+function remarksOnDefault(rules: readonly string[], passwordHashes: readonly string[]): string[] {
+  const hasOtherLogin =
+    passwordHashes.length > 0 &&
+    rules.some(
+      (rule) => rule === 'nopass' || (rule.startsWith('#') && !passwordHashes.includes(rule.slice(1))),
+    );
+  const isLimited =
+    rules.includes('off') ||
+    !rules.includes('~*') ||
+    !rules.includes('+@all') ||
+    rules.some((rule) => rule.startsWith('-'));
+  return [
+    ...(hasOtherLogin && rules.includes('on')
+      ? ["Clients of the user default need the group's password, which is not that of the source."]
+      : []),
+    ...(isLimited ? ['The user default has all rights in the group, and fewer at the source.'] : []),
+  ];
+}
+
+function settingsIn(reply: Reply): SourceAccess {
+  const values = fieldsOf(reply);
+  if (!values) return unreadable('settings', reply);
+  const assignments = BROUGHT.flatMap((name): Assignment[] => {
+    const { type, defaultValue }: Directive<unknown> = DIRECTIVES[name];
+    const value = values.get(name);
+    return value === undefined || value === type.format(defaultValue)
+      ? []
+      : [[subjectOf('setting', name), [value]]];
+  });
+  // The group must not promise less than its source. A weaker value stays behind.
+  if (values.get('appendfsync') === 'always')
+    assignments.push([subjectOf('setting', 'appendfsync'), ['always']]);
+  const remarks = NAMED.flatMap((name) => {
+    const value = Number(values.get(name));
+    return value > DIRECTIVES[name].defaultValue
+      ? [`The source has ${name} ${value}. If the group needs that, put it into --config.`]
+      : [];
+  });
+  if (/^[^n]*A[^n]*$/.test(values.get('notify-keyspace-events') ?? ''))
+    remarks.push(
+      'The source does not show whether notify-keyspace-events has the letter n. If clients need the events of new keys, add it with CONFIG SET.',
+    );
+  return { assignments, remarks };
+}

@@ -1,0 +1,135 @@
+/**
+ * The last addresses of all members' names. The member keeps them in its folder, for its parts and for its own next start. So
+ * neither a failover nor a restart needs a name server. A `--proxy-only` does the same.
+ */
+import { join } from 'node:path';
+import { Addresses, ADDRESSES_FILE } from '../../instance/launch/member-files.js';
+import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import type { Platform } from '../../base/platform/platform.js';
+import type { Contacts } from '../model/contact.js';
+import { addressOf, type MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
+import type { MemberSettings } from '../model/settings.js';
+import { RETRY_MS } from '../times.js';
+import { localHostOf } from './listening.js';
+
+const PRIVATE = 0o600;
+
+export class KnownAddresses {
+  private readonly addresses: Addresses;
+  private savedText: string;
+  private isSaving = false;
+  private runs = '';
+  private retryAtMs = Infinity;
+
+  /**
+   * @param settings null for a proxy that is no member
+   * @param onSaveFailure a member needs none, because it reports a failing disk by itself
+   */
+  constructor(
+    private readonly platform: Platform,
+    private readonly directory: string,
+    private readonly settings: MemberSettings | null,
+    private readonly onSaveFailure?: (error: Error) => void,
+  ) {
+    this.addresses = Addresses.read(platform.disk, this.directory);
+    this.savedText = this.addresses.text;
+    this.pointAtThisMachine();
+    platform.network.useAddressBook?.(this.addresses);
+  }
+
+  /** The addresses that other machines can use too. The member's own name may lead elsewhere here. */
+  get shared(): NonNullable<Report['addresses']> {
+    return [...this.addresses.byName].filter(([host]) => !this.ownNames.map(hostOf).includes(host));
+  }
+
+  /**
+   * Looks the names up when a member has come or gone. Steady look-ups would keep a process for them alive.
+   * @param visitors a new member counts before the others have it on their lists
+   */
+  follow(contacts: Contacts, visitors: readonly MemberName[] = []): void {
+    const { network, clock } = this.platform;
+    const runs = [...contacts]
+      .map(([name, contact]) => `${name} ${contact.kind === 'answered' ? contact.report.runId : ''}`)
+      .concat(visitors.filter((name) => !contacts.has(name)))
+      .join();
+    if (runs === this.runs && clock.monotonicMs() < this.retryAtMs) return;
+    this.runs = runs;
+    this.retryAtMs = Infinity;
+    for (const host of new Set([...this.ownNames, ...contacts.keys(), ...visitors].map(hostOf))) {
+      if (isNumericAddress(host)) continue;
+      network.resolve(host, (error, _first, isLastKnown, found) => {
+        if (error !== null || isLastKnown) this.retryLater();
+        if (error !== null) return this.borrow(host, contacts);
+        // A slow name server is always late, so its answers arrive only as the last known ones.
+        const last = this.addresses.lastAddresses(host) ?? [];
+        if (last.toSorted().join() !== found.toSorted().join()) this.addresses.byName.set(host, found);
+        this.pointAtThisMachine();
+        this.save();
+      });
+    }
+    this.save();
+  }
+
+  private get ownNames(): MemberName[] {
+    return this.settings === null ? [] : [this.settings.self];
+  }
+
+  /** A new member may never have resolved a name. Then it takes the addresses that another member knows. */
+  private borrow(host: string, contacts: Contacts): void {
+    const [, found = []] =
+      [...contacts.values()]
+        .flatMap((contact) => (contact.kind === 'answered' ? (contact.report.addresses ?? []) : []))
+        .find(([name]) => name === host) ?? [];
+    if (found.length === 0 || !found.every(isNumericAddress)) return;
+    this.addresses.byName.set(host, found);
+    this.save();
+  }
+
+  /** Lets the proxy and the page reach their own member directly, if its name leads elsewhere on this machine or to a NAT. */
+  private pointAtThisMachine(): void {
+    const { addresses, settings } = this;
+    if (settings === null) return;
+    const { self, list, bindHost, otherBindHosts = [] } = settings;
+    addresses.clearLocalHosts();
+    if (list.isCluster) return;
+    const hostsOf = (name: MemberName): string[] => [
+      hostOf(name),
+      ...(addresses.lastAddresses(hostOf(name)) ?? []),
+    ];
+    const { port } = addressOf(self, 'clients');
+    // An outdated address of this member may be another member's by now.
+    const taken = list.names
+      .filter((name) => name !== self && addressOf(name, 'clients').port === port)
+      .flatMap(hostsOf);
+    for (const host of hostsOf(self)) {
+      if ([bindHost, ...otherBindHosts, ...taken].includes(host)) continue;
+      for (const kind of ['server', 'sentinel'] as const)
+        addresses.setLocalHost(host, addressOf(self, kind).port, localHostOf(settings));
+    }
+  }
+
+  private save(): void {
+    const { text } = this.addresses;
+    if (this.isSaving || text === this.savedText) return;
+    this.isSaving = true;
+    const path = join(this.directory, ADDRESSES_FILE);
+    this.platform.disk.replaceFile(path, Buffer.from(text, 'latin1'), PRIVATE, (error) => {
+      this.isSaving = false;
+      if (error !== null) {
+        this.onSaveFailure?.(error);
+        return this.retryLater();
+      }
+      this.savedText = text;
+      this.save();
+    });
+  }
+
+  private retryLater(): void {
+    this.retryAtMs = this.platform.clock.monotonicMs() + RETRY_MS;
+  }
+}
+
+function hostOf(name: MemberName): string {
+  return addressOf(name, 'clients').host;
+}

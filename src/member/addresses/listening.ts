@@ -1,0 +1,77 @@
+/** The addresses on which a member listens. */
+import {
+  addressFamily,
+  isLinkLocal,
+  isLoopbackHost,
+  isWildcard,
+} from '../../base/platform/numeric-address.js';
+import type { Listener, Network } from '../../base/platform/platform.js';
+import type { AccessSettings } from '../model/settings.js';
+
+type Binding = Pick<AccessSettings, 'bindHost' | 'otherBindHosts'>;
+
+const WILDCARDS = [
+  { family: 4, wildcard: '0.0.0.0' },
+  { family: 6, wildcard: '::' },
+] as const;
+
+export interface NameFacts {
+  /** The addresses that the member's name has on this machine. */
+  readonly addresses: readonly string[];
+  /** Those of them on which this machine can listen. */
+  readonly local: readonly string[];
+  /** Another member is not on this machine's loopback. */
+  readonly hasRemoteMember: boolean;
+}
+
+/** The addresses to listen on without `--bind`, IPv4 first. */
+export function hostsForName({ addresses, local, hasRemoteMember }: NameFacts): string[] {
+  // Debian gives a machine's own name 127.0.1.1, and Fedora a link-local address. The others know it by other addresses.
+  if (hasRemoteMember && addresses.some((address) => isLoopbackHost(address) || isLinkLocal(address)))
+    return WILDCARDS.map(({ wildcard }) => wildcard);
+  return WILDCARDS.flatMap(({ family, wildcard }) => {
+    const inFamily = addresses.filter(
+      (address) => addressFamily(address) === family && !isLinkLocal(address),
+    );
+    const own = inFamily.filter((address) => local.includes(address));
+    // An address that is not on this machine is that of a NAT, which may pass connections to any address here.
+    return own.length === 0 && inFamily.some((address) => !isLoopbackHost(address)) ? [wildcard] : own;
+  });
+}
+
+export function bindHostsOf({ bindHost, otherBindHosts = [] }: Binding): string[] {
+  return [bindHost, ...otherBindHosts];
+}
+
+/** The address at which a process of this machine reaches the member. */
+export function localHostOf({ bindHost }: Binding): string {
+  if (!isWildcard(bindHost)) return bindHost;
+  return bindHost === '::' ? '::1' : '127.0.0.1';
+}
+
+/** A network whose `listen` opens the port on all addresses of the member, or on none. */
+export function listeningOnAll(network: Network, binding: Binding): Network {
+  const listen: Network['listen'] = (address, options, onConnection, onReady) => {
+    if ('path' in address) return network.listen(address, options, onConnection, onReady);
+    const hosts = bindHostsOf(binding);
+    const opened: Listener[] = [];
+    const close = (): void => opened.forEach((listener) => listener.close());
+    const openNext = (): void => {
+      if (opened.length === hosts.length) return onReady(null, { address: opened[0].address, close });
+      network.listen({ ...address, host: hosts[opened.length] }, options, onConnection, (error, listener) => {
+        if (listener === null) {
+          close();
+          return onReady(error, null);
+        }
+        opened.push(listener);
+        openNext();
+      });
+    };
+    openNext();
+  };
+  return {
+    listen,
+    connect: (...args) => network.connect(...args),
+    resolve: (...args) => network.resolve(...args),
+  };
+}

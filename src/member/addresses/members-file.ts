@@ -1,0 +1,37 @@
+/** `--members-file`: the list of a cluster, which may change while its members run. */
+import { watchFiles, type ChangeLog } from '../../client/watched-files.js';
+import type { Disk } from '../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import { ServeError } from '../model/errors.js';
+import { checkedList, parseMemberNames, type MemberList, type MemberName } from '../model/member-list.js';
+
+/** @throws ServeError */
+export function readMembersFile(disk: Disk, path: string, defaultPort?: number): MemberList {
+  try {
+    return checkedList(parseMemberNames(disk.readFileSync(path).toString(), defaultPort), [], true);
+  } catch (error) {
+    if (error instanceof ServeError) throw new ServeError('BAD_LIST', `${path}: ${error.message}`);
+    if (isSystemError(error)) throw new ServeError('BAD_LIST', `${path}: ${systemErrorText(error)}`);
+    throw error;
+  }
+}
+
+/**
+ * Returns a function that gives the present list. A member that the file drops keeps its former list, because the others decide
+ * when they can spare it (decisions/departure.ts).
+ * @throws ServeError
+ */
+export function watchMembersFile(
+  disk: Disk,
+  log: ChangeLog,
+  path: string,
+  self: MemberName,
+  defaultPort?: number,
+): () => MemberList {
+  const read = (): MemberList => {
+    const list = readMembersFile(disk, path, defaultPort);
+    if (list.names.includes(self)) return list;
+    throw new ServeError('BAD_LIST', `${path} does not list this member, ${self}`);
+  };
+  return watchFiles(disk, log, { paths: [path], name: 'list of members', read, unusable: ServeError });
+}

@@ -1,0 +1,96 @@
+/** Makes a copied or moved folder that of a separate group: it gets another secret, and forgets the addresses of the original. */
+import { formatAddress } from '../../client/address.js';
+import { asWord } from '../../base/resp/ascii.js';
+import type { AdmissionFacts } from '../decisions/admission.js';
+import type { Folder } from '../directory/folder.js';
+import { addressOf, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
+import type { Group } from '../model/report.js';
+
+/** The host of a former member without a successor. No name server knows this domain. */
+const NOWHERE = 'separated.invalid';
+const VOTER = /^([0-9a-f]{40})@(.*):(\d+)$/;
+const VOTER_PORTS: readonly PortKind[] = ['server', 'peers'];
+
+/** The new name for each name of the original group. */
+export type Renaming = (former: MemberName) => MemberName;
+
+export function renamingIn({ own, savedName, formerNames, contacts }: AdmissionFacts): Renaming {
+  const { names } = own.list;
+  const pairs = new Map([[savedName, own.name]]);
+  const silent = names.filter((name) => name !== own.name && contacts.get(name)?.kind !== 'answered');
+  for (const contact of contacts.values()) {
+    const { formerName, name } = contact.kind === 'answered' ? contact.report : own;
+    if (formerName !== undefined && names.includes(name) && !pairs.has(formerName))
+      pairs.set(formerName, name);
+  }
+  // The servers know each other by their ids, so a wrong guess only asks at the wrong address.
+  const unpaired = formerNames.filter((name) => !pairs.has(name) && !names.includes(name));
+  const unused = silent.filter((name) => !formerNames.includes(name));
+  for (const [index, name] of unpaired.slice(0, unused.length).entries()) pairs.set(name, unused[index]);
+  return (former) =>
+    names.includes(former)
+      ? former
+      : (pairs.get(former) ??
+        (formatAddress({ ...addressOf(former, 'clients'), host: NOWHERE }) as MemberName));
+}
+
+export function renamedGroup(group: Group, rename: Renaming): Group {
+  const { founder, layout } = group;
+  const shards = layout?.shards.map(({ members }) => ({ members: members.map(rename) })) ?? [];
+  return { ...group, founder: rename(founder), layout: layout && { ...layout, shards } };
+}
+
+/** A second call changes nothing, so a crash in between does no harm. @throws the system's error */
+export function forgetOriginal(folder: Folder, rename: Renaming): void {
+  for (const kind of ['server', 'sentinel'] as const) {
+    const lines = folder
+      .savedConfig(kind)
+      .flatMap((words) => renamedLine(words, rename)?.map(asWord).join(' ') ?? []);
+    folder.rewrite(folder.configPath(kind), () => `${lines.join('\n')}\n`);
+  }
+  folder.rewriteVotes((text) => renamedVoters(text, rename));
+  folder.rewrite(folder.nodesPath, withoutNodeAddresses);
+}
+
+/** Null for a line that the part learns again. */
+function renamedLine(words: readonly string[], rename: Renaming): readonly string[] | null {
+  const [first, option] = words;
+  if (first === 'sentinel' && option.startsWith('known-')) return null;
+  const at = first === 'replicaof' ? 1 : first === 'sentinel' && option === 'monitor' ? 3 : null;
+  if (at === null) return words;
+  const { host, port } = addressOf(
+    rename(nameAt({ host: words[at], port: Number(words[at + 1]) }, 'server')),
+    'server',
+  );
+  return words.toSpliced(at, 2, host, String(port));
+}
+
+function renamedVoters(text: string, rename: Renaming): string {
+  const revive = (key: string, value: unknown): unknown => {
+    // The list has the former names. The record gets a new one when all members have declared theirs.
+    if (key === 'local' || key === 'list') return undefined;
+    const [, id, host, port] = VOTER.exec(typeof value === 'string' ? value : '') ?? [];
+    if (id === undefined) return value;
+    const renamed = VOTER_PORTS.map((kind) =>
+      addressOf(rename(nameAt({ host, port: Number(port) }, kind)), kind),
+    );
+    const address = renamed.find((each) => each.host !== NOWHERE) ?? { host: NOWHERE, port };
+    return `${id}@${address.host}:${address.port}`;
+  };
+  try {
+    return `${JSON.stringify(JSON.parse(text, revive), null, 2)}\n`;
+  } catch (error) {
+    // No server starts with a damaged file.
+    if (error instanceof SyntaxError) return text;
+    throw error;
+  }
+}
+
+/** The bus of a cluster has no password. The nodes keep their ids and slots, and their members let them meet again. */
+function withoutNodeAddresses(text: string): string {
+  return text.replace(
+    /^([0-9a-f]{40}) [^ ,]*,?[^ ,]*(\S*) (\S+)/gm,
+    (_, id: string, fields: string, flags: string) =>
+      `${id} :0@0,${fields} ${/myself|noaddr/.test(flags) ? flags : `${flags},noaddr`}`,
+  );
+}

@@ -1,0 +1,224 @@
+/** The configuration of a member's server, and of its port for Sentinel clients. Pure. */
+import { dirname } from 'node:path';
+import {
+  addressFamily,
+  isLoopbackHost,
+  isNumericAddress,
+  isWildcard,
+} from '../../base/platform/numeric-address.js';
+import { asWord, bytesFromText } from '../../base/resp/ascii.js';
+import { bindHostsOf } from '../addresses/listening.js';
+import {
+  addressOf,
+  dataMembers,
+  votingMembers,
+  votingWitness,
+  type MemberName,
+  type PortKind,
+} from '../model/member-list.js';
+import type { MemberSettings, Source } from '../model/settings.js';
+import type { Users } from '../model/users.js';
+import {
+  DEFAULT_BUSY_TIMEOUT_MS,
+  ELECTION_MS,
+  FAILOVER_MARGIN_MS,
+  LONGEST_WATCHDOG_PERIOD_MS,
+  PING_MS_PER_NODE,
+  ROUND_MS,
+} from '../times.js';
+
+export const MASTER_NAME = 'mymaster';
+
+export interface ConfigurationFacts {
+  readonly settings: MemberSettings;
+  readonly users: Users;
+  readonly passwordHashes: readonly string[];
+}
+
+export type ServerRole =
+  | { readonly kind: 'member'; readonly master: MemberName | null; readonly acknowledgements: number }
+  | { readonly kind: 'node' }
+  | { readonly kind: 'follower'; readonly source: Source };
+
+/** @param loadsSnapshot the data are in a snapshot, which a server with `appendonly yes` would ignore */
+export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSnapshot: boolean): string[] {
+  const { settings, users, passwordHashes } = facts;
+  const { config, maxMemoryBytes, zone } = settings;
+  return [
+    `maxmemory ${maxMemoryBytes}`,
+    ...(config.hasBacklogSize === true ? [] : ['repl-backlog-follows-maxmemory yes']),
+    'maxmemory-clients 50%',
+    'repl-diskless-sync-delay 0',
+    'save ""',
+    ...stallLines(settings),
+    // Replicas that are slow, but not slow enough for a failover, must be able to confirm.
+    `min-replicas-acknowledge-timeout ${Math.max(settings.downAfterMs, ELECTION_MS) + ELECTION_MS}`,
+    ...(role.kind === 'node' ? nodeDefaults(settings) : []),
+    ...commonLines(settings),
+    // The next start compares them with those of `--config`.
+    `appenddirname ${word(dirname(config.manifestFile))}`,
+    `appendfilename ${word(config.oldLogFile)}`,
+    ...(config.path === null ? [] : [`include ${word(config.path)}`]),
+    ...listeningLines(settings, role.kind === 'node' ? 'clients' : 'server'),
+    ...(settings.isOpenToClients === true ? ['protected-mode no'] : []),
+    `appendonly ${loadsSnapshot ? 'no' : 'yes'}`,
+    ...(zone === '' ? [] : [`availability-zone ${word(zone)}`]),
+    ...users.lines(role.kind === 'node' ? 'node' : 'server', passwordHashes),
+    ...(role.kind === 'follower'
+      ? followerLines(role.source)
+      : [...memberLines(facts), ...roleLines(settings, role)]),
+  ];
+}
+
+function nodeDefaults({ downAfterMs, list }: MemberSettings): string[] {
+  const pingMs = Math.max(ROUND_MS, PING_MS_PER_NODE * list.names.length);
+  return [
+    // A shard without a master must not stop the others.
+    'cluster-require-full-coverage no',
+    // The timeout begins with a PING, which Redis sends only after half a timeout.
+    ...(pingMs < downAfterMs / 2 ? [`cluster-ping-interval ${pingMs}`] : []),
+  ];
+}
+
+/** The proxies must know a stalled command before the failover. Other clients wait for its end instead of getting BUSY. */
+function stallLines({ downAfterMs, busyTimeoutMs = 0, list }: MemberSettings): string[] {
+  const limitMs = Math.max(downAfterMs, busyTimeoutMs);
+  // At that limit a group of two restarts its master, but only a larger one can elect another.
+  const holdsClients = list.names.length > (busyTimeoutMs > 0 ? 1 : 2);
+  return [
+    `watchdog-period ${Math.min(LONGEST_WATCHDOG_PERIOD_MS, Math.ceil(downAfterMs / 4))}`,
+    ...(holdsClients ? [`busy-reply-threshold ${limitMs + FAILOVER_MARGIN_MS}`] : []),
+    ...(busyTimeoutMs > DEFAULT_BUSY_TIMEOUT_MS
+      ? [`repl-timeout ${Math.ceil((2 * busyTimeoutMs) / 1000)}`]
+      : []),
+  ];
+}
+
+function followerLines({ address, credentials: { username, password }, usesTls }: Source): string[] {
+  return [
+    `replicaof ${word(address.host)} ${address.port}`,
+    // The sentinels of the source must not promote this server.
+    'replica-priority 0',
+    'replica-announced no',
+    `tls-replication ${usesTls ? 'yes' : 'no'}`,
+    ...(username === undefined ? [] : [`masteruser ${asWord(username)}`]),
+    ...(password === undefined ? [] : [`masterauth ${asWord(password)}`]),
+  ];
+}
+
+function memberLines({ settings, users }: ConfigurationFacts): string[] {
+  const { username, password } = users.loginOf('replica');
+  return [
+    `masteruser ${username}`,
+    `masterauth ${password}`,
+    `replica-announce-ip ${addressOf(settings.self, 'server').host}`,
+    `durable-name ${settings.self}`,
+    'replica-refuse-empty-master yes',
+    'shutdown-on-sigterm failover',
+    'shutdown-on-sigint failover',
+  ];
+}
+
+function roleLines(settings: MemberSettings, role: Exclude<ServerRole, { kind: 'follower' }>): string[] {
+  if (role.kind === 'member') {
+    const master = role.master === null ? [] : [`replicaof ${hostAndPort(role.master, 'server')}`];
+    const peers = dataMembers(settings.list).filter((name) => name !== settings.self);
+    const witness = votingWitness(settings.list);
+    return [
+      `min-replicas-to-acknowledge ${role.acknowledgements}`,
+      `durable-election-timeout ${settings.downAfterMs}`,
+      `durable-wish ${votingMembers(settings.list).join()}`,
+      ...(peers.length === 0
+        ? []
+        : [`durable-peers ${peers.map((name) => hostAndPort(name, 'server')).join(' ')}`]),
+      ...(witness === null ? [] : [`durable-witness ${hostAndPort(witness, 'peers')}`]),
+      ...master,
+    ];
+  }
+  const { host } = addressOf(settings.self, 'clients');
+  const announcedIp = isNumericAddress(host)
+    ? host
+    : isWildcard(settings.bindHost) || mayBeBehindNat(settings)
+      ? null
+      : settings.bindHost;
+  return [
+    'cluster-enabled yes',
+    'databases 1',
+    'min-replicas-to-acknowledge 1',
+    `cluster-node-timeout ${settings.downAfterMs}`,
+    'cluster-down-when-refused yes',
+    'cluster-election-delay fast',
+    'cluster-replace-unwritable-master yes',
+    'cluster-replica-validity-factor 0',
+    // A master that has given up its slots stays in its shard.
+    'cluster-allow-replica-migration no',
+    ...(announcedIp === null ? [] : [`cluster-announce-ip ${announcedIp}`]),
+    ...(isNumericAddress(host)
+      ? []
+      : [`cluster-announce-hostname ${host}`, 'cluster-preferred-endpoint-type hostname']),
+    ...(settings.tlsFiles === null ? [] : ['tls-cluster yes']),
+  ];
+}
+
+/** The port for Sentinel clients has the users and the settings of a sentinel. Its member listens for it. */
+export function sentinelPortLines({ settings, users, passwordHashes }: ConfigurationFacts): string[] {
+  const { port } = addressOf(settings.self, 'sentinel');
+  return [
+    ...commonLines(settings),
+    `bind ${bindHostsOf(settings).join(' ')}`,
+    ...(settings.listenTls === null ? [`port ${port}`] : ['port 0', `tls-port ${port}`]),
+    ...users.lines('sentinel', passwordHashes),
+  ];
+}
+
+/**
+ * A node that is listed by a name cannot know whether the others reach its one IPv4 address. So it connects from that address
+ * and announces none. The others then see the address itself, or that of its NAT.
+ */
+function mayBeBehindNat(settings: MemberSettings): boolean {
+  const [host, ...others] = bindHostsOf(settings);
+  const isOneAddress =
+    others.length === 0 && addressFamily(host) === 4 && !isWildcard(host) && !isLoopbackHost(host);
+  return (
+    settings.list.isCluster && isOneAddress && !isNumericAddress(addressOf(settings.self, 'clients').host)
+  );
+}
+
+/** The lines that `--config` may override. The notices of a part are details for its member, which tells of the group itself. */
+function commonLines(settings: MemberSettings): string[] {
+  const { logLevel, tlsFiles, bindHost } = settings;
+  return [
+    `loglevel ${logLevel === 'notice' ? 'warning' : logLevel}`,
+    ...(tlsFiles === null ? [] : ['tls-auth-clients no']),
+    ...(mayBeBehindNat(settings) ? [`bind-source-addr ${bindHost}`] : []),
+  ];
+}
+
+function listeningLines(settings: MemberSettings, kind: PortKind): string[] {
+  const { self, directory, logFormat, tlsFiles } = settings;
+  const { port } = addressOf(self, kind);
+  const lines = [
+    `bind ${bindHostsOf(settings).join(' ')}`,
+    `dir ${word(directory)}`,
+    ...(logFormat === 'json' ? ['log-format json'] : []),
+  ];
+  if (tlsFiles === null) return [...lines, `port ${port}`];
+  return [
+    ...lines,
+    'port 0',
+    `tls-port ${port}`,
+    `tls-cert-file ${word(tlsFiles.certificate)}`,
+    `tls-key-file ${word(tlsFiles.key)}`,
+    `tls-ca-cert-file ${word(tlsFiles.authority)}`,
+    'tls-replication yes',
+  ];
+}
+
+function hostAndPort(name: MemberName, kind: PortKind): string {
+  const { host, port } = addressOf(name, kind);
+  return `${host} ${port}`;
+}
+
+function word(text: string): string {
+  return asWord(bytesFromText(text));
+}

@@ -1,0 +1,90 @@
+/** The proxy of a member. It runs in the member's own process. */
+import { shareOfGroup } from '../../instance/administration/guards.js';
+import type { ProxyError } from '../../proxy/errors.js';
+import { Proxy } from '../../proxy/proxy.js';
+import { toLowerAscii } from '../../base/resp/ascii.js';
+import { listeningOnAll } from '../addresses/listening.js';
+import { ServeError } from '../model/errors.js';
+import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
+import { UNLIMITED_PROCESS } from '../model/process-limits.js';
+import type { Report } from '../model/report.js';
+import type { AccessSettings, MemberSettings, ProxyMachine } from '../model/settings.js';
+import type { Users } from '../model/users.js';
+import { COMMAND_TIMEOUT_MS } from '../times.js';
+import { MASTER_NAME } from './configuration.js';
+
+export function startGroupProxy(
+  machine: ProxyMachine,
+  settings: MemberSettings,
+  users: Users,
+  onFailure: (error: ServeError) => void,
+): Proxy {
+  const proxy = createGroupProxy(machine, settings, settings.self, users, 'member');
+  proxy.start(failuresTo(onFailure));
+  return proxy;
+}
+
+/** The callback for the opening of a proxy's ports. */
+export function failuresTo(onFailure: (error: ServeError) => void): (error: ProxyError | null) => void {
+  return (error) => {
+    if (error?.code === 'CANNOT_LISTEN') onFailure(new ServeError('PORT_IN_USE', error.message));
+  };
+}
+
+/**
+ * @param self gives the port; it is asked first if it is a member
+ * @param owner a member of a group tells its proxy the master, and any other proxy has to search
+ */
+export function createGroupProxy(
+  machine: ProxyMachine,
+  { list, bindHost, otherBindHosts, listenTls, limits = UNLIMITED_PROCESS, proxy }: AccessSettings,
+  self: MemberName,
+  users: Users,
+  owner: 'member' | 'front',
+): Proxy {
+  const { username } = users.loginOf('proxy');
+  const password = (): string => users.loginOf('proxy').password;
+  const names = list.names.toSorted((a, b) => Number(b === self) - Number(a === self));
+  const servers = dataMembers(list).map((name) => addressOf(name, 'server'));
+  return new Proxy(
+    { ...machine.platform, network: listeningOnAll(machine.network, { bindHost, otherBindHosts }) },
+    {
+      sentinels: names.map((name) => addressOf(name, 'sentinel')),
+      isToldMaster: owner === 'member',
+      durableServers: owner === 'front' && servers.length > 1 ? servers : [],
+      name: MASTER_NAME,
+      cluster: list.isCluster ? names.map((name) => addressOf(name, 'clients')) : undefined,
+      host: bindHost,
+      port: addressOf(self, owner === 'member' && list.isCluster ? 'proxy' : 'clients').port,
+      masterUsername: username,
+      masterPassword: password,
+      sentinelUsername: username,
+      sentinelPassword: password,
+      listenTls: listenTls ?? undefined,
+      maxClients: limits.proxyClients,
+      maxTotalBytes: limits.proxyBytes,
+      firstReservedDescriptor: limits.firstReservedDescriptor,
+      // When all members stop together, the commands in flight get no master any more.
+      shutdownTimeoutMs: COMMAND_TIMEOUT_MS,
+      // A directive of one machine still goes to each node.
+      isSpreadByNodes: (args) =>
+        shareOfGroup(toLowerAscii(args.slice(0, 2).join('|')), () => args.slice(2)) === 'all',
+      renewLogin: (login) => users.renewedLogin(login),
+      // A group without a password listens only on loopback, and any other one is open only on request.
+      protectedMode: false,
+      ...proxy,
+    },
+    machine.logOf('proxy'),
+  );
+}
+
+/** A server that is stuck cannot tell the proxies which command it is running, so its member does. */
+export function tellStalls(proxy: Proxy | null, reports: readonly Report[]): void {
+  for (const { name, stall, busyHeartbeat, list, server } of reports) {
+    if (stall?.outcome !== 'running' && busyHeartbeat === undefined) continue;
+    const address = list.isCluster ? proxy?.addressOfNode(server?.node?.id ?? '') : addressOf(name, 'server');
+    if (address === undefined) continue;
+    if (stall?.outcome === 'running') proxy?.noteStall(address, stall);
+    if (busyHeartbeat !== undefined) proxy?.noteBusy(address);
+  }
+}

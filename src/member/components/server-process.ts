@@ -1,0 +1,329 @@
+/** The server of a member: starts it from a file, gives it orders, waits for its views, and notices its end. */
+import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import type { Credentials } from '../../client/credentials.js';
+import { ClientError, reasonOf } from '../../client/errors.js';
+import { KeptConnection } from '../../client/kept-connection.js';
+import { ReplyError, type Reply } from '../../client/reply.js';
+import type { Logger } from '../../base/log/logger.js';
+import { progressIn } from '../../operations/monitoring/model/progress.js';
+import type { Timer } from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+import { localHostOf } from '../addresses/listening.js';
+import type { Folder } from '../directory/folder.js';
+import { ServeError } from '../model/errors.js';
+import { addressOf } from '../model/member-list.js';
+import type { Machine, MemberSettings, RunningProcess } from '../model/settings.js';
+import type { Users } from '../model/users.js';
+import {
+  COMMAND_TIMEOUT_MS,
+  HEARTBEAT_MS,
+  LOOK_MS,
+  PROCEDURE_MS,
+  RESTART_MS,
+  RETRY_MS,
+  START_LOOK_MS,
+  STOP_LIMIT_MS,
+} from '../times.js';
+import type { ServerWatch } from './server-watch.js';
+import { readServer, viewFields, viewQuestions, type OwnServer } from './views.js';
+
+/** A process that has not answered for so many timeouts in a row is killed, unless it is working. See also server-watch.ts. */
+const MOST_TIMEOUTS = 15;
+/** A server that keeps refusing its member is restarted, because it then gets its users from a new file. */
+const SHUT_OUT = /^(WRONGPASS|NOPERM)/;
+/** So many ends within the period end the member. */
+const MOST_EXITS = 5;
+/** The errors of a process that will accept the command later. */
+const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY']);
+
+export interface PartContext {
+  readonly machine: Machine;
+  readonly settings: MemberSettings;
+  readonly users: Users;
+  readonly folder: Folder;
+  readonly log: Logger;
+  readonly serverWatch: ServerWatch;
+  /** False while the server's files are damaged or its disk fails. */
+  mayStart(): boolean;
+  onChange(): void;
+  readonly onFailure: (error: ServeError) => void;
+}
+
+type State =
+  | {
+      readonly kind: 'stopped';
+      readonly sinceMs: number;
+      readonly notBeforeMs: number;
+      readonly hasCrashed: boolean;
+    }
+  | { readonly kind: 'writing'; readonly stopCallbacks: (() => void)[] }
+  | { readonly kind: 'running'; readonly process: RunningProcess }
+  | { readonly kind: 'ending'; readonly timers: readonly Timer[]; readonly stopCallbacks: (() => void)[] };
+
+export class ServerProcess {
+  /** The last description that the running process gave. */
+  view: OwnServer | null = null;
+  /** A script keeps the server from describing itself. */
+  isBusy = false;
+  /** Counts the starts. It is 0 while no process exists. */
+  run = 0;
+  private starts = 0;
+  private readonly credentials: Credentials;
+  private state: State;
+  private readonly connection: KeptConnection;
+  /** The question for the view blocks the other connection. This one is open only while it is needed. */
+  private readonly orders: KeptConnection;
+  private retry: Timer | null = null;
+  private timeouts = 0;
+  private shutOutAtMs = Infinity;
+  private progressDueAtMs = Infinity;
+  private exitsAtMs: number[] = [];
+  /** By subject: the command that the process has accepted last, or is being sent. */
+  private readonly applied = new Map<string, { readonly text: string; isAccepted: boolean }>();
+  private lastComplaint = '';
+  /** The member's last password that the process is known to accept. A member that was away skips the steps of a new secret. */
+  private acceptedPassword: string | undefined;
+
+  constructor(private readonly context: PartContext) {
+    this.credentials = context.users.loginOf('member');
+    this.connection = this.connect();
+    this.orders = this.connect();
+    this.state = { kind: 'stopped', sinceMs: this.nowMs, notBeforeMs: 0, hasCrashed: false };
+  }
+
+  /** Null unless the process may be started now. */
+  get rest(): { readonly waitedMs: number; readonly hasCrashed: boolean } | null {
+    const { state, nowMs } = this;
+    if (state.kind !== 'stopped' || nowMs < state.notBeforeMs) return null;
+    if (!this.context.mayStart()) return null;
+    return { waitedMs: nowMs - state.sinceMs, hasCrashed: state.hasCrashed };
+  }
+
+  get isRunning(): boolean {
+    return this.state.kind === 'running';
+  }
+
+  /** The part of a core that the process has used lately. During a slow command it cannot tell. */
+  get usedCores(): number {
+    return this.context.serverWatch.isWorking ? 1 : Number(this.view?.info.get('used_cores') ?? 0);
+  }
+
+  /** Makes a further connection to the process. */
+  connect(): KeptConnection {
+    const { platform, network } = this.context.machine;
+    const { settings } = this.context;
+    const { port } = addressOf(settings.self, settings.list.isCluster ? 'clients' : 'server');
+    const address = { host: localHostOf(settings), port };
+    const { credentials } = this;
+    const accepted = (): string | undefined => this.acceptedPassword;
+    const login: Credentials = {
+      username: credentials.username,
+      get password() {
+        return credentials.password;
+      },
+      get formerPassword() {
+        return accepted() === credentials.password ? undefined : accepted();
+      },
+    };
+    return new KeptConnection({ timers: platform.timers, network }, address, login, COMMAND_TIMEOUT_MS);
+  }
+
+  /** The process has the present passwords, or starts with them. */
+  noteLogins(): void {
+    this.acceptedPassword = this.credentials.password;
+  }
+
+  start(lines: readonly string[]): void {
+    const { folder, machine } = this.context;
+    const stopCallbacks: (() => void)[] = [];
+    this.state = { kind: 'writing', stopCallbacks };
+    this.noteLogins();
+    folder.writeConfig('server', lines, (error) => {
+      if (stopCallbacks.length > 0) return this.onExit('');
+      if (error !== null)
+        return this.onExit(`cannot write ${folder.configPath('server')}: ${systemErrorText(error)}`);
+      this.context.serverWatch.prepare();
+      const process = machine.startProcess('server', folder.configPath('server'), (how) => this.onExit(how));
+      this.state = { kind: 'running', process };
+      this.run = ++this.starts;
+      this.context.serverWatch.onStarted(process);
+      this.askAgain();
+    });
+  }
+
+  /** Ends the process with SIGTERM, and calls back when it has ended. */
+  stop(callback: () => void): void {
+    const { state } = this;
+    if (state.kind === 'stopped') return callback();
+    if (state.kind !== 'running') return void state.stopCallbacks.push(callback);
+    const { timers } = this.context.machine.platform;
+    // A server refuses to stop while it writes its first log, as after the load of a snapshot.
+    const repetition = timers.every(RETRY_MS, () => state.process.kill('SIGTERM'));
+    const limit = timers.after(STOP_LIMIT_MS, () => {
+      this.context.log.warning(`The server has not ended in ${STOP_LIMIT_MS} ms, and is killed.`);
+      state.process.kill('SIGKILL');
+    });
+    this.state = { kind: 'ending', timers: [repetition, limit], stopCallbacks: [callback] };
+    this.forget();
+    state.process.kill('SIGTERM');
+  }
+
+  /**
+   * Sends a command unless the running process has accepted the same one for this subject.
+   * Returns whether it has, or whether there is no process.
+   */
+  ensure(subject: string, command: readonly string[]): boolean {
+    const sent = { text: command.join(' '), isAccepted: false };
+    const former = this.applied.get(subject);
+    if (former?.text === sent.text) return former.isAccepted;
+    if (this.view === null) return this.state.kind === 'stopped';
+    this.applied.set(subject, sent);
+    this.order(command, (problem) => {
+      sent.isAccepted = problem === null;
+      if (problem !== null && this.applied.get(subject) === sent) this.applied.delete(subject);
+      if (problem === null) this.context.onChange();
+    });
+    return false;
+  }
+
+  /** Sends a command. A refusal is logged once. */
+  order(command: readonly string[], callback: (problem: string | null) => void = () => undefined): void {
+    if (!this.isRunning) return callback('the server does not run');
+    const connection = this.orders.open();
+    const answer = (error: Error | null, reply: Reply): void => {
+      if (reply instanceof ReplyError && !TEMPORARY.has(reply.code))
+        this.complain(`The server refuses ${command.slice(0, 2).join(' ')}: ${reply.message}`);
+      callback(error === null ? (reply instanceof ReplyError ? reply.message : null) : reasonOf(error));
+      if (!connection.hasQuestions) connection.close();
+    };
+    connection.ask(command, answer, COMMAND_TIMEOUT_MS);
+  }
+
+  /** Makes the server tell its view now, although only its offset may have changed. */
+  renewView(): void {
+    this.order([MEMBER_COMMAND, 'VIEW', '0']);
+  }
+
+  private askAgain(): void {
+    if (this.view !== null) this.ask();
+    else this.retry = this.context.machine.platform.timers.after(START_LOOK_MS, () => this.ask());
+  }
+
+  private ask(mayRepeat = this.view !== null): void {
+    const { state } = this;
+    const questions = viewQuestions(this.context.settings.list.isCluster);
+    const connection = this.connection.open();
+    const replies: Reply[] = [];
+    for (const question of questions) {
+      const take = (error: Error | null, reply: Reply): void => {
+        if (replies.push(reply) < questions.length || this.state !== state) return;
+        // A change of the role disconnects all clients. That is no fault of the server.
+        if (error !== null && mayRepeat && !isTimeout(error)) return this.ask(false);
+        // A busy server keeps its role, and its member stays ready.
+        if (isTimeout(error) && this.view !== null && this.context.serverWatch.isBusy) return this.ask();
+        const before = this.view?.revision;
+        this.view = error === null ? readServer(replies) : null;
+        this.isBusy = reply instanceof ReplyError && reply.code === 'BUSY';
+        this.noteOutcome(error);
+        if (error === null) this.logProgress(replies);
+        this.askAgain();
+        this.restartIfShutOut([error, ...replies]);
+        if (before === undefined || before !== this.view?.revision) this.context.onChange();
+      };
+      connection.ask(question, take, HEARTBEAT_MS + COMMAND_TIMEOUT_MS);
+    }
+  }
+
+  /** Tells of a load or a copy every few seconds, and so not of a short one. */
+  private logProgress(replies: readonly Reply[]): void {
+    const { nowMs, view } = this;
+    const progress = progressIn(view?.info ?? viewFields(replies));
+    this.progressDueAtMs =
+      progress === null ? Infinity : Math.min(this.progressDueAtMs, nowMs + RESTART_MS / 2);
+    if (nowMs < this.progressDueAtMs) return;
+    this.progressDueAtMs = Infinity;
+    this.context.log.notice(`The server has ${progress}.`);
+  }
+
+  private noteOutcome(error: Error | null): void {
+    const isWorking = isTimeout(error) && this.context.serverWatch.isWorking;
+    this.timeouts = isTimeout(error) && !isWorking ? this.timeouts + 1 : 0;
+    const isStarting = error !== null && 'code' in error && error.code === 'ECONNREFUSED';
+    if (error === null) this.lastComplaint = this.view === null ? this.lastComplaint : '';
+    else if (isWorking)
+      this.complain(
+        'The server replays slow writes or runs a slow command, and answers afterwards.',
+        'notice',
+      );
+    else if (!isStarting)
+      this.complain(
+        `The server does not answer: ${reasonOf(error)}`,
+        error instanceof ReplyError ? 'warning' : 'notice',
+      );
+    if (this.timeouts < MOST_TIMEOUTS || this.state.kind !== 'running') return;
+    this.context.log.warning('The server hangs, and is killed.');
+    this.state.process.kill('SIGKILL');
+  }
+
+  private restartIfShutOut(outcomes: readonly (Error | Reply)[]): void {
+    const refusal = outcomes.find(
+      (each): each is ReplyError => each instanceof ReplyError && SHUT_OUT.test(each.message),
+    );
+    this.shutOutAtMs = refusal === undefined ? Infinity : Math.min(this.shutOutAtMs, this.nowMs);
+    if (refusal === undefined || this.nowMs - this.shutOutAtMs < COMMAND_TIMEOUT_MS) return;
+    this.context.log.warning(
+      `Restarting the server, because a command has changed it so that it refuses its member: ${refusal.message}`,
+    );
+    this.stop(() => undefined);
+  }
+
+  /** A silence is only a notice, because this class restarts a process that hangs, and then warns. */
+  private complain(text: string, level: 'notice' | 'warning' = 'warning'): void {
+    if (text !== this.lastComplaint) this.context.log[level](text);
+    this.lastComplaint = text;
+  }
+
+  private onExit(how: string): void {
+    const { state, nowMs } = this;
+    const stopCallbacks = 'stopCallbacks' in state ? state.stopCallbacks : [];
+    const hasCrashed = stopCallbacks.length === 0;
+    this.run = 0;
+    if (state.kind === 'ending') for (const timer of state.timers) timer.cancel();
+    // A client that repeats a fatal command must not end the member.
+    const isClientsFault = this.context.serverWatch.onExit();
+    // Nor must damaged files, which are tried again until they are repaired or can be spared.
+    const isUnexplained = hasCrashed && !isClientsFault && this.context.mayStart();
+    this.exitsAtMs = [
+      ...this.exitsAtMs.filter((atMs) => atMs > nowMs - PROCEDURE_MS),
+      ...(isUnexplained ? [nowMs] : []),
+    ];
+    const notBeforeMs = hasCrashed ? nowMs + LOOK_MS * this.exitsAtMs.length : nowMs;
+    this.state = { kind: 'stopped', sinceMs: nowMs, notBeforeMs, hasCrashed };
+    this.forget();
+    if (hasCrashed) this.context.log.warning(`The server has ended: ${how}.`);
+    if (hasCrashed && this.exitsAtMs.length >= MOST_EXITS) {
+      const text = `the server has ended ${MOST_EXITS} times within a minute. Its lines in the log give the reason.`;
+      this.context.onFailure(new ServeError('PART_FAILED', text));
+    }
+    for (const callback of stopCallbacks) callback();
+    this.context.onChange();
+  }
+
+  private forget(): void {
+    this.view = null;
+    this.timeouts = 0;
+    this.shutOutAtMs = Infinity;
+    this.retry?.cancel();
+    this.connection.close();
+    this.orders.close();
+    this.applied.clear();
+  }
+
+  private get nowMs(): number {
+    return this.context.machine.platform.clock.monotonicMs();
+  }
+}
+
+function isTimeout(error: Error | null): boolean {
+  return error instanceof ClientError && error.code === 'TIMEOUT';
+}

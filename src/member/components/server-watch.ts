@@ -1,0 +1,220 @@
+/** Reads the files in which the member's server tells why it does not answer, and kills a server that stays stuck in a command. */
+import { join } from 'node:path';
+import {
+  parsePulse,
+  parseStall,
+  PULSE_FILE,
+  STALL_FILE,
+  type StalledCommand,
+  type WorkPulse,
+} from '../../failover/stalled-command.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { OverloadReport } from '../../operations/monitoring/model/overload.js';
+import { describeStall, type StallReport } from '../../operations/monitoring/model/stall.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import type { Report, ServerView } from '../model/report.js';
+import type { MemberSettings, RunningProcess } from '../model/settings.js';
+import {
+  HEARTBEAT_MS,
+  KILL_GRACE_MS,
+  LONGEST_PAUSE_MS,
+  LONGEST_STALL_MS,
+  REPLACED_STALL_MS,
+  STALL_MEMORY_MS,
+} from '../times.js';
+import { QuarantineList } from './quarantine-list.js';
+
+export class ServerWatch {
+  /** The last stall. */
+  private stall: StallReport | undefined;
+  private readonly path: string;
+  private readonly pulsePath: string;
+  private readonly quarantine: QuarantineList;
+  /** Null unless the server is in the middle of slow work. */
+  private pulse: WorkPulse | null = null;
+  private pulsedAtMs = -Infinity;
+  private pulseCount = 0;
+  /** On the wall clock. */
+  private workSinceMs = 0;
+  private stalledWork: number | undefined;
+  private overdueAtMs = Infinity;
+  private process: RunningProcess | null = null;
+  private wasMaster = false;
+  private noticedAtMs = 0;
+  private replacedAtMs = Infinity;
+  private lastProblem = '';
+
+  constructor(
+    private readonly platform: Pick<Platform, 'clock' | 'disk'>,
+    private readonly settings: MemberSettings,
+    private readonly log: Logger,
+  ) {
+    this.path = join(settings.directory, STALL_FILE);
+    this.pulsePath = join(settings.directory, PULSE_FILE);
+    this.quarantine = new QuarantineList(platform.clock, settings);
+  }
+
+  /** The server runs a slow command or replays slow writes, and is not frozen. */
+  get isWorking(): boolean {
+    return this.pulse !== null && this.platform.clock.monotonicMs() - this.pulsedAtMs < HEARTBEAT_MS;
+  }
+
+  /** The server is working within the busy timeout, or is about to be interrupted. */
+  get isBusy(): boolean {
+    const { busyTimeoutMs } = this.settings;
+    return busyTimeoutMs !== undefined && this.isWorking && this.elapsedMs < busyTimeoutMs + KILL_GRACE_MS;
+  }
+
+  /** A client's command has exceeded the busy timeout. */
+  get isOverdue(): boolean {
+    return this.running !== undefined && this.overdueAtMs !== Infinity;
+  }
+
+  get overload(): OverloadReport | undefined {
+    const { running, workSinceMs: sinceMs } = this;
+    if (!this.isBusy) return undefined;
+    if (running !== undefined)
+      return { cause: 'command', command: running.command, client: running.client, sinceMs };
+    const isReplaying = !this.wasMaster && this.elapsedMs >= HEARTBEAT_MS;
+    return isReplaying ? { cause: 'replay', command: '', client: '', sinceMs } : undefined;
+  }
+
+  get report(): Pick<Report, 'stall' | 'busyHeartbeat' | 'quarantine'> {
+    const { stall, running, wasMaster, settings } = this;
+    const isSuspect = settings.busyTimeoutMs === undefined && wasMaster && this.isWorking;
+    const calls = this.quarantine.calls(isSuspect ? running : undefined);
+    // A witness lets the master continue without its replica, which is better than waiting for a slow read there.
+    const isDispensable = !wasMaster && running !== undefined && settings.list.witnesses.length > 0;
+    return {
+      stall,
+      busyHeartbeat: this.isBusy && !isDispensable ? this.pulseCount : undefined,
+      quarantine: calls.length > 0 ? calls : undefined,
+    };
+  }
+
+  /** Called before each start of the server. The file may be from before a start of the member. */
+  prepare(): void {
+    for (const path of [this.path, this.pulsePath])
+      this.useFile(path, () => this.platform.disk.unlinkSync(path));
+    this.wasMaster = false;
+    this.pulse = null;
+  }
+
+  onStarted(process: RunningProcess): void {
+    this.process = process;
+  }
+
+  /** Returns whether the server has continued slow work since the last call. */
+  readPulse(): boolean {
+    const { pulse: former, pulsePath, platform } = this;
+    const pulse = this.useFile(pulsePath, () =>
+      parsePulse(platform.disk.readFileSync(pulsePath).latin1Slice()),
+    );
+    this.pulse = pulse;
+    if (pulse === null || (pulse.work === former?.work && pulse.elapsedMs === former.elapsedMs)) return false;
+    this.pulsedAtMs = platform.clock.monotonicMs();
+    this.pulseCount++;
+    if (pulse.work !== former?.work) this.workSinceMs = Math.floor(platform.clock.nowMs()) - pulse.elapsedMs;
+    return true;
+  }
+
+  /** Returns whether a command is the cause of the end. */
+  onExit(): boolean {
+    const wasKilled = this.process === null;
+    const command = this.read();
+    this.process = null;
+    if (command !== null && !wasKilled) this.begin(command, 'crashed');
+    else if (this.stall?.outcome === 'running') this.settle('ended');
+    this.prepare();
+    return command !== null;
+  }
+
+  /** @param mates the reports of the other members that have copies of the same data */
+  look(own: ServerView | null, mates: readonly Report[]): void {
+    const { stall } = this;
+    const nowMs = this.platform.clock.monotonicMs();
+    if (stall?.outcome !== 'running' && nowMs - this.noticedAtMs > STALL_MEMORY_MS) this.stall = undefined;
+    if (this.process === null) return;
+    if (own !== null) this.wasMaster = own.master === null;
+    this.readPulse();
+    const command = this.read();
+    const isKnown =
+      (this.pulse === null || this.pulse.work === this.stalledWork) &&
+      stall?.outcome === 'running' &&
+      stall.clientId === command?.clientId &&
+      stall.command === command.command;
+    if (!isKnown && stall?.outcome === 'running') this.settle('ended');
+    if (command === null) return;
+    if (!isKnown) this.begin(command, 'running');
+    const isReplaced =
+      this.wasMaster && mates.some(({ server }) => server?.isLeading === true && server.counts);
+    this.replacedAtMs = isReplaced ? Math.min(this.replacedAtMs, nowMs) : Infinity;
+    const { busyTimeoutMs } = this.settings;
+    if (this.elapsedMs >= (busyTimeoutMs ?? Infinity)) this.overdueAtMs = Math.min(this.overdueAtMs, nowMs);
+    const blocksGroup = this.wasMaster && mates.length > 0;
+    const mustKill = nowMs >= this.killAtMs(blocksGroup);
+    // With a busy timeout, a master that is replaced earlier has had another fault.
+    const costsServer =
+      busyTimeoutMs === undefined ? isReplaced || mustKill : this.isOverdue && (blocksGroup || mustKill);
+    if (costsServer && this.isWorking) this.quarantine.add(command);
+    if (!mustKill) return;
+    const { process } = this;
+    this.process = null;
+    this.settle('killed');
+    process.kill('SIGKILL');
+  }
+
+  private get running(): StallReport | undefined {
+    return this.stall?.outcome === 'running' ? this.stall : undefined;
+  }
+
+  private get elapsedMs(): number {
+    return this.pulse?.elapsedMs ?? 0;
+  }
+
+  private killAtMs(blocksGroup: boolean): number {
+    const stuckAtMs = this.noticedAtMs + (blocksGroup ? LONGEST_PAUSE_MS : LONGEST_STALL_MS);
+    const replacedAtMs = this.replacedAtMs + REPLACED_STALL_MS;
+    if (this.settings.busyTimeoutMs === undefined || this.pulse === null)
+      return Math.min(replacedAtMs, stuckAtMs);
+    // A master with a suspended script still answers its peers, so only its end starts the failover.
+    const overdueAtMs = Math.min(this.overdueAtMs + KILL_GRACE_MS, this.pulsedAtMs + LONGEST_PAUSE_MS);
+    return Math.min(replacedAtMs, blocksGroup ? overdueAtMs : Math.max(overdueAtMs, stuckAtMs));
+  }
+
+  private begin(command: StalledCommand, outcome: StallReport['outcome']): void {
+    const { clock } = this.platform;
+    this.noticedAtMs = clock.monotonicMs();
+    this.replacedAtMs = this.overdueAtMs = Infinity;
+    this.stalledWork = this.pulse?.work;
+    this.stall = { ...command, sinceMs: Math.floor(clock.nowMs()), outcome };
+    this.settle(outcome);
+  }
+
+  private settle(outcome: StallReport['outcome']): void {
+    if (this.stall === undefined) return;
+    this.stall = { ...this.stall, outcome };
+    this.log.warning(`The server ${describeStall(this.stall)}.`);
+  }
+
+  private read(): StalledCommand | null {
+    return this.useFile(this.path, () =>
+      parseStall(this.platform.disk.readFileSync(this.path).latin1Slice()),
+    );
+  }
+
+  /** Null without the file. The server may remove it at any moment. */
+  private useFile<Result>(path: string, use: () => Result): Result | null {
+    try {
+      return this.platform.disk.versionSync(path) === null ? null : use();
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      const problem = `Cannot use ${path}: ${systemErrorText(error)}`;
+      const isGone = 'code' in error && error.code === 'ENOENT';
+      if (!isGone && problem !== this.lastProblem) this.log.warning(problem);
+      this.lastProblem = problem;
+      return null;
+    }
+  }
+}

@@ -1,0 +1,144 @@
+/** The questions that a member asks its own server, and the meaning of the replies. */
+import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import { slowLogNewsShape, type SlowLogNews } from '../../instance/administration/slow-log-feed.js';
+import { parseAddress, type HostAndPort } from '../../client/address.js';
+import { parseClusterNodes, rangesOf, type NodeView } from '../../client/cluster-nodes.js';
+import { infoFields, type InfoFields } from '../../client/info.js';
+import type { Reply } from '../../client/reply.js';
+import { parseRecord, type GroupRecord } from '../../failover/durable/group-record.js';
+import { parseTerm } from '../../failover/durable/term.js';
+import { readWait } from '../../failover/durable/wait.js';
+import { listedReplicas } from '../../operations/monitoring/reading/member-text.js';
+import type { OverloadReport } from '../../operations/monitoring/model/overload.js';
+import { parseJson } from '../../base/platform/json-shapes.js';
+import { isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
+import type { ServerView, ServerWait } from '../model/report.js';
+import { HEARTBEAT_MS } from '../times.js';
+
+/** A server's part of the report, and the facts that only its own member needs. */
+export interface OwnServer {
+  readonly shared: ServerView;
+  /** Stays the same while only offsets change. */
+  readonly revision: number;
+  /** The fields of INFO replication and CLUSTER INFO, and the state of the AOF. */
+  readonly info: InfoFields;
+  readonly record: GroupRecord | null;
+  /** The replicas that are connected, by the names that they would have as members. */
+  readonly replicas: readonly MemberName[];
+  /** Empty outside a cluster. */
+  readonly nodes: readonly NodeView[];
+  readonly slowLog: SlowLogNews | null;
+}
+
+/** The server holds the first question until its view changes (instance/administration/member-view.ts). */
+export function viewQuestions(isCluster: boolean): string[][] {
+  const view = [MEMBER_COMMAND, 'VIEW', String(HEARTBEAT_MS)];
+  return isCluster ? [view, ['CLUSTER', 'NODES'], ['CLUSTER', 'INFO']] : [view];
+}
+
+/** The fields in the replies, also those of a server that is loading and so has no view. */
+export function viewFields([viewReply]: readonly Reply[]): InfoFields | undefined {
+  return Array.isArray(viewReply) ? infoFields(viewReply[1]) : undefined;
+}
+
+export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[]): OwnServer | null {
+  if (!Array.isArray(viewReply)) return null;
+  const [revision, infoReply, recordText, news] = viewReply;
+  const info = new Map([...infoFields(infoReply), ...infoFields(clusterInfo)]);
+  const nodes = typeof nodesReply === 'string' ? parseClusterNodes(nodesReply) : [];
+  const myself = nodes.find(({ flags }) => flags.has('myself'));
+  if (info.get('loading') !== '0' || (nodesReply !== undefined && myself === undefined)) return null;
+  const count = (name: string): number => Math.max(0, Number(info.get(name)) || 0);
+  const isMaster = info.get('role') === 'master';
+  const state = info.get('durable_state');
+  const acknowledgements = count('min_replicas_to_acknowledge');
+  const isLeading = isMaster && (state === undefined || state === 'leading');
+  const isMember =
+    state === undefined || (count('durable_counts') === 1 && count('durable_members_changing') === 0);
+  const isLinkUp = info.get('master_link_status') === 'up';
+  // The link to a machine without power stays up for a minute.
+  const lostMaster = (['refused', 'silent'] as const).find((how) => how === info.get('durable_master_lost'));
+  const isLinked = isLeading
+    ? count('durable_members_connected') >= count('durable_replicas_needed') &&
+      count('durable_isolated') === 0
+    : isLinkUp && lostMaster === undefined;
+  const kind = myself === undefined ? 'server' : 'clients';
+  const replicas = [...listedReplicas(info).values()].map((fields) =>
+    nameAt({ host: fields.get('ip') ?? '', port: Number(fields.get('port')) }, kind),
+  );
+  const master = nameAt({ host: info.get('master_host') ?? '', port: count('master_port') }, kind);
+  const term = parseTerm(info.get('durable_history_term'));
+  const [list, voters] = ['durable_list', 'durable_voters'].map((name) =>
+    info.get(name)?.split(',').filter(isMemberName),
+  );
+  const record = typeof recordText === 'string' && recordText !== '' ? parseRecord(recordText) : null;
+  const shared: ServerView = {
+    master: !isMaster && isMemberName(master) ? master : null,
+    isLeading,
+    counts: isMember && isLinked && !hasFailed(nodes.find(({ id }) => id === myself?.masterId)),
+    wait: waitIn(info, kind),
+    isRecovering: count('durable_recovering') === 1,
+    acknowledgements,
+    voters: count('durable_members') + count('durable_witnesses') + count('durable_members_changing'),
+    recorded: record?.members.map(({ name }) => name).filter(isMemberName),
+    committed: list && voters && { list, voters },
+    term: term?.number ?? 0,
+    termOwner: term?.owner,
+    offset: count(term === null ? 'master_repl_offset' : 'durable_history_offset'),
+    node: myself === undefined ? null : { id: myself.id, slots: slotCount(myself) },
+    lostMaster,
+    isMasterMachineSilent: info.has('durable_master_machine_silent') || undefined,
+    runId: info.get('run_id'),
+    priority: isMaster ? undefined : count('slave_priority'),
+    isHidden: info.get('replica_announced') === '0' || undefined,
+    isLinkUp,
+    isWholeVoter: count('durable_is_member') === 1,
+    answersNeeded: count('durable_answers_needed'),
+    refusal: info.get('durable_refusal') || undefined,
+  };
+  const slowLog = typeof news === 'string' && news !== '' ? parseJson(news, slowLogNewsShape) : null;
+  return { shared, revision: Number(revision), info, record, replicas, nodes, slowLog };
+}
+
+export function queueOverloadIn(info: InfoFields): OverloadReport | undefined {
+  const [command, client] = [info.get('overload_command'), info.get('overload_client')];
+  if (command === undefined || client === undefined) return undefined;
+  return { cause: 'queue', command, client, sinceMs: Number(info.get('overload_since_ms')) };
+}
+
+/** The view of any server, from its reply to INFO. */
+export function readInfo(reply: Reply): ServerView | null {
+  return readServer([[0, reply]])?.shared ?? null;
+}
+
+/** Undefined if all replicas of this server belong to members. */
+export function outsideReplicasOf(
+  { info, shared }: OwnServer,
+  members: readonly MemberName[],
+): HostAndPort[] | undefined {
+  const known = [...members, ...(shared.recorded ?? [])];
+  const ofMembers = info.get('replicas_of_members')?.split(',') ?? [];
+  const outside = [...listedReplicas(info)]
+    .flatMap(([text, fields]) =>
+      fields.get('state') === 'refusing' || ofMembers.includes(text) ? [] : (parseAddress(text) ?? []),
+    )
+    .filter((address) => !known.includes(nameAt(address, 'server')));
+  return outside.length === 0 ? undefined : outside;
+}
+
+function waitIn(info: InfoFields, serverPort: PortKind): ServerWait | undefined {
+  const wait = readWait(info);
+  if (wait === null) return undefined;
+  const voters = wait.voters.map(({ address, state, isWitness }) => {
+    return { name: nameAt(address, isWitness ? 'peers' : serverPort), state, isWitness };
+  });
+  return { ...wait, voters: voters.filter(({ name }) => isMemberName(name)) };
+}
+
+export function slotCount(node: NodeView): number {
+  return rangesOf(node).reduce((sum, { first, last }) => sum + last - first + 1, 0);
+}
+
+function hasFailed(node: NodeView | undefined): boolean {
+  return ['fail', 'fail?', 'noaddr'].some((flag) => node?.flags.has(flag));
+}

@@ -1,0 +1,48 @@
+/** The work of a member that has a group. It differs between a Sentinel group and a cluster. */
+import type { Proxy } from '../../proxy/proxy.js';
+import type { FileUsers } from '../access/file-users.js';
+import type { Ledger } from '../access/ledger.js';
+import type { Outlook } from '../decisions/outlook.js';
+import type { MemberName } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import type { Report } from '../model/report.js';
+import type { ConfigurationFacts } from '../components/configuration.js';
+import type { PartContext, ServerProcess } from '../components/server-process.js';
+import type { Witness } from './witness.js';
+
+export interface KeeperContext extends PartContext {
+  readonly ledger: Ledger;
+  readonly fileUsers: FileUsers;
+  configurationFacts(): ConfigurationFacts;
+  answeredAtMs(name: MemberName): number | null;
+}
+
+/** The result of one look at the group. */
+export interface Condition {
+  /** The parts run, and the member does its share. */
+  readonly works: boolean;
+  /** The other members know that, too. So the next one may be stopped. */
+  readonly isAcknowledged: boolean;
+  /** The parts accept and use the present passwords. */
+  readonly hasLogins: boolean;
+  readonly notes: readonly Note[];
+}
+
+export interface Keeper {
+  /** Null for a witness. */
+  readonly server: ServerProcess | null;
+  /** Null for a witness. */
+  readonly proxy: Proxy | null;
+  readonly witness: Witness | null;
+  describe(): Pick<Report, 'hasData' | 'onlyJob' | 'server' | 'sentinel'>;
+  /** Whether all processes run and answer. */
+  readonly hasAllParts: boolean;
+  /** Tells the proxy and Sentinel clients who leads. In a cluster they ask the nodes. */
+  followLeader?(outlook: Outlook): void;
+  /** Starts the parts that do not run, and corrects their settings. */
+  look(outlook: Outlook): Condition;
+  /** Makes this member's data the group's. The callback gets the reason against it, or null. */
+  acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void;
+  /** Ends the parts in their order. The master hands over first. */
+  stop(callback: () => void): void;
+}

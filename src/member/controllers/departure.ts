@@ -1,0 +1,54 @@
+/** Applies decisions/departure.ts, and keeps a member out that has left. */
+import type { Logger } from '../../base/log/logger.js';
+import { decideDeparture } from '../decisions/departure.js';
+import type { Outlook } from '../decisions/outlook.js';
+import type { Folder } from '../directory/folder.js';
+import type { MemberName } from '../model/member-list.js';
+import type { Keeper } from './controller.js';
+
+export class Departure {
+  /** The members of the list for which this member has ended its parts. */
+  successors: readonly MemberName[] = [];
+  /** The others have a list without this member, and its parts still run. */
+  isUnderWay = false;
+
+  constructor(
+    private readonly folder: Folder,
+    private readonly log: Logger,
+  ) {}
+
+  /** Returns true when the parts have to end. */
+  look(outlook: Outlook, { server }: Keeper): boolean {
+    const { folder } = this;
+    if (!folder.state.wasListed && outlook.agreementOn(outlook.list) !== null)
+      folder.save({ wasListed: true }, () => undefined);
+    const successors = folder.state.wasListed ? outlook.successors : null;
+    this.isUnderWay = successors !== null;
+    if (successors === null || folder.pending !== null) return false;
+    const step = decideDeparture(outlook, successors);
+    if (step === 'hand-over') {
+      this.log.notice('Handing over, because the others do not list this member.');
+      server?.stop(() => undefined);
+    }
+    if (step !== 'leave') return false;
+    this.successors = successors.map(({ name }) => name);
+    folder.save({ wasListed: false, hasLeft: true }, () => undefined);
+    return true;
+  }
+
+  /** Whether a member without parts must not start them. */
+  holdsBack(outlook: Outlook): boolean {
+    if (this.isUnderWay && this.successors.length > 0)
+      this.log.notice(
+        'This member has left the group, because the others do not list it. It can be stopped.',
+      );
+    this.isUnderWay = false;
+    if (
+      this.successors.some((name) => outlook.reportOf(name)?.list.names.includes(outlook.own.name) === true)
+    ) {
+      this.successors = [];
+      this.log.notice('The others list this member again, so it returns.');
+    }
+    return this.successors.length > 0;
+  }
+}

@@ -1,0 +1,297 @@
+/**
+ * Keeps the server, the proxy and the port for Sentinel clients of a member outside a cluster.
+ *
+ * The servers find their master by themselves. This class starts the server, keeps its settings, and tells the other two who leads.
+ */
+import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import { allMembers } from '../../failover/durable/group-record.js';
+import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../../operations/monitoring/model/only-copy.js';
+import type { Proxy } from '../../proxy/proxy.js';
+import { chosenValue } from '../access/config-files.js';
+import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
+import { outageNotes } from '../decisions/outage.js';
+import type { Outlook } from '../decisions/outlook.js';
+import { decideServerStart, leaderOf } from '../decisions/server-start.js';
+import { savedMaster } from '../directory/saved-configuration.js';
+import { ConditionTimer } from '../model/condition-timer.js';
+import { addressOf, dataMembers, isMemberName } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import type { Report, ServerView } from '../model/report.js';
+import { serverLines } from '../components/configuration.js';
+import { ServerProcess } from '../components/server-process.js';
+import { startGroupProxy } from '../components/proxy.js';
+import { outsideReplicasOf } from '../components/views.js';
+import { Announcer } from '../sentinel-port/announcer.js';
+import { SentinelPort } from '../sentinel-port/sentinel-port.js';
+import type { Vote } from '../sentinel-port/shown-group.js';
+import { RETRY_MS } from '../times.js';
+import type { Condition, Keeper, KeeperContext } from './controller.js';
+import { keepLogins } from './logins.js';
+import { Witness } from './witness.js';
+
+export class GroupKeeper implements Keeper {
+  /** A witness has neither a server nor a proxy. */
+  readonly server: ServerProcess | null;
+  readonly proxy: Proxy | null;
+  readonly witness: Witness | null;
+  /** The server of a witness that was a copy. */
+  private readonly formerCopy: ServerProcess | null;
+  private readonly onlyJob: Report['onlyJob'];
+  private readonly conditions: ConditionTimer<'silent' | 'busy' | 'astray'>;
+  private readonly savedPortLines: readonly (readonly string[])[];
+  /** These two begin with the first look, because a new member has the master and the epoch from the others. */
+  private announcer: Announcer | null = null;
+  private port: SentinelPort | null = null;
+  private hasData = false;
+  /** A master without durable mode sends no heartbeat, so only its member shows that it is there. */
+  private isPlainMasterAbsent = false;
+  private outsideReplicas: ServerView['outsideReplicas'];
+  /** The server may have a zone from SENTINEL SET. */
+  private hasToldZone = false;
+  /** A port for Sentinel clients has named this member as the master. */
+  private wasAnnounced = false;
+  private hasStopped = false;
+
+  constructor(private readonly context: KeeperContext) {
+    const { settings, users, machine } = context;
+    const isWitness = settings.list.witnesses.includes(settings.self);
+    this.server = isWitness ? null : new ServerProcess(context);
+    // These may throw, so nothing is started before them.
+    this.savedPortLines = context.folder.savedConfig('sentinel');
+    this.readFolder();
+    this.witness = Witness.of(context);
+    const hasFormerVote = isWitness ? context.folder.hasGroupRecord : this.witness !== null;
+    this.onlyJob = hasFormerVote ? undefined : isWitness ? 'witness' : 'copy';
+    this.formerCopy = isWitness ? new ServerProcess(context) : null;
+    this.proxy = isWitness ? null : startGroupProxy(machine, settings, users, context.onFailure);
+    this.conditions = new ConditionTimer(machine.platform.clock);
+  }
+
+  get hasAllParts(): boolean {
+    return this.server?.view !== null && this.port?.isListening === true;
+  }
+
+  describe(): Pick<Report, 'hasData' | 'onlyJob' | 'server' | 'sentinel'> {
+    const server = this.server?.view?.shared ?? null;
+    const sentinel = this.port?.view ?? null;
+    this.hasData ||= server !== null && (server.counts || server.term > 0);
+    const isEmptied =
+      server?.offset === 0 &&
+      server.wait?.voters.some(
+        ({ name, state }) => name === this.context.settings.self && state === 'outdated',
+      ) === true;
+    return {
+      hasData:
+        (this.hasData && !isEmptied) ||
+        (this.formerCopy?.isRunning === true && this.formerCopy.view === null),
+      onlyJob: this.onlyJob,
+      server: server && {
+        ...server,
+        counts: server.counts && !this.isPlainMasterAbsent,
+        outsideReplicas: this.outsideReplicas,
+      },
+      sentinel,
+    };
+  }
+
+  followLeader(outlook: Outlook): void {
+    if (this.hasStopped) return;
+    const { context } = this;
+    const former = this.announcer?.current;
+    const announcer = (this.announcer ??= new Announcer(context, outlook, this.savedPortLines));
+    announcer.follow(outlook);
+    if (announcer.current !== former) this.proxy?.tellMaster(addressOf(announcer.current.master, 'server'));
+    if (this.port?.isClosed !== false) this.port = new SentinelPort(context, announcer, outlook);
+    this.port.show(outlook, this.vote);
+    this.tellAnnouncements(outlook, announcer);
+    const view = this.server?.view ?? undefined;
+    this.outsideReplicas = view && outsideReplicasOf(view, [...outlook.contacts.keys()]);
+    const { server } = outlook.own;
+    this.isPlainMasterAbsent =
+      server?.acknowledgements === 0 &&
+      server.master !== null &&
+      outlook.reportOf(server.master) === undefined;
+  }
+
+  look(outlook: Outlook): Condition {
+    const { own } = outlook;
+    const leader = leaderOf(outlook);
+    const notes = [
+      ...this.startServer(outlook),
+      ...this.keepServer(outlook, leader),
+      ...plainGroupNotes(outlook),
+    ];
+    this.keepFormerCopy(outlook, leader);
+    this.saveProgress(outlook);
+    this.port?.keepPasswords();
+    this.port?.keepVersion(chosenValue(this.context.ledger, 'reported-redis-version'));
+    const hasLogins = this.server === null || keepLogins(this.server, 'server', this.context);
+
+    // A new witness can get its vote only when the master and its record have the new list.
+    const isUnknown =
+      leader !== null &&
+      (!leader.list.witnesses.includes(own.name) ||
+        leader.server?.committed?.list.includes(own.name) === false);
+    const votes = this.witness?.isJoining !== true || leader?.server?.acknowledgements === 0 || isUnknown;
+    const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
+    const works = serves && outlook.hasMajority;
+    const isAcknowledged =
+      leader?.server?.counts === true &&
+      own.sentinel?.master === leader.name &&
+      !isRaisingAcknowledgements(outlook);
+
+    return { works, isAcknowledged, hasLogins, notes };
+  }
+
+  acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void {
+    const { server } = this;
+    if (server === null) return callback('a witness has no data');
+    if (!server.isRunning && outlook.others.some(({ hasData }) => hasData))
+      return callback('another member has data, and is starting');
+    if (!server.isRunning) return this.context.folder.save({ isFounding: true }, () => callback(null));
+    server.order(
+      outlook.group.size.acknowledgements > 0 ? ['FAILOVER', 'ACCEPT-LOSS'] : ['REPLICAOF', 'NO', 'ONE'],
+      callback,
+    );
+  }
+
+  stop(callback: () => void): void {
+    const { server, proxy, formerCopy } = this;
+    const closePort = (): void => {
+      this.hasStopped = true;
+      this.port?.close();
+      callback();
+    };
+    if (formerCopy !== null) formerCopy.stop(closePort);
+    else if (server === null || proxy === null) closePort();
+    else server.stop(() => proxy.stop(closePort));
+  }
+
+  private get vote(): Vote {
+    const { witness } = this;
+    const view = this.server?.view;
+    const record = view?.record ?? witness?.record;
+    const owner = view?.info.get('promised_to') ?? witness?.promised.owner;
+    const name = record && allMembers(record).find(({ id }) => id === owner)?.name;
+    return {
+      term: Number(view?.info.get('durable_term') ?? witness?.promised.number ?? 0),
+      candidate: isMemberName(name) ? name : null,
+    };
+  }
+
+  /** Lets a former master disconnect the clients that a port has sent to it (replication/misdirected-clients.ts). */
+  private tellAnnouncements({ own, others }: Outlook, { current }: Announcer): void {
+    const masters = [current.master, ...others.map(({ sentinel }) => sentinel?.master)];
+    this.wasAnnounced ||= masters.includes(own.name);
+    if (this.wasAnnounced) this.server?.ensure('announced', [MEMBER_COMMAND, 'ANNOUNCED', masters.join()]);
+  }
+
+  private readFolder(): void {
+    const { state, hasLog, hasGroupRecord } = this.context.folder;
+    const isDurable = state.group?.size.acknowledgements !== 0;
+    this.hasData = this.server !== null && (state.isFounding || (hasLog && (hasGroupRecord || !isDurable)));
+  }
+
+  private startServer(outlook: Outlook): Note[] {
+    const { server, context } = this;
+    const { folder } = context;
+    const rest = server?.rest ?? null;
+    if (server === null || rest === null) return [];
+    this.readFolder();
+    const { hasLog } = folder;
+    const saved = hasLog ? savedMaster(folder.savedConfig('server')) : undefined;
+    const start = decideServerStart(outlook, {
+      ...rest,
+      downAfterMs: context.settings.downAfterMs,
+      isFounding: folder.state.isFounding,
+      hasFiles: this.hasData || folder.hasLoggedWrites,
+      // A master without its vote would begin another group.
+      savedMaster: this.hasData ? saved : undefined,
+    });
+    if (start.kind === 'wait') return start.note === null ? [] : [{ ...start.note, holdsServerBack: true }];
+    const role = {
+      kind: 'member',
+      master: start.master,
+      acknowledgements: outlook.group.size.acknowledgements,
+    } as const;
+    server.start(
+      serverLines(context.configurationFacts(), role, start.master === null && !hasLog && folder.hasSnapshot),
+    );
+    return [];
+  }
+
+  /** The vote and the writes of that server count until the record has the witness in its place. It never leads meanwhile. */
+  private keepFormerCopy({ group, list }: Outlook, leader: Report | null): void {
+    const { formerCopy: server, context } = this;
+    if (server === null) return;
+    const { acknowledgements } = group.size;
+    if (this.witness?.isJoining !== true || acknowledgements === 0) {
+      if (server.isRunning)
+        server.stop(() => context.log.notice('The server of this witness is not needed any more.'));
+    } else if (server.rest !== null && context.folder.hasGroupRecord) {
+      const role = {
+        kind: 'member',
+        master: leader?.name ?? dataMembers(list)[0],
+        acknowledgements,
+      } as const;
+      server.start([...serverLines(context.configurationFacts(), role, false), 'replica-priority 0']);
+    }
+    keepLogins(server, 'server', context);
+  }
+
+  private keepServer(outlook: Outlook, leader: Report | null): Note[] {
+    const { server, conditions } = this;
+    const { settings } = this.context;
+    const { own, list } = outlook;
+    const { acknowledgements } = outlook.group.size;
+    const notes = outageNotes(outlook, dataMembers(list));
+    if (leader === own && isOnlyCopy(server?.view?.info))
+      notes.push({ kind: 'only-copy', text: `${onlyCopyTitle(own.name)}.`, detail: ONLY_COPY_RISK });
+    if (server === null) return notes;
+
+    server.ensure('log', ['CONFIG', 'SET', 'appendonly', 'yes']);
+    server.ensure('mode', ['CONFIG', 'SET', 'min-replicas-to-acknowledge', String(acknowledgements)]);
+    // SENTINEL SET can make a failover sooner, but not later.
+    const timeoutMs = Math.min(settings.downAfterMs, this.port?.settings.downAfterMs ?? Infinity);
+    server.ensure('timeout', ['CONFIG', 'SET', 'durable-election-timeout', String(timeoutMs)]);
+    const whenRefused = this.port?.settings.downWhenRefused === false ? 'no' : 'yes';
+    server.ensure('refusal', ['CONFIG', 'SET', 'durable-down-when-refused', whenRefused]);
+    const zone = this.port?.settings.preferredZone ?? '';
+    this.hasToldZone ||= zone !== '';
+    if (this.hasToldZone) server.ensure('zone', ['CONFIG', 'SET', 'durable-preferred-zone', zone]);
+    // The server refuses this if the script has written.
+    if (
+      conditions.hasHeld('silent', server.view === null, settings.downAfterMs) &&
+      conditions.isDue('busy', server.isBusy, RETRY_MS)
+    )
+      server.order(['SCRIPT', 'KILL']);
+    this.redirectPlainServer(own, leader);
+    return notes;
+  }
+
+  /** Only the servers of a durable group find a new master by themselves. */
+  private redirectPlainServer({ name, server, sentinel }: Report, leader: Report | null): void {
+    const isNamed = leader !== null && leader.name !== name && leader.name === sentinel?.master;
+    const isAstray = isNamed && server?.term === 0 && server.master !== leader.name;
+    // A master may have taken over a moment ago, and be named next.
+    const isDue = this.conditions.isDue('astray', isAstray, server?.master === null ? RETRY_MS : 0);
+    if (!isAstray || !isDue) return;
+    const { host, port } = addressOf(leader.name, 'server');
+    this.server?.order(['REPLICAOF', host, String(port)]);
+  }
+
+  private saveProgress(outlook: Outlook): void {
+    const { folder, log } = this.context;
+    const { own, group } = outlook;
+    const size = nextSize(outlook, this.server?.view?.record ?? null);
+    // Without durable mode the saved announcement decides who starts as the master.
+    const maySave = size.acknowledgements > 0 || this.announcer?.isSaved === true;
+    if (size.acknowledgements !== group.size.acknowledgements && maySave) {
+      folder.save({ group: { ...group, size } }, () =>
+        log.notice(`Writes need ${size.acknowledgements} replicas.`),
+      );
+    } else if (folder.state.isFounding && own.server?.counts === true && folder.hasLog) {
+      folder.save({ isFounding: false }, () => undefined);
+    }
+  }
+}

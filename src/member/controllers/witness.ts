@@ -1,0 +1,153 @@
+/**
+ * The vote of a member without data (failover/durable/witness.ts). The servers ask it at the port for peers, as they ask each other.
+ */
+import { dirname, join } from 'node:path';
+import { OLD_RELEASE } from '../../base/config/version.js';
+import { formatAnswer } from '../../failover/durable/answer.js';
+import { DiskPace } from '../../failover/durable/disk-pace.js';
+import {
+  allMembers,
+  compareRecords,
+  hasMember,
+  membershipsOf,
+  type GroupRecord,
+} from '../../failover/durable/group-record.js';
+import type { PersistentState } from '../../failover/durable/persistent-state.js';
+import type { MemberId, Term } from '../../failover/durable/term.js';
+import { parseVoteRequest, type VoteRequest } from '../../failover/durable/voter.js';
+import { newWitness, witnessAfter, witnessAnswer } from '../../failover/durable/witness.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+import { GroupFile, GroupFileError } from '../../replication/group/group-file.js';
+import { isMemberName, votingMembers, votingWitness, type MemberName } from '../model/member-list.js';
+import type { KeeperContext } from './controller.js';
+import type { Caller } from '../peers/peer-port.js';
+
+export class Witness {
+  /** The member whose machine is silent, although its connection looks open. */
+  silentMember: MemberName | null = null;
+  private readonly file: GroupFile;
+  private readonly pace = new DiskPace();
+  /** The state on disk. */
+  private state: PersistentState;
+  /** The first request waits for a write, and the others for their turn. */
+  private readonly requests: { readonly words: readonly string[]; readonly caller: Caller }[] = [];
+  private hasWarned = false;
+  /** Only in memory, because it changes each second. */
+  private masterSyncedOffset: number | undefined;
+
+  /** The connection on which the master has last sent its record. */
+  private masterConnection: Caller | null = null;
+
+  /** A former witness goes on voting, because its server has no vote before it has copied the data. Null for other members. */
+  static of(context: KeeperContext): Witness | null {
+    const { settings, machine } = context;
+    if (votingWitness(settings.list) === settings.self) return new Witness(context);
+    return machine.platform.disk.statusSync(pathOf(context)) === null ? null : new Witness(context, true);
+  }
+
+  constructor(
+    private readonly context: KeeperContext,
+    private readonly isLeaving = false,
+  ) {
+    this.file = new GroupFile(context.machine.platform.disk, pathOf(context));
+    this.state = this.read() ?? newWitness(this.newId());
+  }
+
+  /** The latest record that a master has sent. */
+  get record(): GroupRecord | null {
+    return this.state.record;
+  }
+
+  get promised(): Term {
+    return this.state.promised;
+  }
+
+  /** The member of that record's master. */
+  get master(): MemberName | undefined {
+    const { record } = this;
+    const name = record && allMembers(record).find(({ id }) => id === record.master)?.name;
+    return isMemberName(name) ? name : undefined;
+  }
+
+  /** Whether the master has still to record this witness as a voter, or to complete that change. */
+  get isJoining(): boolean {
+    const { record, id } = this.state;
+    const isVoter = record !== null && membershipsOf(record).every((each) => hasMember(each, id));
+    return !this.isLeaving && !isVoter;
+  }
+
+  /** Whether these are the words of the servers' AUTH. */
+  accepts([, username, password = '']: readonly string[]): boolean {
+    const { users } = this.context;
+    return username === users.loginOf('replica').username && users.accepts('replica', password);
+  }
+
+  /** Answers REPLCONF PREPARE. */
+  ask(words: readonly string[], caller: Caller): void {
+    if (this.requests.push({ words, caller }) === 1) this.answerNext();
+  }
+
+  private answerNext(): void {
+    if (this.requests.length === 0) return;
+    const { words, caller } = this.requests[0];
+    const finish = (line: string): void => {
+      this.requests.shift();
+      caller.reply(line);
+      this.answerNext();
+    };
+    const request = words[1] === 'PREPARE' ? parseVoteRequest(words.slice(2)) : null;
+    if (request === null) return finish('-ERR A witness only votes');
+    if (request.isOlder) return finish(`-ERR The candidate ${OLD_RELEASE}`);
+    const next = witnessAfter(this.state, request.term, request.leading, () => this.newId());
+    if (request.leading !== null && request.leading.master === next.record?.master)
+      this.masterConnection = caller;
+    if (next === this.state) return finish(this.answer(request));
+    const { clock } = this.context.machine.platform;
+    const beganMs = clock.monotonicMs();
+    this.file.write(next, (error) => {
+      this.pace.noteWrite(clock.monotonicMs() - beganMs);
+      if (error !== null && !this.hasWarned)
+        this.context.log.warning(`${error}. Until it can, this witness does not vote.`);
+      this.hasWarned = error !== null;
+      if (error !== null) return finish('-MISCONF This witness cannot write its file');
+      this.state = next;
+      this.context.onChange();
+      finish(this.answer(request));
+    });
+  }
+
+  private answer({ leading, syncedOffset }: VoteRequest): string {
+    const { state, record } = this;
+    if (leading !== null && record !== null && compareRecords(leading, record) === 0)
+      this.masterSyncedOffset = syncedOffset;
+    const { isLeaving, masterSyncedOffset, pace } = this;
+    const unsaved = { isLeaving: isLeaving || undefined, masterSyncedOffset, slowSaveMs: pace.slowSaveMs };
+    const { self: name, list } = this.context.settings;
+    const declaration = { name, wish: { names: votingMembers(list), version: 0 } };
+    const isMasterConnected = this.masterConnection?.isGone === false && this.master !== this.silentMember;
+    return `+${formatAnswer({ declaration, isMasterConnected, ...unsaved, ...witnessAnswer(state) })}`;
+  }
+
+  /** An old copy of the file could let a stale server lead. Without a file the witness gets a new id, which the master has to admit. */
+  private read(): PersistentState | null {
+    const { file, context } = this;
+    try {
+      const { saved, isFileCopied } = file.read();
+      if (!isFileCopied) return saved;
+      context.log.warning('The file of this witness is a copy, and may be old. It joins as a new voter.');
+      return null;
+    } catch (error) {
+      const problem = error instanceof GroupFileError ? 'it is damaged' : systemErrorText(error);
+      context.log.warning(`The file of this witness cannot be used: ${problem}. It joins as a new voter.`);
+      return null;
+    }
+  }
+
+  private newId(): MemberId {
+    return this.context.machine.platform.random.hex(40) as MemberId;
+  }
+}
+
+function pathOf({ folder }: KeeperContext): string {
+  return join(dirname(folder.configPath('sentinel')), 'witness.json');
+}

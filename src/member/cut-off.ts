@@ -1,0 +1,61 @@
+/** `--refuse-when-cut-off`: a member that cannot serve its clients sends them away, so that they try another address. */
+import type { Logger } from '../base/log/logger.js';
+import type { Clock } from '../base/platform/platform.js';
+import type { Proxy } from '../proxy/proxy.js';
+import type { Outlook } from './decisions/outlook.js';
+import { ConditionTimer } from './model/condition-timer.js';
+import type { ServeError } from './model/errors.js';
+import { majorityOf } from './model/member-list.js';
+import { failuresTo } from './components/proxy.js';
+import type { Peers } from './peers/peers.js';
+import { ELECTION_MS, HEARTBEAT_MS } from './times.js';
+
+export class CutOff {
+  private readonly conditions: ConditionTimer<'minority' | 'apart'>;
+
+  /** @param onFailure called if the port cannot be opened again */
+  constructor(
+    private readonly clock: Clock,
+    private readonly peers: Pick<Peers, 'answeredAtMs'>,
+    private readonly downAfterMs: number,
+    private readonly log: Logger,
+    private readonly onFailure: (error: ServeError) => void,
+  ) {
+    this.conditions = new ConditionTimer(clock);
+  }
+
+  /** A failover among members that hear each other ends no connection. */
+  look(outlook: Outlook, works: boolean, proxy: Proxy): void {
+    const isInMinority = this.conditions.hasHeld(
+      'minority',
+      !works && !this.hearsMajority(outlook),
+      ELECTION_MS,
+    );
+    // The others may need the whole timeout to notice that they have lost the master too.
+    const isApart = this.conditions.hasHeld(
+      'apart',
+      !works && outlook.isApartFromMaster,
+      this.downAfterMs + ELECTION_MS,
+    );
+    if ((isInMinority || isApart) === proxy.isRefusing) return;
+    if (proxy.isRefusing) {
+      this.log.notice('This member accepts clients again.');
+      proxy.admitClients(failuresTo(this.onFailure));
+    } else {
+      const others = isInMinority ? 'most members' : 'the master';
+      this.log.warning(
+        `This member is cut off from ${others}. It ends the connections of its clients, and refuses new ones.`,
+      );
+      proxy.refuseClients();
+    }
+  }
+
+  /** A heartbeat is overdue long before its member counts as absent. One of two members has no better one to send clients to. */
+  private hearsMajority({ list: { names }, own }: Outlook): boolean {
+    const sinceMs = this.clock.monotonicMs() - HEARTBEAT_MS;
+    const heard = names.filter(
+      (name) => name === own.name || (this.peers.answeredAtMs(name) ?? -Infinity) >= sinceMs,
+    );
+    return names.length <= 2 || heard.length >= majorityOf(names.length);
+  }
+}

@@ -1,0 +1,114 @@
+/** How well each copy of a group or shard would do as the master, and when a weak master hands over. Pure. */
+import { GREATEST_HANDICAP } from '../../base/config/directives/replication.js';
+import { dataMembers, type MemberName } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import { WEAKNESSES, type Fitness, type Report, type Weakness } from '../model/report.js';
+import { HARMFUL_DELAYS_MS } from '../times.js';
+import { shardOf } from './layout.js';
+import type { Outlook } from './outlook.js';
+
+/** A delay is clearly shorter than another one by this factor. Copies on one overloaded machine differ by less. */
+export const CLEAR_FACTOR = 4;
+
+export type Copy = Pick<Report, 'name'> & Fitness;
+
+export interface HandOver {
+  readonly successor: MemberName;
+  readonly weakness: Weakness;
+}
+
+/** The other members that have the same data. */
+export function matesOf({ own, list, group }: Outlook): MemberName[] {
+  const names = list.isCluster ? (shardOf(group.layout, own.name)?.members ?? []) : dataMembers(list);
+  return names.filter((name) => name !== own.name);
+}
+
+export function weaknessesOf({ delaysMs }: Fitness, all: readonly Fitness[]): Weakness[] {
+  const isHarmful = (weakness: Weakness): boolean => delaysMs[weakness] >= HARMFUL_DELAYS_MS[weakness];
+  // A group may span a continent on purpose, and a starved member measures long round trips wherever it is.
+  const isApart =
+    !isHarmful('cpu') && all.some((other) => CLEAR_FACTOR * other.delaysMs.distance <= delaysMs.distance);
+  return WEAKNESSES.filter((weakness) => isHarmful(weakness) && (weakness !== 'distance' || isApart));
+}
+
+/** The value for `durable-handicap`. It grows by one when the delays double. */
+export function handicapOf({ delaysMs }: Pick<Fitness, 'delaysMs'>): number {
+  const harm = WEAKNESSES.reduce((sum, each) => sum + delaysMs[each] / HARMFUL_DELAYS_MS[each], 0);
+  return Math.min(GREATEST_HANDICAP, Math.round(Math.log2(1 + CLEAR_FACTOR * harm)));
+}
+
+/**
+ * Null if the master should stay.
+ * @param accepted the weaknesses with which an operator has made it the master
+ * @param fitsLayout whether the masters of a cluster are spread evenly with this successor
+ */
+export function decideHandOver(
+  master: Copy,
+  replicas: readonly Copy[],
+  accepted: readonly Weakness[],
+  fitsLayout: (successor: MemberName) => boolean,
+): HandOver | null {
+  const all = [master, ...replicas];
+  for (const weakness of weaknessesOf(master, all)) {
+    // A former master has lost this weakness together with the role. So the load causes it, and it would follow the role again.
+    const followsRole = replicas.some(
+      (each) => each.yieldedFor === weakness && !weaknessesOf(each, all).includes(weakness),
+    );
+    if (followsRole || accepted.includes(weakness)) continue;
+    const best = replicas
+      .filter((each) => each.yieldedFor === undefined && isClearlyBetter(each, master, weakness, all))
+      .filter((each) => each.priority !== 0 && comparePreferences(each, master) <= 0 && fitsLayout(each.name))
+      .sort((a, b) => comparePreferences(a, b) || handicapOf(a) - handicapOf(b))
+      .at(0);
+    if (best !== undefined) return { successor: best.name, weakness };
+  }
+  return null;
+}
+
+/** The replica lacks this weakness by far, and brings no new one. */
+function isClearlyBetter(replica: Copy, master: Copy, weakness: Weakness, all: readonly Copy[]): boolean {
+  return (
+    CLEAR_FACTOR * replica.delaysMs[weakness] <= master.delaysMs[weakness] &&
+    weaknessesOf(replica, all).every((each) => each !== weakness && weaknessesOf(master, all).includes(each))
+  );
+}
+
+/** Negative if the operator's settings prefer `a` as the master. */
+function comparePreferences(a: Fitness, b: Fitness): number {
+  const rankOf = ({ priority }: Fitness): number => priority || Number.MAX_SAFE_INTEGER;
+  return rankOf(a) - rankOf(b) || Number(b.isInPreferredZone) - Number(a.isInPreferredZone);
+}
+
+/** A distant replica that the settings put behind another copy is there on purpose. */
+export function isWorthNote(
+  weakness: Weakness,
+  own: Copy,
+  mates: readonly Copy[],
+  isMaster: boolean,
+): boolean {
+  return weakness !== 'distance' || isMaster || !mates.some((mate) => comparePreferences(mate, own) < 0);
+}
+
+export function weaknessNote({ name, delaysMs }: Copy, weakness: Weakness): Note {
+  const ms = `about ${delaysMs[weakness]} ms`;
+  switch (weakness) {
+    case 'cpu':
+      return {
+        kind: 'weakness',
+        text: `${name} is starved of CPU time.`,
+        detail: `It often waits ${ms} before it can run. Raise its CPU limit, or move other work off its machine, and check that it does not swap.`,
+      };
+    case 'disk':
+      return {
+        kind: 'weakness',
+        text: `${name} has a slow disk.`,
+        detail: `An fsync takes ${ms}, and a failover waits for at least four. Raise the IOPS of its volume, or move its folder to a faster disk.`,
+      };
+    case 'distance':
+      return {
+        kind: 'weakness',
+        text: `${name} is distant from the other members.`,
+        detail: `A round trip takes ${ms}, and each write waits for one while it is the master. Move it closer, or put \`replica-priority 200\` into its --config if it is far away on purpose.`,
+      };
+  }
+}

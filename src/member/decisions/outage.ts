@@ -1,0 +1,147 @@
+/**
+ * Puts the reason why the servers of a group or shard wait (failover/durable/wait.ts) into words. Pure.
+ *
+ * A member adds only two facts: whether the member of a silent voter runs, and which copy is the longest. It names `accept-loss`
+ * only for voters that are gone, and never because time has passed.
+ */
+import type { WaitReason } from '../../failover/durable/wait.js';
+import { OUTDATED_ADVICE, outdatedTitle } from '../../operations/monitoring/model/only-copy.js';
+import type { MemberName } from '../model/member-list.js';
+import type { Loss, Note } from '../model/note-kinds.js';
+import type { AwaitedMember, Report, ServerWait } from '../model/report.js';
+import { bestCopy } from './accept-loss.js';
+import type { Outlook } from './outlook.js';
+
+/** @param copies the members with data in the list or the shard */
+export function outageNotes(outlook: Outlook, copies: readonly MemberName[]): Note[] {
+  // While the list changes, members that it lacks may have the data.
+  const mates = outlook.all.filter(
+    ({ name, server }) => copies.includes(name) || (!outlook.list.isCluster && server !== null),
+  );
+  if (!outlook.hasAskedAll || mates.some(({ server }) => server?.counts === true)) return [];
+  const holders = mates.filter(({ hasData }) => hasData);
+  const voters = holders.filter(({ server }) => server?.wait?.reason !== 'no-vote');
+  // The server with the longest history has the best chance, so its obstacle is that of the group.
+  const speaker = bestCopy(voters.filter(({ server }) => server?.wait !== undefined));
+  const told =
+    voters.length === 0
+      ? waitForAnyVoter(outlook, copies)
+      : (speaker?.server?.wait ?? waitForPlainMaster(voters));
+  if (told === undefined) return [];
+  const wait = told.reason === 'masters' ? withUnaskedCopies(told, outlook, copies) : told;
+  // A member that is starting, or has damaged files, may have later writes.
+  const areCopiesKnown =
+    holders.every(({ server }) => server !== null) && mates.every(({ trouble }) => trouble === undefined);
+  const loss = areCopiesKnown ? lossIn(wait, outlook, bestCopy(holders)?.name ?? null) : null;
+  if (loss !== null) return [noteOfLoss(loss, reasonOfLoss(wait, loss), copies)];
+  return speaker === null ? [] : [{ kind: 'outage', text: sentenceOf(wait, speaker.name, voters) }];
+}
+
+/** Without durable mode there is no election, so the replicas wait for their master. */
+function waitForPlainMaster(holders: readonly Report[]): ServerWait | undefined {
+  const name = holders.find(({ server }) => server?.acknowledgements === 0)?.server?.master ?? null;
+  if (name === null) return undefined;
+  return { reason: 'votes', voters: [{ name, state: 'silent' }], needsVoters: true };
+}
+
+/** No server that answers has a record, so none can name the voters. */
+function waitForAnyVoter(outlook: Outlook, copies: readonly MemberName[]): ServerWait {
+  const voters = copies.map((name): AwaitedMember => {
+    return {
+      name,
+      state: outlook.reportOf(name)?.server?.wait?.reason === 'no-vote' ? 'replaced' : 'silent',
+    };
+  });
+  return { reason: 'votes', voters, needsVoters: true };
+}
+
+/** A replica that lacks masters does not ask its shard. A second copy may be gone, and then `accept-loss` can cost writes. */
+function withUnaskedCopies(wait: ServerWait, outlook: Outlook, copies: readonly MemberName[]): ServerWait {
+  const gone = copies.filter((name) => outlook.reportOf(name)?.hasData !== true);
+  const voters = [...new Set([...namesOf(wait.voters), ...gone])].map((name): AwaitedMember => {
+    return { name, state: gone.includes(name) && outlook.reportOf(name)?.server ? 'replaced' : 'silent' };
+  });
+  return { ...wait, voters, reason: gone.length > 1 ? 'votes' : 'masters' };
+}
+
+/** Null unless the servers cannot go on without these voters, and each of them is silent or has lost its files. */
+function lossIn(
+  { reason, voters, needsVoters }: ServerWait,
+  outlook: Outlook,
+  best: MemberName | null,
+): Loss | null {
+  const fateOf = ({ name, state, isWitness }: AwaitedMember): keyof Loss | 'running' => {
+    const report = outlook.reportOf(name);
+    const isEmpty = report?.hasData === false && !report.list.witnesses.includes(name);
+    if (state === 'returning') return 'running';
+    if (state !== 'silent') return isEmpty ? 'empty' : state === 'outdated' ? state : 'newcomers';
+    if (report === undefined) return 'silent';
+    // A member with a new disk and a new job never answers at the port of its former vote.
+    if (report.onlyJob === (isWitness === true ? 'copy' : 'witness')) return isEmpty ? 'empty' : 'newcomers';
+    // A new member also has no data while its server is slow to answer.
+    const isHeldBack = report.typedNotes?.some(({ holdsServerBack }) => holdsServerBack) === true;
+    return isEmpty && isHeldBack ? 'empty' : 'running';
+  };
+  const [running, empty, newcomers, outdated, silent] = [
+    'running',
+    'empty',
+    'newcomers',
+    'outdated',
+    'silent',
+  ].map((fate) => namesOf(voters.filter((voter) => fateOf(voter) === fate)));
+  if (!needsVoters || voters.length === 0 || running.length > 0) return null;
+  return { empty, newcomers, outdated, silent, best, lacksMasters: reason === 'masters' };
+}
+
+function noteOfLoss(loss: Loss, reason: string, copies: readonly MemberName[]): Note {
+  const { best, silent } = loss;
+  const note = { kind: 'lost-copies', text: factsOf(loss), loss } as const;
+  if (best === null && silent.length > 0) return { ...note, detail: reason };
+  const condition = silent.length === 0 ? 'To' : 'Start the silent members. If they are lost for ever, to';
+  return {
+    ...note,
+    detail: `${reason} ${condition} go on ${best === null ? 'without data' : `with the data of ${best}`}:`,
+    command: `vedette group accept-loss ${best ?? copies.toSorted()[0]}`,
+  };
+}
+
+function reasonOfLoss(wait: ServerWait, { best }: Loss): string {
+  if (best === null) return 'The group waits for a member with its data.';
+  return wait.reason === 'votes'
+    ? `The group waits, because ${best} may lack the last writes.`
+    : sentenceOf(wait, best, []);
+}
+
+/** @param voters those that answer; one of them may say why its vote is missing */
+function sentenceOf(wait: ServerWait, speaker: MemberName, voters: readonly Report[]): string {
+  const saying = (reason: WaitReason): MemberName[] =>
+    namesOf(voters.filter(({ server }) => server?.wait?.reason === reason));
+  const awaited = namesOf(wait.voters).join(', ');
+  if (wait.reason === 'copies') return `The group waits, because the last writes may be only at ${awaited}.`;
+  if (wait.reason === 'masters') return `Too few masters are left to elect ${speaker}.`;
+  if (saying('disk').length > 0)
+    return `The group waits for a slow or failing disk at ${saying('disk').join(', ')}.`;
+  if (wait.reason === 'votes') return `The group waits, because ${speaker} gets no vote from ${awaited}.`;
+  if (wait.reason === 'replicas')
+    return wait.needsVoters
+      ? `The group waits, because its master ${speaker} gets no acknowledgement from ${awaited}.`
+      : `The group waits, because too few replicas have all data of ${speaker}.`;
+  return saying('priority').length === voters.length
+    ? `No member may take over, because \`replica-priority\` is 0 at ${saying('priority').join(', ')}. Raise it at one of them.`
+    : 'The servers are looking for a master.';
+}
+
+function factsOf({ empty, newcomers, outdated = [], silent }: Loss): string {
+  return [
+    ...outdated.map((name) => `${outdatedTitle(name)}. ${OUTDATED_ADVICE}`),
+    ...(empty.length === 0 ? [] : [`No data at ${empty.join(', ')}.`]),
+    ...(newcomers.length === 0
+      ? []
+      : [`No vote at ${newcomers.join(', ')}, after the loss of a disk or of durable-group.json.`]),
+    ...(silent.length === 0 ? [] : [`No answer from ${silent.join(', ')}.`]),
+  ].join(' ');
+}
+
+function namesOf(members: readonly { readonly name: MemberName }[]): MemberName[] {
+  return [...new Set(members.map(({ name }) => name))].sort();
+}

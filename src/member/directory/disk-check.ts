@@ -1,0 +1,69 @@
+/** Tries a write now and then, because a server without clients does not notice that its disk is full or read-only. */
+import { join } from 'node:path';
+import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
+import type { Disk, Platform } from '../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import { DISK_CHECK_MS, LOOK_MS } from '../times.js';
+
+/** More than the files that the parts need for their start. */
+const BYTES = Buffer.alloc(16 * 1024, 'x');
+const PRIVATE = 0o600;
+/** These tell of the process, and not of the disk. */
+const OTHER_CAUSES = ['EMFILE', 'ENFILE', 'ENOMEM'];
+
+/** Whether a new file gets I/O errors too. Such a disk may return with all its files, so an unreadable one is not known to be damaged. */
+export function failsAsWhole(disk: Disk, directory: string): boolean {
+  const path = join(directory, MEMBER_DIRECTORY, 'check.tmp-1');
+  try {
+    disk.replaceFileSync(path, BYTES, PRIVATE);
+    disk.readFileSync(path);
+    disk.unlinkSync(path);
+    return false;
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    return 'code' in error && error.code === 'EIO';
+  }
+}
+
+export class DiskCheck {
+  /** The system's text for the last failure; null while the disk works. */
+  problem: string | null = null;
+  /** The last failure was that the folder of the member's own files does not exist. */
+  isFolderGone = false;
+  private readonly path: string;
+  private endedAtMs: number | null = -Infinity;
+
+  constructor(
+    private readonly platform: Pick<Platform, 'disk' | 'clock'>,
+    directory: string,
+    private readonly onChange: () => void,
+  ) {
+    this.path = join(directory, MEMBER_DIRECTORY, 'check.tmp-0');
+  }
+
+  /** @param isUrgent a part has ended or reports an error */
+  look(isUrgent: boolean): void {
+    const { disk, clock } = this.platform;
+    const intervalMs = isUrgent ? LOOK_MS : DISK_CHECK_MS;
+    if (this.endedAtMs === null || clock.monotonicMs() - this.endedAtMs < intervalMs) return;
+    this.endedAtMs = null;
+    disk.open(this.path, 'write', (openError, file) => {
+      if (file === null) return this.end(openError);
+      file.write(BYTES, (writeError) =>
+        // A file that stayed would keep its blocks on a full disk.
+        file.close((closeError) =>
+          disk.unlink(this.path, (error) => this.end(writeError ?? closeError ?? error)),
+        ),
+      );
+    });
+  }
+
+  private end(error: NodeJS.ErrnoException | null): void {
+    this.endedAtMs = this.platform.clock.monotonicMs();
+    if (OTHER_CAUSES.includes(error?.code ?? '')) return;
+    const before = this.problem;
+    this.problem = error === null ? null : systemErrorText(error);
+    this.isFolderGone = error?.code === 'ENOENT';
+    if (this.problem !== before) this.onChange();
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * Measures the delays of this member's machine, about once a second. It sends nothing, and writes nothing.
+ *
+ * The wait for the CPU is measured here and not in the server, because a master's own commands delay its timers.
+ */
+import type { Platform, Timer } from '../../base/platform/platform.js';
+import { CLEAR_FACTOR } from '../decisions/fitness.js';
+import type { MemberName } from '../model/member-list.js';
+import type { Fitness, Weakness } from '../model/report.js';
+import { HARMFUL_DELAYS_MS, HEARTBEAT_MS } from '../times.js';
+
+const WAKE_UPS = 20;
+/** So many of them must be late. One long pause delays only one. */
+const LATE_WAKE_UPS = 8;
+const ROUND_TRIPS = 10;
+/** The first answers include a handshake, and come from a member that is starting. */
+const FEWEST_ROUND_TRIPS = 3;
+/** A reported delay stays until the measured one differs by this factor, because each change is sent to all members. */
+const NEWS_FACTOR = 1.5;
+/** A quota stops a process at a fixed rhythm. Steps of the golden ratio spread the wake-ups evenly over any such period. */
+const PHASE_STEP = (Math.sqrt(5) - 1) / 2;
+
+export interface DelaySources {
+  mates(): readonly MemberName[];
+  /** The time that the last answer took; null unless that member answers. */
+  roundTripMs(name: MemberName): number | null;
+  fsyncMs(): number;
+  /** The part of a core that the member's server has used lately. */
+  serverCores(): number;
+}
+
+export class DelayMeter {
+  delaysMs: Fitness['delaysMs'] = { cpu: 0, disk: 0, distance: 0 };
+  private latenessesMs: readonly number[] = [];
+  private roundTripsMs = new Map<MemberName, readonly number[]>();
+  private phase = 0;
+  private timer: Timer | null = null;
+
+  constructor(
+    private readonly platform: Pick<Platform, 'clock' | 'timers' | 'processes'>,
+    private readonly sources: DelaySources,
+  ) {}
+
+  start(): void {
+    if (this.timer === null) this.sleep();
+  }
+
+  close(): void {
+    this.timer?.cancel();
+  }
+
+  private sleep(): void {
+    const { clock, timers } = this.platform;
+    this.phase = (this.phase + PHASE_STEP) % 1;
+    const sleepMs = Math.round(HEARTBEAT_MS * (0.5 + this.phase));
+    const [beganMs, cpuBeforeMs] = [clock.monotonicMs(), this.cpuMs];
+    this.timer = timers.after(sleepMs, () => {
+      const passedMs = clock.monotonicMs() - beganMs;
+      const latenessMs = passedMs - sleepMs;
+      const usedCores = (this.cpuMs - cpuBeforeMs) / passedMs + this.sources.serverCores();
+      this.measure(
+        latenessMs,
+        latenessMs >= HARMFUL_DELAYS_MS.cpu / CLEAR_FACTOR && this.isOwnLoad(usedCores),
+      );
+      this.sleep();
+    });
+  }
+
+  /** Delays that the proxy and the server cause by using up a core or their quota would follow the clients to any other master. */
+  private isOwnLoad(usedCores: number): boolean {
+    return usedCores > Math.min(1, this.platform.processes.cpuQuotaCores?.() ?? Infinity) / 2;
+  }
+
+  private get cpuMs(): number {
+    const { user, system } = this.platform.processes.cpuSeconds();
+    return 1000 * (user + system);
+  }
+
+  private measure(latenessMs: number, isOwnLoad: boolean): void {
+    this.latenessesMs = [...this.latenessesMs, isOwnLoad ? 0 : latenessMs].slice(-WAKE_UPS);
+    if (!isOwnLoad)
+      this.roundTripsMs = new Map(this.sources.mates().map((name) => [name, this.roundTripsTo(name)]));
+    this.delaysMs = {
+      cpu: this.steadied('cpu', ascending(this.latenessesMs).at(-LATE_WAKE_UPS) ?? 0),
+      disk: this.steadied('disk', this.sources.fsyncMs()),
+      distance: this.steadied('distance', this.distanceMs),
+    };
+  }
+
+  /** An absent member keeps its times. Otherwise the two survivors of three would be equally distant. */
+  private roundTripsTo(name: MemberName): readonly number[] {
+    const known = this.roundTripsMs.get(name) ?? [];
+    const lastMs = this.sources.roundTripMs(name);
+    return lastMs === null ? known : [...known, lastMs].slice(-ROUND_TRIPS);
+  }
+
+  /** The round trip to the nearest majority of the copies. The quickest answer of each one counts, because load delays the others. */
+  private get distanceMs(): number {
+    const quickestMs = [...this.roundTripsMs.values()].map((times) =>
+      times.length < FEWEST_ROUND_TRIPS ? 0 : ascending(times)[0],
+    );
+    return ascending(quickestMs).at(Math.ceil(quickestMs.length / 2) - 1) ?? 0;
+  }
+
+  private steadied(weakness: Weakness, measuredMs: number): number {
+    const reportedMs = this.delaysMs[weakness];
+    if (measuredMs < reportedMs * NEWS_FACTOR && measuredMs > reportedMs / NEWS_FACTOR) return reportedMs;
+    return measuredMs < HARMFUL_DELAYS_MS[weakness] / CLEAR_FACTOR ? 0 : Math.round(measuredMs);
+  }
+}
+
+function ascending(times: readonly number[]): number[] {
+  return times.toSorted((a, b) => a - b);
+}

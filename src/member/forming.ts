@@ -1,0 +1,135 @@
+/** The work of a member that has no group yet. It takes the steps that decisions/formation.ts chooses. */
+import type { Logger } from '../base/log/logger.js';
+import type { Timer } from '../base/platform/platform.js';
+import { decideFormation, type Formation } from './decisions/formation.js';
+import { sizeOf } from './decisions/group-size.js';
+import { firstLayout } from './decisions/layout.js';
+import { Outlook } from './decisions/outlook.js';
+import type { Folder } from './directory/folder.js';
+import { ServeError } from './model/errors.js';
+import type { Note } from './model/note-kinds.js';
+import type { Report } from './model/report.js';
+import type { Machine, MemberSettings } from './model/settings.js';
+import type { MoveIn } from './move-in.js';
+import type { Peers } from './peers/peers.js';
+import type { Visitors } from './peers/visitors.js';
+import type { Repair } from './repair/repair.js';
+import { PEER_TIMEOUT_MS } from './times.js';
+
+interface FormingContext {
+  readonly machine: Machine;
+  readonly settings: MemberSettings;
+  readonly folder: Folder;
+  readonly log: Logger;
+  readonly peers: Peers;
+  readonly visitors: Visitors;
+  readonly repair: Repair;
+  readonly onChange: () => void;
+}
+
+interface FormingOwner {
+  createMoveIn(source: NonNullable<MemberSettings['source']>): MoveIn;
+  onConflict(error: ServeError): void;
+}
+
+export class Forming {
+  /** The members with which this one agrees to found a group. */
+  roster: string | null = null;
+  /** Follows the server of `--replicate-from`, until a keeper takes over. */
+  moveIn: MoveIn | null = null;
+  private ending: Timer | null = null;
+
+  constructor(
+    private readonly context: FormingContext,
+    private readonly owner: FormingOwner,
+  ) {}
+
+  /** The last step is being saved, or was a conflict. */
+  get isBusy(): boolean {
+    return this.context.folder.pending !== null || this.ending !== null;
+  }
+
+  /** Takes the next step, and returns its notes. Null: damaged files keep this member from it. */
+  look(report: Report): readonly Note[] | null {
+    const { machine, peers, repair } = this.context;
+    const formation = decideFormation(report, peers.contacts, (text) =>
+      machine.platform.hash.sha256Hex(text),
+    );
+    // A member with a damaged state has had a group, so it helps to found none. To allow that, an operator removes the file.
+    if (repair.isDamaged) {
+      const hasNobodyGroup = formation.kind !== 'wait' && formation.kind !== 'join';
+      if (hasNobodyGroup && this.context.folder.beginAnew()) return null;
+      const outlook = formation.kind === 'join' ? new Outlook(report, formation.group, peers.contacts) : null;
+      if (outlook === null || !repair.setAside(outlook)) return null;
+    }
+    this.roster = 'roster' in formation ? formation.roster : null;
+    return this.follow(formation);
+  }
+
+  close(): void {
+    this.ending?.cancel();
+  }
+
+  private follow(formation: Formation): readonly Note[] {
+    const { machine, settings, folder, log, visitors, onChange } = this.context;
+    const { self, list, source } = settings;
+    const announce = (text: string) => (): void => {
+      log.notice(text);
+      onChange();
+    };
+    switch (formation.kind) {
+      case 'wait':
+        return [...formation.notes, ...(this.moveIn === null ? [] : [this.moveIn.look()])];
+      case 'move-in':
+        if (formation.follower !== self || source === null)
+          return [
+            {
+              kind: 'information',
+              text: `The other members get the data from ${formation.follower} after its take-over.`,
+            },
+          ];
+        this.moveIn ??= this.owner.createMoveIn(source);
+        return [this.moveIn.look()];
+      case 'found': {
+        const isAloneAndEmpty = list.names.length === 1 && !formation.reports[0].hasData;
+        const objections = isAloneAndEmpty ? visitors.objections() : null;
+        if (objections !== null) return objections;
+        const layout = list.isCluster ? firstLayout(formation.reports) : null;
+        const group = { id: machine.platform.random.hex(40), founder: self, size: sizeOf(list), layout };
+        folder.setGroupFileAside();
+        folder.save({ group, name: self, isFounding: true }, announce(`Formed the group ${group.id}.`));
+        return [];
+      }
+      case 'join': {
+        const { group, secret, keyring } = formation;
+        folder.save({ group, secret, keyring, name: self }, announce(`Joined the group ${group.id}.`));
+        return [];
+      }
+      case 'conflict':
+        // The member answers a little longer, so that the others see the conflict too.
+        this.ending ??= machine.platform.timers.after(PEER_TIMEOUT_MS, () =>
+          this.owner.onConflict(new ServeError('FOREIGN_DATA', formation.reason)),
+        );
+        return [];
+      case 'agree':
+        return [];
+    }
+  }
+}
+
+/** @throws ServeError if the folder does not fit the settings */
+export function checkFolder(folder: Folder, { list, directory, source }: MemberSettings): void {
+  const { group } = folder.state;
+  const refuse = (problem: string): never => {
+    throw new ServeError('BAD_FOLDER', `the folder ${directory} ${problem}`);
+  };
+  if (group !== null && (group.layout !== null) !== list.isCluster)
+    refuse(list.isCluster ? 'belongs to a group that is no cluster' : 'belongs to a cluster; give --cluster');
+  if (group === null && (folder.hasNodesFile || (list.isCluster && (folder.hasLog || folder.hasSnapshot))))
+    refuse('has data. A cluster is formed from empty folders, and no group from the folder of a node.');
+  const hasFollowed = folder.hasLog && folder.savedConfig('server').some(([first]) => first === 'replicaof');
+  if (group === null && hasFollowed && !folder.state.hasMovedIn && source === null)
+    refuse(
+      `has a copy of a server that may have later writes. Give --replicate-from until the take-over. If that server is lost, remove ${folder.configPath('server')}.`,
+    );
+}

@@ -1,0 +1,98 @@
+/** Logs what happens to the group: members that go and return, and changes of the master. It warns only where somebody should act. */
+import type { Logger } from '../base/log/logger.js';
+import type { Clock } from '../base/platform/platform.js';
+import { shardOf } from './decisions/layout.js';
+import type { Outlook } from './decisions/outlook.js';
+import { longestHistory } from './decisions/server-start.js';
+import type { MemberName } from './model/member-list.js';
+import { reasonIn } from './model/note-kinds.js';
+import { FAILOVER_MARGIN_MS, PROCEDURE_MS, ROUND_MS } from './times.js';
+
+interface Fellow {
+  /** Its state at its last answer. */
+  last: 'unheard' | 'running' | 'stopping';
+  silentSinceMs: number | null;
+  logged: 'nothing' | 'notice' | 'warning';
+}
+
+export class GroupLog {
+  private readonly fellows = new Map<MemberName, Fellow>();
+  private master: MemberName | null = null;
+  private masterSeenMs: number | null = null;
+  private hasWarnedOfOutage = false;
+  private pausedMs = 0;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly log: Logger,
+    private readonly downAfterMs: number,
+  ) {}
+
+  /** @param pausedMs the whole time that the clients of this member's proxy have waited for masters */
+  look(outlook: Outlook, pausedMs: number): void {
+    const { own, list } = outlook;
+    for (const name of list.names) if (name !== own.name) this.followMember(name, outlook);
+    this.followMaster(outlook);
+    if (pausedMs > this.pausedMs)
+      this.log.notice(`Commands at this member have waited ${pausedMs - this.pausedMs} ms for a master.`);
+    this.pausedMs = pausedMs;
+  }
+
+  private followMember(name: MemberName, { contacts }: Outlook): void {
+    const contact = contacts.get(name);
+    if (contact === undefined || contact.kind === 'untried') return;
+    const fellow = this.fellows.get(name) ?? { last: 'unheard', silentSinceMs: null, logged: 'nothing' };
+    this.fellows.set(name, fellow);
+    if (contact.kind === 'answered') {
+      if (fellow.logged !== 'nothing')
+        this.log.notice(`${name} is ${fellow.last === 'unheard' ? 'there' : 'back'}.`);
+      const last = contact.report.phase === 'stopping' ? 'stopping' : 'running';
+      return void this.fellows.set(name, { last, silentSinceMs: null, logged: 'nothing' });
+    }
+    const nowMs = this.clock.monotonicMs();
+    const silentMs = nowMs - (fellow.silentSinceMs ??= nowMs);
+    // A note tells of an old release.
+    if (silentMs < ROUND_MS || fellow.logged === 'warning' || contact.kind === 'old-release') return;
+    const isExpected = fellow.last !== 'running' && contact.kind === 'absent';
+    if (!isExpected || silentMs >= PROCEDURE_MS) {
+      const step =
+        contact.kind === 'absent'
+          ? 'Start it again, or check its machine and the network.'
+          : 'Its log tells more.';
+      this.log.warning(`${name} is missing: ${contact.reason}. ${step}`);
+      fellow.logged = 'warning';
+    } else if (fellow.logged === 'nothing') {
+      this.log.notice(
+        fellow.last === 'stopping' ? `${name} has stopped.` : `Waiting for ${name}: ${contact.reason}.`,
+      );
+      fellow.logged = 'notice';
+    }
+  }
+
+  private followMaster(outlook: Outlook): void {
+    const { all, own, group, list } = outlook;
+    const mates = list.isCluster ? shardOf(group.layout, own.name)?.members : all.map(({ name }) => name);
+    if (mates === undefined) return;
+    const subject = list.isCluster ? 'this shard' : 'the group';
+    const nowMs = this.clock.monotonicMs();
+    const leading = all.filter(({ name, server }) => mates.includes(name) && server?.isLeading);
+    const master = longestHistory(leading.filter(({ server }) => server?.counts))?.name ?? null;
+    if (master !== null) {
+      if (master !== this.master || this.hasWarnedOfOutage) {
+        const former = this.master === null || this.master === master ? '' : `, in place of ${this.master}`;
+        this.log.notice(`The master of ${subject} is ${master}${former}.`);
+      }
+      [this.master, this.masterSeenMs, this.hasWarnedOfOutage] = [master, nowMs, false];
+      return;
+    }
+    const limitMs = this.master === null ? PROCEDURE_MS : this.downAfterMs + FAILOVER_MARGIN_MS;
+    if (this.hasWarnedOfOutage || nowMs - (this.masterSeenMs ??= nowMs) < limitMs) return;
+    this.hasWarnedOfOutage = true;
+    const sentences = [
+      `This member finds no master of ${subject} that takes writes.`,
+      ...(own.typedNotes ?? []).map(reasonIn),
+      `\`vedette status ${own.name}\` tells the next step.`,
+    ];
+    this.log.warning(sentences.filter((sentence) => sentence !== '').join(' '));
+  }
+}

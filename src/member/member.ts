@@ -1,0 +1,615 @@
+/**
+ * A member of `vedette serve`. It finds the other members, forms or joins their group, and then lets a keeper run its parts.
+ *
+ * All work happens in {@link Member.look}, from the present reports. Nothing is remembered but the folder's state and how long
+ * conditions have lasted, so a member can be killed at any moment.
+ */
+import { join } from 'node:path';
+import { formatAddress } from '../client/address.js';
+import type { Credentials } from '../client/credentials.js';
+import { MEMBER_DIRECTORY } from '../instance/launch/member-files.js';
+import type { Logger } from '../base/log/logger.js';
+import type { Listener, Timer } from '../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../base/platform/system-errors.js';
+import type { Proxy } from '../proxy/proxy.js';
+import { Administrator } from './access/administrator.js';
+import { flagLinesOf } from './access/config-files.js';
+import { Ledger } from './access/ledger.js';
+import { Passwords } from './access/passwords.js';
+import { membersIn, SecretKeeper } from './access/secret-controller.js';
+import { KnownAddresses } from './addresses/known-addresses.js';
+import { listeningOnAll } from './addresses/listening.js';
+import { Admitter } from './admission/admitter.js';
+import { CutOff } from './cut-off.js';
+import { disagreements } from './decisions/disagreements.js';
+import { promiseOf } from './decisions/group-size.js';
+import { Outlook } from './decisions/outlook.js';
+import { Exchange } from './exchange.js';
+import { FitnessKeeper } from './fitness/fitness-controller.js';
+import { Folder } from './directory/folder.js';
+import { checkFolder, Forming } from './forming.js';
+import { GroupLog } from './group-log.js';
+import { ClusterKeeper } from './controllers/cluster-controller.js';
+import { Departure } from './controllers/departure.js';
+import { GroupKeeper } from './controllers/group-controller.js';
+import type { Keeper, KeeperContext } from './controllers/controller.js';
+import { ServeError } from './model/errors.js';
+import { stampOf, type Keyring } from './model/keyring.js';
+import { addressOf, type MemberName } from './model/member-list.js';
+import type { Note } from './model/note-kinds.js';
+import { UNLIMITED_PROCESS } from './model/process-limits.js';
+import { noteOf, type AccessReport, type Group, type Report, type Trouble } from './model/report.js';
+import type { Machine, MemberSettings } from './model/settings.js';
+import { Users } from './model/users.js';
+import { MoveIn } from './move-in.js';
+import { Notes } from './notes.js';
+import { carryOut, type OrderContext } from './orders.js';
+import { tellStalls } from './components/proxy.js';
+import { ServerWatch } from './components/server-watch.js';
+import { queueOverloadIn } from './components/views.js';
+import { PeerPort } from './peers/peer-port.js';
+import { Peers, type PeersOwner } from './peers/peers.js';
+import type { Order, OrderDone } from './peers/protocol.js';
+import { Readiness } from './readiness.js';
+import { Repair } from './repair/repair.js';
+import { BusyRelay } from './silence/busy-relay.js';
+import { MasterWatch } from './silence/master-watch.js';
+import { BUSY_CHECK_MS, HEARTBEAT_MS, LOOK_MS } from './times.js';
+
+export class Member {
+  /** Set while the member waits for its turn to stop, for the report. */
+  isLeaving = false;
+  /** Set by the part that runs the backup, for the report. */
+  backup: Report['backup'];
+  private readonly log: Logger;
+  private readonly folder: Folder;
+  private readonly runId: string;
+  private readonly users: Users;
+  private readonly ledger: Ledger;
+  private readonly administrator: Administrator;
+  private readonly secretKeeper: SecretKeeper;
+  private readonly passwords: Passwords;
+  private readonly notes: Notes;
+  private readonly groupLog: GroupLog;
+  private readonly peers: Peers;
+  private readonly exchange: Exchange;
+  private readonly port: PeerPort;
+  private readonly serverWatch: ServerWatch;
+  private readonly masterWatch: MasterWatch | null;
+  private readonly busyRelay: BusyRelay;
+  private admitter: Admitter;
+  private readonly repair: Repair;
+  private readonly addresses: KnownAddresses;
+  private readonly readiness: Readiness;
+  private readonly cutOff: CutOff;
+  private readonly forming: Forming;
+  private readonly departure: Departure;
+  private readonly fitness: FitnessKeeper;
+  private listener: Listener | null = null;
+  private timer: Timer | null = null;
+  private busyCheck: Timer | null = null;
+  private phase: Report['phase'] = 'running';
+  private keeper: Keeper | null = null;
+  /** The keyring whose passwords the parts have. */
+  private appliedKeyring: Keyring | null = null;
+  /** Set if the last look has failed at a file. */
+  private folderTrouble: Trouble | null = null;
+  private isLookScheduled = false;
+  /** At the last look all listed members were there and ready. */
+  private isSettled = false;
+  private hasEnded = false;
+
+  /**
+   * @param onEnd called once, when all parts have ended
+   * @throws ServeError
+   */
+  constructor(
+    private readonly machine: Machine,
+    private readonly settings: MemberSettings,
+    private readonly onEnd: (error: ServeError | null) => void,
+  ) {
+    const { platform, network } = machine;
+    this.log = machine.logOf('member');
+    this.folder = new Folder(platform, settings, this.log);
+    this.addresses = new KnownAddresses(platform, join(settings.directory, MEMBER_DIRECTORY), settings);
+    this.runId = platform.random.hex(40);
+    this.users = new Users(platform.hash, () => this.folder.keyring);
+    this.ledger = new Ledger(platform, settings, this.log, () => this.lookSoon());
+    this.secretKeeper = new SecretKeeper(platform, this.folder, this.log);
+    this.passwords = new Passwords(platform, settings, this.ledger);
+    this.notes = new Notes(platform.clock, this.log);
+    this.groupLog = new GroupLog(platform.clock, this.log, settings.downAfterMs);
+    this.readiness = new Readiness(platform.clock, settings, this.log);
+    this.serverWatch = new ServerWatch(platform, settings, this.log);
+    this.busyRelay = new BusyRelay(settings);
+    const { portConnections } = settings.limits ?? UNLIMITED_PROCESS;
+    this.port = new PeerPort(
+      platform.timers,
+      (request, reply) => this.exchange.answer(request, reply),
+      portConnections,
+      () => this.keeper?.witness ?? null,
+    );
+    const owner = this.peersOwner();
+    this.peers = new Peers(
+      { clock: platform.clock, timers: platform.timers, network },
+      {
+        ...owner,
+        request: (receiver) => this.exchange.request(receiver, true),
+        take: (answer) => this.exchange.take(answer),
+      },
+    );
+    this.administrator = new Administrator({
+      platform,
+      self: settings.self,
+      log: this.log,
+      ledger: this.ledger,
+      peers: this.peers,
+      flagLines: flagLinesOf(settings),
+      askLeads: (name, callback) => this.exchange.askLeads(name, callback),
+      onChange: owner.onChange,
+    });
+    const { runId, folder, users, passwords, ledger, administrator, peers } = this;
+    this.exchange = new Exchange(
+      { machine, settings, runId, folder, users, passwords, ledger, administrator, peers },
+      {
+        report: () => this.report,
+        hasParts: () => this.keeper !== null,
+        proxy: () => this.proxy,
+        carryOut: (order, subject, done) => this.takeOrder(order, subject, done),
+      },
+    );
+    const context = { machine, settings, folder, log: this.log, onChange: owner.onChange };
+    const watching = { users, peers, request: () => this.exchange.request(), ...context };
+    this.masterWatch = settings.watchesMachines === true ? new MasterWatch(watching) : null;
+    this.admitter = this.createAdmitter();
+    this.repair = new Repair(context);
+    this.cutOff = new CutOff(platform.clock, peers, settings.downAfterMs, this.log, (error) =>
+      this.stop(error),
+    );
+    this.departure = new Departure(this.folder, this.log);
+    this.fitness = new FitnessKeeper(this.keeperContext(), peers);
+    this.forming = new Forming(
+      { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
+      {
+        createMoveIn: (source) => new MoveIn(this.keeperContext(), source, administrator),
+        onConflict: (error) => this.stop(error),
+      },
+    );
+    if (folder.stateProblem === null) checkFolder(folder, settings);
+  }
+
+  get isReady(): boolean {
+    return this.readiness.isReady;
+  }
+
+  /** The others do not list this member, and may still need its vote. */
+  get isDeparting(): boolean {
+    return this.departure.isUnderWay;
+  }
+
+  get report(): Report {
+    const { settings, folder } = this;
+    const { state } = folder;
+    const isWitness = settings.list.witnesses.includes(settings.self);
+    const view = this.keeper?.server?.view ?? undefined;
+    const parts = this.keeper?.describe() ?? {
+      hasData: !isWitness && this.phase === 'running' && (folder.hasLog || folder.hasSnapshot),
+      server: null,
+      sentinel: null,
+    };
+    return {
+      name: settings.self,
+      id: state.id,
+      runId: this.runId,
+      list: settings.list,
+      agreedNames: state.names,
+      formerName: state.name === settings.self ? state.formerName : state.name,
+      reachedRuns: this.otherReports.map(({ name, runId }) => ({ name, runId })),
+      addresses: this.addresses.shared,
+      trouble: this.trouble,
+      hasFailingDisk: this.repair.hasFailingDisk,
+      isFsyncOverdue: this.repair.isFsyncOverdue || undefined,
+      hasDamagedFiles: this.repair.isDamaged,
+      zone: settings.zone,
+      machine: settings.machineName,
+      shardLabel: settings.shardLabel,
+      group: state.group,
+      roster: folder.pending === null ? this.forming.roster : null,
+      hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
+      passwordHashes: this.passwords.ownHashes,
+      phase:
+        this.phase === 'running' && state.group !== null && this.keeper === null ? 'retired' : this.phase,
+      isReady: this.isReady,
+      isLeaving: this.isLeaving,
+      notes: this.notes.texts,
+      typedNotes: this.notes.all,
+      knowsWitnesses: true,
+      access: this.accessReport,
+      changedSettings: this.ledger.changedSettings,
+      hasObserverUser: true,
+      silenceLimitMs: this.masterWatch?.limitMs,
+      backup: this.backup,
+      slowLogSerial: this.exchange.slowLog.serial || undefined,
+      fitness: this.fitness.report,
+      overload: view && (this.serverWatch.overload ?? queueOverloadIn(view.info)),
+      ...this.serverWatch.report,
+      ...parts,
+      hasData: parts.hasData && !this.repair.isDamaged,
+    };
+  }
+
+  private get accessReport(): AccessReport {
+    const { hash } = this.machine.platform;
+    const { keyring } = this.folder;
+    return {
+      ledger: this.ledger.digest,
+      keyring: stampOf(hash, keyring),
+      appliedKeyring: this.appliedKeyring && stampOf(hash, this.appliedKeyring),
+      isChangingSecret: keyring.step !== 'settled',
+      hasOldPassword: this.passwords.hasGivenUpPassword,
+      arePasswordsDisputed: this.passwords.areDisputed,
+      isOpenToClients: this.settings.isOpenToClients,
+      ...this.administrator.report,
+    };
+  }
+
+  /** The reports of the other members that answer. */
+  get otherReports(): Report[] {
+    return this.peers.reports;
+  }
+
+  /** Asks the others again. The returned function tells whether each report is from after this call. */
+  renewReports(): () => boolean {
+    const first = this.peers.beginRound();
+    return () =>
+      [...this.peers.contacts.values()].every(({ kind, round }) => kind !== 'answered' || round >= first);
+  }
+
+  /** Calls back when the absent members too have had a moment to answer. */
+  afterRound(callback: () => void): void {
+    this.peers.afterRound(callback);
+  }
+
+  get proxy(): Proxy | null {
+    return this.keeper?.proxy ?? null;
+  }
+
+  /** Null while the member takes no part in a group, because it may lack the secret, and beside members of 0.3.0. */
+  get observerLogin(): Credentials | null {
+    if (!this.otherReports.every(({ hasObserverUser }) => hasObserverUser)) return null;
+    return this.keeper && this.users.loginOf('observer');
+  }
+
+  /** The SHA-256 of each password that clients may use. */
+  get acceptedPasswordHashes(): readonly string[] {
+    return this.passwords.acceptedHashes;
+  }
+
+  start(): void {
+    const { platform } = this.machine;
+    const { self, bindHost, listenTls, list } = this.settings;
+    const address = { host: bindHost, port: addressOf(self, 'peers').port };
+    const onFailure = (error: Error): void =>
+      this.log.verbose(`No TLS connection with a peer: ${error.message}`);
+    const options = listenTls === null ? {} : { tls: { settings: listenTls, onFailure } };
+    this.log.notice(`This member is ${self}. ${promiseOf(list, this.folder.state.group)}`);
+    listeningOnAll(platform.network, this.settings).listen(
+      address,
+      options,
+      (connection) => this.port.accept(connection),
+      (error, listener) => {
+        if (listener === null)
+          return this.stop(
+            new ServeError(
+              'PORT_IN_USE',
+              `cannot listen on ${formatAddress(address)}: ${systemErrorText(error)}`,
+            ),
+          );
+        if (this.phase === 'stopping') return listener.close();
+        this.listener = listener;
+        if (this.settings.busyTimeoutMs !== undefined)
+          this.busyCheck = platform.timers.every(BUSY_CHECK_MS, () => this.checkBusy());
+        this.look();
+      },
+    );
+  }
+
+  stop(error: ServeError | null = null): void {
+    if (this.phase === 'stopping') return;
+    this.phase = 'stopping';
+    this.readiness.isReady = false;
+    this.timer?.cancel();
+    this.forming.close();
+    this.fitness.close();
+    this.exchange.announce();
+    const finish = (): void => {
+      this.listener?.close();
+      this.busyCheck?.cancel();
+      this.port.close();
+      this.masterWatch?.close();
+      this.admitter.close();
+      this.administrator.close();
+      this.hasEnded = true;
+      this.peers.watch([]);
+      this.ledger.close(() => this.onEnd(error));
+    };
+    const parts = this.keeper ?? this.forming.moveIn;
+    if (parts === null) finish();
+    else parts.stop(finish);
+  }
+
+  private peersOwner(): PeersOwner {
+    return { request: (receiver) => this.exchange.request(receiver), onChange: () => this.lookSoon() };
+  }
+
+  private createAdmitter(): Admitter {
+    const { machine, settings, folder, log } = this;
+    const onSecretChange = (): void => {
+      this.peers.watch([]);
+      this.lookSoon();
+    };
+    return new Admitter(
+      { machine, settings, folder, log },
+      { ...this.peersOwner(), onSecretChange, ownRunId: this.runId },
+    );
+  }
+
+  private lookSoon(): void {
+    if (this.isLookScheduled) return;
+    this.isLookScheduled = true;
+    this.machine.platform.timers.endOfTurn(() => {
+      this.isLookScheduled = false;
+      this.look();
+    });
+  }
+
+  /** Events cause most looks. The timer is for conditions that must last, and for the file of a stuck server. */
+  private look(): void {
+    if (this.hasEnded) return;
+    this.isSettled = false;
+    this.settings.list = this.settings.presentList?.() ?? this.settings.list;
+    this.work();
+    this.timer?.cancel();
+    if (this.phase === 'stopping') return;
+    // The proxies must learn the command of a stuck master before the failover.
+    const settledMs = Math.max(LOOK_MS, Math.min(HEARTBEAT_MS, this.settings.downAfterMs / 3));
+    const mayRest = this.isSettled && !this.serverWatch.isWorking;
+    this.timer = this.machine.platform.timers.after(mayRest ? settledMs : LOOK_MS, () => this.look());
+  }
+
+  private work(): void {
+    this.exchange.slowLog.takeOwn(this.keeper?.server?.view?.slowLog ?? null);
+    this.administer();
+    if (this.phase === 'stopping') return this.exchange.announce();
+    this.watchServer();
+    const { group } = this.folder.state;
+    this.folderTrouble = null;
+    try {
+      if (this.repair.recoversState()) this.resume();
+      else if (group === null) this.form();
+      else this.keep(group);
+    } catch (error) {
+      if (error instanceof ServeError) return this.stop(error);
+      // The parts that run do not need the file, and the next look reads it again.
+      if (!isSystemError(error)) throw error;
+      const text = `${this.settings.self} cannot use its folder: ${error.message}. It goes on by itself when that is repaired.`;
+      this.folderTrouble = { title: 'A member cannot use its folder', text, command: null };
+      this.tell([]);
+    }
+    this.addresses.follow(this.peers.contacts, this.exchange.visitors.names);
+    this.exchange.announce();
+  }
+
+  /** Clients wait for this work, so it goes on during a stop. */
+  private administer(): void {
+    const { group } = this.folder.state;
+    this.administrator.attach(this.keeper?.server ?? this.forming.moveIn?.server ?? null);
+    const outlook = group && new Outlook(this.report, group, this.peers.contacts);
+    if (outlook !== null) this.masterWatch?.look(outlook, this.keeper);
+    if (outlook !== null) this.keeper?.followLeader?.(outlook);
+    this.administrator.look(outlook);
+  }
+
+  private watchServer(): void {
+    const { report, otherReports } = this;
+    const shard = report.group?.layout?.shards.find(({ members }) => members.includes(report.name));
+    const fellows = otherReports.filter(({ group }) => group?.id === report.group?.id);
+    const mates = fellows.filter(({ name }) => shard?.members.includes(name) ?? !report.list.isCluster);
+    this.serverWatch.look(report.server, mates);
+    const all = [{ ...report, ...this.serverWatch.report }, ...fellows];
+    tellStalls(this.proxy, all);
+    const server = this.keeper?.server ?? null;
+    if (server === null) return;
+    this.busyRelay.relayHeartbeats(server, fellows);
+    this.busyRelay.sendLimits(server, all, mates);
+    this.busyRelay.interruptIf(this.serverWatch.isOverdue, server);
+  }
+
+  private checkBusy(): void {
+    if (this.serverWatch.readPulse()) this.lookSoon();
+  }
+
+  /** Does the checks of a start, which the damaged state has prevented. @throws ServeError */
+  private resume(): void {
+    this.log.notice(`${this.folder.statePath} is sound again.`);
+    this.admitter.close();
+    this.admitter = this.createAdmitter();
+    checkFolder(this.folder, this.settings);
+    this.peers.watch([]);
+    this.lookSoon();
+  }
+
+  private form(): void {
+    const { self, list } = this.settings;
+    this.peers.watch(list.names.filter((name) => name !== self));
+    if (this.forming.isBusy) return;
+    const notes = this.forming.look(this.report);
+    if (notes === null) this.tell([]);
+    else this.notes.replace(notes);
+  }
+
+  private keep(group: Group): void {
+    const { settings, keeper, admitter, repair } = this;
+    const outlook = new Outlook(this.report, group, this.peers.contacts);
+    const formerNames = admitter.formerNames.filter((name) => name !== settings.self);
+    this.peers.watch([...namesToAsk(outlook), ...formerNames, ...this.departure.successors]);
+    if (this.phase === 'retired') return;
+    if (outlook.isStranger) return this.stop(this.strangerError());
+    const isBehind = this.secretKeeper.adopt(outlook.contacts);
+    if (keeper === null) return isBehind ? undefined : this.begin(outlook);
+    if (!isBehind && !admitter.keeps(outlook)) return this.withdraw(keeper);
+    this.passwords.learn(outlook);
+    this.users.notePasswords(this.passwords.acceptedHashes);
+    const condition = keeper.look(outlook);
+    if (condition.hasLogins) this.noteLogins(outlook);
+    this.secretKeeper.look(outlook);
+    this.isSettled =
+      condition.works && outlook.agreementOn(settings.list)?.every(({ isReady }) => isReady) === true;
+    repair.look(outlook, keeper.server, keeper.hasAllParts);
+    this.tell([
+      ...condition.notes,
+      ...this.fitness.look(outlook, keeper.server),
+      ...admitter.notes,
+      ...disagreements(outlook),
+      ...this.exchange.visitors.notes(outlook),
+    ]);
+    this.groupLog.look(outlook, keeper.proxy?.counters.pausedMs ?? 0);
+    if (settings.refusesWhenCutOff === true && keeper.proxy !== null)
+      this.cutOff.look(outlook, condition.works, keeper.proxy);
+    this.readiness.judge(outlook, condition, {
+      hasAllParts: keeper.hasAllParts && !repair.hasFailingDisk && keeper.proxy?.isRefusing !== true,
+      isGateClosed: this.administrator.isGateClosed,
+    });
+    if (this.departure.look(outlook, keeper)) this.withdraw(keeper);
+  }
+
+  /** A replica's link outlasts its password. */
+  private noteLogins(outlook: Outlook): void {
+    const {
+      appliedKeyring: former,
+      folder: { keyring },
+    } = this;
+    this.appliedKeyring = keyring;
+    if (
+      former === null ||
+      keyring.step !== 'settled' ||
+      (former.step === 'settled' && former.secret === keyring.secret)
+    )
+      return;
+    const kind = outlook.list.isCluster ? 'clients' : 'server';
+    this.administrator.keepOnlyReplicas(
+      membersIn(outlook).map((name) => formatAddress(addressOf(name, kind))),
+    );
+  }
+
+  /** Makes the keeper, when the member is admitted. */
+  private begin(outlook: Outlook): void {
+    const { folder, settings, admitter } = this;
+    if (this.departure.holdsBack(outlook)) return;
+    if (!admitter.admits(outlook))
+      return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(outlook)] : []);
+    if (
+      folder.state.hasLeft === true &&
+      !outlook.others.some(({ list }) => list.names.includes(settings.self))
+    )
+      return this.tell([
+        {
+          kind: 'problem',
+          text: `${settings.self} has left the group.`,
+          detail: 'It returns when the others list it again.',
+        },
+      ]);
+    // The group may have ended durable mode while this member had left. Then it joins as a new one does.
+    const size = outlook.others.find(({ group }) => group?.size.acknowledgements === 0)?.group?.size;
+    // Other members that have left may still answer, with the size of their time.
+    const isOutsider =
+      !folder.state.wasListed && (folder.state.hasLeft === true || outlook.others.length === 1);
+    if (size !== undefined && outlook.group.size.acknowledgements > 0 && isOutsider)
+      return folder.save({ group: { ...outlook.group, size } }, () => this.lookSoon());
+    if (folder.state.hasLeft === true) return folder.save({ hasLeft: false }, () => this.lookSoon());
+    this.passwords.learn(outlook);
+    this.forming.moveIn = null;
+    if (settings.source !== null && !folder.state.hasMovedIn)
+      this.log.warning('--replicate-from is ignored, because the group is formed.');
+    this.keeper = settings.list.isCluster
+      ? new ClusterKeeper(this.keeperContext())
+      : new GroupKeeper(this.keeperContext());
+    this.lookSoon();
+  }
+
+  private get trouble(): Trouble | undefined {
+    return this.admitter.objection ?? this.repair.trouble ?? this.folderTrouble ?? undefined;
+  }
+
+  private tell(notes: readonly Note[]): void {
+    const { trouble } = this;
+    this.notes.replace(trouble === undefined ? notes : [noteOf(trouble), ...notes]);
+  }
+
+  private strangerError(): ServeError {
+    const text = `the folder ${this.settings.directory} belongs to another group than the other members. With an empty folder this member joins theirs.`;
+    return new ServeError('BAD_FOLDER', text);
+  }
+
+  /** Ends the parts. The member goes on answering, and starts them again when it is admitted. */
+  private withdraw(keeper: Keeper): void {
+    this.phase = 'retired';
+    this.readiness.isReady = false;
+    this.tell([]);
+    keeper.stop(() => {
+      if (this.phase !== 'retired') return;
+      this.keeper = null;
+      this.phase = 'running';
+    });
+  }
+
+  private keeperContext(): KeeperContext {
+    const { machine, settings, folder, log, passwords, users, ledger } = this;
+    return {
+      machine,
+      settings,
+      folder,
+      log,
+      users,
+      ledger,
+      fileUsers: this.exchange.fileUsers,
+      serverWatch: this.serverWatch,
+      // ACL LIST shows hashes, and that of the password is enough to join the group.
+      configurationFacts: () => ({
+        settings,
+        users,
+        passwordHashes: settings.isOpenToClients === true ? [] : passwords.acceptedHashes,
+      }),
+      answeredAtMs: (name) => this.peers.answeredAtMs(name),
+      mayStart: () => this.keeper === null || this.repair.mayStart(),
+      onChange: () => this.lookSoon(),
+      onFailure: (error) => this.stop(error),
+    };
+  }
+
+  private takeOrder(order: Order, subject: string, done: OrderDone): void {
+    const carry = (): void => carryOut(this.orderContext(), order, subject, done);
+    // A member with more of the data may have come back since the last reports.
+    if (order === 'accept-loss') this.peers.afterRound(carry);
+    else carry();
+  }
+
+  private orderContext(): OrderContext {
+    const { report, keeper, log, folder, ledger, peers, administrator, secretKeeper, admitter } = this;
+    const state = { report, keeper, moveIn: this.forming.moveIn, isRunning: this.phase === 'running' };
+    return { ...state, log, folder, ledger, peers, administrator, secretKeeper, admitter };
+  }
+}
+
+/** While the list changes, a member must also hear those that only others list. */
+function namesToAsk({ own, group, others }: Outlook): MemberName[] {
+  const listed = others.filter(({ name }) => own.list.names.includes(name));
+  const names = [
+    ...[own, ...listed].flatMap(({ list }) => list.names),
+    ...(group.layout?.shards.flatMap(({ members }) => members) ?? []),
+    ...(own.sentinel === null ? [] : [own.sentinel.master]),
+    // A member that leaves stays known until it has retired.
+    ...others.map(({ name }) => name),
+  ];
+  return names.filter((name) => name !== own.name);
+}

@@ -1,0 +1,25 @@
+/** Measures how long conditions have held, so that a member acts only on those that the group does not mend by itself. */
+import type { Clock } from '../../base/platform/platform.js';
+
+export class ConditionTimer<Subject extends string> {
+  private readonly sinceMs = new Map<Subject, number>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /** Whether the condition has held at every call for this time. */
+  hasHeld(subject: Subject, holds: boolean, forMs: number): boolean {
+    if (!holds) {
+      this.sinceMs.delete(subject);
+      return false;
+    }
+    const nowMs = this.clock.monotonicMs();
+    const sinceMs = this.sinceMs.get(subject) ?? nowMs;
+    this.sinceMs.set(subject, sinceMs);
+    return nowMs - sinceMs >= forMs;
+  }
+
+  /** As {@link hasHeld}, but the time begins again after each true. */
+  isDue(subject: Subject, holds: boolean, afterMs: number): boolean {
+    return this.hasHeld(subject, holds, afterMs) && this.sinceMs.delete(subject);
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * The slow log of a group or cluster. Each member with data has a copy in memory, so it lasts while one of them runs. Pure.
+ *
+ * A member gives another one its whole copy once, and then only the entries of its own server. SLOWLOG RESET at any server begins a new
+ * generation, which replaces the entries of earlier ones.
+ */
+import * as v from 'valibot';
+import {
+  MOST_SLOW_COMMANDS,
+  slowCommandFields,
+  type SlowLogNews,
+} from '../../instance/administration/slow-log-feed.js';
+import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
+import { memberName, type MemberName } from './member-list.js';
+
+const entryShape = v.object({ member: memberName, runId: hex, ...slowCommandFields });
+type Entry = SlowLogNews['entries'][number] & { readonly member: MemberName; readonly runId: string };
+
+interface SlowLog {
+  readonly generation: number;
+  /** The newest first. */
+  readonly entries: readonly Entry[];
+}
+
+export interface SharedSlowLog extends SlowLog {
+  readonly cursor: string;
+}
+
+export const sharedSlowLogShape: Shape<SharedSlowLog> = v.object({
+  generation: count,
+  entries: v.array(entryShape),
+  cursor: v.string(),
+});
+
+export function joinedSlowLogs(logs: readonly SlowLog[]): SlowLog {
+  const generation = logs.reduce((latest, log) => Math.max(latest, log.generation), 0);
+  const all = logs.flatMap((log) => (log.generation === generation ? log.entries : []));
+  const entries = [...new Map(all.map((entry) => [`${entry.runId} ${entry.id}`, entry])).values()]
+    .sort((a, b) => b.atSeconds - a.atSeconds || b.id - a.id)
+    .slice(0, MOST_SLOW_COMMANDS);
+  return { generation, entries };
+}
+
+export class GroupSlowLog {
+  /** Counts the news of the own server. */
+  serial = 0;
+  private log: SlowLog = { generation: 0, entries: [] };
+  private readonly serials = new WeakMap<Entry, number>();
+  private readonly cursors = new Map<MemberName, string>();
+  private server = { runId: '', resets: 0, lastId: -1 };
+
+  constructor(
+    private readonly self: MemberName,
+    private readonly runId: string,
+  ) {}
+
+  /** The same news may come again. */
+  takeOwn(news: SlowLogNews | null): void {
+    if (news === null) return;
+    const { runId, resets } = news;
+    const known = runId === this.server.runId ? this.server : { resets: 0, lastId: -1 };
+    const entries = news.entries
+      .filter(({ id }) => id > known.lastId)
+      .map((entry) => ({ member: this.self, runId, ...entry }));
+    const isReset = resets > known.resets;
+    if (entries.length === 0 && !isReset) return;
+    this.server = { runId, resets, lastId: entries.at(0)?.id ?? known.lastId };
+    this.serial++;
+    for (const entry of entries) this.serials.set(entry, this.serial);
+    this.log = joinedSlowLogs([{ generation: this.log.generation + Number(isReset), entries }, this.log]);
+  }
+
+  cursorAt(member: MemberName): string {
+    return this.cursors.get(member) ?? '';
+  }
+
+  takeShared(member: MemberName, shared: SharedSlowLog): void {
+    this.cursors.set(member, shared.cursor);
+    // Of equal entries the later one stays, which has its serial.
+    this.log = joinedSlowLogs([shared, this.log]);
+  }
+
+  /** Undefined without news. */
+  after(known: string | undefined): SharedSlowLog | undefined {
+    const { generation, entries } = this.log;
+    const cursor = `${this.runId} ${this.serial}`;
+    if (known === undefined || known === cursor || generation + entries.length === 0) return undefined;
+    const [runId, serial] = known.split(' ');
+    const isNew = (entry: Entry): boolean =>
+      runId !== this.runId || (this.serials.get(entry) ?? 0) > Number(serial);
+    return { generation, cursor, entries: entries.filter(isNew) };
+  }
+}

@@ -1,0 +1,171 @@
+/**
+ * The users with which the parts of members log in. Their passwords follow from the group's secret, which a member gets when it
+ * joins. So the password of clients can change without touching a link between members.
+ */
+import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
+import type { Credentials } from '../../client/credentials.js';
+import type { Hashing } from '../../base/platform/platform.js';
+import { bytesFromText } from '../../base/resp/ascii.js';
+import { FAILOVER_CHANNEL } from '../../base/resp/observers.js';
+import type { Keyring } from './keyring.js';
+import type { PartKind } from './settings.js';
+
+export type User = 'replica' | 'sentinel' | 'proxy' | 'member' | 'observer';
+
+const MOST_DIGESTS = 100;
+const HELLO = '&__sentinel__:hello';
+/** The page of a member asks what `vedette status` asks. It may queue its trial of a write, and discards it. */
+const OBSERVING =
+  '+ping +info +config|get +config|ckfailover +client|setname +client|list +acl|list +acl|dryrun +multi +discard +set ~vedette:trial:*';
+/** The page also shows the load, and searches the largest keys. */
+const MEASURING = '+slowlog|get +slowlog|len +select +readonly +scan +type +memory|usage %R~*';
+/** The follower of `--backup` has the same login. In a cluster it also reads the keys of moving slots. */
+const FOLLOWING = '+role +psync +replconf';
+const READING_SLOTS = '+exec +asking +cluster|getkeysinslot +dump +pexpiretime';
+
+const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>> = {
+  server: {
+    observer: `${OBSERVING} ${MEASURING} ${FOLLOWING}`,
+    replica: '+ping +psync +replconf +member',
+    // For the sentinels that members of 0.3.0 run during an upgrade.
+    sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
+    proxy: '+ping +role +info +script|load +client|unblock +client|list',
+    member:
+      '+info +config|set +acl|setuser +replicaof +failover +script|kill +function|kill +member +dbsize +role',
+  },
+  node: {
+    observer: `${OBSERVING} ${MEASURING} ${FOLLOWING} ${READING_SLOTS} +cluster|info +cluster|nodes +cluster|history +subscribe &${FAILOVER_CHANNEL}`,
+    replica:
+      '+ping +psync +replconf +member +role +cluster +client|info +client|kill +client|setname +@write ~*',
+    proxy: '+ping +role +info +script|load +client|unblock +client|list +cluster|nodes',
+    member: '+info +config|set +acl|setuser +cluster +script|kill +function|kill +member +dbsize +role',
+  },
+  sentinel: {
+    sentinel: `+ping +info +publish +client|setname +sentinel ${HELLO}`,
+    proxy:
+      '+ping +subscribe +sentinel|master +sentinel|get-master-addr-by-name +sentinel|sentinels +sentinel|myid &*',
+  },
+};
+
+export class Users {
+  /** A member needs the same few digests and commands at each look. */
+  private readonly digests = new Map<string, string>();
+  private readonly commands = new Map<string, { readonly basis: string; readonly commands: string[][] }>();
+  /** The hashes of the present and former passwords of clients. */
+  private readonly knownHashes = new Set<string>();
+
+  /** @param keyring gives the present secrets, which change while the parts run */
+  constructor(
+    private readonly hash: Hashing,
+    private readonly keyring: () => Pick<Keyring, 'secret' | 'other'>,
+  ) {}
+
+  /** Shows other members that this one has the secret. */
+  get peerToken(): string {
+    return this.derive('peer');
+  }
+
+  notePasswords(clientHashes: readonly string[]): void {
+    for (const hash of clientHashes) this.knownHashes.add(hash);
+  }
+
+  /**
+   * With a further password of the default user, the proxy keeps a client logged in whose own password was replaced.
+   * A server that is open to clients accepts any word, which must not become a login at other servers.
+   * @param login the arguments of AUTH
+   */
+  renewedLogin(login: readonly string[]): readonly string[] {
+    const [user, password] = login.length === 1 ? ['default', login[0]] : login;
+    const isKnown = user === 'default' && this.knownHashes.has(this.hash.sha256Hex(password));
+    return isKnown ? [user, this.derive('renewal')] : login;
+  }
+
+  /** The password is the present one at each reading. */
+  loginOf(user: User): Required<Pick<Credentials, 'username' | 'password'>> {
+    const derive = (): string => this.derive(user);
+    return {
+      username: `${OWN_USER_PREFIX}${user}`,
+      get password() {
+        return derive();
+      },
+    };
+  }
+
+  /** The time to compare two digests tells nothing about a password. */
+  accepts(purpose: User | 'peer', password: string): boolean {
+    return this.acceptedHashes(purpose).includes(this.hash.sha256Hex(password));
+  }
+
+  /** The lines of a configuration file that define the users. */
+  lines(part: PartKind | 'node', clientHashes: readonly string[]): string[] {
+    const names = usersOf(part).map((user) => this.loginOf(user).username);
+    // With `acl-pubsub-default allchannels` a new user has all channels, and the rule for one would be an error.
+    const own = usersOf(part).map(
+      (user, index) =>
+        `user ${names[index]} on ${this.passwordRules(user).join(' ')} resetchannels ${RIGHTS[part][user]}`,
+    );
+    return [
+      `user default on ${this.defaultRules(clientHashes).join(' ')} ~* &* +@all`,
+      ...own,
+      `maxclients-exempt-users "${names.join(' ')}"`,
+    ];
+  }
+
+  /** The commands that give the users of a running part exactly the present passwords. */
+  passwordCommands(part: PartKind | 'node', clientHashes: readonly string[]): readonly (readonly string[])[] {
+    const { secret, other } = this.keyring();
+    const basis = `${secret} ${other} ${clientHashes.join()}`;
+    const known = this.commands.get(part);
+    if (known?.basis === basis) return known.commands;
+    const commands = [
+      ['ACL', 'SETUSER', 'default', ...this.defaultRules(clientHashes)],
+      ...usersOf(part).map((user) => [
+        'ACL',
+        'SETUSER',
+        this.loginOf(user).username,
+        ...this.passwordRules(user),
+      ]),
+    ];
+    this.commands.set(part, { basis, commands });
+    return commands;
+  }
+
+  private defaultRules(clientHashes: readonly string[]): string[] {
+    return clientHashes.length === 0 ? ['nopass'] : this.passwordRules('renewal', clientHashes);
+  }
+
+  private passwordRules(purpose: string, further: readonly string[] = []): string[] {
+    return ['resetpass', ...[...further, ...this.acceptedHashes(purpose)].map((hash) => `#${hash}`)];
+  }
+
+  private acceptedHashes(purpose: string): string[] {
+    const { secret, other } = this.keyring();
+    return (other === null ? [secret] : [secret, other]).map((each) =>
+      this.digestOf(this.derive(purpose, each)),
+    );
+  }
+
+  private derive(purpose: string, secret = this.keyring().secret): string {
+    return this.digestOf(`${secret} ${purpose}`);
+  }
+
+  private digestOf(text: string): string {
+    if (this.digests.size > MOST_DIGESTS) this.digests.clear();
+    const digest = this.digests.get(text) ?? this.hash.sha256Hex(text);
+    this.digests.set(text, digest);
+    return digest;
+  }
+}
+
+function usersOf(part: PartKind | 'node'): User[] {
+  return Object.keys(RIGHTS[part]) as User[];
+}
+
+export function passwordHash(hash: Hashing, password: string): string {
+  return hash.sha256Hex(bytesFromText(password));
+}
+
+/** Shows a member that the sender knows a password of clients. Without passwords it is made from the empty hash. */
+export function passwordToken(hash: Hashing, hashOfPassword: string): string {
+  return hash.sha256Hex(`member ${hashOfPassword}`);
+}

@@ -1,0 +1,235 @@
+/**
+ * `--replicate-from`: before the formation, one member's server follows a running Redis or Valkey.
+ *
+ * At the operator's order the member takes over the source's users and settings. The source is made to refuse writes, and this server gets the last ones. Then it ends, and its files
+ * become the data of the group.
+ */
+import { partsOf } from '../instance/administration/changes.js';
+import { FENCE } from '../instance/administration/harmful-values.js';
+import { formatAddress } from '../client/address.js';
+import { ClientConnection } from '../client/connection.js';
+import { reasonOf } from '../client/errors.js';
+import { infoFields } from '../client/info.js';
+import { ReplyError, type Reply } from '../client/reply.js';
+import { textFromBytes } from '../base/resp/ascii.js';
+import type { Administrator } from './access/administrator.js';
+import { accessOfSource, SOURCE_QUESTIONS, type SourceAccess } from './access/source-access.js';
+import type { KeeperContext } from './controllers/controller.js';
+import { waiting, type Note } from './model/note-kinds.js';
+import type { Source } from './model/settings.js';
+import { serverLines } from './components/configuration.js';
+import { ServerProcess } from './components/server-process.js';
+import { LONGEST_PAUSE_MS, SOURCE_TIMEOUT_MS, URGENT_LOOK_MS } from './times.js';
+
+type Done = (refusal: string | null) => void;
+
+export class MoveIn {
+  readonly server: ServerProcess;
+  private isTakingOver = false;
+
+  constructor(
+    private readonly context: KeeperContext,
+    private readonly source: Source,
+    private readonly administrator: Administrator,
+  ) {
+    this.server = new ServerProcess(context);
+  }
+
+  /** Starts the server if it does not run, and returns the note for the operator. */
+  look(): Note {
+    const { server, context, source } = this;
+    if (server.rest !== null && !this.isTakingOver)
+      server.start(serverLines(context.configurationFacts(), { kind: 'follower', source }, false));
+    const name = formatAddress(source.address);
+    const info = server.view?.info;
+    if (info?.get('master_link_status') === 'down' && info.get('master_sync_in_progress') === '0')
+      return waiting(
+        `Waiting for a link to ${name}.`,
+        `If that lasts, the log of ${context.settings.self} says why.`,
+      );
+    if (!this.isCurrent) return { kind: 'information', text: `Copying the data of ${name}.` };
+    return {
+      kind: 'information',
+      text: `Following ${name}.`,
+      detail: 'To end that and form the group:',
+      command: `vedette group take-over ${context.settings.self}`,
+    };
+  }
+
+  /** @param fences false if the operator has stopped the writers, because the source does not allow CONFIG SET */
+  takeOver(fences: boolean, done: Done): void {
+    if (this.isTakingOver) return done('another take-over is under way');
+    if (!this.isCurrent) return done('the copy of the data is not complete yet');
+    this.isTakingOver = true;
+    const connection = this.connect();
+    const finish: Done = (refusal) => {
+      connection.close();
+      this.isTakingOver = false;
+      done(refusal);
+    };
+    this.readAccess(connection, finish, ({ assignments, remarks }) => {
+      for (const remark of remarks) this.context.log.warning(remark);
+      const goOn = (): void => (fences ? this.fence(connection, finish) : this.catchUp(connection, finish));
+      // An earlier attempt may have brought users that the source has deleted since.
+      const { ledger } = this.context;
+      const brought = new Map(assignments);
+      const former = ledger.changes.all().list.filter(({ subject }) => !brought.has(subject));
+      ledger.record([
+        ...former.map(({ subject }) => ({ subject, words: null, overrides: [] })),
+        ...assignments.map(([subject, words]) => ({ subject, words, overrides: [] })),
+      ]);
+      this.whenSaved(finish, goOn);
+    });
+  }
+
+  /** Tells what a take-over would bring along, and what it would leave behind. */
+  inspect(onRefusal: Done, onRemarks: (remarks: readonly string[]) => void): void {
+    const connection = this.connect();
+    const refuse: Done = (refusal) => {
+      connection.close();
+      onRefusal(refusal);
+    };
+    this.readAccess(connection, refuse, ({ assignments, remarks }) => {
+      connection.close();
+      const subjects = assignments.map(([subject]) => subject).join(', ');
+      onRemarks(
+        [...(subjects === '' ? [] : [`The group gets from the source: ${subjects}.`]), ...remarks].map(
+          (text) => textFromBytes(text),
+        ),
+      );
+    });
+  }
+
+  stop(callback: () => void): void {
+    this.server.stop(callback);
+  }
+
+  /** The server has all data, also in its log. */
+  private get isCurrent(): boolean {
+    const info = this.server.view?.info;
+    const isRewriting =
+      info?.get('aof_rewrite_in_progress') !== '0' || info.get('aof_rewrite_scheduled') !== '0';
+    return info?.get('master_link_status') === 'up' && !isRewriting;
+  }
+
+  private connect(): ClientConnection {
+    const { address, credentials, network } = this.source;
+    const { timers } = this.context.machine.platform;
+    return new ClientConnection(
+      { timers, network },
+      { address, ...credentials, callTimeoutMs: SOURCE_TIMEOUT_MS },
+    );
+  }
+
+  private readAccess(
+    connection: ClientConnection,
+    onFailure: Done,
+    then: (access: SourceAccess) => void,
+  ): void {
+    const replies: Reply[] = [];
+    for (const question of SOURCE_QUESTIONS) {
+      connection.ask(question, (error, reply) => {
+        if (replies.push(reply) < SOURCE_QUESTIONS.length) return;
+        if (error !== null) return onFailure(`the source does not answer: ${reasonOf(error)}`);
+        this.sift(accessOfSource(replies, this.context.configurationFacts().passwordHashes), onFailure, then);
+      });
+    }
+  }
+
+  /** Leaves out what the server would refuse, and what the operator has put into `--config`. */
+  private sift(
+    { assignments, remarks }: SourceAccess,
+    onFailure: Done,
+    then: (access: SourceAccess) => void,
+  ): void {
+    const { link } = this.administrator;
+    if (link === null) return onFailure('the server of this member does not run');
+    link.check(assignments, (problems) => {
+      if (!problems) return onFailure('the server of this member does not answer');
+      const reasons = assignments.map(([subject], index) =>
+        link.files?.some(([each]) => each === subject) === true
+          ? `--config has that ${partsOf(subject).kind}`
+          : problems[index],
+      );
+      const left = assignments.flatMap(([subject], index) =>
+        reasons[index] === null ? [] : [`The ${subject} of the source stays behind: ${reasons[index]}.`],
+      );
+      then({
+        assignments: assignments.filter((_, index) => reasons[index] === null),
+        remarks: [...remarks, ...left],
+      });
+    });
+  }
+
+  private whenSaved(onFailure: Done, then: () => void): void {
+    const { clock, timers } = this.context.machine.platform;
+    const endMs = clock.monotonicMs() + SOURCE_TIMEOUT_MS;
+    const timer = timers.every(URGENT_LOOK_MS, () => {
+      const { isSaved } = this.context.ledger;
+      if (!isSaved && clock.monotonicMs() < endMs) return;
+      timer.cancel();
+      if (isSaved) then();
+      else onFailure('this member cannot save the users of the source');
+    });
+  }
+
+  private fence(connection: ClientConnection, done: Done): void {
+    const advice = 'Stop its writers yourself, and give --writers-stopped.';
+    ask(
+      connection,
+      ['CONFIG', 'GET', FENCE[0], FENCE[2]],
+      (problem) => done(`${problem}. ${advice}`),
+      (former) => {
+        const restore: Done = (refusal) => {
+          if (refusal === null) return done(null);
+          const settings = Array.isArray(former) ? former.map(String) : [];
+          const onFailure = (problem: string): void =>
+            done(`${refusal}, and the source still refuses writes: ${problem}`);
+          ask(connection, ['CONFIG', 'SET', ...settings], onFailure, () => done(refusal));
+        };
+        ask(
+          connection,
+          ['CONFIG', 'SET', ...FENCE],
+          (problem) => done(`${problem}. ${advice}`),
+          () => this.catchUp(connection, restore),
+        );
+      },
+    );
+  }
+
+  private catchUp(connection: ClientConnection, done: Done): void {
+    const { server, context } = this;
+    const { clock, timers } = context.machine.platform;
+    ask(connection, ['INFO', 'replication'], done, (reply) => {
+      const info = infoFields(reply);
+      if (info.get('role') !== 'master')
+        return done('the source is not a master, so another server takes its writes');
+      const endMs = clock.monotonicMs() + LONGEST_PAUSE_MS;
+      const timer = timers.every(URGENT_LOOK_MS, () => {
+        const own = server.view;
+        const isSameHistory = own?.info.get('master_replid') === info.get('master_replid');
+        const hasAll =
+          this.isCurrent &&
+          isSameHistory &&
+          (own?.shared.offset ?? 0) >= Number(info.get('master_repl_offset'));
+        if (!hasAll && clock.monotonicMs() < endMs) return server.renewView();
+        timer.cancel();
+        if (!hasAll) return done(`this member has not got the last writes in ${LONGEST_PAUSE_MS} ms`);
+        server.stop(() => context.folder.save({ hasMovedIn: true }, () => done(null)));
+      });
+    });
+  }
+}
+
+function ask(
+  connection: ClientConnection,
+  command: readonly string[],
+  onFailure: (problem: string) => void,
+  onReply: (reply: Reply) => void,
+): void {
+  connection.ask(command, (error, reply) => {
+    const failure = error ?? (reply instanceof ReplyError ? reply : null);
+    if (failure === null) onReply(reply);
+    else onFailure(`the source refuses ${command.slice(0, 2).join(' ')}: ${reasonOf(failure)}`);
+  });
+}

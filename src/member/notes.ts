@@ -1,0 +1,75 @@
+/** Logs each sentence about a lasting condition once, when it has lasted long enough to matter. */
+import type { Logger } from '../base/log/logger.js';
+import type { Clock } from '../base/platform/platform.js';
+import { reasonIn, wordsOf, type Note, type NoteKind } from './model/note-kinds.js';
+import { FAILOVER_MARGIN_MS, PROCEDURE_MS, RESTART_MS, ROUND_MS } from './times.js';
+
+/** The time after which a note is a notice, and that after which it is a warning. */
+const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: number]>> = {
+  // See group-log.ts.
+  missing: [Infinity, Infinity],
+  outage: [Infinity, Infinity],
+  // The silent members may be starting too.
+  'lost-copies': [Infinity, FAILOVER_MARGIN_MS],
+  repairable: [Infinity, RESTART_MS],
+  problem: [Infinity, ROUND_MS],
+  'only-copy': [ROUND_MS, PROCEDURE_MS],
+  waiting: [ROUND_MS, PROCEDURE_MS],
+  'lists-differ': [ROUND_MS, PROCEDURE_MS],
+  'passwords-differ': [ROUND_MS, PROCEDURE_MS],
+  information: [ROUND_MS, Infinity],
+  weakness: [ROUND_MS, PROCEDURE_MS],
+};
+
+interface Entry {
+  readonly sinceMs: number;
+  note: Note;
+  logged: 'nothing' | 'notice' | 'warning';
+}
+
+export class Notes {
+  private readonly present = new Map<string, Entry>();
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly log: Logger,
+  ) {}
+
+  get texts(): string[] {
+    return this.all.map(wordsOf);
+  }
+
+  get all(): Note[] {
+    return [...this.present.values()].map(({ note }) => note);
+  }
+
+  replace(notes: readonly Note[]): void {
+    const nowMs = this.clock.monotonicMs();
+    const byKey = new Map(notes.map((note) => [keyOf(note), note]));
+    for (const key of this.present.keys()) if (!byKey.has(key)) this.present.delete(key);
+    for (const [key, note] of byKey) {
+      const entry = this.present.get(key) ?? { sinceMs: nowMs, note, logged: 'nothing' };
+      entry.note = note;
+      this.present.set(key, entry);
+      const [noticeMs, warningMs] = DELAYS_MS[note.kind];
+      const lastedMs = nowMs - entry.sinceMs;
+      const level = lastedMs >= warningMs ? 'warning' : lastedMs >= noticeMs ? 'notice' : 'nothing';
+      if (level === 'nothing' || level === entry.logged) continue;
+      this.log[level](`${entry.logged === 'notice' ? 'For a minute now: ' : ''}${lineOf(note)}`);
+      entry.logged = level;
+    }
+  }
+}
+
+/** A wait for a member goes on when the error of the last attempt changes, and a weakness when its figure does. */
+function keyOf(note: Note): string {
+  if (note.kind === 'weakness') return note.text;
+  return note.absent === undefined ? wordsOf(note) : `${note.kind} ${note.absent.name}`;
+}
+
+/** A member cannot tell whether the silent ones are lost, or work on without it. So its log offers no command that gives writes up. */
+function lineOf(note: Note): string {
+  const { loss, text } = note;
+  if (loss === undefined || loss.silent.length === 0) return wordsOf(note);
+  return `${text} ${reasonIn(note)} Start the silent members, or check the network. If they are lost for ever, \`vedette status\` tells the next step.`;
+}

@@ -1,0 +1,86 @@
+/** Carries out the orders that come to a member's port for peers, from `vedette group` or from another member. */
+import type { Logger } from '../base/log/logger.js';
+import type { Administrator } from './access/administrator.js';
+import type { Ledger } from './access/ledger.js';
+import { listChanges } from './access/listing.js';
+import type { SecretKeeper } from './access/secret-controller.js';
+import type { Admitter } from './admission/admitter.js';
+import { decideFormation } from './decisions/formation.js';
+import { objectionToLoss } from './decisions/accept-loss.js';
+import { Outlook } from './decisions/outlook.js';
+import type { Folder } from './directory/folder.js';
+import type { Keeper } from './controllers/controller.js';
+import { wordsOf } from './model/note-kinds.js';
+import { sentenceOf, type Report } from './model/report.js';
+import type { MoveIn } from './move-in.js';
+import type { Peers } from './peers/peers.js';
+import type { Order, OrderDone } from './peers/protocol.js';
+
+/** A member at the moment of an order. */
+export interface OrderContext {
+  readonly report: Report;
+  readonly isRunning: boolean;
+  readonly keeper: Keeper | null;
+  readonly moveIn: MoveIn | null;
+  readonly log: Logger;
+  readonly folder: Folder;
+  readonly ledger: Ledger;
+  readonly peers: Peers;
+  readonly administrator: Administrator;
+  readonly secretKeeper: SecretKeeper;
+  readonly admitter: Admitter;
+}
+
+export function carryOut(context: OrderContext, order: Order, subject: string, done: OrderDone): void {
+  const { report, keeper, folder, peers, administrator } = context;
+  if (order === 'prove-lead') return proveLead(administrator, done);
+  if (order === 'list-changes') {
+    const { changes, files } = context.ledger;
+    return done(null, { changes: listChanges(changes.all(), files ?? [], [report, ...peers.reports]) });
+  }
+  context.log.notice(`The operator orders ${order}.`);
+  if (!context.isRunning || folder.pending !== null)
+    return done('this member is busy or has ended; try again');
+  const outlook = report.group && new Outlook(report, report.group, peers.contacts);
+  switch (order) {
+    case 'revert':
+    case 'rotate-secret':
+      if (keeper === null || outlook === null) return done('this member takes no part in a group');
+      return order === 'revert'
+        ? administrator.revert(outlook, subject, done)
+        : context.secretKeeper.rotate(outlook, done);
+    case 'separate':
+      if (keeper !== null || outlook === null) return done('this member is no copy');
+      return done(context.admitter.separateByOrder(outlook));
+    case 'accept-loss': {
+      if (report.trouble !== undefined) return done(sentenceOf(report.trouble));
+      if (keeper === null || outlook === null) return done('this member has no group yet');
+      if (!outlook.hasAskedAll) return done('this member has not asked all others yet; try again');
+      const objection = objectionToLoss(report, peers.reports);
+      return objection === null ? keeper.acceptLoss(outlook, done) : done(objection);
+    }
+    case 'inspect-source':
+    case 'take-over':
+    case 'take-over-unfenced':
+      return carryOutAtSource(context, order, done);
+  }
+}
+
+function proveLead({ link }: Administrator, done: OrderDone): void {
+  if (link === null) return done('this member has no server');
+  link.askLeads((leads) => done(leads ? null : 'its server is not the master'));
+}
+
+function carryOutAtSource(
+  { report, moveIn, folder, peers }: OrderContext,
+  order: Order,
+  done: OrderDone,
+): void {
+  if (moveIn === null || folder.state.hasMovedIn)
+    return done('this member follows no server of --replicate-from');
+  if (order === 'inspect-source') return moveIn.inspect(done, (remarks) => done(null, { remarks }));
+  const formation = decideFormation(report, peers.contacts, () => '');
+  if (formation.kind === 'wait')
+    return done(`the group could not be formed. ${formation.notes.map(wordsOf).join(' ')}`);
+  moveIn.takeOver(order === 'take-over', done);
+}

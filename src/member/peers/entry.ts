@@ -1,0 +1,74 @@
+/** Decides what the sender of a request may get from a member. Pure. */
+import { OLD_RELEASE } from '../../base/config/version.js';
+import type { Keyring } from '../model/keyring.js';
+import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
+import type { PeerRequest } from './protocol.js';
+
+export interface EntryFacts {
+  /** Null before this member has a group. */
+  readonly groupId: string | null;
+  readonly keyring: Keyring;
+  /** The members that this one counts to the group. */
+  readonly names: readonly MemberName[];
+  /** This member, and the others that it hears from. */
+  readonly reports: readonly Pick<Report, 'name' | 'list'>[];
+  readonly hasParts: boolean;
+  /** Whether the sender has shown an accepted secret, and an accepted password of clients. */
+  readonly hasSecret: boolean;
+  readonly hasPassword: boolean;
+}
+
+export type Entry =
+  | { readonly refusal: string }
+  | {
+      /** The sender gets the ledger, and may ask for a turn. */
+      readonly isFellow: boolean;
+      readonly getsKeyring: boolean;
+      /** The sender joins, or separates. */
+      readonly getsSecret: boolean;
+    };
+
+export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
+  const { keyring, hasSecret, hasParts } = facts;
+  // Tools and proxies name no sender, and all their releases are served.
+  if (request.sender !== null && request.keyring === undefined)
+    return { refusal: `OLDRELEASE ${request.sender.name} ${OLD_RELEASE}` };
+  const getsSecret = request.wantsSecret && !hasSecret && hasParts;
+  if (facts.groupId === null || request.groupToken === null) {
+    if (!facts.hasPassword) return { refusal: 'WRONGPASS The password is missing or wrong.' };
+    return { isFellow: false, getsKeyring: getsSecret, getsSecret };
+  }
+  // A member that is new to the group could as well join again with the password.
+  const isWelcome =
+    request.sender !== null &&
+    (facts.names.includes(request.sender.name) || (request.isNew === true && facts.hasPassword));
+  if (hasSecret) return { isFellow: true, getsKeyring: isWelcome, getsSecret };
+
+  const isSameGroup = request.groupId === facts.groupId;
+  const isSameOrigin = request.keyring?.origin === keyring.origin;
+  if (isSameGroup && isSameOrigin) {
+    const isAhead = (request.keyring?.serial ?? 0) >= keyring.serial;
+    const mayReturn = isWelcome && (request.isNew === true || isListedByMost(request.sender.name, facts));
+    if (facts.hasPassword && (mayReturn || isAhead))
+      return { isFellow: mayReturn, getsKeyring: mayReturn, getsSecret: getsSecret && mayReturn };
+    if (isAhead) return { refusal: 'WRONGPASS The password is missing or wrong.' };
+    return {
+      refusal: mayReturn
+        ? "REMOVED The members' secret and the password have changed without it. Give it the present password."
+        : 'REMOVED The others do not list it, and have changed their secret. Stop it for good, or list it again at the others.',
+    };
+  }
+  // Copies get their new secret one by one.
+  const isSeparating = facts.hasPassword && isSameGroup && (request.wantsSecret || !hasParts);
+  if (!isSeparating) return { refusal: 'OTHERGROUP This member belongs to another group.' };
+  return { isFellow: false, getsKeyring: getsSecret, getsSecret };
+}
+
+/** One member that restarts with an outdated list must not bring a removed machine back. */
+function isListedByMost(name: MemberName, { keyring, reports }: EntryFacts): boolean {
+  const { names } = keyring;
+  if (names.length === 0 || names.includes(name)) return true;
+  const listing = reports.filter((each) => names.includes(each.name) && each.list.names.includes(name));
+  return listing.length >= majorityOf(names.length);
+}

@@ -1,0 +1,36 @@
+/** Keeps the counts of waits that each `--proxy-only` sends with its requests, for those who ask a member about the load. */
+import type { Clock } from '../../base/platform/platform.js';
+import type { Proxy } from '../../proxy/proxy.js';
+import type { ProxyWaits } from '../../proxy/waits.js';
+import { GONE_MS } from '../times.js';
+
+const MOST_PROXIES = 1024;
+
+export function waitsOf(id: string, proxy: Proxy | null): ProxyWaits | undefined {
+  return proxy === null ? undefined : { id, counts: [...proxy.waits.counts] };
+}
+
+export class HeardWaits {
+  /** The latest last. */
+  private readonly heard = new Map<string, { readonly counts: readonly number[]; readonly atMs: number }>();
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly runId: string,
+  ) {}
+
+  take({ id, counts }: ProxyWaits): void {
+    const { heard } = this;
+    heard.delete(id);
+    heard.set(id, { counts, atMs: this.clock.monotonicMs() });
+    if (heard.size > MOST_PROXIES) heard.delete(heard.keys().next().value!);
+  }
+
+  all(own: Proxy | null): ProxyWaits[] {
+    const sinceMs = this.clock.monotonicMs() - GONE_MS;
+    const others = [...this.heard].map(([id, { counts, atMs }]) =>
+      atMs < sinceMs ? undefined : { id, counts },
+    );
+    return [waitsOf(this.runId, own), ...others].filter((waits) => waits !== undefined);
+  }
+}

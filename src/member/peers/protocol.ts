@@ -1,0 +1,187 @@
+/**
+ * The protocol of a member's port for peers. A request is the RESP command `MEMBER json`, and the reply is JSON or an error.
+ *
+ * - `WRONGPASS`: the sender knows neither the group's secret nor a password.
+ * - `OTHERGROUP`: the sender has the secret of another group.
+ * - `REMOVED`: the sender has a former secret of this group, and does not get the present one.
+ * - `OLDRELEASE`: the sender is a member of 0.2.0 or earlier.
+ * - `REFUSED`: the order cannot be carried out.
+ */
+import * as v from 'valibot';
+import {
+  assignmentShape,
+  positionShape,
+  type Assignment,
+  type Position,
+} from '../../instance/administration/changes.js';
+import type { ClientConnection } from '../../client/connection.js';
+import { ClientError } from '../../client/errors.js';
+import { ReplyError } from '../../client/reply.js';
+import { count, hex, parseJson, type Shape } from '../../base/platform/json-shapes.js';
+import { WAIT_LIMITS_MS, type ProxyWaits } from '../../proxy/waits.js';
+import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
+import { keyringShape, type Keyring } from '../model/keyring.js';
+import { memberName, type MemberName } from '../model/member-list.js';
+import { reportShape, type Report } from '../model/report.js';
+import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/shared-ledger.js';
+import { sharedSlowLogShape, type SharedSlowLog } from '../model/slow-log.js';
+
+export const COMMAND = 'MEMBER';
+const ORDERS = [
+  'take-over',
+  'take-over-unfenced',
+  'inspect-source',
+  'accept-loss',
+  'separate',
+  'rotate-secret',
+  'list-changes',
+  'revert',
+  'prove-lead',
+] as const;
+export type Order = (typeof ORDERS)[number];
+
+/** The users of a member's `--config`, without their permissions (access/file-users.ts). */
+export interface FileLogins {
+  readonly digest: string;
+  readonly users: readonly Assignment[];
+}
+
+export interface PeerRequest {
+  /** Null before the sender has joined a group. */
+  readonly groupToken: string | null;
+  /** Copies that have become a separate group have another secret, but the same id. */
+  readonly groupId?: string;
+  readonly passwordTokens: readonly string[];
+  readonly wantsSecret: boolean;
+  /** The sending member, and a text that changes with its report. The receiver asks back if the text is new. */
+  readonly sender: { readonly name: MemberName; readonly stamp: string } | null;
+  readonly order: Order | null;
+  /** The sender has the last report of this connection. While only the offset changes, the answer has that in its place. */
+  readonly hasReport?: boolean;
+  /** The user or directive of the order `revert`. */
+  readonly subject?: string;
+  /** The sender's own keyring and ledger. The answer has the receiver's if they differ. */
+  readonly keyring?: Pick<Keyring, 'origin' | 'serial'> & { readonly stamp: string };
+  readonly ledger?: string;
+  /** The position of the sender's ledger, and that up to which it has the receiver's (access/ledger-exchange.ts). */
+  readonly position?: Position;
+  readonly cursor?: Position;
+  /** The sender has joined, and the others have never listed it. */
+  readonly isNew?: boolean;
+  readonly wantsTurn?: boolean;
+  /** The cursor of the receiver's last slow log, or empty for all of it. Without it the answer has none. */
+  readonly slowLogCursor?: string;
+  /** From a witness: the digest of the receiver's {@link FileLogins}. The answer has them if they differ. */
+  readonly fileLogins?: string;
+  readonly wantsWaits?: boolean;
+  /** From a `--proxy-only`, because the members cannot ask it. */
+  readonly waits?: ProxyWaits;
+  /** In place of an answer the connection gets a line end every `PULSE_MS`. */
+  readonly wantsPulse?: boolean;
+}
+
+export interface PeerAnswer {
+  readonly report: Report;
+  readonly stamp: string;
+  readonly secret: string | null;
+  /** The result of the order, as a sentence. */
+  readonly outcome: string | null;
+  readonly keyring?: Keyring;
+  readonly ledger?: SharedLedger;
+  /** The sender's next cursor; null if it does not get the ledger. */
+  readonly position?: Position | null;
+  readonly fileLogins?: FileLogins;
+  readonly grantsTurn?: boolean;
+  readonly slowLog?: SharedSlowLog;
+  /** Those of the member's proxy, and of each `--proxy-only` that it hears from. */
+  readonly waits?: readonly ProxyWaits[];
+  /** The result of the order `list-changes`. */
+  readonly changes?: readonly ListedChange[];
+  /** The result of the order `inspect-source`, as sentences. */
+  readonly remarks?: readonly string[];
+}
+
+/** Takes the reason against an order, or null and the order's results. */
+export type OrderDone = (refusal: string | null, results?: Pick<PeerAnswer, 'changes' | 'remarks'>) => void;
+
+const waitsShape: Shape<ProxyWaits> = v.object({
+  id: hex,
+  counts: v.pipe(v.array(count), v.length(WAIT_LIMITS_MS.length + 1)),
+});
+
+export const requestShape: Shape<PeerRequest> = v.object({
+  groupToken: v.nullable(hex),
+  groupId: v.optional(hex),
+  passwordTokens: v.array(hex),
+  wantsSecret: v.boolean(),
+  sender: v.nullable(v.object({ name: memberName, stamp: v.string() })),
+  order: v.nullable(v.picklist(ORDERS)),
+  hasReport: v.optional(v.boolean()),
+  subject: v.optional(v.string()),
+  keyring: v.optional(v.object({ origin: hex, serial: count, stamp: hex })),
+  ledger: v.optional(hex),
+  position: v.optional(positionShape),
+  cursor: v.optional(positionShape),
+  isNew: v.optional(v.boolean()),
+  wantsTurn: v.optional(v.boolean()),
+  slowLogCursor: v.optional(v.string()),
+  fileLogins: v.optional(v.string()),
+  wantsWaits: v.optional(v.boolean()),
+  waits: v.optional(waitsShape),
+  wantsPulse: v.optional(v.boolean()),
+});
+
+/** An answer as it is sent. */
+export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: Report | number };
+
+const answerShape: Shape<SentAnswer> = v.object({
+  report: v.union([count, reportShape]),
+  stamp: v.string(),
+  secret: v.nullable(hex),
+  outcome: v.nullable(v.string()),
+  keyring: v.optional(keyringShape),
+  ledger: v.optional(sharedLedgerShape),
+  position: v.nullish(positionShape),
+  fileLogins: v.optional(v.object({ digest: v.string(), users: v.array(assignmentShape) })),
+  grantsTurn: v.optional(v.boolean()),
+  slowLog: v.optional(sharedSlowLogShape),
+  waits: v.optional(v.array(waitsShape)),
+  changes: v.optional(
+    v.array(v.object({ subject: v.string(), value: v.string(), inFile: v.nullable(v.string()) })),
+  ),
+  remarks: v.optional(v.array(v.string())),
+});
+
+export function withOffset(report: Report, offset: number): Report {
+  return { ...report, server: report.server && { ...report.server, offset } };
+}
+
+export function commandOf(request: PeerRequest): string[] {
+  return [COMMAND, bytesFromText(JSON.stringify(request))];
+}
+
+/** @param known the last report that this connection has brought, if any */
+export function askMember(
+  connection: ClientConnection,
+  request: PeerRequest,
+  timeoutMs: number,
+  callback: (answer: PeerAnswer | Error) => void,
+  known?: Report,
+): void {
+  connection.ask(
+    commandOf({ hasReport: known && true, ...request }),
+    (error, reply) => {
+      if (error !== null) return callback(error);
+      if (reply instanceof ReplyError) return callback(reply);
+      const answer = typeof reply === 'string' ? parseJson(textFromBytes(reply), answerShape) : null;
+      const sent = answer?.report;
+      const report = typeof sent === 'number' ? known && withOffset(known, sent) : sent;
+      callback(
+        answer && report
+          ? { ...answer, report }
+          : new ClientError('BAD_ANSWER', 'Its answer is not that of a member'),
+      );
+    },
+    timeoutMs,
+  );
+}

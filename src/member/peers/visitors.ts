@@ -1,0 +1,60 @@
+/**
+ * Notices a member that takes part in the group although no other member lists it. Nobody asks it, so only its own requests show it.
+ * A new member begins like that, and so does a removed one that starts with an empty folder.
+ *
+ * In the same way a member that lists only itself notices a group that lists it.
+ */
+import type { Clock } from '../../base/platform/platform.js';
+import type { Outlook } from '../decisions/outlook.js';
+import type { MemberName } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import { GONE_MS, PROCEDURE_MS, ROUND_MS } from '../times.js';
+
+export class Visitors {
+  private listeningSinceMs: number | null = null;
+  private claim: { readonly name: MemberName; readonly atMs: number } | null = null;
+  private readonly visits = new Map<MemberName, { readonly firstMs: number; readonly lastMs: number }>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /** The members that have asked lately, and that no other one lists. Others are among them until the next {@link notes}. */
+  get names(): MemberName[] {
+    return [...this.visits.keys()];
+  }
+
+  onVisit(name: MemberName): void {
+    const nowMs = this.clock.monotonicMs();
+    this.visits.set(name, { firstMs: this.visits.get(name)?.firstMs ?? nowMs, lastMs: nowMs });
+  }
+
+  /** A member of a group has asked this one, which has none. */
+  onClaim(name: MemberName): void {
+    this.claim = { name, atMs: this.clock.monotonicMs() };
+  }
+
+  /** Why a member that lists only itself founds no group yet; null if it may. Clients of the other group would write to it. */
+  objections(): Note[] | null {
+    const nowMs = this.clock.monotonicMs();
+    const { claim } = this;
+    if (claim === null || nowMs - claim.atMs > GONE_MS)
+      return nowMs - (this.listeningSinceMs ??= nowMs) < ROUND_MS ? [] : null;
+    const text = `${claim.name} counts this member to its group, but this member lists only itself.`;
+    return [{ kind: 'lists-differ', text, detail: 'Give it the same --members, or another port.' }];
+  }
+
+  notes({ all }: Outlook): Note[] {
+    const nowMs = this.clock.monotonicMs();
+    for (const [name, { lastMs }] of this.visits) {
+      const isListed = all.some((other) => other.name !== name && other.list.names.includes(name));
+      if (isListed || nowMs - lastMs > GONE_MS) this.visits.delete(name);
+    }
+    return [...this.visits]
+      .filter(([, { firstMs }]) => nowMs - firstMs >= PROCEDURE_MS)
+      .map(([name]) => ({
+        kind: 'problem',
+        text: `${name} takes part in the group, but no other member lists it.`,
+        detail:
+          'If it is new, restart the others with its list. If it was removed, stop it and change the password.',
+      }));
+  }
+}

@@ -1,0 +1,52 @@
+/** Whether a member is ready. It becomes ready only when all is well, and stays ready through a failover. */
+import type { Logger } from '../base/log/logger.js';
+import type { Clock } from '../base/platform/platform.js';
+import type { Outlook } from './decisions/outlook.js';
+import type { Condition } from './controllers/controller.js';
+import { ConditionTimer } from './model/condition-timer.js';
+import type { MemberSettings } from './model/settings.js';
+import { ELECTION_MS, FAILOVER_MARGIN_MS, PEER_TIMEOUT_MS } from './times.js';
+
+interface OwnState {
+  readonly hasAllParts: boolean;
+  /** The server may lack a change of users or settings. */
+  readonly isGateClosed: boolean;
+}
+
+export class Readiness {
+  isReady = false;
+  private readonly conditions: ConditionTimer<'unready' | 'cut off' | 'apart'>;
+
+  constructor(
+    clock: Clock,
+    private readonly settings: MemberSettings,
+    private readonly log: Logger,
+  ) {
+    this.conditions = new ConditionTimer(clock);
+  }
+
+  judge(
+    outlook: Outlook,
+    { works, isAcknowledged }: Condition,
+    { hasAllParts, isGateClosed }: OwnState,
+  ): void {
+    const { downAfterMs, list } = this.settings;
+    const isLate = this.conditions.hasHeld('unready', !works, downAfterMs + FAILOVER_MARGIN_MS);
+    // No failover helps a member without a majority. One of two members has none whenever the other restarts.
+    const isInMinority = !works && !outlook.hasMajority && list.names.length > 2;
+    const isCutOff = this.conditions.hasHeld(
+      'cut off',
+      isInMinority,
+      Math.max(0, downAfterMs - PEER_TIMEOUT_MS),
+    );
+    const isApart = this.conditions.hasHeld('apart', !works && outlook.isApartFromMaster, ELECTION_MS);
+    const isWell = this.isReady ? !isLate && !isCutOff && !isApart : works && isAcknowledged && !isGateClosed;
+    this.set(hasAllParts && isWell && !outlook.isLeftOut);
+  }
+
+  private set(isReady: boolean): void {
+    if (isReady !== this.isReady)
+      this.log.notice(isReady ? 'This member is ready.' : 'This member is not ready.');
+    this.isReady = isReady;
+  }
+}

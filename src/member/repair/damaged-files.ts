@@ -1,0 +1,217 @@
+/** Finds damaged files in the folder of a member, and sets them aside. No file is deleted. */
+import { basename, dirname, join } from 'node:path';
+import { CorruptNodesFile, parseNodesFile } from '../../cluster/nodes-file/codec.js';
+import { parseState } from '../../failover/durable/persistent-state.js';
+import { LOAD_FAILURE_FILE, MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
+import { ManifestError, parseManifest, type Manifest } from '../../engine/persistence/aof/manifest.js';
+import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import { textFromBytes } from '../../base/resp/ascii.js';
+import type { Folder } from '../directory/folder.js';
+import { savedManifestFile } from '../directory/saved-configuration.js';
+import type { MemberSettings } from '../model/settings.js';
+
+/** A server that cannot write does not start either, but its files are sound. */
+const FAILING_DISK = /No space left on device|Disk quota exceeded|Read-only file system|Too many open files/;
+const FEW_DATABASES = /DB index is out of range|to handle more than \d+ databases/;
+const MANIFEST_REPAIR =
+  'write that file again, with the line `file NAME seq NUMBER type b` for the newest base, and a line with `type i` for each increment after it';
+
+const MOST_LINE_LENGTH = 160;
+
+export interface Damage {
+  /** The files to set aside together with the data. A sound vote stays, because a voter must not forget its promises. */
+  readonly paths: readonly string[];
+  readonly problem: string;
+  /** The files may be sound, and a new copy would not load either. */
+  readonly lacksDatabases?: boolean;
+  /** How to go on with these files, if the usual tools cannot mend them. */
+  readonly repair?: string;
+}
+
+export class DamagedFiles {
+  constructor(
+    private readonly platform: Platform,
+    private readonly settings: MemberSettings,
+    private readonly folder: Folder,
+  ) {}
+
+  /** The last term that the server has promised; null if its file is damaged. */
+  get promisedTerm(): number | null {
+    const read = this.read(this.folder.groupFilePath);
+    if (read === null) return 0;
+    return 'text' in read ? (parseState(read.text)?.promised.number ?? null) : null;
+  }
+
+  /** Checks the small files, and takes the reason for which the last server could not load the data. */
+  find(): Damage | null {
+    const { groupFilePath, nodesPath } = this.folder;
+    const loadProblem = this.takeLoadProblem();
+    const voteProblem = this.problemOf(groupFilePath, (text) => parseState(text) !== null);
+    const nodesProblem =
+      voteProblem === null && this.lacksNodesFile
+        ? `${nodesPath} is missing`
+        : this.problemOf(nodesPath, (text) => this.isNodesFile(text));
+    const problem = nodesProblem ?? voteProblem;
+    if (problem !== null)
+      return { paths: [groupFilePath, ...(nodesProblem === null ? [] : [nodesPath])], problem };
+    const logDamage = this.findLogByFormerName() ?? this.findLogWithoutManifest() ?? this.findCutManifest();
+    if (logDamage !== null) return logDamage;
+    const isDamaged = loadProblem !== null && !FAILING_DISK.test(loadProblem) && this.dataPaths().length > 0;
+    return isDamaged
+      ? { paths: [], problem: loadProblem, lacksDatabases: FEW_DATABASES.test(loadProblem) }
+      : null;
+  }
+
+  /** Returns the new folder. The cause goes last, so that a member which dies in between finds it again. @throws the system's error */
+  setAside({ paths }: Damage): string {
+    const { disk, clock } = this.platform;
+    const { directory } = this.settings;
+    const target = join(directory, `damaged-${new Date(clock.nowMs()).toISOString().replace(/[-:]/g, '')}`);
+    disk.makeDirectorySync(target);
+    for (const path of [...this.dataPaths(), ...paths.filter((each) => disk.statusSync(each) !== null)])
+      disk.renameSync(path, join(target, basename(path)));
+    return target;
+  }
+
+  /** The manifest comes before the files that it names, because without it there is no log. */
+  private dataPaths(): string[] {
+    const { disk } = this.platform;
+    const { directory, config } = this.settings;
+    const paths = [
+      ...[config.snapshotFile, `${config.snapshotFile}.origin`, config.oldLogFile].map((name) =>
+        join(directory, name),
+      ),
+      this.manifestPath,
+      ...this.folder.logPaths(),
+      dirname(this.manifestPath),
+    ];
+    return [...new Set(paths)].filter((path) => disk.statusSync(path)?.isFile === true);
+  }
+
+  private get manifestPath(): string {
+    return join(this.settings.directory, this.settings.config.manifestFile);
+  }
+
+  /** A server would start empty beside its data. */
+  private findLogByFormerName(): Damage | null {
+    const { folder, settings, manifestPath } = this;
+    const former = folder.hasLog ? null : savedManifestFile(folder.savedConfig('server'));
+    if (former === null) return null;
+    const formerPath = join(settings.directory, former);
+    const paths = folder.logPaths(former);
+    if (!paths.includes(formerPath)) return null;
+    return {
+      paths: [...paths.filter((path) => path !== formerPath), formerPath],
+      problem: `its log is ${formerPath}, but --config now names ${manifestPath}`,
+      repair: 'set `appenddirname` and `appendfilename` back, and change them at one member after the other',
+    };
+  }
+
+  /** Without a manifest a server starts empty, and writes over the files of the log. */
+  private findLogWithoutManifest(): Damage | null {
+    const { folder, manifestPath } = this;
+    const { disk } = this.platform;
+    // A founder makes the first log from its snapshot, and may have ended before the manifest.
+    if (folder.hasLog || (folder.state.isFounding && folder.hasSnapshot)) return null;
+    const logDirectory = dirname(manifestPath);
+    if (disk.statusSync(logDirectory)?.isFile === true)
+      return { paths: [], problem: `${logDirectory} is no folder`, repair: 'restore that folder' };
+    if (!folder.hasLoggedWrites) return null;
+    return { paths: [], problem: `${manifestPath} is missing`, repair: MANIFEST_REPAIR };
+  }
+
+  /** A manifest that ends after its base is valid, and a server would start without the later writes. */
+  private findCutManifest(): Damage | null {
+    const { manifestPath } = this;
+    const read = this.read(manifestPath);
+    const manifest = read !== null && 'text' in read ? validManifest(read.text) : null;
+    if (manifest === null || manifest.increments.length > 0) return null;
+    const unnamed = this.folder
+      .logPaths()
+      .find(
+        (path) =>
+          path.endsWith('.incr.aof') &&
+          !manifest.history.some(({ name }) => name === basename(path)) &&
+          this.platform.disk.statusSync(path)?.sizeBytes !== 0,
+      );
+    if (unnamed === undefined) return null;
+    return { paths: [], problem: `${manifestPath} lacks ${basename(unnamed)}`, repair: MANIFEST_REPAIR };
+  }
+
+  /** The server would be a new node with the vote of the old one. It could win the elections of its shard, and never get the slots. */
+  private get lacksNodesFile(): boolean {
+    const { folder, settings } = this;
+    return settings.list.isCluster && !folder.hasNodesFile && folder.hasGroupRecord;
+  }
+
+  private takeLoadProblem(): string | null {
+    const path = join(this.settings.directory, MEMBER_DIRECTORY, LOAD_FAILURE_FILE);
+    const read = this.read(path);
+    if (read === null) return null;
+    try {
+      this.platform.disk.unlinkSync(path);
+    } catch (error) {
+      // On a failing disk the file may be an old one, and nothing could be set aside.
+      if (isSystemError(error)) return null;
+      throw error;
+    }
+    return 'text' in read && read.text !== '' ? summaryOf(textFromBytes(read.text)) : null;
+  }
+
+  private problemOf(path: string, isSound: (text: string) => boolean): string | null {
+    const read = this.read(path);
+    if (read === null || ('text' in read && isSound(read.text))) return null;
+    if ('text' in read) return `${path} is not valid`;
+    return FAILING_DISK.test(read.problem) ? null : `${path} cannot be read: ${read.problem}`;
+  }
+
+  private isNodesFile(text: string): boolean {
+    const isBusTls = this.settings.tlsFiles !== null;
+    try {
+      parseNodesFile(text, { nowMs: 0, isBusTls, newShardId: () => '0'.repeat(40) });
+      return true;
+    } catch (error) {
+      if (error instanceof CorruptNodesFile) return false;
+      throw error;
+    }
+  }
+
+  /** Null without a file. */
+  private read(path: string): { readonly text: string } | { readonly problem: string } | null {
+    const { disk } = this.platform;
+    try {
+      return disk.statusSync(path) === null
+        ? null
+        : { text: textOfReplacedFile(disk.readFileSync(path)).latin1Slice() };
+    } catch (error) {
+      if (isSystemError(error)) return { problem: systemErrorText(error) };
+      throw error;
+    }
+  }
+}
+
+/** Null for an invalid one, whose problem the server tells at its start. */
+function validManifest(text: string): Manifest | null {
+  try {
+    return parseManifest(text);
+  } catch (error) {
+    if (error instanceof ManifestError) return null;
+    throw error;
+  }
+}
+
+/** The server's words in one line. They may quote the damaged bytes, and the member gives its own advice. */
+function summaryOf(problem: string): string {
+  return problem
+    .replace(/(: m|\. You can: 1\) M)ake a backup of your AOF file.*/, '')
+    .replaceAll(/(\\x[0-9a-f]{2}){5,}/g, (bytes) => `${bytes.slice(0, 16)}...`)
+    .split('\n')
+    .map((line) =>
+      line.length > MOST_LINE_LENGTH && !FAILING_DISK.test(line)
+        ? `${line.slice(0, MOST_LINE_LENGTH)}...`
+        : line,
+    )
+    .join('; ');
+}

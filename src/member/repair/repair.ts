@@ -1,0 +1,219 @@
+/** Applies decisions/repair.ts. It holds the parts back while their files are damaged or their disk fails, so the member goes on. */
+import { join } from 'node:path';
+import type { Logger } from '../../base/log/logger.js';
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import type { Outlook } from '../decisions/outlook.js';
+import { isCopySpare, otherCopies, successorOf } from '../decisions/repair.js';
+import { DiskCheck } from '../directory/disk-check.js';
+import type { Folder } from '../directory/folder.js';
+import { addressOf } from '../model/member-list.js';
+import type { Trouble } from '../model/report.js';
+import type { Machine, MemberSettings } from '../model/settings.js';
+import type { ServerProcess } from '../components/server-process.js';
+import { ELECTION_MS, LONGEST_RETRY_MS, NEWS_MS, READ_ERROR_MS, RETRY_MS } from '../times.js';
+import { DamagedFiles, type Damage } from './damaged-files.js';
+
+/** A volume that is away for a moment gives this error for sound files. */
+const MAY_PASS = /Input\/output error/;
+const DENIED = /Permission denied/;
+
+export interface RepairContext {
+  readonly machine: Machine;
+  readonly settings: MemberSettings;
+  readonly folder: Folder;
+  readonly log: Logger;
+  onChange(): void;
+}
+
+export class Repair {
+  isFsyncOverdue = false;
+  private readonly files: DamagedFiles;
+  private readonly check: DiskCheck;
+  private damage: Damage | null = null;
+  private damagedSinceMs: number;
+  /** When a read has last shown the damage. */
+  private confirmedAtMs = -Infinity;
+  private retryMs = RETRY_MS;
+  private retryAtMs = 0;
+  private nextHandOverMs = -Infinity;
+  private isLogFailing = false;
+  private hasOtherCopies: boolean;
+
+  constructor(private readonly context: RepairContext) {
+    const { machine, settings, folder } = context;
+    this.hasOtherCopies = settings.list.names.length > 1;
+    this.damagedSinceMs = this.nowMs;
+    this.files = new DamagedFiles(machine.platform, settings, folder);
+    this.check = new DiskCheck(machine.platform, settings.directory, () => context.onChange());
+    const { stateProblem: problem, statePath, voterPaths, nodesPath } = folder;
+    if (problem !== null)
+      this.damage = {
+        problem,
+        paths: [
+          ...voterPaths,
+          nodesPath,
+          folder.configPath('server'),
+          folder.configPath('sentinel'),
+          statePath,
+        ],
+      };
+  }
+
+  get isDamaged(): boolean {
+    return this.damage !== null;
+  }
+
+  get hasFailingDisk(): boolean {
+    return this.check.problem !== null || this.isLogFailing;
+  }
+
+  get trouble(): Trouble | null {
+    const { self, directory } = this.context.settings;
+    if (this.check.isFolderGone) {
+      const step = this.hasOtherCopies
+        ? 'Restart this member while the others work. It then copies the data again.'
+        : 'Its data may be only in memory now. Save them with `vedette-cli --rdb FILE`, then restart it with that file as dump.rdb.';
+      const text = `The files of ${self} in ${directory} were deleted or moved while it ran. ${step}`;
+      return { title: 'A member has lost its files', text, command: null };
+    }
+    if (this.hasFailingDisk) {
+      const cause = this.check.problem ?? 'its server cannot write the AOF';
+      const text = `The disk of ${self} takes no writes in ${directory}: ${cause}. Free or repair it. The member then goes on by itself.`;
+      return { title: 'A member has a full or failing disk', text, command: null };
+    }
+    // The member stays ready, because one busy volume under all members must not take them from a load balancer.
+    if (this.isFsyncOverdue) {
+      const text = `The disk of ${self} does not finish an fsync in ${directory}. Until it does, this member takes no part in a failover. Repair that disk, and stop no other member.`;
+      return { title: 'A member has a hanging disk', text, command: null };
+    }
+    if (this.damage === null) return null;
+    if (this.damage.lacksDatabases === true) {
+      const text = `The files of ${self} use a database that its server lacks. Raise \`databases\` in its --config, and restart it. If that setting is right, the files are damaged: move its folder away while the others work, and restart it.`;
+      return { title: 'A member has too few databases', text, command: null };
+    }
+    const problem = this.damage.problem.replace(/\.$/, '');
+    if (DENIED.test(problem)) {
+      const text = `${self} cannot read its files: ${problem}. Let the user of the member read and write all files in ${directory}. The member then goes on by itself.`;
+      return {
+        title: 'A member cannot read its files',
+        text,
+        command: null,
+        isRepairable: this.hasOtherCopies,
+      };
+    }
+    const cause = `${self} has damaged files: ${problem}.`;
+    const waiting =
+      'It keeps them until the group works, because they may be the last copy of some writes. Start each member that is stopped.';
+    const text = this.hasOtherCopies
+      ? `${cause} ${waiting} If no other copy is left, ${this.lastResort(this.damage)}`
+      : `${cause} They are the only copy, so ${this.lastResort(this.damage)}`;
+    return { title: 'A member has damaged files', text, command: null, isRepairable: this.hasOtherCopies };
+  }
+
+  /** Reads a damaged state of the member again, and tells whether it has become sound. */
+  recoversState(): boolean {
+    const { folder } = this.context;
+    if (this.damage?.paths.includes(folder.statePath) !== true) return false;
+    if (!folder.readAgain()) {
+      this.confirmedAtMs = this.nowMs;
+      return false;
+    }
+    this.damage = null;
+    return true;
+  }
+
+  /** Asked before each start of the server. */
+  mayStart(): boolean {
+    if (this.check.problem !== null) return false;
+    if (this.damage !== null && this.nowMs < this.retryAtMs) return false;
+    const found = this.files.find();
+    if (found === null) return true;
+    if (this.damage === null) this.damagedSinceMs = this.nowMs;
+    this.retryMs = this.damage === null ? RETRY_MS : Math.min(2 * this.retryMs, LONGEST_RETRY_MS);
+    this.retryAtMs = this.nowMs + this.retryMs;
+    this.confirmedAtMs = this.nowMs;
+    this.damage = found;
+    return false;
+  }
+
+  look(outlook: Outlook, server: ServerProcess | null, hasAllParts: boolean): void {
+    const view = server?.view ?? null;
+    this.isLogFailing = view?.info.get('aof_last_write_status') === 'err';
+    this.isFsyncOverdue = view?.info.get('durable_fsync_overdue') === '1';
+    this.check.look(!hasAllParts || this.isLogFailing);
+    if (server === null) this.setAside(outlook);
+    else if (view !== null) {
+      this.damage = null;
+      this.handOver(outlook, server);
+    } else if (this.nowMs < this.retryAtMs) this.setAside(outlook);
+  }
+
+  /** Sets the damaged files aside if the group can spare them, and tells whether it has. */
+  setAside(outlook: Outlook): boolean {
+    const { damage, files } = this;
+    const { log, settings, folder } = this.context;
+    if (damage === null || damage.lacksDatabases === true) return false;
+    const isWitness = settings.list.witnesses.includes(settings.self);
+    this.hasOtherCopies = otherCopies(outlook).length > 0;
+    const isSpareNode = settings.list.isCluster && !this.hasOtherCopies;
+    const copy = {
+      promisedTerm: files.promisedTerm,
+      keepsVote: !damage.paths.includes(folder.groupFilePath),
+      isLasting: this.confirmedAtMs - this.damagedSinceMs >= READ_ERROR_MS,
+    };
+    if (MAY_PASS.test(damage.problem) && !copy.isLasting) return false;
+    if (!isWitness && !isSpareNode && !isCopySpare(outlook, copy)) return false;
+    try {
+      const target = files.setAside(damage);
+      log.warning(
+        `This member has damaged files: ${damage.problem}. It has moved them to ${target}, which can be deleted, and copies the data again.`,
+      );
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      this.check.problem = systemErrorText(error);
+      return false;
+    }
+    this.damage = null;
+    this.context.onChange();
+    return true;
+  }
+
+  private handOver(outlook: Outlook, server: ServerProcess): void {
+    const { own, list } = outlook;
+    // In a cluster the successor gives the order.
+    const master = list.isCluster ? outlook.others.find((other) => successorOf(outlook, other) === own) : own;
+    const successor = master === undefined ? null : successorOf(outlook, master);
+    if (successor === null || this.nowMs < this.nextHandOverMs) return;
+    this.nextHandOverMs = this.nowMs + NEWS_MS;
+    this.context.log.warning(`The disk of the master takes no writes, so ${successor.name} takes over.`);
+    const { host, port } = addressOf(successor.name, 'server');
+    server.order(
+      list.isCluster
+        ? ['CLUSTER', 'FAILOVER']
+        : ['FAILOVER', 'TO', host, String(port), 'TIMEOUT', String(ELECTION_MS)],
+    );
+  }
+
+  private lastResort({ paths, repair }: Damage): string {
+    const { settings, folder } = this.context;
+    const giveUp = this.hasOtherCopies
+      ? 'Or give these data up, and start with an empty folder. `vedette status` then tells how to go on.'
+      : 'Or empty the folder, and restore a backup.';
+    if (paths.includes(folder.statePath) && !settings.list.isCluster)
+      return `restore that file. Or remove ${folder.statePath}, empty the other members' folders, and restart all. The group then forms from these data. ${giveUp}`;
+    if (paths.includes(folder.nodesPath)) return `restore that file. ${giveUp}`;
+    if (paths.includes(folder.groupFilePath)) return 'restore that file, or remove it.';
+    return `${repair ?? this.usualRepair}. ${giveUp}`;
+  }
+
+  private get usualRepair(): string {
+    const { directory, config } = this.context.settings;
+    return this.context.folder.hasLog
+      ? `copy the folder, and cut the damage off with \`vedette-check-aof --fix ${join(directory, config.manifestFile)}\``
+      : `replace ${join(directory, config.snapshotFile)}`;
+  }
+
+  private get nowMs(): number {
+    return this.context.machine.platform.clock.monotonicMs();
+  }
+}

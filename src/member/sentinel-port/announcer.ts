@@ -1,0 +1,134 @@
+/** Keeps the master and the epoch that a member names (decisions/announcement.ts), and saves them with the external replicas in `member/sentinel.conf`. */
+import { infoFields } from '../../client/info.js';
+import { parseTerm } from '../../failover/durable/term.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+import {
+  announcementAbove,
+  announcementsOfOthers,
+  isSameAnnouncement,
+  latestLeader,
+  newestOf,
+  nextAnnouncement,
+} from '../decisions/announcement.js';
+import type { Outlook } from '../decisions/outlook.js';
+import {
+  EXTERNAL_REPLICA,
+  externalReplicaLine,
+  savedAnnouncement,
+  savedExternalReplicas,
+} from '../directory/saved-configuration.js';
+import { addressOf, majorityOf, type MemberName } from '../model/member-list.js';
+import type { Announcement, KnownReplica } from '../model/report.js';
+import { MASTER_NAME } from '../components/configuration.js';
+import { askLeads } from '../components/lead-proof.js';
+import { connectAs, type PortContext } from './context.js';
+
+export class Announcer {
+  /** The reply to SENTINEL MYID. */
+  readonly id: string;
+  current: Announcement;
+  externalReplicas: readonly KnownReplica[];
+  private savedReplicaLines = '';
+  private saved: Announcement | null = null;
+  private proven: Announcement | null = null;
+  private isProving = false;
+  /** The callbacks for the write after the running one; null while none runs. */
+  private nextWrite: ((isSaved: boolean) => void)[] | null = null;
+  /** Until `member.json` has a list, these lines tell the admission where the folder comes from. */
+  private readonly knownLines: readonly string[];
+
+  /** @param lines those of the file */
+  constructor(
+    private readonly context: PortContext,
+    outlook: Outlook,
+    lines: readonly (readonly string[])[],
+  ) {
+    const first = { master: outlook.group.founder, epoch: 0, term: 0 };
+    const { master, epoch, term } =
+      savedAnnouncement(lines) ?? newestOf(first, announcementsOfOthers(outlook));
+    this.current = { master, epoch, term };
+    this.id = lines.find(([, option]) => option === 'myid')?.[2] ?? outlook.own.id;
+    this.externalReplicas = savedExternalReplicas(lines);
+    this.knownLines = lines
+      .filter(([, option]) => option.startsWith('known-') && option !== EXTERNAL_REPLICA)
+      .map((words) => words.join(' '));
+  }
+
+  get isSaved(): boolean {
+    return this.saved === this.current;
+  }
+
+  follow(outlook: Outlook): void {
+    const own = this.proven === null ? this.current : newestOf(this.proven, [this.current]);
+    this.proven = null;
+    const others = announcementsOfOthers(outlook);
+    const leader = latestLeader(outlook, own);
+    const next = nextAnnouncement(own, others, leader);
+    if (!isSameAnnouncement(next, this.current)) this.current = next;
+    const known = [next, ...others];
+    if (leader !== null && !isSameAnnouncement(announcementAbove(known, leader), next))
+      this.prove(leader.master, known);
+    // Clients do not wait for the disk, because the servers and the other members tell the same after a restart.
+    if (!this.isSaved && this.nextWrite === null) this.write([]);
+  }
+
+  remember(replicas: readonly KnownReplica[]): void {
+    this.externalReplicas = replicas;
+    if (replicas.map(externalReplicaLine).join() !== this.savedReplicaLines && this.nextWrite === null)
+      this.write([]);
+  }
+
+  save(callback: (isSaved: boolean) => void): void {
+    if (this.nextWrite === null) this.write([callback]);
+    else this.nextWrite.push(callback);
+  }
+
+  /** The proof is later than all `known` announcements, so none of them can name a successor of this master. */
+  private prove(master: MemberName, known: readonly Announcement[]): void {
+    if (this.isProving) return;
+    this.isProving = true;
+    const { current } = this;
+    const connection = connectAs(this.context, 'member', addressOf(master, 'server'));
+    let term = 0;
+    connection.ask(['INFO', 'replication'], (_error, reply) => {
+      term = parseTerm(infoFields(reply).get('durable_history_term'))?.number ?? 0;
+    });
+    askLeads(connection, (leads) => {
+      connection.close();
+      this.isProving = false;
+      const proven = announcementAbove(known, { master, term });
+      if (!leads || this.current !== current || isSameAnnouncement(proven, current)) return;
+      this.proven = proven;
+      this.context.onChange();
+    });
+  }
+
+  private write(callbacks: readonly ((isSaved: boolean) => void)[]): void {
+    const { current, context } = this;
+    const { folder, settings, log } = context;
+    const { host, port } = addressOf(current.master, 'server');
+    const replicaLines = this.externalReplicas.map(externalReplicaLine);
+    const lines = [
+      `sentinel myid ${this.id}`,
+      `sentinel monitor ${MASTER_NAME} ${host} ${port} ${majorityOf(settings.list.names.length)}`,
+      `sentinel config-epoch ${MASTER_NAME} ${current.epoch}`,
+      `sentinel current-epoch ${current.epoch}`,
+      ...(current.term === undefined ? [] : [`sentinel term ${MASTER_NAME} ${current.term}`]),
+      ...(folder.state.names === undefined ? this.knownLines : []),
+      ...replicaLines,
+    ];
+    const waiting = (this.nextWrite = []);
+    folder.writeConfig('sentinel', lines, (error) => {
+      this.nextWrite = null;
+      if (error === null) {
+        this.saved = current;
+        this.savedReplicaLines = replicaLines.join();
+      } else {
+        // The member warns of a failing disk by itself, and its next look tries again.
+        log.verbose(`Cannot write ${folder.configPath('sentinel')}: ${systemErrorText(error)}`);
+      }
+      if (waiting.length > 0) this.write(waiting);
+      for (const callback of callbacks) callback(error === null);
+    });
+  }
+}

@@ -1,0 +1,111 @@
+/** Lets the group's ACL users find the master. They keep their passwords, and all get the same read-only permissions. */
+import {
+  isSameWords,
+  partsOf,
+  subjectOf,
+  type Assignment,
+  type Position,
+  type Subject,
+  type Words,
+} from '../../instance/administration/changes.js';
+import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
+import { BytesMap } from '../../base/resp/bytes-map.js';
+import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
+import type { User } from '../../engine/server/acl/user.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Command } from '../../engine/server/dispatch/command.js';
+import type { Server } from '../../engine/server/server.js';
+import { loginRules } from '../access/file-users.js';
+import { hasOpenMaster } from '../access/quorums.js';
+import type { Outlook } from '../decisions/outlook.js';
+import type { MemberName } from '../model/member-list.js';
+import type { PortContext } from './context.js';
+
+const QUERIES = [
+  ...['get-master-addr-by-name', 'master', 'masters', 'get-primary-addr-by-name', 'primary', 'primaries'],
+  ...['replicas', 'slaves', 'sentinels', 'myid', 'ckquorum'],
+];
+const COMMANDS = [
+  ...['ping', 'role', 'info', 'command', 'acl|whoami'],
+  ...['subscribe', 'unsubscribe', 'psubscribe', 'punsubscribe'],
+  ...['setname', 'getname', 'setinfo', 'id', 'info'].map((name) => `client|${name}`),
+  ...QUERIES.map((name) => `sentinel|${name}`),
+];
+/** A selector, so that it conflicts with no rule that an operator adds by ACL SETUSER at this port. */
+const PERMISSIONS = `(&* ${COMMANDS.map((name) => `+${name}`).join(' ')})`;
+
+const CUT_OFF =
+  'LOADING This member is cut off from its group, and cannot tell whether the user is still valid';
+
+export class DiscoveryUsers {
+  /** The login rules of the group's enabled users. */
+  private readonly logins = new BytesMap<Words>();
+  /** The user of new connections with `--discovery-without-password`. It is not in the ACL, so nobody can change it. */
+  private readonly anonymous: User;
+  private position: Position | undefined;
+  private fileUsers: readonly Assignment[] = [];
+  private fileRules = new BytesMap<Words>();
+  private isCutOff = false;
+
+  constructor(
+    private readonly context: PortContext,
+    private readonly server: Server,
+  ) {
+    const anonymous = server.acl.changedCopy('anonymous', ['on', PERMISSIONS]);
+    if (typeof anonymous === 'string') throw new Error(`invalid permissions for discovery: ${anonymous}`);
+    this.anonymous = anonymous;
+  }
+
+  /** An anonymous client keeps the request limits of a connection without a login. */
+  onConnected(client: Client): void {
+    if (this.context.settings.isDiscoveryOpen !== true || client.authenticated) return;
+    client.user = this.anonymous;
+    client.authenticated = true;
+  }
+
+  refusalFor(client: Client, command: Command): string | null {
+    return this.isCutOff && !command.needsNoAuth && this.hasGroupUser(client) ? CUT_OFF : null;
+  }
+
+  update(outlook: Outlook, master: MemberName): void {
+    this.applyChanges(this.context.fileUsers.current(master));
+    this.isCutOff = !outlook.hasMajority && !hasOpenMaster(outlook.all);
+    if (!this.isCutOff) return;
+    // Subscribers send no command that could be refused.
+    for (const client of [...this.server.clients.all()])
+      if (client.subscriptions !== null && this.hasGroupUser(client)) client.close();
+  }
+
+  private hasGroupUser({ user }: Client): boolean {
+    return user !== this.anonymous && this.logins.has(subjectOf('user', user.name));
+  }
+
+  private applyChanges(fileUsers: readonly Assignment[]): void {
+    const { ledger } = this.context;
+    const hasNewFile = fileUsers !== this.fileUsers;
+    if (!hasNewFile && ledger.position === this.position) return;
+    const { list, isPartial } = ledger.changesAfter(this.position);
+    this.position = ledger.position;
+    this.fileUsers = fileUsers;
+    if (hasNewFile) this.fileRules = new BytesMap(fileUsers);
+    if (hasNewFile || isPartial !== true)
+      for (const subject of [...this.logins.keys(), ...this.fileRules.keys()]) this.apply(subject);
+    for (const { subject } of list) this.apply(subject);
+  }
+
+  private apply(subject: Subject): void {
+    const { kind, name } = partsOf(subject);
+    if (kind !== 'user' || name === DEFAULT_USER || name.startsWith(OWN_USER_PREFIX)) return;
+    const { ledger, log } = this.context;
+    const { acl } = this.server;
+    const rules = loginRules(ledger.changes.get(subject)?.words ?? this.fileRules.get(subject) ?? []);
+    if (isSameWords(rules, this.logins.get(subject) ?? [])) return;
+    if (rules.length > 0) {
+      const problem = acl.restoreUser(name, [...rules, PERMISSIONS]);
+      if (problem === null) return void this.logins.set(subject, rules);
+      log.warning(`The user '${name}' cannot log in at the port for Sentinel clients: ${problem}`);
+    }
+    this.logins.delete(subject);
+    acl.deleteUsers([name], null);
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * One replica that belongs to no member: its state from INFO, and the order to follow a master.
+ * It never gets a login of the group, because any user with the right to replicate can announce an address, and would learn it.
+ */
+import { formatAddress, type HostAndPort } from '../../client/address.js';
+import { KeptConnection } from '../../client/kept-connection.js';
+import { ReplyError, type Reply } from '../../client/reply.js';
+import type { Timer } from '../../base/platform/platform.js';
+import { parseInfo, type InfoReport } from '../../sentinel/instances/info-report.js';
+import { nameAt, type MemberName } from '../model/member-list.js';
+import type { KnownReplica, ServerView } from '../model/report.js';
+import { readInfo } from '../components/views.js';
+import { COMMAND_TIMEOUT_MS, HEARTBEAT_MS, URGENT_LOOK_MS } from '../times.js';
+import type { PortContext } from './context.js';
+
+export class ExternalReplica {
+  readonly address: HostAndPort;
+  readonly name: string;
+  /** The addresses under which it has followed the servers of members. They may differ from the members' names. */
+  readonly aliases: Map<MemberName, string>;
+  /** The first request has ended. */
+  hasBeenProbed = false;
+  /** These three are null unless the last request was answered. The view is also null while the replica loads. */
+  infoText: string | null = null;
+  info: InfoReport | null = null;
+  view: ServerView | null = null;
+  heardAtMs: number;
+  /** The master to which it is connected, according to that master. */
+  listedBy: MemberName | null = null;
+  orderedAtMs = -Infinity;
+  private hasCheckedAlias = false;
+  private readonly connection: KeptConnection;
+  /** Null while a request is pending. */
+  private timer: Timer | null = null;
+  private lastWarning = '';
+  private isClosed = false;
+
+  constructor(
+    private readonly context: PortContext,
+    { host, port, aliases }: KnownReplica,
+  ) {
+    const { platform, network } = context.machine;
+    this.address = { host, port };
+    this.name = formatAddress(this.address);
+    this.aliases = new Map(aliases);
+    this.heardAtMs = this.nowMs;
+    this.connection = new KeptConnection(
+      { timers: platform.timers, network },
+      this.address,
+      context.settings.externalReplicaLogin ?? {},
+      COMMAND_TIMEOUT_MS,
+    );
+    this.probe();
+  }
+
+  /** The address of its master; null if it has none, or does not answer. */
+  get source(): HostAndPort | null {
+    const { masterHost: host = null, masterPort: port = null } = this.info ?? {};
+    return host === null || port === null ? null : { host, port };
+  }
+
+  noteListing(master: MemberName | null): void {
+    if (master === this.listedBy) return;
+    this.listedBy = master;
+    this.hasCheckedAlias = false;
+    this.probeNow();
+  }
+
+  /** Its clients stay connected, because it remains a replica. */
+  follow({ host, port }: HostAndPort): void {
+    const connection = this.connection.open();
+    this.orderedAtMs = this.nowMs;
+    // After a failed connection the next INFO shows whether the order has to be repeated.
+    connection.ask(['SLAVEOF', host, String(port)], (_error, reply) => this.warnIfRefused(reply));
+    // Without a writable file it restarts with the former master, and is repointed again.
+    connection.ask(['CONFIG', 'REWRITE'], () => this.probeNow(), COMMAND_TIMEOUT_MS);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.timer?.cancel();
+    this.connection.close();
+  }
+
+  private get nowMs(): number {
+    return this.context.machine.platform.clock.monotonicMs();
+  }
+
+  /** Changes whenever the member has to react. */
+  private get state(): string {
+    const { info, source, hasBeenProbed, hasCheckedAlias } = this;
+    return [
+      hasBeenProbed,
+      hasCheckedAlias,
+      info?.runId,
+      source?.host,
+      source?.port,
+      info?.masterLinkUp,
+    ].join();
+  }
+
+  private probeNow(): void {
+    if (this.timer !== null && !this.isClosed) this.probe();
+  }
+
+  private probe(): void {
+    this.timer?.cancel();
+    this.timer = null;
+    this.connection
+      .open()
+      .ask(
+        ['INFO'],
+        (error, reply) => this.take(error instanceof ReplyError ? error : reply),
+        COMMAND_TIMEOUT_MS,
+      );
+  }
+
+  private take(reply: Reply): void {
+    if (this.isClosed) return;
+    const { state, nowMs, context } = this;
+    this.warnIfRefused(reply);
+    this.hasBeenProbed = true;
+    this.infoText = typeof reply === 'string' ? reply : null;
+    this.info = typeof reply === 'string' ? parseInfo(reply) : null;
+    this.view = readInfo(reply);
+    if (this.info !== null) this.heardAtMs = nowMs;
+    this.checkAlias();
+    // A partial resynchronization takes milliseconds and a full one minutes, so the period grows after an order.
+    const periodMs = Math.min(Math.max(nowMs - this.orderedAtMs, URGENT_LOOK_MS), HEARTBEAT_MS);
+    this.timer = context.machine.platform.timers.after(periodMs, () => this.probe());
+    if (this.state !== state) context.onChange();
+  }
+
+  /** Only once for each connection to a master, because an operator may point it elsewhere before that master reports it. */
+  private checkAlias(): void {
+    const { source, listedBy, info } = this;
+    const isConnected = info?.masterLinkUp === true || info?.isSynchronising === true;
+    if (listedBy === null || source === null || this.hasCheckedAlias || !isConnected) return;
+    this.hasCheckedAlias = true;
+    // After a restart with an unchanged file it uses its first address again.
+    if (!this.aliases.has(listedBy) || nameAt(source, 'server') !== listedBy)
+      this.aliases.set(listedBy, formatAddress(source));
+  }
+
+  private warnIfRefused(reply: Reply): void {
+    if (!(reply instanceof ReplyError) || ['BUSY', 'LOADING', this.lastWarning].includes(reply.code)) return;
+    this.lastWarning = reply.code;
+    this.context.log.warning(
+      `The external replica ${this.name} will not follow a failover. It must accept INFO and SLAVEOF from the members ` +
+        `(see --external-replica-password), but replies: ${reply.message.slice(0, 100)}`,
+    );
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * Delays the replies to GET-MASTER-ADDR-BY-NAME during a switchover. The former master has just disconnected its clients, and they
+ * would return to it.
+ */
+import type { Timer, Timers } from '../../base/platform/platform.js';
+import { ELECTION_MS } from '../times.js';
+import type { ShownGroup } from './shown-group.js';
+
+/** Some libraries give a sentinel only half a second. */
+const LONGEST_DELAY_MS = ELECTION_MS / 4;
+
+export class MasterQueries {
+  private readonly waiting: (() => void)[] = [];
+  private timer: Timer | null = null;
+
+  constructor(
+    private readonly timers: Timers,
+    private readonly group: ShownGroup,
+  ) {}
+
+  whenSettled(answer: () => void): void {
+    const { delayMs } = this;
+    if (delayMs <= 0) return answer();
+    this.waiting.push(answer);
+    this.timer ??= this.timers.after(delayMs, () => this.release());
+  }
+
+  update(): void {
+    if (this.delayMs <= 0) this.release();
+  }
+
+  release(): void {
+    this.timer?.cancel();
+    this.timer = null;
+    for (const answer of this.waiting.splice(0)) answer();
+  }
+
+  private get delayMs(): number {
+    const { view, roleSinceMs } = this.group.master;
+    return view === null || view.master === null ? 0 : LONGEST_DELAY_MS - this.group.ageOf(roleSinceMs);
+  }
+}

@@ -1,0 +1,42 @@
+/** The settings that Sentinel clients cannot change at a member. Each refusal names the right way. Pure. */
+import { pairsIn } from '../../instance/administration/guards.js';
+import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
+import { ELECTION_MS } from '../times.js';
+
+export const OWN_SENTINEL = 'The member configures its sentinel. See --members and --down-after.';
+const OWN_LOGIN = 'The members have logins of their own. To change them, use `vedette group rotate-secret`.';
+
+/** Only `rename-command` has two values, and it is refused before the later words count. */
+export function wayForSettings(words: readonly string[], quorum?: number): string | null {
+  const ways = pairsIn(words).map(([name, value]) => wayForSetting(toLowerAscii(name), value, quorum));
+  return ways.find((way) => way !== null) ?? null;
+}
+
+function wayForSetting(name: string, value: string, quorum: number | undefined): string | null {
+  switch (name) {
+    case 'quorum':
+      return quorum === undefined || Number(value) === quorum
+        ? null
+        : 'The quorum is the majority of --members.';
+    case 'down-after-milliseconds':
+    case 'failover-timeout':
+      // With less time a busy master is taken for dead, or a hand-over that works is given up.
+      return Number(value) < ELECTION_MS / 2
+        ? `Give ${name} at least ${ELECTION_MS / 2}, or change --down-after.`
+        : null;
+    case 'auth-user':
+    case 'auth-pass':
+    case 'sentinel-user':
+    case 'sentinel-pass':
+      return OWN_LOGIN;
+    case 'resolve-hostnames':
+    case 'announce-hostnames':
+      return isWord(value, 'no') ? OWN_SENTINEL : null;
+    case 'announce-ip':
+    case 'announce-port':
+    case 'rename-command':
+      return OWN_SENTINEL;
+    default:
+      return null;
+  }
+}

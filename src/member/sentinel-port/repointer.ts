@@ -1,0 +1,83 @@
+/** Points external replicas at the present master, `parallel-syncs` at a time. One member does it for the whole group. */
+import type { Outlook } from '../decisions/outlook.js';
+import { addressOf, type MemberName } from '../model/member-list.js';
+import { askLeads } from '../components/lead-proof.js';
+import { RETRY_MS } from '../times.js';
+import { connectAs, type PortContext } from './context.js';
+import type { ExternalReplica } from './external-replica.js';
+import type { ExternalReplicas } from './external-replicas.js';
+import type { ShownGroup } from './shown-group.js';
+
+export class Repointer {
+  /** The master of each order that has not taken full effect yet. */
+  private readonly orders = new WeakMap<ExternalReplica, MemberName>();
+  private isProving = false;
+  private isClosed = false;
+
+  constructor(
+    private readonly context: PortContext,
+    private readonly replicas: ExternalReplicas,
+    private readonly group: ShownGroup,
+  ) {}
+
+  /** The master first proves that it leads. Otherwise the member of a replaced master could take replicas from the successor. */
+  update(): void {
+    const { context, group } = this;
+    const { name: master, address } = group.master;
+    for (const replica of this.replicas.all)
+      if (this.hasOrderEnded(replica, master)) this.orders.delete(replica);
+    if (this.isProving || this.next(master).length === 0) return;
+    if (responsibleMember(group.outlook, master) !== context.settings.self) return;
+    this.isProving = true;
+    const connection = connectAs(context, 'member', address);
+    askLeads(connection, (leads) => {
+      connection.close();
+      this.isProving = false;
+      if (!leads || this.isClosed || group.master.name !== master) return;
+      for (const replica of this.next(master)) this.repoint(replica, master);
+      context.onChange();
+    });
+  }
+
+  close(): void {
+    this.isClosed = true;
+  }
+
+  private next(master: MemberName): ExternalReplica[] {
+    const { replicas, orders, group } = this;
+    const { all } = replicas;
+    const freeSlots =
+      Math.max(1, group.settings.parallelSyncs) - all.filter((each) => orders.has(each)).length;
+    return (
+      all
+        .filter((each) => !orders.has(each) && each.listedBy !== master)
+        .filter((each) => (replicas.memberFollowedBy(each) ?? master) !== master)
+        // A replica that refuses its order must not starve the others.
+        .sort((a, b) => a.orderedAtMs - b.orderedAtMs || 0)
+        .slice(0, Math.max(0, freeSlots))
+    );
+  }
+
+  private hasOrderEnded(replica: ExternalReplica, master: MemberName): boolean {
+    const { info, orderedAtMs } = replica;
+    if (this.orders.get(replica) !== master || info === null) return true;
+    const ageMs = this.group.ageOf(orderedAtMs);
+    if (this.replicas.memberFollowedBy(replica) !== master) return ageMs > RETRY_MS;
+    return (
+      info.masterLinkUp === true || (!info.isSynchronising && ageMs > this.group.settings.failoverTimeoutMs)
+    );
+  }
+
+  private repoint(replica: ExternalReplica, master: MemberName): void {
+    this.context.log.verbose(`Pointing the external replica ${replica.name} at ${master}.`);
+    this.orders.set(replica, master);
+    replica.follow(addressOf(master, 'server'));
+    this.group.onRepointed(replica);
+  }
+}
+
+/** The master's member, unless it is absent or runs 0.4.0, which repoints nothing. */
+function responsibleMember({ all }: Outlook, master: MemberName): MemberName | undefined {
+  const able = all.filter(({ sentinel }) => sentinel?.externalReplicas !== undefined).map(({ name }) => name);
+  return able.includes(master) ? master : able.sort().at(0);
+}

@@ -1,0 +1,237 @@
+/** A member's port for Sentinel clients. It repeats what the servers have decided, and repoints external replicas. */
+import { isOwnPart, refusalOf } from '../../instance/administration/guards.js';
+import { formatAddress } from '../../client/address.js';
+import { loadConfig } from '../../base/config/config-file.js';
+import { ServerConfig } from '../../base/config/server-config.js';
+import { REDIS_VERSION } from '../../base/config/version.js';
+import { toEpoch } from '../../failover/epoch.js';
+import { toNodeId } from '../../failover/identity.js';
+import { firstSpareDescriptor } from '../../instance/launch/open-files.js';
+import { createSentinelCore } from '../../instance/launch/sentinel-server.js';
+import type { LogFields } from '../../base/log/logger.js';
+import type { Connection, Listener } from '../../base/platform/platform.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+import { defaultMasterSettings, type MasterSettings } from '../../sentinel/configuration/master-settings.js';
+import { SentinelEventPublisher } from '../../sentinel/event-publisher.js';
+import { defaultPeriods } from '../../sentinel/periods.js';
+import { Client } from '../../engine/server/clients/client.js';
+import { INFO_ORDER } from '../../engine/server/info.js';
+import type { Server } from '../../engine/server/server.js';
+import { listeningOnAll } from '../addresses/listening.js';
+import type { Outlook } from '../decisions/outlook.js';
+import { ServeError } from '../model/errors.js';
+import { addressOf, majorityOf, type MemberName } from '../model/member-list.js';
+import { UNLIMITED_PROCESS } from '../model/process-limits.js';
+import type { SentinelView } from '../model/report.js';
+import { sentinelPortLines } from '../components/configuration.js';
+import { FAILOVER_MARGIN_MS } from '../times.js';
+import type { Announcer } from './announcer.js';
+import { portCommands } from './commands.js';
+import type { PortContext } from './context.js';
+import { cutOffRefusal } from './cut-off-refusals.js';
+import { infoSectionOf } from './descriptions.js';
+import { DiscoveryUsers } from './discovery-users.js';
+import { ExternalReplicas } from './external-replicas.js';
+import { MasterQueries } from './master-queries.js';
+import { OlderSentinels } from './older-sentinels.js';
+import { Repointer } from './repointer.js';
+import { ShownGroup, type Instance, type Vote } from './shown-group.js';
+
+const ID_LENGTH = 40;
+
+export class SentinelPort {
+  /** Those of SENTINEL SET. */
+  readonly settings: MasterSettings;
+  /** By its member, or by SHUTDOWN. */
+  isClosed = false;
+  private readonly server: Server;
+  private readonly group: ShownGroup;
+  private readonly olderSentinels: OlderSentinels;
+  private readonly external: ExternalReplicas;
+  private readonly repointer: Repointer;
+  private readonly masterQueries: MasterQueries;
+  private readonly discoveryUsers: DiscoveryUsers;
+  private listener: Listener | null = null;
+  private appliedPasswords = '';
+
+  constructor(
+    private readonly context: PortContext,
+    private readonly announcer: Announcer,
+    outlook: Outlook,
+  ) {
+    const { platform } = context.machine;
+    const { list, downAfterMs } = context.settings;
+    this.settings = {
+      ...defaultMasterSettings(majorityOf(list.names.length), defaultPeriods()),
+      downAfterMs,
+      downWhenRefused: true,
+      failoverTimeoutMs: Math.max(2 * FAILOVER_MARGIN_MS, 3 * downAfterMs),
+      parallelSyncs: list.names.length,
+    };
+    const config = new ServerConfig(platform.processes, 'sentinel');
+    const options = sentinelPortLines(context.configurationFacts()).join('\n');
+    const { users } = loadConfig(config, platform.disk, { path: null, standardInput: null, options });
+    config.assign('maxclients', (context.settings.limits ?? UNLIMITED_PROCESS).sentinelClients);
+    const server = (this.server = createSentinelCore({ platform, config, log: context.log }));
+    const events = this.createEvents();
+    const olderSentinels = (this.olderSentinels = new OlderSentinels(context, announcer));
+    const external = (this.external = new ExternalReplicas(context, announcer.externalReplicas));
+    const parts = {
+      clock: platform.clock,
+      settings: this.settings,
+      events,
+      external,
+      timers: platform.timers,
+      refusesWhenCutOff: context.settings.refusesWhenCutOff === true,
+      answeredAtMs: (name: MemberName) => context.answeredAtMs(name),
+      idOf: (name: MemberName) => this.idOf(name),
+    };
+    const group = (this.group = new ShownGroup(parts, outlook, announcer.current));
+    this.repointer = new Repointer(context, external, group);
+    const masterQueries = (this.masterQueries = new MasterQueries(platform.timers, group));
+    server.commands.register(
+      portCommands({ context, config, group, events, announcer, olderSentinels, external, masterQueries }),
+    );
+    server.info.add(INFO_ORDER.sentinel, infoSectionOf(group));
+    server.acl.loadAtStart(users);
+    this.discoveryUsers = new DiscoveryUsers(context, server);
+    server.administration = {
+      isOpenToClients: context.settings.isOpenToClients === true,
+      intercept: (client, command, request) =>
+        this.discoveryUsers.refusalFor(client, command) ??
+        (group.isCutOff && !isOwnPart(client) ? cutOffRefusal(command) : null) ??
+        (command.isAdmin && !isOwnPart(client) && (refusalOf(client, command, request) ?? false)),
+      hides: () => false,
+      acknowledge: (_client, _kind, _names, writeReply) => writeReply(),
+    };
+    server.clients.admission.firstSpareDescriptor = firstSpareDescriptor(platform.disk);
+    server.shutdown.exit = () => this.close();
+    this.listen();
+  }
+
+  get isListening(): boolean {
+    return this.listener !== null;
+  }
+
+  get view(): SentinelView {
+    const { servers, sentinels, announcement } = this.group;
+    return {
+      id: this.announcer.id,
+      servers: answering(servers),
+      sentinels: answering(sentinels),
+      externalReplicas: this.announcer.externalReplicas,
+      ...announcement,
+    };
+  }
+
+  show(outlook: Outlook, vote: Vote): void {
+    const { server, announcer, external } = this;
+    server.beginTurn();
+    const { master } = announcer.current;
+    this.discoveryUsers.update(outlook, master);
+    external.update(outlook, master, this.settings.forgetAfterMs);
+    announcer.remember(external.known);
+    this.group.update(outlook, announcer.current, vote);
+    this.masterQueries.update();
+    this.repointer.update();
+    this.olderSentinels.inform(outlook);
+    // A server without keys needs no other periodic work.
+    server.statistics.sample(server.nowMs);
+    server.clients.cron();
+    server.scheduleTurnEnd();
+  }
+
+  keepPasswords(): void {
+    const { users, passwordHashes } = this.context.configurationFacts();
+    const commands = users.passwordCommands('sentinel', passwordHashes);
+    if (commands.join() === this.appliedPasswords) return;
+    this.appliedPasswords = commands.join();
+    for (const [, , name, ...rules] of commands) {
+      const problem = this.server.acl.setUser(name, rules);
+      if (problem !== null)
+        this.context.log.warning(`Sentinel clients keep their former passwords: ${problem}`);
+    }
+  }
+
+  /** Clients that go by the version ask this port before a server. */
+  keepVersion(version: string = REDIS_VERSION): void {
+    const { config } = this.server;
+    if (config.values['reported-redis-version'] !== version) config.assign('reported-redis-version', version);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.listener?.close();
+    this.listener = null;
+    this.repointer.close();
+    this.external.close();
+    this.masterQueries.release();
+    this.group.publishSwitch();
+    this.server.close();
+  }
+
+  /** Clients tell sentinels apart by their ids, so a member that has not told its own needs one too. */
+  private idOf(name: MemberName): string {
+    return (
+      this.group.outlook.reportOf(name)?.sentinel?.id ??
+      this.olderSentinels.ids.get(name) ??
+      this.context.machine.platform.hash.sha256Hex(name).slice(0, ID_LENGTH)
+    );
+  }
+
+  private createEvents(): SentinelEventPublisher {
+    const { context, announcer, server } = this;
+    // The member's log tells of the group in its own words. SENTINEL CONFIG SET loglevel adds these lines.
+    const write = (text: string, fields?: LogFields): void => {
+      if (!['warning', 'nothing'].includes(server.config.values.loglevel)) context.log.notice(text, fields);
+    };
+    const epoch = (): number => this.group.currentEpoch;
+    return new SentinelEventPublisher({
+      clock: server.platform.clock,
+      log: { debug: write, verbose: write, notice: write, warning: write, hasFields: context.log.hasFields },
+      pubsub: server.pubsub,
+      ledger: {
+        get currentEpoch() {
+          return toEpoch(epoch());
+        },
+      },
+      myId: () => toNodeId(announcer.id),
+      whenOnDisk: (_discloses, deliver) => deliver(),
+      notifyScript: () => undefined,
+    });
+  }
+
+  private accept(connection: Connection): void {
+    // A TLS handshake may end after the port was closed.
+    if (this.isClosed) return connection.destroy();
+    this.server.clients.accept(connection);
+    if (connection.handler instanceof Client) this.discoveryUsers.onConnected(connection.handler);
+  }
+
+  private listen(): void {
+    const { machine, settings, log } = this.context;
+    const { clients } = this.server;
+    const { listenTls, bindHost, self } = settings;
+    const address = { host: bindHost, port: addressOf(self, 'sentinel').port };
+    const onFailure = (error: Error): void =>
+      log.verbose(`No TLS connection with a Sentinel client: ${error.message}`);
+    listeningOnAll(machine.platform.network, settings).listen(
+      address,
+      listenTls === null ? {} : { tls: { settings: listenTls, admits: clients.admitsHandshake, onFailure } },
+      (connection) => this.accept(connection),
+      (error, listener) => {
+        if (this.isClosed) return listener?.close();
+        this.listener = listener;
+        if (listener !== null) return this.context.onChange();
+        const text = `cannot listen on ${formatAddress(address)}: ${systemErrorText(error)}`;
+        this.context.onFailure(new ServeError('PORT_IN_USE', text));
+      },
+    );
+  }
+}
+
+function answering(instances: ReadonlyMap<MemberName, Instance>): MemberName[] {
+  return [...instances.values()]
+    .flatMap(({ name, silentSinceMs }) => (silentSinceMs === null ? [name] : []))
+    .sort();
+}

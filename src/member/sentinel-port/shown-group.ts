@@ -1,0 +1,392 @@
+/** The group in the terms of Sentinel: instances with their flags, and an event for each change. It only shows, and decides nothing. */
+import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
+import { toEpoch } from '../../failover/epoch.js';
+import { toNodeId, type PeerReference } from '../../failover/identity.js';
+import type { Clock, Timer, Timers } from '../../base/platform/platform.js';
+import type { MasterSettings } from '../../sentinel/configuration/master-settings.js';
+import type { SentinelEventPublisher } from '../../sentinel/event-publisher.js';
+import type { Outlook } from '../decisions/outlook.js';
+import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
+import type { Announcement, ServerView } from '../model/report.js';
+import type { PartKind } from '../model/settings.js';
+import { MASTER_NAME } from '../components/configuration.js';
+import type { ExternalReplica } from './external-replica.js';
+import type { ExternalReplicas } from './external-replicas.js';
+import { LedFailover } from './led-failover.js';
+
+/** A leading sentinel publishes `+switch-master` after `+failover-end`. A slow replica must not delay subscribers for longer. */
+const LONGEST_SWITCH_DELAY_MS = 100;
+
+/** The latest vote of the member's server or witness. */
+export interface Vote {
+  readonly term: number;
+  readonly candidate: MemberName | null;
+}
+
+export interface ShownInstance {
+  readonly address: HostAndPort;
+  readonly kind: PartKind;
+  id: string;
+  /** The last view of a server, which stays while it is away. */
+  view: ServerView | null;
+  roleSinceMs: number;
+  /** The time of the last answer. */
+  heardAtMs: number;
+  silentSinceMs: number | null;
+  downSinceMs: number | null;
+  unlinkedSinceMs: number | null;
+}
+
+/** The server of a member, or its port for Sentinel clients. */
+export interface Instance extends ShownInstance {
+  readonly name: MemberName;
+}
+
+interface ShownGroupParts {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly refusesWhenCutOff: boolean;
+  readonly settings: MasterSettings;
+  readonly events: SentinelEventPublisher;
+  readonly external: ExternalReplicas;
+  readonly answeredAtMs: (name: MemberName) => number | null;
+  readonly idOf: (name: MemberName) => string;
+}
+
+export class ShownGroup {
+  readonly servers = new Map<MemberName, Instance>();
+  readonly sentinels = new Map<MemberName, Instance>();
+  master: Instance;
+  /** Since when most members have lost the master. */
+  confirmedSinceMs: number | null = null;
+  /** The epoch of the latest election, which may have no winner yet. */
+  currentEpoch: number;
+  private readonly external = new Map<ExternalReplica, ShownInstance>();
+  private votedTerm = 0;
+  private failover: LedFailover | null = null;
+  private pendingSwitch: { readonly publish: () => void; readonly timer: Timer } | null = null;
+
+  constructor(
+    private readonly parts: ShownGroupParts,
+    public outlook: Outlook,
+    public announcement: Announcement,
+  ) {
+    this.master = this.instanceOf(announcement.master, 'server');
+    this.currentEpoch = announcement.epoch;
+  }
+
+  get settings(): MasterSettings {
+    return this.parts.settings;
+  }
+
+  get replicas(): Instance[] {
+    return [...this.servers.values()].filter((each) => each !== this.master);
+  }
+
+  /** These also include the replicas that belong to no member. */
+  get allReplicas(): ShownInstance[] {
+    return [...this.replicas, ...this.external.values()];
+  }
+
+  get reference(): PeerReference {
+    return this.referenceOf(this.master);
+  }
+
+  /** With `--refuse-when-cut-off`: this member knows no working master, and the members that it does not reach may have elected one. */
+  get isCutOff(): boolean {
+    const { outlook } = this;
+    if (!this.parts.refusesWhenCutOff || outlook.hasMajority || outlook.list.names.length <= 2) return false;
+    const master = outlook.reportOf(this.master.name);
+    return master === undefined ? outlook.isLeaderless : master.server?.counts !== true;
+  }
+
+  ageOf(sinceMs: number | null): number {
+    return sinceMs === null ? 0 : Math.round(this.nowMs - sinceMs);
+  }
+
+  referenceOf(instance: ShownInstance): PeerReference {
+    const { address } = instance;
+    if (instance === this.master) return { role: 'master', name: MASTER_NAME, ...address };
+    if (instance.kind === 'sentinel') return { role: 'sentinel', name: instance.id, ...address };
+    return { role: 'replica', name: formatAddress(address), ...address };
+  }
+
+  update(outlook: Outlook, announcement: Announcement, vote: Vote): void {
+    const { own, list, others } = (this.outlook = outlook);
+    const former = this.announcement;
+    this.announcement = announcement;
+    if (announcement.master !== former.master) this.publishVote(vote, former);
+    this.advanceEpoch(announcement.epoch);
+    if (announcement.master !== former.master) this.switchMaster();
+    const copies = others.filter(({ server }) => server !== null).map(({ name }) => name);
+    this.keepOnly('server', [announcement.master, ...dataMembers(list), ...copies]);
+    this.keepOnly(
+      'sentinel',
+      [...list.names, ...others.map(({ name }) => name)].filter((name) => name !== own.name),
+    );
+    for (const server of this.servers.values()) this.updateServer(server);
+    for (const sentinel of this.sentinels.values()) {
+      const view = outlook.reportOf(sentinel.name)?.sentinel ?? null;
+      if (view !== null) sentinel.id = this.parts.idOf(sentinel.name);
+      this.judge(sentinel, view !== null);
+    }
+    this.noteAnswers();
+    const agreeing =
+      1 + others.filter(({ sentinel }) => sentinel?.servers.includes(announcement.master) === false).length;
+    // A candidate asks for promises only when enough voters have lost the master.
+    if (agreeing >= this.settings.quorum || vote.term > (announcement.term ?? Infinity)) this.confirm();
+    this.publishVote(vote, announcement);
+    this.updateExternal();
+    this.updateFailover();
+  }
+
+  onRepointed(replica: ExternalReplica): void {
+    const instance = this.external.get(replica);
+    if (instance === undefined) return;
+    if (this.failover !== null) this.failover.advance(this.referenceOf(instance), 'sent');
+    else this.parts.events.publish({ kind: 'corrected', how: 'fix-slave-config', ...this.about(instance) });
+  }
+
+  /** Publishes a delayed `+switch-master` now. */
+  publishSwitch(): void {
+    const { pendingSwitch } = this;
+    this.pendingSwitch = null;
+    pendingSwitch?.timer.cancel();
+    pendingSwitch?.publish();
+  }
+
+  /** An answer without news causes no update, so a description calls this too. */
+  noteAnswers(): void {
+    for (const instance of [...this.servers.values(), ...this.sentinels.values()])
+      if (instance.silentSinceMs === null)
+        instance.heardAtMs = this.parts.answeredAtMs(instance.name) ?? this.nowMs;
+    for (const [{ heardAtMs }, instance] of this.external) instance.heardAtMs = heardAtMs;
+  }
+
+  private get nowMs(): number {
+    return this.parts.clock.monotonicMs();
+  }
+
+  private instanceOf(name: MemberName, kind: PartKind): Instance {
+    const instances = kind === 'server' ? this.servers : this.sentinels;
+    const instance = instances.get(name) ?? {
+      name,
+      ...this.newInstance(addressOf(name, kind), kind, kind === 'server' ? '' : this.parts.idOf(name)),
+    };
+    instances.set(name, instance);
+    return instance;
+  }
+
+  private newInstance(address: HostAndPort, kind: PartKind, id: string): ShownInstance {
+    return {
+      kind,
+      address,
+      id,
+      view: null,
+      roleSinceMs: this.nowMs,
+      heardAtMs: this.nowMs,
+      silentSinceMs: null,
+      downSinceMs: null,
+      unlinkedSinceMs: null,
+    };
+  }
+
+  private keepOnly(kind: PartKind, names: readonly MemberName[]): void {
+    const { events } = this.parts;
+    const instances = kind === 'server' ? this.servers : this.sentinels;
+    const found = kind === 'server' ? 'replica-found' : 'sentinel-found';
+    for (const name of names)
+      if (!instances.has(name)) events.publish({ kind: found, ...this.about(this.instanceOf(name, kind)) });
+    for (const [name, instance] of instances) {
+      if (names.includes(name)) continue;
+      instances.delete(name);
+      events.publish({ kind: 'forgotten', ...this.about(instance) });
+    }
+  }
+
+  private about(instance: ShownInstance): { master: PeerReference; peer: PeerReference } {
+    return { master: this.reference, peer: this.referenceOf(instance) };
+  }
+
+  private updateServer(instance: Instance): void {
+    const { outlook, parts } = this;
+    const view = outlook.reportOf(instance.name)?.server ?? null;
+    if (view !== null) this.takeView(instance, view);
+    const own = outlook.own.server;
+    const loss = own?.master === instance.name ? own.lostMaster : undefined;
+    if (loss === undefined) {
+      const isFollowed = outlook.all.some(({ server }) => server?.master === instance.name && server.counts);
+      // The report of a dead master may outlast the election of its successor.
+      const isOutdated =
+        instance.downSinceMs !== null &&
+        view?.isLeading === true &&
+        own !== view &&
+        (instance !== this.master || (own !== null && own.master !== instance.name));
+      return this.judge(instance, (view !== null || isFollowed) && !isOutdated);
+    }
+    if (instance.downSinceMs !== null) return;
+    const limitMs = Math.min(
+      this.settings.downAfterMs,
+      (own?.isMasterMachineSilent && outlook.own.silenceLimitMs) || Infinity,
+    );
+    if (loss === 'silent') instance.silentSinceMs = this.nowMs - limitMs;
+    else if (instance === this.master)
+      parts.events.publishFailover({ kind: 'found-dead', master: this.reference });
+    instance.silentSinceMs ??= this.nowMs;
+    this.suspect(instance);
+  }
+
+  private updateExternal(): void {
+    const { events, external } = this.parts;
+    const replicas = external.all.filter(({ hasBeenProbed }) => hasBeenProbed);
+    for (const [replica, instance] of this.external) {
+      if (replicas.includes(replica)) continue;
+      this.external.delete(replica);
+      events.publish({ kind: 'forgotten', ...this.about(instance) });
+    }
+    for (const replica of replicas) {
+      const instance = this.external.get(replica) ?? this.newInstance(replica.address, 'server', '');
+      if (!this.external.has(replica)) events.publish({ kind: 'replica-found', ...this.about(instance) });
+      this.external.set(replica, instance);
+      if (replica.view !== null) this.takeView(instance, replica.view);
+      else instance.unlinkedSinceMs ??= this.nowMs;
+      if (replica.info === null) instance.silentSinceMs ??= replica.heardAtMs;
+      this.judge(instance, replica.info !== null);
+    }
+  }
+
+  private takeView(instance: ShownInstance, view: ServerView): void {
+    const { events } = this.parts;
+    const { view: former, id } = instance;
+    const isMaster = view.master === null;
+    instance.view = view;
+    instance.id = view.runId ?? '';
+    instance.unlinkedSinceMs = isMaster || isLinkUp(view) ? null : (instance.unlinkedSinceMs ?? this.nowMs);
+    if (id !== '' && id !== instance.id) events.publish({ kind: 'rebooted', ...this.about(instance) });
+    if (former === null || (former.master === null) === isMaster) return;
+    instance.roleSinceMs = this.nowMs;
+    const expected = isMaster === (instance === this.master);
+    events.publish({
+      kind: 'role-reported',
+      role: isMaster ? 'master' : 'slave',
+      expected,
+      ...this.about(instance),
+    });
+  }
+
+  private judge(instance: ShownInstance, answers: boolean): void {
+    const { events } = this.parts;
+    instance.silentSinceMs = answers ? null : (instance.silentSinceMs ?? this.nowMs);
+    if (instance.downSinceMs === null) {
+      if (this.ageOf(instance.silentSinceMs) >= this.settings.downAfterMs) this.suspect(instance);
+    } else if (answers) {
+      instance.downSinceMs = null;
+      events.publishFailover({ kind: 'cleared', ...this.about(instance) });
+      if (instance !== this.master || this.confirmedSinceMs === null) return;
+      this.confirmedSinceMs = null;
+      events.publishFailover({ kind: 'lapsed', master: this.reference });
+    }
+  }
+
+  private suspect(instance: ShownInstance): void {
+    instance.downSinceMs = this.nowMs;
+    const silentMs = this.ageOf(instance.silentSinceMs);
+    this.parts.events.publishFailover({ kind: 'suspected', silentMs, ...this.about(instance) });
+  }
+
+  private confirm(): void {
+    if (this.master.downSinceMs === null || this.confirmedSinceMs !== null) return;
+    const { quorum } = this.settings;
+    this.confirmedSinceMs = this.nowMs;
+    this.parts.events.publishFailover({
+      kind: 'confirmed',
+      master: this.reference,
+      agreeing: quorum,
+      quorum,
+    });
+  }
+
+  private advanceEpoch(epoch: number): void {
+    if (epoch <= this.currentEpoch) return;
+    this.currentEpoch = epoch;
+    this.parts.events.publishFailover({ kind: 'epoch-advanced' });
+  }
+
+  /** Publishes a vote for another member to replace the master of this announcement. A candidate publishes its own when it wins. */
+  private publishVote(
+    { term, candidate }: Vote,
+    { master, epoch, term: masterTerm = Infinity }: Announcement,
+  ): void {
+    if (term <= masterTerm || term === this.votedTerm) return;
+    if (candidate === null || candidate === master || candidate === this.outlook.own.name) return;
+    const votedEpoch = epoch + term - masterTerm;
+    this.votedTerm = term;
+    this.confirm();
+    this.advanceEpoch(votedEpoch);
+    this.parts.events.publishFailover({
+      kind: 'vote-cast',
+      master: this.reference,
+      candidate: toNodeId(this.parts.idOf(candidate)),
+      votedEpoch: toEpoch(votedEpoch),
+    });
+  }
+
+  private switchMaster(): void {
+    const { events, timers, idOf } = this.parts;
+    this.publishSwitch();
+    const former = this.master;
+    const successor = this.instanceOf(this.announcement.master, 'server');
+    const { master, peer } = this.about(successor);
+    const epoch = toEpoch(this.announcement.epoch);
+    const isWinner = successor.name === this.outlook.own.name;
+    this.failover = isWinner ? new LedFailover(events, master, this.nowMs) : null;
+    if (this.failover !== null) {
+      this.confirm();
+      this.failover.publishPromotion(peer, toNodeId(idOf(successor.name)), epoch);
+    } else {
+      events.publishFailover({
+        kind: 'configuration-adopted',
+        ...this.about(this.instanceOf(successor.name, 'sentinel')),
+      });
+    }
+    // The promotion and the announcement may arrive in one report.
+    if (successor.view?.master !== null)
+      events.publish({ kind: 'role-reported', role: 'master', expected: false, master, peer });
+    this.master = successor;
+    this.confirmedSinceMs = successor.downSinceMs = successor.silentSinceMs = null;
+    const publish = (): void => {
+      events.publishFailover({ kind: 'switched', master, to: peer, configEpoch: epoch });
+      for (const replica of this.allReplicas)
+        events.publish({ kind: 'replica-found', ...this.about(replica) });
+      if (former.downSinceMs !== null) this.suspect(former);
+    };
+    if (isWinner)
+      this.pendingSwitch = {
+        publish,
+        timer: timers.after(LONGEST_SWITCH_DELAY_MS, () => this.publishSwitch()),
+      };
+    else publish();
+  }
+
+  private updateFailover(): void {
+    const { failover } = this;
+    if (failover === null) return;
+    const replicas = this.allReplicas
+      .filter(
+        ({ address, silentSinceMs }) => silentSinceMs === null && !sameAddress(address, failover.master),
+      )
+      .map((replica) => ({
+        peer: this.referenceOf(replica),
+        followsWinner: replica.view?.master === this.master.name,
+        isLinkUp: replica.unlinkedSinceMs === null,
+      }));
+    if (!failover.update(replicas, this.ageOf(failover.beganMs) > this.settings.failoverTimeoutMs)) return;
+    this.failover = null;
+    this.publishSwitch();
+  }
+}
+
+/** Members of 0.3.0 tell only whether their copy counts. */
+export function isLinkUp(view: ServerView): boolean {
+  return view.isLinkUp ?? view.counts;
+}

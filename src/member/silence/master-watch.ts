@@ -1,0 +1,97 @@
+/**
+ * Watches the machine of this member's master, and tells the member's server or witness while it is silent.
+ * Beside a witness each write waits for the only replica, so the master's member watches that machine in the same way.
+ */
+import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import { formatAddress } from '../../client/address.js';
+import { KeptConnection } from '../../client/kept-connection.js';
+import type { Outlook } from '../decisions/outlook.js';
+import type { Keeper } from '../controllers/controller.js';
+import { addressOf, type MemberName, type PortKind } from '../model/member-list.js';
+import type { MemberSettings } from '../model/settings.js';
+import type { Users } from '../model/users.js';
+import type { Peers } from '../peers/peers.js';
+import { MachineWatch, type MachineWatchContext } from './machine-watch.js';
+import { SilenceLimit } from './silence-limit.js';
+
+interface MasterWatchContext extends Pick<MachineWatchContext, 'machine' | 'request' | 'onChange'> {
+  readonly settings: MemberSettings;
+  readonly users: Users;
+  readonly peers: Peers;
+}
+
+export class MasterWatch {
+  private readonly limit: SilenceLimit;
+  /** A replaced master stays here while it is silent, because its return shows that the limit was too short. */
+  private readonly watches = new Map<MemberName, MachineWatch>();
+  private hasToldServer = false;
+
+  constructor(private readonly context: MasterWatchContext) {
+    this.limit = new SilenceLimit(context.settings.downAfterMs);
+  }
+
+  get limitMs(): number {
+    return this.limit.at(this.context.machine.platform.clock.monotonicMs());
+  }
+
+  look(outlook: Outlook, keeper: Keeper | null): void {
+    const { watches } = this;
+    const needed = keeper && (masterOf(outlook, keeper) ?? onlyReplicaOf(outlook, keeper));
+    for (const [name, watch] of watches) {
+      if (name !== needed && !watch.isSilent) watch.close();
+      if (watch.hasEnded) watches.delete(name);
+    }
+    if (needed !== null && outlook.reportOf(needed)?.silenceLimitMs !== undefined) this.watch(needed);
+    if (keeper !== null) this.tell(keeper, needed !== null && watches.get(needed)?.isSilent ? needed : null);
+  }
+
+  close(): void {
+    for (const watch of this.watches.values()) watch.close();
+  }
+
+  private get serverPort(): PortKind {
+    return this.context.settings.list.isCluster ? 'clients' : 'server';
+  }
+
+  private watch(needed: MemberName): void {
+    const { context, limit } = this;
+    const roundTripMs = context.peers.roundTripMs(needed);
+    if (roundTripMs !== null) limit.noteRoundTrip(roundTripMs);
+    if (this.watches.has(needed)) return;
+    const { platform, network } = context.machine;
+    const { downAfterMs } = context.settings;
+    const server = new KeptConnection(
+      { timers: platform.timers, network },
+      addressOf(needed, this.serverPort),
+      context.users.loginOf('proxy'),
+      downAfterMs,
+    );
+    this.watches.set(needed, new MachineWatch({ limit, downAfterMs, ...context }, needed, server));
+  }
+
+  private tell({ server, witness }: Keeper, silent: MemberName | null): void {
+    if (witness !== null) witness.silentMember = silent;
+    // A node may follow its master at another address than the member's name.
+    const known = silent && (server?.view?.shared.master ?? silent);
+    const address = known ? formatAddress(addressOf(known, this.serverPort)) : '';
+    this.hasToldServer ||= address !== '';
+    if (this.hasToldServer) server?.ensure('silence', [MEMBER_COMMAND, 'SILENT', address]);
+  }
+}
+
+/** Null if this member has no master, or if too few voters are left to replace it. */
+function masterOf({ own, list, others }: Outlook, { server, witness }: Keeper): MemberName | null {
+  if (list.names.length <= 2) return null;
+  if (server === null) return witness?.master ?? null;
+  if (!list.isCluster) return own.server?.master ?? null;
+  const masterId = server.view?.nodes.find(({ flags }) => flags.has('myself'))?.masterId ?? null;
+  return others.find((other) => other.server?.node?.id === masterId)?.name ?? null;
+}
+
+/** Null unless a witness can let this member's server go on without that replica. */
+function onlyReplicaOf(outlook: Outlook, { server }: Keeper): MemberName | null {
+  const { list } = outlook;
+  if (!list.witnesses.some((name) => outlook.reportOf(name) !== undefined)) return null;
+  const replicas = server?.view?.replicas.filter((name) => list.names.includes(name)) ?? [];
+  return replicas.length === 1 ? replicas[0] : null;
+}

@@ -1,0 +1,240 @@
+/**
+ * Keeps an archive current for as long as it runs.
+ *
+ * Two followers may write to one place without harm, because their objects have different names. They need no lock. The
+ * younger one stands by while the segments of the older one appear, and takes over when they stop.
+ */
+import { delay } from '../../../base/platform/delay.js';
+import { BackupError } from '../errors.js';
+import { archiveClock } from '../format/archive-clock.js';
+import { openArchive, readArchive, readCatalog, type Catalog } from '../format/catalog.js';
+import { ARCHIVE_NAME, idIn, idOf, segmentName, SEGMENTS } from '../format/names.js';
+import { readSegment } from '../format/segments.js';
+import { systemOf } from '../format/snapshots.js';
+import { timelineOf } from '../format/timeline.js';
+import { claimPlace, foreignPlace, isSegmentOf } from '../ownership.js';
+import type { FollowerContext } from './context.js';
+import { Recorder } from './recorder.js';
+import { deleteExpired, removeUnfinished, versionsWarning, withdraw, writeIndexes } from './upkeep.js';
+
+const LOOK_INTERVAL_MS = 2000;
+/** A recorder looks for an older one often at first, and then seldom, because S3 charges for each listing. */
+const FIRST_LOOKS = 10;
+const LATER_LOOK_INTERVAL_MS = 30_000;
+const LOOK_BACK_MS = 120_000;
+const TAKE_OVER_AFTER_MS = 6000;
+/** A follower of the same servers may store a segment of their former history, but not at so many looks. */
+const FOREIGN_LOOKS = 3;
+const UPKEEP_INTERVAL_MS = 10 * 60_000;
+const FIRST_UPKEEP_MS = 30_000;
+
+type StopReason = 'aborted' | 'older-writer' | 'archive-lost';
+
+export class Follower {
+  /** The recent segments at the last look; null before the first one. */
+  private seen: ReadonlySet<string> | null = null;
+  private archive: string;
+  /** That of the last recorder. */
+  private writer = '';
+
+  constructor(private readonly context: FollowerContext) {
+    this.archive = context.archive;
+  }
+
+  /**
+   * Runs until the signal is aborted. Resolves to whether everything that has arrived is stored.
+   * @throws BackupError if another system is backed up to the place
+   */
+  async run(signal: AbortSignal): Promise<boolean> {
+    const { machine, place, notes } = this.context;
+    let isStored = true;
+    while (!signal.aborted) {
+      const catalog = await this.attempt('catalog', () => this.openCatalog());
+      const claim =
+        catalog && (await this.attempt('claim', () => claimPlace(this.context, catalog, true, signal)));
+      if (catalog === null || claim === null) {
+        await delay(machine.timers, LOOK_INTERVAL_MS, signal);
+        continue;
+      }
+      if (claim.warning !== null) notes.warn(claim.warning);
+      if (catalog.problems.length > 0) notes.warn(`${catalog.problems[0].error.message} (left out)`);
+      notes.newestMs = timelineOf(catalog).windows.at(-1)?.toMs ?? null;
+      if (signal.aborted) break;
+      const startedAtMs = machine.clock.monotonicMs();
+      let reason: StopReason;
+      [isStored, reason] = await this.record(catalog, claim.system, signal);
+      if (reason === 'archive-lost') notes.newestMs = null;
+      else if ((await this.standBy(signal)) === 'foreign') {
+        // Only the objects of a false start go. Backups of a longer time may be the only ones of their system.
+        const isNew = machine.clock.monotonicMs() - startedAtMs < LOOK_BACK_MS;
+        if (isNew && !catalog.manifests.some((manifest) => systemOf(manifest) === claim.system))
+          await this.attempt('upkeep', async () =>
+            withdraw(place, await readCatalog(place), claim.system, this.writer),
+          );
+        throw foreignPlace(place, 'its follower runs');
+      }
+    }
+    return isStored;
+  }
+
+  /** The place may have been emptied or exchanged since the start. */
+  private async openCatalog(): Promise<Catalog> {
+    const { machine, place, masters } = this.context;
+    await openArchive(machine, place, masters.description, this.archive);
+    const catalog = await readCatalog(place);
+    this.archive = catalog.archive;
+    return catalog;
+  }
+
+  private async record(
+    catalog: Catalog,
+    system: string,
+    signal: AbortSignal,
+  ): Promise<[isStored: boolean, StopReason]> {
+    const { clock, timers, random } = this.context.machine;
+    const machine = { clock: archiveClock(clock, catalog), timers, random };
+    const recorder = new Recorder({ ...this.context, machine, archive: this.archive }, catalog, system);
+    this.writer = recorder.writer;
+    const ending = new AbortController();
+    const end = (): void => ending.abort();
+    signal.addEventListener('abort', end);
+    const tasks = [
+      recorder.run(ending.signal),
+      this.untilReasonToStop(recorder.writer, ending.signal),
+      this.keepUp(recorder, system, ending.signal),
+    ] as const;
+    await Promise.allSettled(tasks.map((task) => task.finally(end)));
+    signal.removeEventListener('abort', end);
+    const [isStored, reason] = await Promise.all(tasks);
+    return [isStored, reason];
+  }
+
+  private async untilReasonToStop(writer: string, signal: AbortSignal): Promise<StopReason> {
+    this.seen = null;
+    for (let looks = 0; !signal.aborted; looks++) {
+      const writers = await this.activeWriters();
+      if (writers !== null && [...writers.keys()].some((other) => other < writer)) return 'older-writer';
+      if (writers !== null && (await this.isArchiveLost())) return 'archive-lost';
+      await delay(
+        this.context.machine.timers,
+        looks < FIRST_LOOKS ? LOOK_INTERVAL_MS : LATER_LOOK_INTERVAL_MS,
+        signal,
+      );
+    }
+    return 'aborted';
+  }
+
+  /** Segments can still be stored then, but no restore could use them. */
+  private async isArchiveLost(): Promise<boolean> {
+    const { place, notes } = this.context;
+    try {
+      if ((await readArchive(place)).archive === this.archive) return false;
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      // An outage says nothing about the archive.
+      if (error.code === 'PLACE') return false;
+    }
+    const text = `${ARCHIVE_NAME} in ${place.description} was deleted or replaced. Older backups may be lost too`;
+    notes.warn(text);
+    return true;
+  }
+
+  /** Followers that start together find the place empty. So only the segments of the other one show whose servers it follows. */
+  private async standBy(signal: AbortSignal): Promise<'ended' | 'foreign'> {
+    const { machine, masters, place, notes } = this.context;
+    if (signal.aborted) return 'ended';
+    const related = new Set([this.writer]);
+    const foreignLooks = new Map<string, number>();
+    notes.clearAll();
+    notes.newestMs = null;
+    notes.isStandby = true;
+    notes.tell({ event: 'standby' });
+    for (let heardAtMs = machine.clock.monotonicMs(); !signal.aborted;) {
+      const writers = await this.activeWriters();
+      // An outage of the storage says nothing about the other follower.
+      if (writers === null || writers.size > 0) heardAtMs = machine.clock.monotonicMs();
+      else if (machine.clock.monotonicMs() - heardAtMs >= TAKE_OVER_AFTER_MS) break;
+      for (const [writer, name] of writers ?? []) {
+        if (related.has(writer)) continue;
+        const isRelated = await this.attempt('claim', async () =>
+          isSegmentOf(await readSegment(place, null, name), await masters.read()),
+        );
+        if (isRelated === true) related.add(writer);
+        // Of two writers the younger one yields.
+        if (isRelated !== false || [...(writers?.keys() ?? [])].some((other) => other < writer)) continue;
+        foreignLooks.set(writer, (foreignLooks.get(writer) ?? 0) + 1);
+        if (foreignLooks.get(writer) === FOREIGN_LOOKS) return 'foreign';
+      }
+      await delay(machine.timers, LOOK_INTERVAL_MS, signal);
+    }
+    notes.isStandby = false;
+    return 'ended';
+  }
+
+  /** The writers of the segments that have appeared since the last look, each with its last one; null if the storage fails. */
+  private async activeWriters(): Promise<Map<string, string> | null> {
+    const { machine, place } = this.context;
+    const after = segmentName(idOf(machine.clock.nowMs() - LOOK_BACK_MS, '0'));
+    const names = await this.attempt('listing', () => place.list(SEGMENTS, after));
+    if (names === null) return null;
+    const { seen } = this;
+    this.seen = new Set(names);
+    const writers = new Map<string, string>();
+    for (const name of names) {
+      const writer = idIn(name)?.writer;
+      if (writer !== undefined && seen?.has(name) === false) writers.set(writer, name);
+    }
+    return writers;
+  }
+
+  /** Another system may have come at the same time, when neither could see the other. So the claim is checked again. */
+  private async keepUp(recorder: Recorder, system: string, signal: AbortSignal): Promise<void> {
+    const { machine, place, keepMs, notes } = this.context;
+    const intervalMs = Math.min(UPKEEP_INTERVAL_MS, keepMs / 2);
+    let hasToldRefusal = false;
+    let hasToldVersions = false;
+    const tidy = async (): Promise<Catalog> => {
+      const nowMs = machine.clock.nowMs();
+      const found = await readCatalog(place);
+      if (found.manifests.some((manifest) => systemOf(manifest) !== system))
+        await this.attempt('claim', () => claimPlace(this.context, found, true, signal));
+      const { catalog, snapshots, segments, refusal } = await deleteExpired(place, found, {
+        system,
+        keepMs,
+        nowMs,
+      });
+      if (snapshots + segments > 0) notes.tell({ event: 'deleted', snapshots, segments });
+      // The archive is current all the same, so this is no lasting problem.
+      if (refusal !== null && !hasToldRefusal) notes.warn(refusal);
+      hasToldRefusal = refusal !== null;
+      const versions = versionsWarning(place);
+      if (versions !== null && !hasToldVersions) notes.warn(versions);
+      hasToldVersions = versions !== null;
+      notes.clear('claim');
+      await writeIndexes(place, catalog, nowMs);
+      return catalog;
+    };
+    await this.attempt('upkeep', () => removeUnfinished(place, machine.clock.nowMs()));
+    notes.clear('upkeep');
+    await delay(machine.timers, Math.min(FIRST_UPKEEP_MS, intervalMs), signal);
+    while (!signal.aborted) {
+      await this.attempt('upkeep', () => recorder.refresh(tidy));
+      await delay(machine.timers, intervalMs, signal);
+    }
+  }
+
+  /** Null after a failure, which is noted as a problem. A refused claim is final. */
+  private async attempt<Result>(subject: string, step: () => Promise<Result>): Promise<Result | null> {
+    const { notes } = this.context;
+    try {
+      const result = await step();
+      notes.clear(subject);
+      return result;
+    } catch (error) {
+      if (!(error instanceof BackupError) || (subject === 'claim' && ['FOREIGN', 'KEY'].includes(error.code)))
+        throw error;
+      notes.problem(subject, error.message);
+      return null;
+    }
+  }
+}

@@ -1,0 +1,299 @@
+/** Archives all shards: asks the masters for checkpoints, keeps a stream and a snapshot for each, and seals segments. */
+import { formatAddress } from '../../../client/address.js';
+import { delay } from '../../../base/platform/delay.js';
+import { BackupError } from '../errors.js';
+import { Histories, type Contents } from '../format/histories.js';
+import { idOf, segmentName } from '../format/names.js';
+import { encodePiece, encodeSegment } from '../format/segments.js';
+import { isMidRestore } from '../format/snapshots.js';
+import { summaryOf } from '../format/summaries.js';
+import { restorableSpans } from '../format/timeline.js';
+import type { Fork, Manifest, ShardState, Summary } from '../format/types.js';
+import { MID_RESTORE_TEXT, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
+import { replayTest } from '../restoring/stream-commands.js';
+import type { ServerState } from '../taking/server-state.js';
+import { AccessLog } from './access-log.js';
+import { CheckpointLog } from './checkpoint-log.js';
+import type { FollowerContext } from './context.js';
+import { SegmentQueue } from './segment-queue.js';
+import { ShardSnapshots } from './shard-snapshots.js';
+import { shardStates } from './shard-states.js';
+import { ShardStream } from './shard-stream.js';
+
+const CHECKPOINT_INTERVAL_MS = 250;
+const SEGMENT_INTERVAL_MS = 2000;
+const SEAL_CHECK_MS = 50;
+/** While the storage is behind, a segment grows up to these limits. */
+const SEGMENT_BYTES = 4 * 1024 * 1024;
+const SEGMENT_CHECKPOINTS = 240;
+/** A long stream makes a restore slow. So it leads to an early snapshot, once it is this many times as large as the last one. */
+const STREAM_PER_SNAPSHOT = 8;
+const LEAST_STREAM_BYTES = 256 * 1024 * 1024;
+const LEAST_SNAPSHOT_INTERVAL_MS = 10 * 60_000;
+const LAST_BYTES_WAIT_MS = 2000;
+/** Only a snapshot leads past a command that cannot be replayed. While such commands go on, the pauses before the snapshots double. */
+const FIRST_PAUSE_MS = 100;
+const LONGEST_PAUSE_MS = 10 * 60_000;
+
+export class Recorder {
+  /** Begins with the time of the start, so the smaller id of two is that of the older recorder. */
+  readonly writer: string;
+  private manifests: readonly Manifest[];
+  /** Those of the queue included. */
+  private summaries: Summary[];
+  /** By history. */
+  private readonly streams = new Map<string, ShardStream>();
+  /** The streams whose base was looked up since the last change of the snapshots. */
+  private lookedUp = new WeakSet<ShardStream>();
+  private forks: readonly Fork[] = [];
+  private readonly checkpoints: CheckpointLog;
+  private readonly queue: SegmentQueue;
+  private readonly access: AccessLog;
+  private readonly snapshots: ShardSnapshots;
+  /** By history. */
+  private readonly pauses = new Map<string, { readonly untilMs: number; readonly lengthMs: number }>();
+  private readonly isReplayable = replayTest();
+  private sealedAtMs = -Infinity;
+  private nameMs = 0;
+  private restorablePeriod = '';
+  private hasUnownedSlots = false;
+
+  constructor(
+    private readonly context: FollowerContext,
+    contents: Contents,
+    system: string,
+  ) {
+    const { machine, notes } = context;
+    this.writer = machine.clock.nowMs().toString(16).padStart(11, '0') + machine.random.hex(5);
+    this.manifests = contents.manifests;
+    this.summaries = [...contents.summaries];
+    this.checkpoints = new CheckpointLog(this.writer);
+    this.queue = new SegmentQueue(context, (summary) => this.onStored(summary));
+    this.access = new AccessLog(context, this.writer, this.queue);
+    this.snapshots = new ShardSnapshots(context, system, this.access, (manifest) => {
+      if (suddenlyEmpty([...this.manifests, manifest]).includes(manifest))
+        notes.warn(`The snapshot ${manifest.id} is empty, and the one before it is not`);
+      if (isMidRestore(manifest)) notes.warn(`The snapshot ${manifest.id} ${MID_RESTORE_TEXT}`);
+      this.manifests = [...this.manifests, manifest];
+      this.lookedUp = new WeakSet();
+    });
+  }
+
+  /** Records until the signal is aborted. Resolves to whether everything that has arrived is stored. */
+  async run(signal: AbortSignal): Promise<boolean> {
+    const { timers } = this.context.machine;
+    // A look at masters that hang takes long, and the segments must not wait for it.
+    const sealing = timers.every(SEAL_CHECK_MS, () => this.sealIfDue());
+    try {
+      while (!signal.aborted) await Promise.all([this.look(), delay(timers, CHECKPOINT_INTERVAL_MS, signal)]);
+      await this.snapshots.end();
+      await this.look(false);
+      for (
+        let waitedMs = 0;
+        this.checkpoints.isWaiting && waitedMs < LAST_BYTES_WAIT_MS;
+        waitedMs += SEAL_CHECK_MS
+      )
+        await delay(timers, SEAL_CHECK_MS);
+    } finally {
+      sealing.cancel();
+      for (const stream of this.streams.values()) stream.close();
+    }
+    this.seal();
+    return await this.queue.end();
+  }
+
+  /** Replaces this recorder's picture of the archive by a new reading. Its own later additions stay. */
+  async refresh(read: () => Promise<Contents>): Promise<void> {
+    const [manifestCount, storedCount] = [
+      this.manifests.length,
+      this.summaries.length - this.queue.summaries.length,
+    ];
+    const { manifests, summaries } = await read();
+    this.manifests = [...manifests, ...this.manifests.slice(manifestCount)];
+    this.summaries = [...summaries, ...this.summaries.slice(storedCount)];
+    this.lookedUp = new WeakSet();
+  }
+
+  private get isFull(): boolean {
+    return this.queue.waitingBytes >= this.context.bufferBytes;
+  }
+
+  private async look(takesSnapshots = true): Promise<void> {
+    const { masters, machine, notes } = this.context;
+    if (this.isFull) return;
+    try {
+      const states = await masters.read();
+      const shards = shardStates(states, null) ?? shardStates(states, await masters.read());
+      if (shards !== null) this.noteSlots(shards);
+      await this.access.look(states);
+      this.follow(states);
+      this.settle();
+      // The time is taken last, so a checkpoint has no write of a later time.
+      const isCurrent = shards === null || this.checkpoints.observe(machine.clock.nowMs(), shards);
+      if (takesSnapshots && isCurrent)
+        for (const master of states) if (this.needsSnapshot(master)) this.snapshots.begin(master, states);
+      notes.clear('masters');
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      notes.problem('masters', error.message);
+    }
+  }
+
+  private noteSlots(shards: readonly ShardState[]): void {
+    const text = unownedSlotsText(shards.flatMap(({ slots, arriving }) => [slots, arriving?.slots ?? []]));
+    if (text !== null && !this.hasUnownedSlots) this.context.notes.warn(`From now on each moment ${text}`);
+    this.hasUnownedSlots = text !== null;
+  }
+
+  private follow(masters: readonly ServerState[]): void {
+    const { streams, context } = this;
+    const ended = [...streams.values()].filter(
+      (stream) => stream.isBroken || !masters.some(({ replid }) => replid === stream.replid),
+    );
+    if (ended.length > 0) this.seal();
+    for (const stream of ended) {
+      stream.close();
+      streams.delete(stream.replid);
+      if (stream.isInvalid) this.pause(stream.replid);
+      const master = masters.find(({ replid }) => replid === stream.replid);
+      if (master !== undefined) context.notes.tell({ event: 'gap', server: formatAddress(master.address) });
+    }
+    this.noteForks(masters);
+    for (const master of masters) {
+      const { replid } = master;
+      const pause = this.pauses.get(replid);
+      if (pause !== undefined && context.machine.clock.monotonicMs() < pause.untilMs) continue;
+      let stream = streams.get(replid);
+      if (stream === undefined) {
+        const isBroken = ended.some((other) => other.replid === replid);
+        const goesOn = pause === undefined && !isBroken;
+        const first = goesOn
+          ? (this.histories().endOf(replid) ?? this.snapshots.offsetIn(replid))
+          : isBroken
+            ? null
+            : master.offset;
+        stream = new ShardStream(context, this.isReplayable, replid, first);
+        streams.set(replid, stream);
+        if (pause !== undefined) this.snapshots.begin(master, masters);
+      }
+      stream.tend(master);
+    }
+  }
+
+  private pause(replid: string): void {
+    const nowMs = this.context.machine.clock.monotonicMs();
+    const last = this.pauses.get(replid);
+    const doubledMs =
+      last === undefined || nowMs - last.untilMs > LONGEST_PAUSE_MS ? FIRST_PAUSE_MS : 2 * last.lengthMs;
+    const lengthMs = Math.min(doubledMs, LONGEST_PAUSE_MS, this.context.snapshotIntervalMs);
+    this.pauses.set(replid, { untilMs: nowMs + lengthMs, lengthMs });
+  }
+
+  private noteForks(masters: readonly ServerState[]): void {
+    const atMs = this.context.machine.clock.nowMs();
+    this.forks = masters.flatMap(({ replid, parent, address }) => {
+      if (parent === null) return [];
+      const seen = {
+        replid,
+        offset: parent.offset,
+        parent: parent.replid,
+        master: formatAddress(address),
+        atMs,
+      };
+      return [this.forks.find((fork) => fork.replid === replid) ?? seen];
+    });
+  }
+
+  private needsSnapshot(master: ServerState): boolean {
+    const stream = this.streams.get(master.replid);
+    // A master without a backlog has no stream until its first snapshot begins.
+    if (master.backlogFrom === null) return true;
+    if (stream === undefined || stream.scanner === null || master.offset < (stream.firstOffset ?? 0))
+      return false;
+    const { base } = stream;
+    if (base === null) return true;
+    // Early releases archived commands that cannot be replayed, so the new moments must not depend on their stream.
+    if (this.manifests.some(({ id, origin }) => id === base.id && origin === undefined))
+      return this.snapshots.isIdle;
+    // After a change of the keys, the new moments must not need the former ones.
+    if (String(base.recipients) !== String(this.context.place.encryptor?.publicKeys))
+      return this.snapshots.isIdle;
+    const ageMs = this.context.machine.clock.nowMs() - base.atMs;
+    const isLong =
+      master.offset - base.position.offset >
+      Math.max(LEAST_STREAM_BYTES, STREAM_PER_SNAPSHOT * base.sizeBytes);
+    const isDue = ageMs >= this.context.snapshotIntervalMs || (isLong && ageMs >= LEAST_SNAPSHOT_INTERVAL_MS);
+    return isDue && this.snapshots.isIdle && this.queue.waitingBytes < SEGMENT_BYTES * 2;
+  }
+
+  private settle(): void {
+    for (const stream of this.streams.values()) {
+      const { replid, scanner } = stream;
+      if (scanner === null || this.lookedUp.has(stream)) continue;
+      const toCome = { replid, from: scanner.offset - scanner.collectedBytes, to: Number.MAX_SAFE_INTEGER };
+      stream.base = this.histories([toCome]).basesOf({ replid, offset: toCome.to }).at(-1) ?? null;
+      this.lookedUp.add(stream);
+    }
+    this.checkpoints.settle(this.streams);
+  }
+
+  /** @param ranges bytes that count as archived too */
+  private histories(ranges: Summary['ranges'] = []): Histories {
+    const unsealed = { after: '', through: '', ranges, spans: [], forks: this.forks, marks: [] };
+    return new Histories({ manifests: this.manifests, summaries: [...this.summaries, unsealed] });
+  }
+
+  private sealIfDue(): void {
+    const { checkpoints, streams, queue } = this;
+    this.settle();
+    const bytes = [...streams.values()].reduce((sum, { scanner }) => sum + (scanner?.collectedBytes ?? 0), 0);
+    const isDue =
+      queue.summaries.length === 0 &&
+      this.context.machine.clock.monotonicMs() - this.sealedAtMs >= SEGMENT_INTERVAL_MS;
+    if (isDue || bytes >= SEGMENT_BYTES || checkpoints.count >= SEGMENT_CHECKPOINTS) this.seal();
+    // A paused link would make the server buffer the stream. Its backlog may still have the bytes later.
+    if (this.isFull) for (const stream of streams.values()) stream.unlink();
+  }
+
+  private seal(): void {
+    const { machine, place, archive } = this.context;
+    this.settle();
+    const collected = [...this.streams.values()].flatMap(({ scanner }) => scanner?.take() ?? []);
+    const checkpoints = this.access.named(this.checkpoints.take());
+    if (collected.length === 0 && checkpoints.length === 0) return;
+    const pieces = collected.map(({ piece }) => piece);
+    const restores = collected.flatMap((some) => some.restores);
+    const header = {
+      pieces,
+      checkpoints,
+      forks: this.forks,
+      marks: collected.flatMap(({ marks }) => marks),
+      ...(restores.length > 0 ? { restores } : {}),
+    };
+    this.sealedAtMs = machine.clock.monotonicMs();
+    this.nameMs = Math.max(this.nameMs + 1, machine.clock.nowMs());
+    const name = segmentName(idOf(this.nameMs, this.writer));
+    const summary = summaryOf(name, name, header);
+    this.summaries.push(summary);
+    const sizeBytes = collected.reduce((sum, { bytes }) => sum + bytes.length, JSON.stringify(header).length);
+    const encode = async (): Promise<Buffer> => {
+      const stored = await Promise.all(collected.map(({ piece, bytes }) => encodePiece(place, piece, bytes)));
+      return encodeSegment(
+        place.hash,
+        archive,
+        { ...header, pieces: stored.map(({ piece }) => piece) },
+        stored.map(({ bytes }) => bytes),
+      );
+    };
+    this.queue.add({ name, summary, sizeBytes, encode });
+  }
+
+  private onStored(summary: Summary): void {
+    const { notes } = this.context;
+    const span = restorableSpans({ manifests: [], summaries: [summary] }, this.histories()).at(-1);
+    if (span === undefined) return;
+    notes.newestMs = span.toMs;
+    if (span.period !== this.restorablePeriod) notes.tell({ event: 'restorable', fromMs: span.fromMs });
+    this.restorablePeriod = span.period;
+  }
+}

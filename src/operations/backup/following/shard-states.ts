@@ -1,0 +1,55 @@
+/** Turns the states of the masters into those of a checkpoint. Pure. */
+import { formatAddress } from '../../../client/address.js';
+import type { ShardState } from '../format/types.js';
+import { isNode, type NodeState, type ServerState } from '../taking/server-state.js';
+import {
+  assignedSlots,
+  NO_OWNER,
+  ownersOf,
+  rangesIn,
+  settledSlots,
+  targetOf,
+} from '../../../client/slot-owners.js';
+
+/**
+ * @param again the masters' states from a second look, which began after the first one had ended; null if there was none
+ * @returns null if slots move, and `again` is missing or does not show their targets
+ */
+export function shardStates(
+  masters: readonly ServerState[],
+  again: readonly ServerState[] | null,
+): ShardState[] | null {
+  const nodes = masters.filter(isNode);
+  if (nodes.length === 0)
+    return masters.map((master) => ({ ...positionOf(master), slots: null, arriving: null }));
+  const [owners, assigned, settled] = [ownersOf(nodes), assignedSlots(nodes), nodes.map(settledSlots)];
+  const later = nodes.map(({ replid }) => again?.filter(isNode).find((node) => node.replid === replid));
+  const targets = new Map<number, number>();
+  let laterOwners: Int16Array | null = null;
+  for (let slot = 0; slot < owners.length; slot++) {
+    const owner = owners[slot];
+    if (owner === NO_OWNER ? assigned[slot] === 0 : settled[owner][slot] === 1) continue;
+    if (!later.every((node): node is NodeState => node !== undefined)) return null;
+    laterOwners ??= ownersOf(later);
+    const laterOwner = laterOwners[slot];
+    if (owner === NO_OWNER && laterOwner === NO_OWNER) return null;
+    const target = owner === NO_OWNER ? laterOwner : targetOf(later, nodes[owner].myself, slot);
+    if (target === NO_OWNER) continue;
+    // The keys may have moved on from the target already.
+    if (later[target].myself.migrating.has(slot) || ![owner, target, NO_OWNER].includes(laterOwner))
+      return null;
+    targets.set(slot, target);
+  }
+  const receivers = new Set(targets.values());
+  return nodes.flatMap((node, index) => {
+    const slots = rangesIn((slot) => owners[slot] === index);
+    const offset = receivers.has(index) ? later[index]?.offset : undefined;
+    const arriving =
+      offset === undefined ? null : { offset, slots: rangesIn((slot) => targets.get(slot) === index) };
+    return slots.length === 0 && arriving === null ? [] : [{ ...positionOf(node), slots, arriving }];
+  });
+}
+
+function positionOf({ replid, offset, address }: ServerState) {
+  return { replid, offset, master: formatAddress(address) };
+}

@@ -1,0 +1,187 @@
+/** Deletes the objects of an archive that have expired, and writes its indexes. Any step may be interrupted and repeated. */
+import { hasCode } from '../errors.js';
+import type { Catalog } from '../format/catalog.js';
+import { encodeDocument } from '../format/documents.js';
+import { holdsIn } from '../format/holds.js';
+import {
+  ACCESS,
+  idIn,
+  indexName,
+  manifestName,
+  SEGMENT_NAME,
+  SEGMENTS,
+  snapshotName,
+  SNAPSHOTS,
+} from '../format/names.js';
+import { systemOf } from '../format/snapshots.js';
+import { joinSummaries } from '../format/summaries.js';
+import type { Manifest, Summary } from '../format/types.js';
+import { inParallel } from '../../../base/platform/in-parallel.js';
+import type { Place } from '../place.js';
+import { expiredAccess, expiredOf, type Retention } from './retention.js';
+
+const REMOVALS_AT_ONCE = 8;
+/** Files without a manifest belong to a backup that is under way, or that was cut off. */
+const ABANDONED_AFTER_MS = 24 * 3_600_000;
+/** A second follower may still store segments with the names of this last time. */
+const INDEX_DELAY_MS = 60_000;
+const LEAST_INDEXED = 100;
+const MOST_INDEXED = 600;
+/** A storage that refuses so many deletions in a folder is spared the others until the next time. */
+const MOST_REFUSALS = 3;
+
+export interface Deletions {
+  readonly snapshots: number;
+  readonly segments: number;
+  /** The catalog without them. */
+  readonly catalog: Catalog;
+  /** Tells of deletions that have failed. They do not stop the others. */
+  readonly refusal: string | null;
+}
+
+/** Null unless a deletion has shown that the bucket keeps versions. */
+export function versionsWarning(place: Place): string | null {
+  if (place.keepsVersions?.() !== true) return null;
+  return (
+    `${place.description} keeps old versions, so --keep frees no space by itself. ` +
+    'The bucket needs a lifecycle rule with NoncurrentVersionExpiration and ExpiredObjectDeleteMarker; at B2, "Keep only the last version"'
+  );
+}
+
+/** Deletes the objects of a system that has come to the place of another one, so that no restore takes them. @throws BackupError */
+export async function withdraw(
+  place: Place,
+  { manifests }: Catalog,
+  system: string,
+  writer: string,
+): Promise<void> {
+  for (const { id, files } of manifests.filter((manifest) => systemOf(manifest) === system)) {
+    await place.remove(manifestName(id));
+    for (const { name } of files) await place.remove(snapshotName(id, name));
+  }
+  for (const name of [...(await place.list(SEGMENTS)), ...(await place.list(ACCESS))])
+    if (idIn(name)?.writer === writer) await place.remove(name);
+}
+
+/** @throws BackupError */
+export function removeUnfinished(place: Place, nowMs: number): Promise<void> {
+  return place.removeAbandoned(SNAPSHOTS, nowMs - ABANDONED_AFTER_MS);
+}
+
+/** @param retention `abandonedMs`: files without a manifest that began before this time are deleted @throws BackupError */
+export async function deleteExpired(
+  place: Place,
+  found: Catalog,
+  retention: Retention & { readonly abandonedMs?: number },
+): Promise<Deletions> {
+  const { abandonedMs = retention.nowMs - ABANDONED_AFTER_MS } = retention;
+  const refusals = new Map<string, number>();
+  let refusal: string | null = null;
+  const refuse = (error: unknown): false => {
+    if (!hasCode(error, 'PLACE')) throw error;
+    refusal ??= `What has expired cannot be deleted, and stays: ${error.message}`;
+    return false;
+  };
+  const remove = async (name: string): Promise<boolean> => {
+    const folder = name.slice(0, name.lastIndexOf('/'));
+    if ((refusals.get(folder) ?? 0) >= MOST_REFUSALS) return false;
+    const isRemoved = await place.remove(name).then(() => true, refuse);
+    if (!isRemoved) refusals.set(folder, (refusals.get(folder) ?? 0) + 1);
+    return isRemoved;
+  };
+  const removeAll = (names: readonly string[]) => inParallel(names, REMOVALS_AT_ONCE, remove);
+  const names = await place.list(SNAPSHOTS);
+  const present = new Set(names);
+  // A snapshot whose file is lost must not replace an older one.
+  const whole = found.manifests.filter(({ id, files }) =>
+    files.every(({ name }) => present.has(snapshotName(id, name))),
+  );
+  const expired = expiredOf({ manifests: whole, summaries: found.summaries }, retention);
+  const gone = new Set<Manifest | Summary>();
+  const holds = holdsIn(names, retention.nowMs);
+  await removeAll(holds.expired);
+  // The remains of such a snapshot go when they have expired, and a later backup with keys is whole.
+  const remains = found.manifests.filter(
+    (manifest) =>
+      !whole.includes(manifest) &&
+      systemOf(manifest) === retention.system &&
+      manifest.atMs < retention.nowMs - (retention.keepMs ?? Infinity) &&
+      whole.some(({ atMs, files }) => atMs > manifest.atMs && files.some(({ keys }) => keys !== 0)),
+  );
+  for (const manifest of [...expired.manifests, ...remains]) {
+    if (holds.held.has(manifest.id) || !(await remove(manifestName(manifest.id)))) continue;
+    gone.add(manifest);
+    // A restore may have begun since the listing. Its files go later, as abandoned ones.
+    if (holdsIn(await place.list(snapshotName(manifest.id, '')), retention.nowMs).held.size > 0) continue;
+    await removeAll(manifest.files.map(({ name }) => snapshotName(manifest.id, name)));
+  }
+  const snapshots = gone.size;
+  const summaries = expired.summaries(expired.manifests.filter((manifest) => !gone.has(manifest)));
+  const indexes = new Set(found.summaries.slice(0, found.indexCount));
+  const loose = summaries.filter((summary) => !indexes.has(summary));
+  (await removeAll(loose.map(({ through }) => through))).forEach(
+    (isGone, at) => isGone && gone.add(loose[at]),
+  );
+  let segments = gone.size - snapshots;
+  for (const index of summaries.filter((summary) => indexes.has(summary))) {
+    const listed = await place.list(SEGMENTS, index.after, index.through);
+    const outcomes = await removeAll(listed.filter((name) => SEGMENT_NAME.test(name)));
+    segments += outcomes.filter(Boolean).length;
+    if (outcomes.includes(false) || !(await remove(indexName(index.through)))) continue;
+    gone.add(index);
+    indexes.delete(index);
+  }
+  const isAbandoned = (name: string): boolean => {
+    const { id, atMs } = idIn(name) ?? { id: '', atMs: Infinity };
+    return (
+      atMs < abandonedMs &&
+      name.startsWith(snapshotName(id, '')) &&
+      !present.has(manifestName(id)) &&
+      !holds.held.has(id)
+    );
+  };
+  await removeAll(names.filter((name) => /\.rdb(\.age)?$/.test(name) && isAbandoned(name)));
+  await place.removeAbandoned(SNAPSHOTS, abandonedMs).catch(refuse);
+
+  const catalog = {
+    ...found,
+    manifests: whole.filter((manifest) => !gone.has(manifest)),
+    summaries: found.summaries.filter((summary) => !gone.has(summary)),
+    indexCount: indexes.size,
+  };
+  if (retention.keepMs !== null)
+    await removeAll(expiredAccess(await place.list(ACCESS), catalog, retention.system));
+  return { snapshots, segments, catalog, refusal };
+}
+
+/** @throws BackupError */
+export async function writeIndexes(
+  place: Place,
+  { archive, summaries, indexCount, problems }: Catalog,
+  nowMs: number,
+): Promise<void> {
+  let after = summaries[indexCount - 1]?.through ?? '';
+  const loose = summaries
+    .slice(indexCount)
+    .filter(({ through }) => through > after && (idIn(through)?.atMs ?? Infinity) < nowMs - INDEX_DELAY_MS);
+  // An index would hide a segment that could not be read this time. So such a segment stays between two indexes.
+  const unread = problems.flatMap(({ name, error }) =>
+    error.code === 'PLACE' && name.startsWith(SEGMENTS) ? name : [],
+  );
+  while (loose.length >= LEAST_INDEXED) {
+    if (after === '' || unread.some((name) => after < name && name < loose[0].through))
+      after = loose[0].after;
+    const next =
+      unread
+        .filter((name) => name > loose[0].through)
+        .sort()
+        .at(0) ?? '~';
+    const taken = loose.splice(
+      0,
+      Math.min(MOST_INDEXED, loose.filter(({ through }) => through < next).length),
+    );
+    const index = { ...joinSummaries(taken), after };
+    await place.create(indexName(index.through), encodeDocument(place.hash, 'index', archive, index));
+    after = index.through;
+  }
+}

@@ -1,0 +1,219 @@
+/** Reads the table of contents of a place: its manifests, its indexes, and the headers of the segments without an index. */
+import type { Platform } from '../../../base/platform/platform.js';
+import { UNLISTED } from '../../../base/platform/storage.js';
+import { BackupError, hasCode } from '../errors.js';
+import { inParallel } from '../../../base/platform/in-parallel.js';
+import type { Place } from '../place.js';
+import { encodeDocument, readDocument } from './documents.js';
+import type { Contents } from './histories.js';
+import {
+  ARCHIVE_NAME,
+  INDEX_NAME,
+  INDEXES,
+  MANIFEST_NAME,
+  manifestName,
+  SEGMENT_NAME,
+  SEGMENTS,
+  snapshotName,
+  SNAPSHOTS,
+} from './names.js';
+import { readSegment } from './segments.js';
+import { checkSize, readManifest, snapshotsOf } from './snapshots.js';
+import { summaryOf } from './summaries.js';
+import type { Archive, Manifest, SourceDescription, Summary } from './types.js';
+
+export const READS_AT_ONCE = 16;
+
+export interface Catalog extends Contents, Archive {
+  /** The first summaries are indexes. Each of the others is that of one segment. */
+  readonly indexCount: number;
+  /** Objects that are left out, because they are unreadable, damaged, foreign or of a later version. */
+  readonly problems: readonly Problem[];
+}
+
+export interface Problem {
+  readonly name: string;
+  readonly error: BackupError;
+}
+
+/** A bucket's rule deletes archive.json first, because it is the oldest object. The backups do not need it. @throws BackupError */
+async function findArchive(place: Place, problems: Problem[]): Promise<Archive> {
+  try {
+    return await readArchive(place, problems);
+  } catch (error) {
+    const standIn = hasCode(error, 'MISSING') ? await archiveInManifests(place) : null;
+    if (standIn === null) throw error;
+    return standIn;
+  }
+}
+
+/** The manifests stand in for an archive.json that is damaged or unreadable. @throws BackupError */
+export async function readArchive(place: Place, problems: Problem[] = []): Promise<Archive> {
+  const read = async (name: string): Promise<Archive> => {
+    const { archive, createdAtMs, source } = await readDocument(place, 'archive', null, name);
+    return { archive, createdAtMs, source };
+  };
+  const found = await readListed(place, ARCHIVE_NAME, read, problems);
+  if (found !== null) return found;
+  const error = problems.at(-1)?.error;
+  if (error === undefined)
+    throw new BackupError('MISSING', `${place.description} has no backups: ${ARCHIVE_NAME} is missing.`);
+  const standIn = error.code === 'DAMAGED' || error.code === 'PLACE' ? await archiveInManifests(place) : null;
+  if (standIn === null) throw error;
+  return standIn;
+}
+
+/**
+ * Begins an archive, or continues that of the same system. A lost archive.json gets its id back, because a new one would make
+ * all remaining objects foreign.
+ * @param formerId the id that the place had before, if the caller knows it
+ * @throws BackupError
+ */
+export async function openArchive(
+  { clock, random }: Pick<Platform, 'clock' | 'random'>,
+  place: Place,
+  source: SourceDescription,
+  formerId?: string,
+): Promise<Archive> {
+  const found = await readArchive(place).catch(async (error: unknown) => {
+    if (!hasCode(error, 'MISSING')) throw error;
+    const former = await archiveInManifests(place);
+    const content = { createdAtMs: clock.nowMs(), source: former?.source ?? source };
+    const id = former?.archive ?? formerId ?? random.hex(32);
+    await place.create(ARCHIVE_NAME, encodeDocument(place.hash, 'archive', id, content));
+    return await readArchive(place);
+  });
+  const { kind, name } = found.source;
+  const isOtherName = name !== null && source.name !== null && name !== source.name;
+  if ((kind === 'cluster') !== (source.kind === 'cluster') || isOtherName) {
+    const owner = name === null ? `a ${kind}` : `the group ${name}`;
+    throw new BackupError(
+      'FOREIGN',
+      `${place.description} has the backups of ${owner}. Each system needs its own place.`,
+    );
+  }
+  return found;
+}
+
+/** The archive as the newest manifest that can be read tells it. */
+async function archiveInManifests(place: Place): Promise<Archive | null> {
+  const read = async (name: string): Promise<Archive> => {
+    const { archive, atMs, origin, isWhole, files } = await readDocument(place, 'manifest', null, name);
+    const isCluster = !isWhole || files.some(({ slots }) => slots !== null);
+    return {
+      archive,
+      createdAtMs: atMs,
+      source: { kind: origin?.kind ?? (isCluster ? 'cluster' : 'server'), name: origin?.name ?? null },
+    };
+  };
+  for (const name of (await place.list(SNAPSHOTS)).reverse()) {
+    const found = MANIFEST_NAME.test(name) ? await readListed(place, name, read, []) : null;
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+/** @throws BackupError */
+export async function readCatalog(place: Place): Promise<Catalog> {
+  const problems: Problem[] = [];
+  const identity = await findArchive(place, problems);
+  const { archive } = identity;
+  const readAll = async <Item>(names: string[], read: (name: string) => Promise<Item>): Promise<Item[]> => {
+    const items = await inParallel(names, READS_AT_ONCE, (name) => readListed(place, name, read, problems));
+    return items.filter((item) => item !== null);
+  };
+  const list = async (
+    folder: string,
+    pattern: RegExp,
+    after?: string,
+    through?: string,
+  ): Promise<string[]> => {
+    const names = await place.list(folder, after, through);
+    for (const name of names.filter((listed) => listed.endsWith(`/${UNLISTED}`)))
+      problems.push({
+        name,
+        error: new BackupError('PLACE', `${place.description}/${name}: Permission denied`),
+      });
+    return names.filter((name) => pattern.test(name));
+  };
+
+  const indexes = await readAll(await list(INDEXES, INDEX_NAME), (name) =>
+    readDocument(place, 'index', archive, name),
+  );
+  // The segments of a lost index are read one by one.
+  const hasHole =
+    problems.length > 0 || indexes.some(({ after }, at) => at > 0 && after > indexes[at - 1].through);
+  const listFrom = hasHole ? '' : indexes.at(-1)?.through;
+  const early =
+    hasHole || indexes.length === 0 ? [] : await list(SEGMENTS, SEGMENT_NAME, '', indexes[0].after);
+  const names = withoutIndexed([...early, ...(await list(SEGMENTS, SEGMENT_NAME, listFrom))], indexes);
+  const loose = await readAll(names, async (name) =>
+    summaryOf(name, justBefore(name), await readSegment(place, archive, name)),
+  );
+  const summaries = [...indexes, ...loose];
+  const manifests = await readAll(await list(SNAPSHOTS, MANIFEST_NAME), (name) =>
+    readManifest(place, archive, name),
+  );
+  return { ...identity, manifests, summaries, indexCount: indexes.length, problems };
+}
+
+/**
+ * The catalog for a listing or a restore. A backup with a file that is missing, unreadable or cut off is one of its problems.
+ * @throws BackupError
+ */
+export async function readRestorable(place: Place): Promise<Catalog> {
+  const catalog = await readCatalog(place);
+  const problems = [...catalog.problems];
+  const isIntact = async (manifest: Manifest): Promise<boolean> => {
+    for (const file of snapshotsOf(manifest)) {
+      try {
+        await checkSize(place, file);
+      } catch (error) {
+        if (!(error instanceof BackupError)) throw error;
+        // Retention may have deleted the backup since the catalog was read. It deletes the manifest first.
+        if ((await place.list(snapshotName(file.id, ''))).includes(manifestName(file.id)))
+          problems.push({ name: snapshotName(file.id, file.name), error });
+        return false;
+      }
+    }
+    return true;
+  };
+  const verdicts = await inParallel(catalog.manifests, READS_AT_ONCE, isIntact);
+  return { ...catalog, manifests: catalog.manifests.filter((_, at) => verdicts[at]), problems };
+}
+
+/** A text that sorts between a segment's name and all smaller names. */
+function justBefore(name: string): string {
+  return name.slice(0, -1);
+}
+
+/** Reads an object of a listing. Null if retention has deleted it since, or if it has a problem. */
+export async function readListed<Item>(
+  place: Place,
+  name: string,
+  read: (name: string) => Promise<Item>,
+  problems: Problem[],
+): Promise<Item | null> {
+  try {
+    return await read(name);
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    if (error.code === 'PLACE') await expectAnswer(place, error);
+    if (error.code !== 'MISSING') problems.push({ name, error });
+    return null;
+  }
+}
+
+/** A failure is that of one object only if the storage still answers. @throws the failure */
+export async function expectAnswer(place: Place, failure: Error): Promise<void> {
+  await place.list(INDEXES, '~').catch(() => Promise.reject(failure));
+}
+
+/** Both lists are in ascending order. */
+function withoutIndexed(names: readonly string[], indexes: readonly Summary[]): string[] {
+  let at = 0;
+  return names.filter((name) => {
+    while (at < indexes.length && indexes[at].through < name) at++;
+    return at === indexes.length || name <= indexes[at].after;
+  });
+}

@@ -1,0 +1,44 @@
+/**
+ * The data of an archive may be files of age. The documents stay readable, and name the public keys as `recipients`. Their sizes and
+ * checksums are those of the encrypted bytes, because the checksum of a short write would let others guess it.
+ */
+import { CipherError } from '../../../base/platform/storage.js';
+import { BackupError } from '../errors.js';
+import type { Place } from '../place.js';
+import { damaged } from './documents.js';
+
+interface Encrypted {
+  readonly recipients?: readonly string[];
+}
+
+export function canRead({ decryptor }: Place, { recipients }: Encrypted): boolean {
+  return recipients === undefined || recipients.some((key) => decryptor?.publicKeys.includes(key));
+}
+
+/** @throws BackupError */
+export function expectKey(place: Place, name: string, data: Encrypted): void {
+  if (canRead(place, data)) return;
+  const given = place.decryptor?.publicKeys.join(', ');
+  const way = given === undefined ? 'Name its file with --identity' : `--identity has only that of ${given}`;
+  throw new BackupError(
+    'KEY',
+    `${name} is encrypted, and needs the private key of ${data.recipients?.join(' or ')}. ${way}.`,
+  );
+}
+
+/** Data without recipients pass unchanged. @throws BackupError */
+export async function* decrypted(
+  place: Place,
+  name: string,
+  data: Encrypted,
+  bytes: Iterable<Buffer> | AsyncIterable<Buffer>,
+): AsyncIterable<Buffer> {
+  expectKey(place, name, data);
+  try {
+    yield* data.recipients === undefined || place.decryptor === undefined
+      ? bytes
+      : place.decryptor.apply(bytes);
+  } catch (error) {
+    throw error instanceof CipherError ? damaged(name, error.message) : error;
+  }
+}

@@ -1,0 +1,80 @@
+/** A segment is one line of JSON, and then the bytes of its pieces as the servers sent them, or each as a file of age. */
+import type { Hashing } from '../../../base/platform/platform.js';
+import { joined, readWhole, type Place } from '../place.js';
+import { damaged, encodeDocument, readDocument, sha256Of } from './documents.js';
+import { decrypted } from './encryption.js';
+import type { Piece, SegmentHeader } from './types.js';
+
+const LF = 10;
+const FIRST_READ_BYTES = 64 * 1024;
+const MOST_HEADER_BYTES = 256 * 1024 * 1024;
+
+export interface Segment extends SegmentHeader {
+  readonly name: string;
+  readonly pieces: readonly StoredPiece[];
+}
+
+export interface StoredPiece extends Piece {
+  /** The name of the segment, and the place of the first byte in it. */
+  readonly segment: string;
+  readonly start: number;
+}
+
+export function encodeSegment(
+  hash: Hashing,
+  archive: string,
+  header: SegmentHeader,
+  bytes: Buffer[],
+): Buffer {
+  const isEncrypted = header.pieces.some(({ recipients }) => recipients !== undefined);
+  return Buffer.concat([encodeDocument(hash, 'segment', archive, header, isEncrypted), ...bytes]);
+}
+
+/** A piece and its bytes as the place stores them. */
+export async function encodePiece(
+  { hash, encryptor }: Place,
+  piece: Omit<Piece, 'sha256'>,
+  plain: Buffer,
+): Promise<{ piece: Piece; bytes: Buffer }> {
+  const bytes = encryptor === undefined ? plain : await joined(encryptor.apply([plain]));
+  const encryption = encryptor && { recipients: encryptor.publicKeys, sizeBytes: bytes.length };
+  return { piece: { ...piece, sha256: sha256Of(hash, bytes), ...encryption }, bytes };
+}
+
+function storedBytes({ sizeBytes, from, to }: Piece): number {
+  return sizeBytes ?? to - from;
+}
+
+/** Reads the header, and checks that the last byte is there. @throws BackupError */
+export async function readSegment(place: Place, archive: string | null, name: string): Promise<Segment> {
+  for (let length = FIRST_READ_BYTES; length <= MOST_HEADER_BYTES; length *= 8) {
+    const bytes = await readWhole(place, name, { start: 0, length });
+    let end = bytes.indexOf(LF) + 1;
+    if (end === 0 && bytes.length < length) break;
+    if (end === 0) continue;
+    const header = await readDocument(place, 'segment', archive, name, bytes.subarray(0, end));
+    const pieces = header.pieces.map((piece) => {
+      const start = end;
+      end += storedBytes(piece);
+      return { ...piece, segment: name, start };
+    });
+    if (end > bytes.length && (await readWhole(place, name, { start: end - 1, length: 1 })).length === 0)
+      throw damaged(name, 'it is cut off');
+    return { ...header, name, pieces };
+  }
+  throw damaged(name, 'its header has no end');
+}
+
+/** Reads and checks the bytes of a piece. @throws BackupError */
+export async function readPiece(place: Place, piece: StoredPiece): Promise<Buffer> {
+  return await joined(decrypted(place, piece.segment, piece, [await readStoredPiece(place, piece)]));
+}
+
+/** Needs no key. @throws BackupError */
+export async function readStoredPiece(place: Place, piece: StoredPiece): Promise<Buffer> {
+  const length = storedBytes(piece);
+  const bytes = await readWhole(place, piece.segment, { start: piece.start, length });
+  if (bytes.length < length) throw damaged(piece.segment, 'it is cut off');
+  if (sha256Of(place.hash, bytes) !== piece.sha256) throw damaged(piece.segment, 'its checksum is wrong');
+  return bytes;
+}

@@ -1,0 +1,142 @@
+/** Writes and reads the RDB files of an archive and their manifests. */
+import { Crc64 } from '../../../data/rdb/crc64.js';
+import { BackupError } from '../errors.js';
+import { readWhole, type Place } from '../place.js';
+import { walkPart } from '../restoring/dataset.js';
+import { RestoreError } from '../restoring/errors.js';
+import { damaged, encodeDocument, readDocument } from './documents.js';
+import { decrypted } from './encryption.js';
+import { manifestName, snapshotName } from './names.js';
+import { MarkerSearch } from './restore-marker.js';
+import type { Manifest, SnapshotFile } from './types.js';
+
+/** A file with the facts of its manifest. */
+export interface StoredSnapshot extends SnapshotFile {
+  readonly id: string;
+  readonly atMs: number;
+}
+
+export function snapshotsOf({ id, atMs, files }: Manifest): StoredSnapshot[] {
+  return files.map((file) => ({ ...file, id, atMs }));
+}
+
+/** The manifests of early releases count as one system. */
+export function systemOf({ origin }: Manifest): string {
+  return origin?.system ?? '';
+}
+
+/** The public keys of a backup; none if it is not encrypted. */
+export function recipientsOf({ files }: Manifest): readonly string[] {
+  return files.at(0)?.recipients ?? [];
+}
+
+/** Whether the backup was taken during an incomplete restore into its servers. */
+export function isMidRestore({ files }: Manifest): boolean {
+  return files.some((file) => file.isMidRestore === true);
+}
+
+export async function writeSnapshot(
+  place: Place,
+  id: string,
+  plainName: string,
+  bytes: Iterable<Buffer> | AsyncIterable<Buffer>,
+  expectedBytes?: number,
+): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256' | 'crc64' | 'recipients' | 'isMidRestore'>> {
+  const { encryptor } = place;
+  const name = encryptor === undefined ? plainName : `${plainName}.age`;
+  const search = new MarkerSearch();
+  const digest = checksum(place, encryptor !== undefined);
+  let sizeBytes = 0;
+  async function* searched(): AsyncIterable<Buffer> {
+    for await (const chunk of bytes) {
+      search.add(chunk);
+      yield chunk;
+    }
+  }
+  async function* counted(): AsyncIterable<Buffer> {
+    for await (const chunk of encryptor?.apply(searched()) ?? searched()) {
+      digest.add(chunk);
+      sizeBytes += chunk.length;
+      yield chunk;
+    }
+  }
+  await place.upload(snapshotName(id, name), counted(), expectedBytes);
+  const file = {
+    name,
+    sizeBytes,
+
+    ...(encryptor === undefined
+      ? { sha256: digest.hex() }
+      : { crc64: digest.hex(), recipients: encryptor.publicKeys }),
+  };
+  // The writer cannot read an encrypted file again.
+  const hasMarker =
+    encryptor !== undefined
+      ? search.hasEntryBytes
+      : search.mayHaveMarker && (await isMarkerAKey(place, snapshotName(id, name)));
+  return hasMarker ? { ...file, isMidRestore: true } : file;
+}
+
+/** The cipher authenticates an encrypted file. A CRC finds damage without the key, and saves the CPU time that the cipher takes. */
+function checksum({ hash }: Place, isEncrypted: boolean): { add(bytes: Buffer): void; hex(): string } {
+  if (!isEncrypted) return hash.sha256();
+  const crc = new Crc64();
+  return {
+    add: (bytes) => crc.update(bytes),
+    hex() {
+      const sum = Buffer.alloc(8);
+      crc.writeTo(sum, 0);
+      return sum.toString('hex');
+    },
+  };
+}
+
+/** Tells a key from the same bytes in a value. In a snapshot whose entries cannot be read, the bytes count as the key. */
+function isMarkerAKey(place: Place, name: string): Promise<boolean> {
+  return walkPart({ name, isChecked: true, read: () => place.read(name) }).then(
+    ({ hasMarker }) => hasMarker,
+    (error: Error) => error instanceof RestoreError || Promise.reject(error),
+  );
+}
+
+/** The bytes of a file. Damage is only known at the end: the iteration throws a BackupError after the last bytes. */
+export function readSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<Buffer> {
+  return decrypted(place, snapshotName(file.id, file.name), file, readStoredSnapshot(place, file));
+}
+
+/** As {@link readSnapshot}, but needs no key. */
+export async function* readStoredSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<Buffer> {
+  const name = snapshotName(file.id, file.name);
+  const digest = checksum(place, file.crc64 !== undefined);
+  let sizeBytes = 0;
+  for await (const chunk of place.read(name)) {
+    digest.add(chunk);
+    sizeBytes += chunk.length;
+    yield chunk;
+  }
+  if (sizeBytes !== file.sizeBytes)
+    throw damaged(name, `it has ${sizeBytes} bytes instead of ${file.sizeBytes}`);
+  if (digest.hex() !== (file.crc64 ?? file.sha256)) throw damaged(name, 'its checksum is wrong');
+}
+
+/** Reads only the end of a file. @throws BackupError */
+export async function checkSize(place: Place, { id, name, sizeBytes }: StoredSnapshot): Promise<void> {
+  const end = await readWhole(place, snapshotName(id, name), {
+    start: Math.max(0, sizeBytes - 1),
+    length: 2,
+  });
+  if (end.length !== 1) throw damaged(snapshotName(id, name), `it does not have ${sizeBytes} bytes`);
+}
+
+export async function writeManifest(place: Place, archive: string, manifest: Manifest): Promise<void> {
+  const bytes = encodeDocument(place.hash, 'manifest', archive, manifest, recipientsOf(manifest).length > 0);
+  // The id is this process's own, so an existing object is from an attempt whose reply was lost.
+  await place.create(manifestName(manifest.id), bytes, true);
+}
+
+export async function readManifest(place: Place, archive: string, name: string): Promise<Manifest> {
+  const manifest = await readDocument(place, 'manifest', archive, name);
+  if (manifestName(manifest.id) !== name)
+    throw new BackupError('FOREIGN', `${name} belongs to the backup ${manifest.id}.`);
+  return manifest;
+}

@@ -1,0 +1,82 @@
+/** Reads the keys of age that the user has named. No message has a private key. */
+import type { Platform } from '../../base/platform/platform.js';
+import { CipherError, type StoragePlatform } from '../../base/platform/storage.js';
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import { BackupError } from './errors.js';
+import type { Place } from './place.js';
+
+const PUBLIC_KEY = /^age1([02-9ac-hj-np-z]{58}|pq1[02-9ac-hj-np-z]+)$/;
+const PRIVATE_KEY = /AGE-SECRET-KEY-/i;
+
+/** Checks only their form, and so loads no library. @param text keys or files of keys, with commas between them @throws BackupError */
+export function publicKeysIn(platform: Platform, text: string): string[] {
+  const check = (key: string, name: string): string => {
+    if (PRIVATE_KEY.test(key))
+      throw new BackupError(
+        'KEY',
+        'A backup takes public keys, and got a private one. `age-keygen -y FILE` prints its public key.',
+      );
+    if (!PUBLIC_KEY.test(key)) throw new BackupError('KEY', `${name} is no public key of age.`);
+    return key;
+  };
+  const keys = text
+    .split(',')
+    .map((word) => word.trim())
+    .flatMap((word) =>
+      /^(age1\w*)?$/.test(word) || PRIVATE_KEY.test(word)
+        ? check(word, `'${word}'`)
+        : linesOf(platform, word).map((line, at) => check(line, `${word}: key ${at + 1}`)),
+    );
+  return [...new Set(keys)].sort();
+}
+
+/** @param text as for {@link publicKeysIn} @throws BackupError */
+export async function withPublicKeys(
+  platform: StoragePlatform,
+  place: Place,
+  text: string | undefined,
+): Promise<Place> {
+  if (text === undefined) return place;
+  return {
+    ...place,
+    encryptor: await platform.storage.encryptor(publicKeysIn(platform, text)).catch(explain('')),
+  };
+}
+
+/** @throws BackupError */
+export async function withPrivateKeys(
+  platform: StoragePlatform,
+  place: Place,
+  paths: readonly string[] = [],
+): Promise<Place> {
+  if (paths.length === 0) return place;
+  if (paths.some((path) => PRIVATE_KEY.test(path)))
+    throw new BackupError('KEY', '--identity takes a file, and not the key itself.');
+  const keys = paths.flatMap((path) => linesOf(platform, path));
+  return {
+    ...place,
+    decryptor: await platform.storage.decryptor(keys).catch(explain(`${paths.join(', ')}: `)),
+  };
+}
+
+function linesOf({ disk }: Platform, path: string): string[] {
+  try {
+    const lines = disk
+      .readFileSync(path)
+      .toString()
+      .split('\n')
+      .map((line) => line.trim())
+      .filter((line) => line !== '' && !line.startsWith('#'));
+    if (lines.length === 0) throw new BackupError('KEY', `${path} has no key.`);
+    return lines;
+  } catch (error) {
+    if (error instanceof BackupError || !isSystemError(error)) throw error;
+    throw new BackupError('KEY', `The keys in ${path} cannot be read: ${systemErrorText(error)}`);
+  }
+}
+
+function explain(prefix: string): (error: unknown) => never {
+  return (error) => {
+    throw error instanceof CipherError ? new BackupError('KEY', `${prefix}${error.message}.`) : error;
+  };
+}

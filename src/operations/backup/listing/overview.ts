@@ -1,0 +1,164 @@
+/** The moments that a place can restore, and the faults that show without reading its data. */
+import { counted } from '../../monitoring/format.js';
+import { BackupError } from '../errors.js';
+import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
+import type { Contents } from '../format/histories.js';
+import { MARKER_KEY } from '../format/restore-marker.js';
+import {
+  isMidRestore,
+  readSnapshot,
+  snapshotsOf,
+  systemOf,
+  type StoredSnapshot,
+} from '../format/snapshots.js';
+import { joinRanges } from '../format/summaries.js';
+import { momentAtOrBefore, timelineOf, type Timeline, type Window } from '../format/timeline.js';
+import type { Manifest, Mark, RestoreMark, SlotRanges } from '../format/types.js';
+import { inParallel } from '../../../base/platform/in-parallel.js';
+import type { Place } from '../place.js';
+import { slotMask, walkPart } from '../restoring/dataset.js';
+import { RestoreError } from '../restoring/errors.js';
+
+const MOST_COUNTED_BYTES = 64 * 1024;
+
+export const MID_RESTORE_TEXT =
+  'was taken during an incomplete restore, so keys may be missing, and it replaces no complete backup. ' +
+  `Finish that restore, or delete the key ${MARKER_KEY} if the data are right`;
+
+/** With the last restorable moment before it; null without one. A flush that blocks its master for long lies in a gap. */
+type Placed<Event> = Event & { readonly beforeMs: number | null };
+export type Restore = Placed<RestoreMark>;
+export type Flush = Placed<Mark>;
+
+export interface Overview extends Timeline {
+  readonly marks: readonly Flush[];
+  /** The starts and the ends of restores into the servers, as the stream has them. */
+  readonly restores: readonly Restore[];
+  readonly snapshots: readonly StoredSnapshot[];
+  readonly manifests: readonly Manifest[];
+  readonly streamBytes: number;
+  /** Messages for users. */
+  readonly problems: readonly string[];
+}
+
+/** @throws BackupError */
+export async function overviewOf(place: Place, catalog: Catalog): Promise<Overview> {
+  const timeline = timelineOf(catalog);
+  const manifests = await inParallel(catalog.manifests, READS_AT_ONCE, (manifest) =>
+    withKeys(place, manifest),
+  );
+  const snapshots = manifests.flatMap(snapshotsOf);
+  const problems = catalog.problems.map(({ error }) => error.message);
+  const unreachableMs = unreachableUntilMs(catalog, timeline.windows);
+  if (unreachableMs !== null)
+    problems.push(
+      `The stream goes on until ${formatMoment(unreachableMs)}, but a snapshot or a part of the stream before it is missing.`,
+    );
+  const restores = restoresOf(catalog);
+  if (endsMidRestore(catalog)) problems.push(`The newest moment ${MID_RESTORE_TEXT}.`);
+  const ranges = joinRanges(catalog.summaries.flatMap((summary) => summary.ranges));
+  return {
+    ...timeline,
+    marks: timeline.marks.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
+    restores: restores.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
+    snapshots,
+    manifests,
+    streamBytes: ranges.reduce((sum, { from, to }) => sum + to - from, 0),
+    problems,
+  };
+}
+
+/** A restore sets its marker several times, and two followers may have seen it. The first start and the first end count. */
+function restoresOf({ summaries }: Contents): RestoreMark[] {
+  return summaries
+    .flatMap(({ restores }) => restores ?? [])
+    .sort((a, b) => a.atMs - b.atMs)
+    .filter((mark, at, all) => mark.isEnd !== all[at - 1]?.isEnd);
+}
+
+/** The last sign counts. The snapshot of a shard without the marker is no sign, because the marker is in one shard only. */
+function endsMidRestore({ manifests, summaries }: Contents): boolean {
+  const flushes = summaries
+    .flatMap(({ marks }) => marks)
+    .flatMap(({ atMs, database }) => ((database ?? 0) === 0 ? { atMs, isEnd: true } : []));
+  const restores = summaries.flatMap((summary) => summary.restores ?? []);
+  const backups = manifests
+    .filter((manifest) => manifest.isWhole || isMidRestore(manifest))
+    .map((manifest) => ({ atMs: manifest.atMs, isEnd: !isMidRestore(manifest) }));
+  return [...flushes, ...backups, ...restores].sort((a, b) => a.atMs - b.atMs).at(-1)?.isEnd === false;
+}
+
+/** Early releases noted no keys. Those of small files are counted, so that an empty backup shows. */
+async function withKeys(place: Place, manifest: Manifest): Promise<Manifest> {
+  const files = await inParallel(snapshotsOf(manifest), 1, async (file) => {
+    if (file.keys !== undefined || file.sizeBytes > MOST_COUNTED_BYTES) return file;
+    const counting = walkPart({ name: file.name, isChecked: true, read: () => readSnapshot(place, file) });
+    // A verification tells what is wrong with a file that cannot be counted.
+    const isFault = (error: unknown): boolean =>
+      error instanceof BackupError || error instanceof RestoreError;
+    return await counting.then(
+      ({ keys }) => ({ ...file, keys }),
+      (error: Error) => (isFault(error) ? file : Promise.reject(error)),
+    );
+  });
+  return { ...manifest, files };
+}
+
+/** Null if the number is not known. */
+export function keysOf({ files }: Manifest): number | null {
+  return files.some(({ keys }) => keys === undefined)
+    ? null
+    : files.reduce((sum, { keys = 0 }) => sum + keys, 0);
+}
+
+/** Tells of the slots of a cluster that are in none of the ranges; null if there are none. @param parts null for all slots */
+export function unownedSlotsText(parts: readonly (SlotRanges | null)[]): string | null {
+  if (parts.includes(null)) return null;
+  const { length } = slotMask(parts.flatMap((slots) => slots ?? [])).filter((isOwned) => isOwned === 0);
+  return length === 0 ? null : `lacks ${counted(length, 'slot')} without a master`;
+}
+
+/** For a backup of {@link suddenlyEmpty}. */
+export function emptyText(manifest: Manifest): string {
+  return keysOf(manifest) === 0 ? 'empty' : 'empty in a shard';
+}
+
+/**
+ * The backups without keys that follow one with keys, and those in which this holds for one shard. The snapshot of one shard
+ * is compared with the last one of its history.
+ */
+export function suddenlyEmpty(manifests: readonly Manifest[]): Manifest[] {
+  const last = new Map<string | undefined, Manifest>();
+  return manifests.filter((manifest) => {
+    const scope = manifest.isWhole ? '' : manifest.files[0].position?.replid;
+    const before = last.get(scope);
+    last.set(scope, manifest);
+    if (before === undefined) return false;
+    const hadKeys = ({ slots }: Manifest['files'][number]): boolean =>
+      slots !== null &&
+      before.files.some((file) => String(file.slots) === String(slots) && (file.keys ?? 0) > 0);
+    return keysOf(manifest) === 0
+      ? keysOf(before) !== 0
+      : manifest.files.some((file) => file.keys === 0 && hadKeys(file));
+  });
+}
+
+/** The backups that are of another system than the one before them, as far as anything shows. */
+export function sourceChanges({
+  manifests,
+}: Pick<Contents, 'manifests'>): { atMs: number; master: string }[] {
+  return manifests
+    .filter((manifest, at) => at > 0 && systemOf(manifest) !== systemOf(manifests[at - 1]))
+    .map(({ atMs, origin }) => ({ atMs, master: origin?.masters.join(', ') ?? 'an unknown server' }));
+}
+
+/** The last moment of the stream if it is later than all restorable moments; otherwise null. */
+export function unreachableUntilMs({ summaries }: Contents, windows: readonly Window[]): number | null {
+  const lastMs = summaries.flatMap(({ spans }) => spans).reduce((last, { toMs }) => Math.max(last, toMs), 0);
+  return lastMs > (windows.at(-1)?.toMs ?? 0) ? lastMs : null;
+}
+
+/** In UTC, in a form that `--until` takes. */
+export function formatMoment(timeMs: number): string {
+  return new Date(timeMs).toISOString();
+}

@@ -1,0 +1,135 @@
+/** Reads every object of a place, decodes every snapshot, and replays the stream after each of them. */
+import type { Platform } from '../../../base/platform/platform.js';
+import { BackupError } from '../errors.js';
+import { decodeAccess, findAccess } from '../format/access.js';
+import { expectAnswer, READS_AT_ONCE, type Catalog } from '../format/catalog.js';
+import { canRead } from '../format/encryption.js';
+import { manifestName, SEGMENT_NAME, SEGMENTS, snapshotName, SNAPSHOTS } from '../format/names.js';
+import { planRestore, type PlanPart } from '../format/restore-plan.js';
+import { readSegment, readStoredPiece } from '../format/segments.js';
+import { readSnapshot, readStoredSnapshot, type StoredSnapshot } from '../format/snapshots.js';
+import { inParallel } from '../../../base/platform/in-parallel.js';
+import type { Place } from '../place.js';
+import { replay } from '../restoring/archive-source.js';
+import { walkPart } from '../restoring/dataset.js';
+import { RestoreError } from '../restoring/errors.js';
+import { decode } from '../restoring/target-checks.js';
+import type { Overview } from './overview.js';
+
+export class Verification {
+  readonly problems = new Set<string>();
+  snapshotCount = 0;
+  segmentCount = 0;
+  replayCount = 0;
+  /** No private key was given, so only the checksums of the encrypted data were compared. */
+  lacksKeys = false;
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly place: Place,
+    private readonly catalog: Catalog,
+    private readonly onProgress: (activity: string) => void,
+  ) {}
+
+  /** @throws BackupError if the storage fails */
+  async run(overview: Overview): Promise<void> {
+    const { place, catalog } = this;
+    for (const snapshot of overview.snapshots) {
+      this.onProgress(`snapshot ${++this.snapshotCount} of ${overview.snapshots.length}`);
+      await this.attempt(
+        () => this.decodeSnapshot(snapshot),
+        () => this.isDeleted(snapshot),
+      );
+    }
+    const accessIds = new Set(catalog.manifests.flatMap(({ access }) => access?.id ?? []));
+    const names = (await place.list(SEGMENTS)).filter((name) => SEGMENT_NAME.test(name));
+    await inParallel(names, READS_AT_ONCE, (name) =>
+      this.attempt(
+        async () => {
+          this.onProgress(`segment ${++this.segmentCount} of ${names.length}`);
+          const { pieces, checkpoints } = await readSegment(place, catalog.archive, name);
+          for (const { atMs, access } of checkpoints)
+            if (
+              access !== undefined &&
+              overview.windows.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs)
+            )
+              accessIds.add(access);
+          for (const piece of pieces) await readStoredPiece(place, piece);
+        },
+        () => Promise.resolve(true),
+      ),
+    );
+    await inParallel([...accessIds], READS_AT_ONCE, (id) =>
+      this.attempt(
+        async () => {
+          const record = await findAccess(place, catalog, id);
+          if (!this.skips(record)) await decodeAccess(place, record);
+        },
+        () => this.isDeleted(overview.snapshots[0]),
+      ),
+    );
+    const parts = await this.longestParts(overview);
+    for (const { part, atMs } of parts) {
+      if ([part.snapshot, ...part.steps.map(({ range }) => range)].some((data) => this.skips(data))) continue;
+      this.onProgress(`replay ${++this.replayCount} of ${parts.length}`);
+      await this.attempt(
+        async () =>
+          (await replay(this.platform, place, part, atMs, (text) => this.problems.add(text))).close(),
+        () => this.isDeleted(part.snapshot),
+      );
+    }
+  }
+
+  /** With private keys, data that need another key are a problem. */
+  private skips(data: Pick<StoredSnapshot, 'recipients'>): boolean {
+    const isSkipped = this.place.decryptor === undefined && !canRead(this.place, data);
+    this.lacksKeys ||= isSkipped;
+    return isSkipped;
+  }
+
+  private async decodeSnapshot(snapshot: StoredSnapshot): Promise<void> {
+    if (this.skips(snapshot)) {
+      for await (const _chunk of readStoredSnapshot(this.place, snapshot));
+      return;
+    }
+    const name = snapshotName(snapshot.id, snapshot.name);
+    const part = { name, isChecked: false, read: () => readSnapshot(this.place, snapshot) };
+    const { hasMarker } = await walkPart(part, decode);
+    // The listing cannot mark the backups of early releases.
+    if (hasMarker && snapshot.isMidRestore !== true)
+      this.problems.add(`${name} was taken during an incomplete restore, so keys may be missing.`);
+  }
+
+  /** For each snapshot and history, the plan that goes furthest. It ends with a window, or before the next snapshot. */
+  private async longestParts({ windows, snapshots }: Overview): Promise<{ part: PlanPart; atMs: number }[]> {
+    const ends = [...windows.map(({ toMs }) => toMs), ...snapshots.map(({ atMs }) => atMs - 1)];
+    const longest = new Map<string, { part: PlanPart; atMs: number }>();
+    for (const atMs of [...new Set(ends)].sort((a, b) => a - b)) {
+      if (!windows.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs)) continue;
+      await this.attempt(async () => {
+        for (const part of (await planRestore(this.place, this.catalog, atMs)).parts) {
+          const last = part.steps.at(-1);
+          const key = `${snapshotName(part.snapshot.id, part.snapshot.name)} ${last?.range.replid}`;
+          if ((last?.to ?? 0) > (longest.get(key)?.part.steps.at(-1)?.to ?? 0))
+            longest.set(key, { part, atMs });
+        }
+      });
+    }
+    return [...longest.values()];
+  }
+
+  private async isDeleted({ id }: StoredSnapshot): Promise<boolean> {
+    return !(await this.place.list(SNAPSHOTS)).includes(manifestName(id));
+  }
+
+  /** @param wasDeleted whether retention has removed a missing object during this verification */
+  private async attempt(check: () => Promise<void>, wasDeleted?: () => Promise<boolean>): Promise<void> {
+    try {
+      await check();
+    } catch (error) {
+      if (!(error instanceof RestoreError || error instanceof BackupError)) throw error;
+      if (error.code === 'PLACE') await expectAnswer(this.place, error);
+      if (error.code !== 'MISSING' || !(await wasDeleted?.())) this.problems.add(error.message);
+    }
+  }
+}

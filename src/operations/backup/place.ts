@@ -1,0 +1,71 @@
+/** A place is a storage whose methods reject with a BackupError: `MISSING` for an object that is absent, otherwise `PLACE`. */
+import type { Hashing } from '../../base/platform/platform.js';
+import {
+  StorageError,
+  type ByteRange,
+  type Cipher,
+  type Storage,
+  type StoragePlatform,
+} from '../../base/platform/storage.js';
+import { BackupError, PlaceFull } from './errors.js';
+
+export interface Place extends Storage {
+  /** Makes the checksums of its objects. */
+  readonly hash: Hashing;
+  /** Encrypts the data that this process stores. */
+  readonly encryptor?: Cipher;
+  readonly decryptor?: Cipher;
+}
+
+/** Does not touch the storage. @throws BackupError */
+export function openPlace(platform: StoragePlatform, text: string, ending?: AbortSignal): Promise<Place> {
+  const open = (): Place => {
+    if (text.startsWith('s3://')) return placeIn(platform.storage.bucket(text, ending), platform.hash);
+    if (text === '-')
+      throw new BackupError(
+        'PLACE',
+        'A place is a folder or s3://BUCKET/PREFIX, and no pipe. `vedette-cli --rdb -` writes one snapshot to standard output.',
+      );
+    // A tool that joins paths makes `s3:/` of `s3://`.
+    if (text === '' || /^(s3:|[a-z][a-z0-9+.-]*:\/\/)/i.test(text))
+      throw new BackupError('PLACE', 'A place is a folder or s3://BUCKET/PREFIX.');
+    return placeIn(platform.storage.folder(text), platform.hash);
+  };
+  return Promise.resolve().then(open).catch(explain);
+}
+
+function placeIn(storage: Storage, hash: Hashing): Place {
+  return {
+    hash,
+    description: storage.description,
+    list: (folder, after, through) => storage.list(folder, after, through).catch(explain),
+    create: (name, bytes, isOwnName) => storage.create(name, bytes, isOwnName).catch(explain),
+    upload: (name, bytes, expectedBytes) => storage.upload(name, bytes, expectedBytes).catch(explain),
+    remove: (name) => storage.remove(name).catch(explain),
+    keepsVersions: () => storage.keepsVersions?.() === true,
+    removeAbandoned: (folder, beforeMs) => storage.removeAbandoned(folder, beforeMs).catch(explain),
+    async *read(name, range) {
+      try {
+        yield* storage.read(name, range);
+      } catch (error) {
+        explain(error);
+      }
+    },
+  };
+}
+
+function explain(error: unknown): never {
+  if (!(error instanceof StorageError)) throw error;
+  if (error.kind === 'full') throw new PlaceFull(error.message);
+  throw new BackupError(error.kind === 'missing' ? 'MISSING' : 'PLACE', error.message);
+}
+
+export function readWhole(place: Place, name: string, range?: ByteRange): Promise<Buffer> {
+  return joined(place.read(name, range));
+}
+
+export async function joined(bytes: AsyncIterable<Buffer>): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of bytes) chunks.push(chunk);
+  return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks);
+}

@@ -1,0 +1,91 @@
+/** Decides which users and settings of a backup a group gets. Pure. */
+import { fingerprintOf } from '../../../instance/administration/access-origins.js';
+import type { Hashing } from '../../../base/platform/platform.js';
+import { isHash } from '../format/access.js';
+import type { Access } from '../format/types.js';
+import type { GroupAccess } from '../taking/group-access.js';
+import type { Words } from '../taking/servers.js';
+
+/** One difference between the backup and the target. Texts are bytes. */
+export interface AccessChange {
+  readonly kind: 'user' | 'deletion' | 'setting';
+  readonly name: string;
+  /** The rules for ACL SETUSER, or the value. */
+  readonly words: Words;
+  /** `target`: only the target has it. */
+  readonly origin: 'command' | 'file' | 'target';
+  readonly needsPassword?: boolean;
+}
+
+export interface AccessReport {
+  readonly made: readonly AccessChange[];
+  readonly left: readonly { readonly changes: readonly AccessChange[]; readonly reason: string }[];
+}
+
+/** The user default keeps the passwords of its group. */
+const RESET_RIGHTS = ['resetkeys', 'resetchannels', 'clearselectors', '-@all'];
+
+export function differences(
+  hash: Hashing,
+  backup: Access,
+  target: Pick<GroupAccess, 'users' | 'settings'>,
+): AccessChange[] {
+  const changes: AccessChange[] = [];
+  const settings = new Map(target.settings.map((setting) => [setting.name, setting]));
+  for (const { name, value, isFromFile } of backup.settings) {
+    if (settings.get(name)?.value !== value)
+      changes.push({ kind: 'setting', name, words: [value], origin: isFromFile ? 'file' : 'command' });
+    settings.delete(name);
+  }
+  for (const { name, value, startValue } of settings.values())
+    if (value !== startValue) changes.push({ kind: 'setting', name, words: [startValue], origin: 'target' });
+
+  const users = new Map(target.users.map(({ name, rules }) => [name, rules]));
+  for (const { name, rules, isFromFile, lacksPasswords } of backup.users) {
+    const present = users.get(name) ?? [];
+    users.delete(name);
+    if (present.filter((rule) => !lacksPasswords || !isHash(rule)).join(' ') === rules.join(' ')) continue;
+    const hashes = lacksPasswords ? present.filter(isHash) : [];
+    changes.push({
+      kind: 'user',
+      name,
+      words: [...(name === 'default' ? RESET_RIGHTS : ['reset']), ...hashes, ...rules],
+      origin: isFromFile ? 'file' : 'command',
+      needsPassword: lacksPasswords && hashes.length === 0,
+    });
+  }
+  const revoked = new Set(backup.overriddenUsers);
+  for (const name of users.keys())
+    changes.push({
+      kind: 'deletion',
+      name,
+      words: [],
+      origin: revoked.has(fingerprintOf(hash, name)) ? 'command' : 'target',
+    });
+  return changes;
+}
+
+/**
+ * The changes that need no request, because they cannot undo a decision of the target. Removing a line from `--config` is such a
+ * decision too, and leaves no trace.
+ */
+export function unasked(
+  all: readonly AccessChange[],
+  target: GroupAccess,
+  replacesData: boolean,
+): AccessReport {
+  const way = 'With --replace-users they are restored';
+  const changes = all.filter(({ origin }) => origin !== 'target');
+  if (target.hasChanges)
+    return { made: [], left: [{ changes, reason: `the group has changes of its own. ${way}` }] };
+  if (!target.hasFile && !replacesData) return { made: changes, left: [] };
+  return {
+    made: changes.filter(({ origin }) => origin === 'command'),
+    left: [
+      {
+        changes: changes.filter(({ origin }) => origin === 'file'),
+        reason: `they follow the target's own --config. ${way}`,
+      },
+    ],
+  };
+}

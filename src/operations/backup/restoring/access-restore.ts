@@ -1,0 +1,149 @@
+/** Gives a group the users and settings of a backup. They arrive as commands at one master, whose member passes them on to all. */
+import { REVISION_SECTION } from '../../../instance/administration/access-origins.js';
+import type { Hashing } from '../../../base/platform/platform.js';
+import { BackupError } from '../errors.js';
+import type { Access } from '../format/types.js';
+import { readGroupAccess } from '../taking/group-access.js';
+import type { Servers, Words } from '../taking/servers.js';
+import { differences, unasked, type AccessChange, type AccessReport } from './access-plan.js';
+import type { Dataset } from './dataset.js';
+import { unfit } from './errors.js';
+import { unavailable, type Master } from './masters.js';
+import type { RestoreObserver, RestoreRequest } from './request.js';
+import { itemsOf, type TargetLink } from './target-link.js';
+
+const SUBJECT = 'the users and settings';
+
+/** Null if the restore goes on without them. Their loss must not cost the data. @throws RestoreError, BackupError */
+export async function wantedAccess(
+  { readAccess }: Dataset,
+  { access, pattern }: RestoreRequest,
+  observer: RestoreObserver,
+): Promise<Access | null> {
+  if (access === 'skip' || pattern !== null) return null;
+  if (readAccess === undefined)
+    return access === 'replace' ? unfit('this backup has no users and settings') : null;
+  try {
+    return await readAccess();
+  } catch (error) {
+    if (
+      access === 'replace' ||
+      !(error instanceof BackupError) ||
+      !['MISSING', 'DAMAGED'].includes(error.code)
+    )
+      throw error;
+    observer.onWarning(
+      `${error.message} So ${SUBJECT} of this moment are not restored. Each snapshot has those of its own time.`,
+    );
+    return null;
+  }
+}
+
+/** Its methods throw RestoreError. */
+export class AccessRestore {
+  report: AccessReport = { made: [], left: [] };
+  private hasSent = false;
+
+  constructor(
+    private readonly servers: Servers,
+    private readonly hash: Hashing,
+    private readonly backup: Access,
+    private readonly request: RestoreRequest,
+  ) {}
+
+  /** Makes the report, and changes nothing. */
+  async check({ link, address }: Master): Promise<void> {
+    const { servers, hash, backup, request } = this;
+    const isAsked = request.access === 'replace';
+    const target = (await link.info(REVISION_SECTION)).has(REVISION_SECTION)
+      ? await readGroupAccess(servers, hash, address).catch(unavailable)
+      : 'the target is no group of `vedette serve` that takes them';
+    if (typeof target === 'string') {
+      const users = backup.users.filter(({ name, isFromFile }) => name === 'default' && isFromFile);
+      this.report = {
+        made: [],
+        left: [{ changes: differences(hash, backup, { users, settings: [] }), reason: target }],
+      };
+    } else {
+      const all = differences(hash, backup, target);
+      const { made, left } = isAsked ? { made: all, left: [] } : unasked(all, target, request.replaces);
+      const refused = await refusals(link, made);
+      const lost = new Set(refused.flatMap(({ changes }) => changes));
+      this.report = { made: made.filter((change) => !lost.has(change)), left: [...left, ...refused] };
+    }
+    if (isAsked && this.report.left.length > 0)
+      unfit(`${SUBJECT} cannot be replaced: ${this.report.left[0].reason}`);
+  }
+
+  /** The group may have got changes while the data were sent. After a failover they may be this restore's own. */
+  async write(master: Master): Promise<void> {
+    if (!this.hasSent) await this.check(master);
+    this.hasSent = true;
+    await commit(
+      master.link,
+      this.report.made.filter((change) => !this.isOwnLogin(change)),
+    );
+  }
+
+  /** Comes last, because it may take rights that the restore needs. */
+  writeOwnLogin({ link }: Master): Promise<void> {
+    return commit(
+      link,
+      this.report.made.filter((change) => this.isOwnLogin(change)),
+    );
+  }
+
+  private isOwnLogin({ kind, name }: AccessChange): boolean {
+    return kind !== 'setting' && name === (this.servers.credentials.username ?? 'default');
+  }
+}
+
+/** The settings share a command, because the server judges some of them together. */
+function commandsOf(changes: readonly AccessChange[]): { changes: AccessChange[]; words: Words }[] {
+  const settings = changes.filter(({ kind }) => kind === 'setting');
+  const users = changes
+    .filter(({ kind }) => kind !== 'setting')
+    .map((change) => ({
+      changes: [change],
+      words: ['ACL', change.kind === 'user' ? 'SETUSER' : 'DELUSER', change.name, ...change.words],
+    }));
+  if (settings.length === 0) return users;
+  return [
+    ...users,
+    {
+      changes: settings,
+      words: ['CONFIG', 'SET', ...settings.flatMap(({ name, words }) => [name, ...words])],
+    },
+  ];
+}
+
+/** A server checks the user's rights and the group's rules when it queues a command. */
+async function refusals(link: TargetLink, changes: readonly AccessChange[]): Promise<AccessReport['left']> {
+  if (changes.length === 0) return [];
+  const reasonOf = (text: string): string => {
+    const error = link.refusal(text, 'them');
+    if (error.code === 'UNAVAILABLE') throw error;
+    return error.message;
+  };
+  // Outside of a transaction these commands only show the rights to them.
+  for (const reply of await link.askAll([['DISCARD'], ['EXEC']]))
+    if (reply.type === 'error' && !reply.text.includes('without MULTI'))
+      return [{ changes, reason: reasonOf(reply.text) }];
+  const begun = await link.ask(['MULTI']);
+  if (begun.type === 'error') return [{ changes, reason: reasonOf(begun.text) }];
+  const commands = commandsOf(changes);
+  const replies = await link.askAll(commands.map(({ words }) => words));
+  await link.call('DISCARD');
+  return replies.flatMap((reply, at) =>
+    reply.type === 'error' ? { changes: commands[at].changes, reason: reasonOf(reply.text) } : [],
+  );
+}
+
+/** A transaction is one change of the group, so an interruption leaves all or nothing. */
+async function commit(link: TargetLink, changes: readonly AccessChange[]): Promise<void> {
+  if (changes.length === 0) return;
+  await link.call('MULTI');
+  const replies = await link.askAll([...commandsOf(changes).map(({ words }) => words), ['EXEC']]);
+  for (const reply of [...replies, ...itemsOf(replies.at(-1))])
+    if (reply.type === 'error') throw link.refusal(reply.text, SUBJECT);
+}

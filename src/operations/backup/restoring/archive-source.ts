@@ -1,0 +1,161 @@
+/** A place of backups as the source of a restore. It gives the wanted moment exactly, or refuses. */
+import { delay } from '../../../base/platform/delay.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { counted } from '../../monitoring/format.js';
+import { decodeAccess, findAccess } from '../format/access.js';
+import { readRestorable, type Catalog } from '../format/catalog.js';
+import { expectKey } from '../format/encryption.js';
+import { Holds } from '../format/holds.js';
+import { ARCHIVE_NAME, idIn, snapshotName } from '../format/names.js';
+import { planRestore, readSteps, type PlanPart, type RestorePlan } from '../format/restore-plan.js';
+import { readSnapshot } from '../format/snapshots.js';
+import { timelineOf } from '../format/timeline.js';
+import {
+  emptyText,
+  formatMoment,
+  sourceChanges,
+  suddenlyEmpty,
+  unownedSlotsText,
+  unreachableUntilMs,
+} from '../listing/overview.js';
+import type { Place } from '../place.js';
+import { slotMask, type Part, type Source } from './dataset.js';
+import { RestoreError } from './errors.js';
+import type { ReplayedServer } from './replayed-server.js';
+
+/** A follower is at most five seconds behind. A restore to a younger moment waits for it. */
+const FOLLOWER_WAIT_MS = 10_000;
+const FOLLOWER_POLL_MS = 500;
+
+type Warn = (text: string) => void;
+
+/**
+ * Its methods throw BackupError and RestoreError.
+ * @param isHolding retention spares the snapshots of a moment until the source is closed
+ */
+export function archiveSource(platform: Platform, place: Place, warn: Warn, isHolding = false): Source {
+  let mayExpire = false;
+  const holds = new Holds(platform, place, (reason) => {
+    if (mayExpire) warn(`The backup cannot be protected from --keep during this restore: ${reason}`);
+  });
+  return {
+    name: place.description,
+    close: () => holds.release(),
+    async open(untilMs) {
+      const catalog = await catalogUntil(platform, place, untilMs);
+      const plan = await planRestore(place, catalog, untilMs ?? Infinity);
+      checkMoment(catalog, plan, untilMs, warn);
+      for (const { snapshot, steps } of plan.parts) {
+        expectKey(place, snapshotName(snapshot.id, snapshot.name), snapshot);
+        for (const { range } of steps) expectKey(place, range.segment, range);
+      }
+      // The last backup never expires.
+      mayExpire = catalog.manifests.some(({ atMs }) => atMs > plan.atMs);
+      if (isHolding) await holds.take(plan.parts.map(({ snapshot }) => snapshot.id));
+      for (const { error } of catalog.problems) warn(`${error.message} This moment does not need it.`);
+      if (plan.parts.some(({ lostBytes }) => lostBytes > 0))
+        warn('A failover has lost the last writes before this moment. They are not restored.');
+      const change = sourceChanges(catalog).findLast(({ atMs }) => atMs <= plan.atMs);
+      if (change !== undefined)
+        warn(
+          `Since ${formatMoment(change.atMs)} the backups are from ${change.master}, and not from the earlier source.`,
+        );
+      const empty = suddenlyEmpty(catalog.manifests).find(({ id }) =>
+        plan.parts.some(({ snapshot, steps }) => snapshot.id === id && steps.length === 0),
+      );
+      if (empty !== undefined)
+        warn(
+          `The backup of ${formatMoment(empty.atMs)} is ${emptyText(empty)}, and the one before it is not.`,
+        );
+      const unowned = unownedSlotsText(plan.parts.map(({ slots, snapshot }) => slots ?? snapshot.slots));
+      if (unowned !== null) warn(`This moment ${unowned}.`);
+      const parts = plan.parts.map((part) => partOf(platform, place, part, plan.atMs, warn));
+      // Only the files of a whole backup of a cluster have slots. A stream may delete the marker of other files.
+      const isMidRestore = plan.parts.some(
+        ({ snapshot }) => snapshot.slots !== null && snapshot.isMidRestore,
+      );
+      const { access } = plan;
+      const readAccess =
+        access === undefined
+          ? undefined
+          : async () => decodeAccess(place, await findAccess(place, catalog, access));
+      return { identity: catalog.archive, timeMs: plan.atMs, parts, isMidRestore, readAccess };
+    },
+  };
+}
+
+async function catalogUntil(
+  { clock, timers }: Platform,
+  place: Place,
+  untilMs: number | null,
+): Promise<Catalog> {
+  for (;;) {
+    const catalog = await readRestorable(place);
+    const ageMs = clock.nowMs() - (untilMs ?? 0);
+    if (untilMs === null || ageMs < 0 || ageMs > FOLLOWER_WAIT_MS || catalog.summaries.length === 0)
+      return catalog;
+    if ((timelineOf(catalog).windows.at(-1)?.toMs ?? 0) >= untilMs) return catalog;
+    await delay(timers, FOLLOWER_POLL_MS);
+  }
+}
+
+/** Refuses a plan for an earlier moment than the wanted one, unless that is the choice of a backup without a stream. */
+function checkMoment(catalog: Catalog, { atMs, gap }: RestorePlan, untilMs: number | null, warn: Warn): void {
+  if (atMs === untilMs) return;
+  const refuse = (reason: string, afterMs?: number): never => {
+    const after = afterMs === undefined ? '' : `, or ${formatMoment(afterMs)} after the gap`;
+    throw new RestoreError('SOURCE', `${reason} With --until you can choose ${formatMoment(atMs)}${after}.`);
+  };
+  for (const { name, error } of catalog.problems) {
+    const writtenAtMs = idIn(name)?.atMs ?? atMs;
+    if (name !== ARCHIVE_NAME && writtenAtMs >= atMs && writtenAtMs <= (untilMs ?? Infinity))
+      refuse(error.message, gap?.toMs);
+  }
+  const { windows } = timelineOf(catalog);
+  const unreachableMs = unreachableUntilMs(catalog, windows);
+  if (gap === null && unreachableMs !== null)
+    refuse(
+      `the stream goes on until ${formatMoment(unreachableMs)}, but a snapshot or a part of the stream before it is missing.`,
+    );
+  if (untilMs === null) return;
+  const wanted = formatMoment(untilMs);
+  if (windows.some(({ fromMs, toMs }) => fromMs === atMs && toMs === atMs))
+    return warn(`The last backup before ${wanted} is that of ${formatMoment(atMs)}.`);
+  refuse(`${wanted} is ${gap === null ? 'after the newest moment' : 'in a gap'} of the backups.`, gap?.toMs);
+}
+
+/** A part with a stream is replayed at its first reading, and stays in memory. */
+function partOf(platform: Platform, place: Place, part: PlanPart, timeMs: number, warn: Warn): Part {
+  const { snapshot, steps } = part;
+  let replayed: Promise<ReplayedServer> | null = null;
+  return {
+    name: snapshotName(snapshot.id, snapshot.name),
+    slots: part.slots === null ? null : slotMask(part.slots),
+    isChecked: true,
+    async *read() {
+      if (steps.length === 0) yield* readSnapshot(place, snapshot);
+      else yield* (await (replayed ??= replay(platform, place, part, timeMs, warn))).snapshot();
+    },
+  };
+}
+
+/** Loads the snapshot of a part and applies its stream. @throws BackupError, RestoreError */
+export async function replay(
+  { random }: Platform,
+  place: Place,
+  { snapshot, steps }: PlanPart,
+  timeMs: number,
+  warn: Warn,
+): Promise<ReplayedServer> {
+  // A restore without a stream does not load the code of a server.
+  const { ReplayedServer } = await import('./replayed-server.js');
+  const name = snapshotName(snapshot.id, snapshot.name);
+  const server = new ReplayedServer(name, timeMs, random);
+  await server.load(() => readSnapshot(place, snapshot));
+  await server.apply(readSteps(place, steps));
+  if (server.errorCount > 0)
+    warn(
+      `${counted(server.errorCount, 'command')} of the stream after ${name} failed, the first with ${server.firstError}`,
+    );
+  return server;
+}

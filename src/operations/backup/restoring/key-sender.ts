@@ -1,0 +1,157 @@
+/** Turns the entries of a dataset into commands for the masters that own their keys. Each command overwrites its key. */
+import { Crc64 } from '../../../data/rdb/crc64.js';
+import { FOOTER_BYTES, ValueTypeCode } from '../../../data/rdb/format.js';
+import { RdbInput } from '../../../data/rdb/input.js';
+import { ByteRange } from '../../../base/resp/byte-range.js';
+import { copyBytes } from '../../../base/resp/byte-ranges.js';
+import { CommandWriter } from '../../../base/resp/command-writer.js';
+import { slotOfRange } from '../../../base/resp/key-slot.js';
+import { versionOf, type Conversion } from '../../../engine/persistence/rdb/conversion.js';
+import type { Visitor } from './dataset.js';
+import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
+import type { TargetLink } from './target-link.js';
+import type { Masters } from './masters.js';
+
+/** A string up to this length shares an MSET with others. */
+const LONGEST_PLAIN_BYTES = 4096;
+const PAIRS_PER_COMMAND = 100;
+
+/** A server answers nobody while it decodes a payload. */
+const LONGEST_STRING_PAYLOAD_BYTES = 16 * 1024 * 1024;
+
+/** SET and MSET spare both sides the checksum. Strings of a middle length stay compressed in a payload. */
+export function isSentPlain({ type, stringBytes }: RawEntry): boolean {
+  return (
+    type === ValueTypeCode.String &&
+    (stringBytes <= LONGEST_PLAIN_BYTES || stringBytes > LONGEST_STRING_PAYLOAD_BYTES)
+  );
+}
+
+/** The payload of RESTORE for the bytes of an entry. It is valid until the range is used again. */
+export function payloadOf(entry: RawEntry, into: ByteRange): ByteRange {
+  const valueBytes = entry.end - entry.valueStart;
+  const { bytes } = into.reserve(1 + valueBytes + FOOTER_BYTES);
+  bytes[0] = entry.bytes[entry.start];
+  copyBytes(entry.bytes, entry.valueStart, bytes, 1, valueBytes);
+  const checksumAt = bytes.writeUInt16LE(versionOf(entry), 1 + valueBytes);
+  const crc = new Crc64();
+  crc.update(bytes, 0, checksumAt);
+  crc.writeTo(bytes, checksumAt);
+  return into;
+}
+
+/** The commands for one master. Strings that follow each other in one slot share an MSET. */
+class Pipeline {
+  private readonly pairs = new CommandWriter();
+  private pairCount = 0;
+  private slot = 0;
+  private database = 0;
+
+  constructor(readonly link: TargetLink) {}
+
+  select(database: number): void {
+    if (database === this.database) return;
+    this.endPairs();
+    this.database = database;
+    this.link.send(['SELECT', String(database)]);
+  }
+
+  addPair(slot: number, key: ByteRange, value: ByteRange): void {
+    if (slot !== this.slot || this.pairCount === PAIRS_PER_COMMAND) this.endPairs();
+    this.slot = slot;
+    this.pairs.bytes(key.bytes, key.start, key.end).bytes(value.bytes, value.start, value.end);
+    this.pairCount++;
+  }
+
+  /** @param count the number of all words */
+  begin(count: number, name: string, { bytes, start, end }: ByteRange): CommandWriter {
+    this.link.commandCount++;
+    return this.link.output.begin(count).text(name).bytes(bytes, start, end);
+  }
+
+  endPairs(): void {
+    const { pairs, pairCount, link } = this;
+    if (pairCount === 0) return;
+    link.commandCount++;
+    link.output
+      .begin(1 + 2 * pairCount)
+      .text('MSET')
+      .raw(pairs.buffer, 0, pairs.length);
+    pairs.clear();
+    this.pairCount = 0;
+  }
+}
+
+export class KeySender implements Visitor {
+  private readonly pipelines: readonly Pipeline[];
+  private readonly isCluster: boolean;
+  private readonly input = new RdbInput();
+  private readonly value = new ByteRange();
+
+  /** All links must have database 0 selected. */
+  constructor(
+    private readonly masters: Masters,
+    private readonly conversion: Conversion,
+    private readonly onProgress: () => void,
+  ) {
+    this.pipelines = masters.all.map(({ link }) => new Pipeline(link));
+    this.isCluster = masters.isCluster;
+  }
+
+  onEntry(entry: RawEntry): void {
+    const { key, expiresAtMs } = entry;
+    const slot = this.isCluster ? slotOfRange(key.bytes, key.start, key.end) : 0;
+    const pipeline = this.pipelines[this.masters.indexBySlot[slot]];
+    pipeline.select(entry.database);
+    if (isSentPlain(entry)) {
+      const value = this.stringOf(entry);
+      const expires = expiresAtMs !== -1;
+      if (!expires && value.length <= LONGEST_PLAIN_BYTES) return pipeline.addPair(slot, key, value);
+      const output = pipeline.begin(expires ? 5 : 3, 'SET', key).bytes(value.bytes, value.start, value.end);
+      if (expires) output.text('PXAT').integer(expiresAtMs);
+    } else if (this.conversion.isAcceptedAsItIs(entry))
+      restore(pipeline, entry, payloadOf(entry, this.value));
+    else this.sendConverted(pipeline, entry);
+  }
+
+  async afterChunk(): Promise<void> {
+    for (const pipeline of this.pipelines) {
+      pipeline.endPairs();
+      // A master may get no keys for a long time, and would close an idle connection.
+      if (pipeline.link.output.length === 0) pipeline.link.send(['PING']);
+    }
+    await this.masters.each(({ link }) => link.flush());
+    this.onProgress();
+  }
+
+  /** Resolves when the masters have executed all commands, and have database 0 selected again. */
+  async finish(): Promise<void> {
+    for (const pipeline of this.pipelines) pipeline.select(0);
+    await this.masters.each(({ link }) => link.call('PING'));
+  }
+
+  private stringOf({ bytes, valueStart, end }: RawEntry): ByteRange {
+    const { input } = this;
+    input.restart(bytes, end);
+    input.rewind(valueStart);
+    return input.range(this.value, true);
+  }
+
+  private sendConverted(pipeline: Pipeline, entry: RawEntry): void {
+    this.conversion.convert(entry, {
+      onPayload: (payload) => restore(pipeline, entry, this.value.set(payload, 0, payload.length)),
+      onCommands: (commands) => {
+        pipeline.begin(2, 'UNLINK', entry.key);
+        for (const words of commands) pipeline.link.send(words);
+        if (entry.expiresAtMs !== -1) pipeline.begin(3, 'PEXPIREAT', entry.key).integer(entry.expiresAtMs);
+      },
+    });
+  }
+}
+
+function restore(pipeline: Pipeline, { key, expiresAtMs }: RawEntry, { bytes, start, end }: ByteRange): void {
+  const expires = expiresAtMs !== -1;
+  const output = pipeline.begin(expires ? 6 : 5, 'RESTORE', key).integer(expires ? expiresAtMs : 0);
+  output.bytes(bytes, start, end).text('REPLACE');
+  if (expires) output.text('ABSTTL');
+}

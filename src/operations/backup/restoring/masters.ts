@@ -1,0 +1,120 @@
+/** The connections to the present masters of a server, a Sentinel group or a cluster. */
+import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
+import type { InfoFields } from '../../../client/info.js';
+import { keySlot, SLOT_COUNT } from '../../../base/resp/key-slot.js';
+import { hasCode } from '../errors.js';
+import type { Masters as MasterFinder, Source as RestoreTarget } from '../taking/masters.js';
+import { isNode, type ServerState } from '../taking/server-state.js';
+import { NO_OWNER, ownersOf } from '../../../client/slot-owners.js';
+import { RestoreError } from './errors.js';
+import { TargetLink } from './target-link.js';
+
+export type { MasterFinder, RestoreTarget };
+
+export interface Master {
+  readonly address: HostAndPort;
+  readonly link: TargetLink;
+  /** A slot that it owns; -1 without one. */
+  readonly slot: number;
+  /** INFO at the time of the connection. */
+  readonly info: InfoFields;
+}
+
+export class Masters {
+  /** In a cluster also the masters without slots, because they keep functions. */
+  readonly all: Master[] = [];
+
+  /** @param indexBySlot for each slot, the index of its master in {@link all} */
+  private constructor(
+    private readonly finder: MasterFinder,
+    readonly indexBySlot: Int16Array,
+  ) {}
+
+  /** @throws RestoreError */
+  static async open(finder: MasterFinder, target: RestoreTarget): Promise<Masters> {
+    const states = await finder.read().catch(unavailable);
+    // A backup takes a named replica for its master. A restore writes only where it is told to.
+    if (target.mode === 'server' && !sameAddress(states[0].address, target.seeds[0]))
+      throw new RestoreError(
+        'REFUSED',
+        `${formatAddress(target.seeds[0])} is a replica of ${formatAddress(states[0].address)}`,
+      );
+    const masters = new Masters(finder, indexBySlotOf(states));
+    try {
+      for (const [index, { address }] of states.entries()) {
+        const link = await TargetLink.open(finder.servers, address).catch(unavailable);
+        const info = new Map<string, string>();
+        masters.all.push({ address, link, slot: masters.indexBySlot.indexOf(index), info });
+        for (const [name, value] of await link.info()) info.set(name, value);
+      }
+      return masters;
+    } catch (error) {
+      masters.close();
+      throw error;
+    }
+  }
+
+  get isCluster(): boolean {
+    return this.finder.description.kind === 'cluster';
+  }
+
+  linkOf(key: string): TargetLink {
+    return this.all[this.indexBySlot[keySlot(key)]].link;
+  }
+
+  /** Runs a step on all masters at the same time. Fails only when all have ended it, so that no link is in use then. */
+  async each<Result>(step: (master: Master) => Promise<Result>): Promise<Result[]> {
+    const steps = this.all.map(step);
+    await Promise.allSettled(steps);
+    return await Promise.all(steps);
+  }
+
+  /**
+   * Proves that the present history of the target has all writes so far. A replaced master accepts writes until it learns of
+   * its successor, and they are lost.
+   * @throws RestoreError
+   */
+  async expectNoFailover(): Promise<void> {
+    await this.each(expectSameHistory);
+    const present = await this.finder.read().catch(unavailable);
+    const replaced = this.all.find(
+      ({ address, slot }) => slot !== -1 && !present.some((state) => sameAddress(state.address, address)),
+    );
+    if (replaced !== undefined)
+      throw new RestoreError('UNAVAILABLE', `${replaced.link.name} was replaced as master`);
+  }
+
+  close(): void {
+    for (const { link } of this.all) link.close();
+  }
+}
+
+export function unavailable(error: unknown): never {
+  throw hasCode(error, 'SOURCE') ? new RestoreError('UNAVAILABLE', error.message) : error;
+}
+
+/** A proxy keeps the connection over a failover, so only the server behind it can tell of one. */
+export async function expectSameHistory({ link, info }: Pick<Master, 'link' | 'info'>): Promise<void> {
+  const now = await link.info('server', 'replication');
+  const isSame = (field: string): boolean => now.get(field) === info.get(field);
+  // A master takes a new id without a fork when it makes or frees its backlog.
+  const hasForked = !isSame('master_replid') && now.get('second_repl_offset') !== '-1';
+  if (!isSame('run_id') || now.get('role') !== 'master' || hasForked)
+    throw new RestoreError(
+      'UNAVAILABLE',
+      `the master at ${link.name} has changed, and may lack writes of the restore`,
+    );
+}
+
+function indexBySlotOf(states: readonly ServerState[]): Int16Array {
+  if (!states.every(isNode)) return new Int16Array(SLOT_COUNT);
+  for (const { myself, address } of states) {
+    const [slot] = [...myself.migrating.keys(), ...myself.importing.keys()];
+    if (slot !== undefined)
+      throw new RestoreError('UNAVAILABLE', `slot ${slot} is moving at ${formatAddress(address)}`);
+  }
+  const owners = ownersOf(states);
+  if (owners.includes(NO_OWNER))
+    throw new RestoreError('UNAVAILABLE', `slot ${owners.indexOf(NO_OWNER)} has no master`);
+  return owners;
+}

@@ -1,0 +1,374 @@
+/**
+ * Restores a dataset into running masters. All data arrive as commands, so replicas, logs and durable groups get them like any
+ * other write.
+ *
+ * The dataset is read twice: once to check it, and once to send it. A marker key in the target names the restore until it is
+ * complete. The same restore may therefore run again on its own remains.
+ */
+import { keyCountIn } from '../../../client/info.js';
+import { counted } from '../../monitoring/format.js';
+import { listedReplicas } from '../../monitoring/reading/member-text.js';
+import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
+import { maxOf } from '../../../base/platform/arrays.js';
+import { delay } from '../../../base/platform/delay.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { BackupError, hasCode } from '../errors.js';
+import { findMasters } from '../taking/masters.js';
+import { MARKER_KEY } from '../format/restore-marker.js';
+import { AccessRestore, wantedAccess } from './access-restore.js';
+import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
+import { RestoreError, unfit } from './errors.js';
+import { KeySender } from './key-sender.js';
+import { textOf, type TargetLink } from './target-link.js';
+import { Masters, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
+import { waitForReplicas } from './replica-wait.js';
+import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
+import {
+  acceptedVersions,
+  checkDataset,
+  checkMaster,
+  checkMemory,
+  isFull,
+  scanKeys,
+  Needs,
+} from './target-checks.js';
+import { checkCommands, checkDatasetKeys, checkKeys, hasKeyPatterns, SOME_KEY } from './target-rights.js';
+
+/** After a failover the restore begins again, because the new master may lack acknowledged writes. */
+const MOST_ATTEMPTS = 5;
+const RETRY_PAUSE_MS = 1000;
+const RETRY_LIMIT_MS = 60_000;
+const MARKER_WAIT_MS = 1000;
+const FREEING_PAUSE_MS = 50;
+const FREEING_LIMIT_MS = 60_000;
+
+interface Marker {
+  readonly text: string;
+  /** It is that of another restore, whose missing keys this one does not bring. */
+  readonly stays: boolean;
+}
+
+interface PresentData {
+  readonly keys: number;
+  readonly libraries: number;
+}
+
+export class ServerRestore {
+  /** Whether the target may have been changed. */
+  hasWritten = false;
+  /** Whether the target is known to have the marker after a failure. */
+  isMarked = false;
+  private readonly selection: Selection;
+  private access: AccessRestore | null = null;
+
+  constructor(
+    private readonly platform: Platform,
+    private readonly target: RestoreTarget,
+    private readonly request: RestoreRequest,
+    private readonly observer: RestoreObserver,
+  ) {
+    this.selection = { pattern: request.pattern, nowMs: platform.clock.nowMs() };
+  }
+
+  /** @throws RestoreError, BackupError */
+  async run(): Promise<RestoreResult> {
+    return await closing(await findMasters(this.platform, this.target), (finder) =>
+      this.checkAndWrite(finder),
+    );
+  }
+
+  private async checkAndWrite(finder: MasterFinder): Promise<RestoreResult> {
+    const { request, observer } = this;
+    const [marker, versions, first] = await closing(
+      await Masters.open(finder, this.target),
+      async (masters) =>
+        [
+          await readMarker(masters),
+          await acceptedVersions(masters),
+          await this.presentData(masters),
+        ] as const,
+    );
+    const dataset = await this.openDataset(marker);
+    const access = await wantedAccess(dataset, request, observer);
+    this.access = access && new AccessRestore(finder.servers, this.platform.hash, access, request);
+    const ownText = this.markerOf(dataset) + this.patternSuffix;
+    // Earlier releases wrote no suffix.
+    const isRepeated = marker === ownText || marker === this.markerOf(dataset);
+    const stays = marker !== '' && !isRepeated && !marker.endsWith(this.patternSuffix);
+    const needsEmptyTarget = !isRepeated && !request.replaces;
+    if (needsEmptyTarget) refuseData(first, request.pattern);
+    const checked = new Needs(versions, finder.description.kind === 'cluster', this.selection.nowMs);
+    const add = checked.add.bind(checked);
+    await checkDataset(request, observer, dataset, this.selection, add, checked.contents);
+    // The check may take long. Meanwhile masters change, idle connections time out, and clients write.
+    return await closing(await this.reopen(finder, 0), async (masters) => {
+      if (first.libraries + checked.contents.functions.size > 0)
+        checked.addCommand('FUNCTION', 'RESTORE', '');
+      await this.checkRights(masters, dataset, checked);
+      await masters.each((master) => checkMaster(master, checked));
+      await checkMemory(masters, checked, request.pattern);
+      const present = await this.presentData(masters);
+      if (needsEmptyTarget) refuseData(present, request.pattern);
+      await this.access?.check(masters.all[0]);
+      if (!request.isDryRun)
+        await this.writeWithRetries(finder, masters, dataset, checked, {
+          text: stays ? marker : ownText,
+          stays,
+        });
+      if (stays)
+        observer.onWarning(
+          `Another restore into the target is incomplete, so the key ${MARKER_KEY} stays. Finish that restore, or delete the key if the data are right.`,
+        );
+      return {
+        timeMs: dataset.timeMs,
+        contents: checked.contents,
+        targets: masters.all.map(({ link }) => link.name),
+        replacedKeys: request.replaces ? present.keys : 0,
+        isRepeated,
+        access: this.access?.report,
+      };
+    });
+  }
+
+  /** The moment comes first, so that a later run can read it. */
+  private markerOf({ timeMs, identity }: Pick<Dataset, 'timeMs' | 'identity'>): string {
+    const { source, pattern } = this.request;
+    return `${timeMs ?? '-'} ${this.platform.hash.sha256Hex(encodeURI(JSON.stringify([source.name, pattern])))} ${identity}`;
+  }
+
+  /** Ends the marker of a restore of some keys. Empty for a restore of all keys, which ends every other restore. */
+  private get patternSuffix(): string {
+    const { pattern } = this.request;
+    return pattern === null ? '' : ` ${this.platform.hash.sha256Hex(encodeURI(pattern))}`;
+  }
+
+  /**
+   * An interrupted restore keeps its moment, if the place still has it. The newest moment moves on, and has the half-restored
+   * data if the target is backed up to the same place.
+   */
+  private async openDataset(marker: string): Promise<Dataset> {
+    const { source, untilMs } = this.request;
+    const timeMs = Number.parseInt(marker, 10);
+    const isOwn = !Number.isNaN(timeMs) && marker.startsWith(this.markerOf({ timeMs, identity: '' }));
+    if (untilMs !== null || !isOwn) return await source.open(untilMs);
+    return await source.open(timeMs).catch((error: unknown) => {
+      if (!hasCode(error, 'NO_MOMENT')) throw error;
+      this.observer.onWarning(
+        'The moment of the interrupted restore has expired. This restore takes the newest one.',
+      );
+      return source.open(null);
+    });
+  }
+
+  private async checkRights(masters: Masters, dataset: Dataset, needs: Needs): Promise<void> {
+    const { pattern, replaces } = this.request;
+    if (replaces) needs.addCommand(...(pattern === null ? ['FLUSHALL', '?'] : ['UNLINK', SOME_KEY]));
+    const always = [
+      ['SET', SOME_KEY, ''],
+      ['MSET', SOME_KEY, ''],
+      ['DEL', SOME_KEY],
+    ];
+    await masters.each((master) => checkCommands(master, [...needs.commands.values(), ...always]));
+    if (!(await masters.each(hasKeyPatterns)).includes(true)) return;
+    await checkDatasetKeys(masters, asChecked(dataset), this.selection);
+    if (replaces && pattern !== null)
+      await masters.each(({ link }) => scanKeys(link, pattern, (keys) => checkKeys(link, keys)));
+  }
+
+  /** The marker of an interrupted restore is no data. */
+  private async presentData(masters: Masters): Promise<PresentData> {
+    const { pattern } = this.request;
+    let keys = pattern === null && (await readMarker(masters)) !== '' ? -1 : 0;
+    const add = (count: number): void => void (keys += count);
+    const libraries = await masters.each(async ({ link }) => {
+      if (pattern === null) add(await countKeys(link));
+      else await scanKeys(link, pattern, ({ length }) => add(length));
+      return pattern === null ? await countLibraries(link) : 0;
+    });
+    return { keys, libraries: libraries.reduce((a, b) => Math.max(a, b)) };
+  }
+
+  private async writeWithRetries(
+    finder: MasterFinder,
+    first: Masters,
+    dataset: Dataset,
+    checked: Needs,
+    marker: Marker,
+  ): Promise<void> {
+    let masters = first;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.write(masters, dataset, checked, marker);
+      } catch (error) {
+        if (!isPassing(error) || attempt === MOST_ATTEMPTS) {
+          if (this.hasWritten && isFault(error)) this.isMarked = await this.markAgain(finder, marker.text);
+          throw error;
+        }
+        this.observer.onWarning(`${error.message}. The restore begins again.`);
+      } finally {
+        masters.close();
+      }
+      masters = await this.reopen(finder, attempt * RETRY_PAUSE_MS);
+    }
+  }
+
+  /** An eviction or a flush may have taken the marker too. Resolves to whether the target has one. */
+  private async markAgain(finder: MasterFinder, marker: string): Promise<boolean> {
+    try {
+      return await closing(await Masters.open(finder, this.target), async (masters) => {
+        await masters.linkOf(MARKER_KEY).ask(['SET', MARKER_KEY, marker, 'NX']);
+        return (await readMarker(masters)) !== '';
+      });
+    } catch (error) {
+      if (!isFault(error)) throw error;
+      this.observer.onWarning(`The key ${MARKER_KEY} cannot be checked: ${error.message}`);
+      return false;
+    }
+  }
+
+  private async reopen(finder: MasterFinder, firstPauseMs: number): Promise<Masters> {
+    const { clock } = this.platform;
+    const endMs = clock.monotonicMs() + RETRY_LIMIT_MS;
+    for (let pauseMs = firstPauseMs; ; pauseMs = RETRY_PAUSE_MS) {
+      await delay(this.platform.timers, pauseMs);
+      try {
+        return await Masters.open(finder, this.target);
+      } catch (error) {
+        if (!isPassing(error) || clock.monotonicMs() > endMs) throw error;
+      }
+    }
+  }
+
+  private async write(
+    masters: Masters,
+    dataset: Dataset,
+    { contents, conversion, lifetimes }: Needs,
+    { text: marker, stays }: Marker,
+  ): Promise<void> {
+    const markerLink = masters.linkOf(MARKER_KEY);
+    await this.prepare(masters, marker, contents);
+    const sent = new Contents();
+    const sender = new KeySender(masters, conversion, () => this.observer.onProgress(sent, contents));
+    await walk(asChecked(dataset), this.selection, sender, sent);
+    await sender.finish();
+    await masters.expectNoFailover();
+    await masters.each(refuseEvictions);
+    const keys = (await masters.each(({ link }) => countKeys(link))).reduce((a, b) => a + b);
+    const timesUs = await masters.each(({ link }) => infoNumber(link, 'server', 'server_time_usec'));
+    const countedAtMs = Math.max(this.platform.clock.nowMs(), maxOf(timesUs) / 1000);
+    if ((await readMarker(masters)) !== marker || keys <= lifetimes.keysAt(countedAtMs))
+      throw new RestoreError('REFUSED', 'another client has deleted or replaced keys of the restore');
+    await masters.each((master) => waitForReplicas(this.platform, master));
+    await masters.expectNoFailover();
+    if (stays) return;
+    // Users come after the data, so an application that can log in finds all keys.
+    await this.access?.write(masters.all[0]);
+    await markerLink.call('DEL', MARKER_KEY);
+    // A replica that is promoted now should not have the marker.
+    const replicas = listedReplicas(
+      masters.all.find(({ link }) => link === markerLink)?.info ?? new Map(),
+    ).size;
+    if (replicas > 0) await markerLink.ask(['WAIT', String(replicas), String(MARKER_WAIT_MS)]);
+    await masters.expectNoFailover();
+    await this.access?.writeOwnLogin(masters.all[0]);
+  }
+
+  /** Sets the marker and the functions, and deletes the keys that are replaced. */
+  private async prepare(masters: Masters, marker: string, contents: Contents): Promise<void> {
+    const { pattern, replaces } = this.request;
+    const markerLink = masters.linkOf(MARKER_KEY);
+    const setMarker = () => markerLink.call('SET', MARKER_KEY, marker);
+    const setFunctions = async (): Promise<void> => {
+      if (pattern === null) for (const { link } of masters.all) await this.replaceFunctions(link, contents);
+    };
+    if (!replaces) {
+      // The marker comes first, so that a repetition knows the functions as its own.
+      await setMarker();
+      this.hasWritten = true;
+      return await setFunctions();
+    }
+    // The functions come first, because only an attempt shows whether a server accepts them. A full server accepts none.
+    const isPutOff = await setFunctions().then(
+      () => false,
+      (error: unknown) => isFull(error) || Promise.reject(error as Error),
+    );
+    this.hasWritten = true;
+    // A backup must see the marker before a key is gone. A full server refuses it, and gets it after the deletion.
+    await markerLink.ask(['SET', MARKER_KEY, marker]);
+    await masters.each((master) => this.deleteKeys(master, master.link === markerLink ? marker : null));
+    await setMarker();
+    if (isPutOff) await setFunctions();
+  }
+
+  private async deleteKeys({ link, info }: Master, marker: string | null): Promise<void> {
+    const { pattern } = this.request;
+    if (pattern === null) link.send(['FLUSHALL', 'ASYNC']);
+    else await scanKeys(link, pattern, (keys) => keys.forEach((key) => link.send(['UNLINK', key])));
+    // The marker comes back as early as possible. If the server is still full, it is set again later.
+    await link.askAll(marker === null ? [] : [['SET', MARKER_KEY, marker]]);
+    // Deleted keys count against maxmemory until they are freed.
+    if (!(Number(info.get('maxmemory')) > 0)) return;
+    const endMs = this.platform.clock.monotonicMs() + FREEING_LIMIT_MS;
+    while (
+      (await infoNumber(link, 'memory', 'lazyfree_pending_objects')) > 0 &&
+      this.platform.clock.monotonicMs() < endMs
+    )
+      await delay(this.platform.timers, FREEING_PAUSE_MS);
+  }
+
+  private async replaceFunctions(link: TargetLink, { functions }: Contents): Promise<void> {
+    if (functions.size === 0 && (await countLibraries(link)) === 0) return;
+    await link.call(
+      'FUNCTION',
+      'RESTORE',
+      encodeFunctionsPayload([...functions.values()]).latin1Slice(),
+      'FLUSH',
+    );
+    this.hasWritten = true;
+  }
+}
+
+function closing<Open extends { close(): void }, Result>(
+  open: Open,
+  use: (open: Open) => Promise<Result>,
+): Promise<Result> {
+  return use(open).finally(() => open.close());
+}
+
+function isFault(error: unknown): error is RestoreError | BackupError {
+  return error instanceof RestoreError || error instanceof BackupError;
+}
+
+function isPassing(error: unknown): error is RestoreError {
+  return error instanceof RestoreError && error.code === 'UNAVAILABLE';
+}
+
+/** Empty without a marker. */
+async function readMarker(masters: Masters): Promise<string> {
+  return textOf(await masters.linkOf(MARKER_KEY).call('GET', MARKER_KEY));
+}
+
+async function countKeys(link: TargetLink): Promise<number> {
+  return keyCountIn(await link.info('keyspace'));
+}
+
+function countLibraries(link: TargetLink): Promise<number> {
+  return infoNumber(link, 'memory', 'number_of_libraries');
+}
+
+function refuseData({ keys, libraries }: PresentData, pattern: string | null): void {
+  if (keys === 0 && libraries === 0) return;
+  const data =
+    keys === 0 ? 'functions' : `${counted(keys, 'key')}${pattern === null ? '' : ' of this pattern'}`;
+  throw new RestoreError('NOT_EMPTY', `the target has ${data}. With --replace they are deleted first.`);
+}
+
+async function infoNumber(link: TargetLink, section: string, field: string): Promise<number> {
+  return Number((await link.info(section)).get(field) ?? 0);
+}
+
+async function refuseEvictions({ link, info }: Master): Promise<void> {
+  const evicted = (await infoNumber(link, 'stats', 'evicted_keys')) - Number(info.get('evicted_keys'));
+  if (evicted > 0)
+    unfit(`${link.name} has evicted ${counted(evicted, 'key')}, because its maxmemory is too small`);
+}

@@ -1,0 +1,299 @@
+/** The checks before a restore changes anything: the dataset is whole, and the masters can hold it. */
+import { keyCountsIn, type InfoFields } from '../../../client/info.js';
+import { formatBytes } from '../../monitoring/format.js';
+import { withFooter } from '../../../engine/persistence/rdb/dump-payload.js';
+import { NEWEST_CLASSIC_VERSION, VALKEY_VERSION } from '../../../data/rdb/dialect.js';
+import { DEFAULT_RDB_VERSION, FOOTER_BYTES, ValueTypeCode } from '../../../data/rdb/format.js';
+import { quoteBytes } from '../../../base/resp/ascii.js';
+import { ByteRange } from '../../../base/resp/byte-range.js';
+import { slotOfRange } from '../../../base/resp/key-slot.js';
+import type { Words } from '../taking/servers.js';
+import { Conversion, isForeign, withValue } from '../../../engine/persistence/rdb/conversion.js';
+import { MARKER_KEY } from '../format/restore-marker.js';
+import { Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
+import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
+import { RestoreError, unfit } from './errors.js';
+import { isSentPlain, payloadOf } from './key-sender.js';
+import { MemoryNeed } from './memory-need.js';
+import type { RestoreObserver, RestoreRequest } from './request.js';
+import { SOME_KEY, unusedKey } from './target-rights.js';
+import { itemsOf, textOf, type TargetLink } from './target-link.js';
+import type { Master, Masters } from './masters.js';
+
+const SHARED_VERSIONS = [DEFAULT_RDB_VERSION, NEWEST_CLASSIC_VERSION, VALKEY_VERSION];
+const REDIS_VERSIONS = [12, 13, 14];
+/** The releases of Redis that began a version of the format. */
+const REDIS_RELEASES = [
+  [7, 10],
+  [7.2, 11],
+  [7.4, 12],
+  [8.6, 13],
+  [8.8, 14],
+];
+const EMPTY_STRING = Buffer.from([ValueTypeCode.String, 0]);
+const SCAN_COUNT = '5000';
+const MOST_MEASURED_KEYS = 1000;
+/** No server has a lower `proto-max-bulk-len`. */
+const LEAST_BULK_LIMIT_BYTES = 1024 * 1024;
+const TRIED_WORD_BYTES = 64;
+
+/** Counts keys by the power of two of their remaining time, so its memory does not grow with them. */
+class Lifetimes {
+  private readonly counts = new Float64Array(33);
+
+  constructor(private readonly startMs: number) {}
+
+  /** @param expiresAtMs -1 for never */
+  add(expiresAtMs: number): void {
+    this.counts[this.classOf(expiresAtMs === -1 ? Infinity : expiresAtMs)]++;
+  }
+
+  /** At least so many keys have not expired at this time. */
+  keysAt(timeMs: number): number {
+    return this.counts.subarray(Math.min(this.classOf(timeMs), 31) + 1).reduce((a, b) => a + b);
+  }
+
+  private classOf(timeMs: number): number {
+    return timeMs === Infinity
+      ? 32
+      : 32 - Math.clz32(Math.min(Math.max(0, timeMs - this.startMs) / 1000, 2 ** 30));
+  }
+}
+
+/** What a dataset needs of its target. */
+export class Needs {
+  readonly contents = new Contents();
+  readonly memory = new MemoryNeed();
+  /** The first key of each foreign type, with its payload. */
+  readonly samples = new Map<string, { readonly key: string; readonly payload: string }>();
+  /** An example of each command, by its name. */
+  readonly commands = new Map<string, Words>();
+  longestWordBytes = 0;
+  readonly lifetimes: Lifetimes;
+  readonly conversion: Conversion;
+
+  /** @param versions see {@link acceptedVersions} */
+  constructor(
+    versions: readonly number[],
+    private readonly isCluster: boolean,
+    nowMs: number,
+  ) {
+    this.lifetimes = new Lifetimes(nowMs);
+    this.conversion = new Conversion(versions, unfit);
+  }
+
+  add(entry: RawEntry): void {
+    const { conversion, samples } = this;
+    this.memory.add(this.isCluster ? slotOfRange(entry.key.bytes, entry.key.start, entry.key.end) : 0, entry);
+    if (!conversion.isAcceptedAsItIs(entry)) return this.addConverted(entry);
+    this.lifetimes.add(entry.expiresAtMs);
+    this.addWord(isSentPlain(entry) ? entry.stringBytes : 1 + entry.end - entry.valueStart + FOOTER_BYTES);
+    if (!isForeign(entry.type)) return;
+    const type = entry.type === ValueTypeCode.Array ? 'array' : entry.moduleName;
+    if (samples.has(type)) return;
+    const { bytes, start, end } = payloadOf(entry, new ByteRange());
+    samples.set(type, { key: entry.keyText, payload: bytes.latin1Slice(start, end) });
+  }
+
+  addCommand(...words: Words): void {
+    this.commands.set(words[0], words);
+  }
+
+  private addWord(bytes: number): void {
+    if (bytes > this.longestWordBytes) this.longestWordBytes = bytes;
+  }
+
+  private addConverted(entry: RawEntry): void {
+    const { keyText } = entry;
+    this.conversion.convert(entry, {
+      onPayload: (payload) => this.addWord(payload.length),
+      onCommands: (commands) => {
+        this.addCommand('UNLINK', SOME_KEY);
+        if (entry.expiresAtMs !== -1) this.addCommand('PEXPIREAT', SOME_KEY, '1');
+        for (const words of commands) {
+          for (const word of words) this.addWord(word.length);
+          if (this.commands.has(words[0])) continue;
+          this.commands.set(
+            words[0],
+            words.map((word, at) =>
+              at > 0 && word === keyText ? SOME_KEY : word.slice(0, TRIED_WORD_BYTES),
+            ),
+          );
+        }
+      },
+    });
+  }
+}
+
+/** Reads the whole dataset, and refuses a damaged or incomplete one. @throws RestoreError */
+export async function checkDataset(
+  request: RestoreRequest,
+  observer: RestoreObserver,
+  dataset: Dataset,
+  selection: Selection,
+  onEntry: Visitor['onEntry'],
+  contents = new Contents(),
+): Promise<Contents> {
+  await walk(
+    dataset,
+    selection,
+    { onEntry, afterChunk: () => observer.onProgress(contents, null) },
+    contents,
+  );
+  if (!contents.hasChecksums) await walk(dataset, selection, { onEntry: decode });
+  if (!contents.hasMarker || request.allowsIncomplete === true) return contents;
+  throw new RestoreError(
+    'SOURCE',
+    `these data were backed up during an incomplete restore (the key ${MARKER_KEY} marks it), so keys may be missing. ` +
+      'Choose a moment before or after that restore; vedette backups lists them. With --allow-incomplete they are restored as they are.',
+  );
+}
+
+/** Checks that a master can hold the types, the databases and the longest value. @throws RestoreError */
+export async function checkMaster(
+  master: Master,
+  { contents, samples, longestWordBytes }: Needs,
+): Promise<void> {
+  const { link, slot } = master;
+  if (slot === -1) return;
+  for (const [type, { key, payload }] of samples) {
+    if (await accepts(master, payload)) continue;
+    unfit(`the key ${quoteBytes(key)} has the type ${type}, which ${link.name} cannot hold`);
+  }
+  for (const database of [...contents.databases].filter((index) => index > 0)) {
+    const [reply] = await link.askAll([
+      ['SELECT', String(database)],
+      ['SELECT', '0'],
+    ]);
+    if (reply.type === 'error')
+      unfit(`the backup has keys in database ${database}, and ${link.refusal(reply.text, 'it').message}`);
+  }
+  if (longestWordBytes > LEAST_BULK_LIMIT_BYTES) await checkLength(link, longestWordBytes);
+}
+
+async function checkLength(link: TargetLink, bytes: number): Promise<void> {
+  const refuse = (reason: string) => unfit(`the backup has a value of ${formatBytes(bytes)}, and ${reason}`);
+  for (const name of ['proto-max-bulk-len', 'client-query-buffer-limit']) {
+    const limitBytes = Number(textOf(itemsOf(await link.ask(['CONFIG', 'GET', name])).at(1)));
+    if (limitBytes > 0 && limitBytes < bytes) refuse(`${name} of ${link.name} is ${formatBytes(limitBytes)}`);
+    if (limitBytes > 0) continue;
+    // Hosted servers deny CONFIG. A server closes the connection after a word that is too long, and PING takes only one word.
+    await link
+      .ask(['PING', 'x'.repeat(bytes), ''])
+      .then(() => link.call('PING'))
+      .catch(() => refuse(`${link.name} does not take so long a word`));
+    return;
+  }
+}
+
+/**
+ * @param pattern the keys that the restore deletes or overwrites; null for all
+ * @throws RestoreError
+ */
+export async function checkMemory(
+  masters: Masters,
+  { memory }: Needs,
+  pattern: string | null,
+): Promise<void> {
+  await masters.each(async (master) => {
+    const { link, info } = master;
+    const number = (field: string): number => Number(info.get(field) ?? 0);
+    const [limit, limitBytes] =
+      number('maxmemory') > 0
+        ? ['maxmemory', number('maxmemory')]
+        : ['the memory', number('total_system_memory')];
+    const keyBytes = memory.bytesAt(info, (slot) => masters.all[masters.indexBySlot[slot]] === master);
+    if (keyBytes === 0 || limitBytes === 0) return;
+    const backlogBytes = number('repl_backlog_active') * Math.min(number('repl_backlog_size'), keyBytes);
+    const neededBytes = number('used_memory_startup') + backlogBytes + keyBytes;
+    const ownBytes =
+      number('used_memory_startup') + number('mem_replication_backlog') + number('mem_not_counted_for_evict');
+    const otherBytes =
+      pattern === null ? 0 : number('used_memory') - ownBytes - (await bytesOfKeys(link, pattern));
+    if (neededBytes + Math.max(0, otherBytes) <= limitBytes) return;
+    const sizes = `${formatBytes(neededBytes + Math.max(0, otherBytes))} at ${link.name}, and ${limit} there is ${formatBytes(limitBytes)}`;
+    unfit(`the data need about ${sizes}`);
+  });
+}
+
+/** Estimates the memory of the keys of a pattern from the first ones. */
+async function bytesOfKeys(link: TargetLink, pattern: string): Promise<number> {
+  let [keyCount, measuredCount, measuredBytes] = [0, 0, 0];
+  await scanKeys(link, pattern, async (keys) => {
+    const measured = keys.slice(0, MOST_MEASURED_KEYS - measuredCount);
+    for (const reply of await link.askAll(measured.map((key) => ['MEMORY', 'USAGE', key])))
+      measuredBytes += Number(textOf(reply)) || 0;
+    measuredCount += measured.length;
+    keyCount += keys.length;
+  });
+  return (measuredBytes * keyCount) / Math.max(1, measuredCount);
+}
+
+/** Finds the damage inside of a value. Throws MalformedPart. */
+export function decode(entry: RawEntry): void {
+  if (!isForeign(entry.type)) withValue(entry, () => undefined);
+}
+
+/** The versions of payloads that all masters accept. The attempts also show that each master takes writes. */
+export async function acceptedVersions(masters: Masters): Promise<number[]> {
+  const lists = await masters.each(async (master) => {
+    if (master.slot === -1) return SHARED_VERSIONS.concat(REDIS_VERSIONS);
+    // With `rdb-version-check relaxed` Valkey accepts the versions of Redis, but not their types.
+    const candidates = SHARED_VERSIONS.concat(master.info.has('valkey_version') ? [] : REDIS_VERSIONS);
+    const accepted: number[] = [];
+    try {
+      for (const version of candidates)
+        if (await accepts(master, withFooter(EMPTY_STRING, version).latin1Slice())) accepted.push(version);
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      return versionsByName(master.info);
+    }
+    if (accepted.length === 0) unfit(`${master.link.name} is older than Redis 7.0`);
+    return accepted;
+  });
+  return lists[0].filter((version) => lists.every((list) => list.includes(version)));
+}
+
+/** A server decodes a payload whose expire time has passed, and stores nothing. */
+async function accepts({ link, slot }: Master, payload: string): Promise<boolean> {
+  const reply = await link.ask(['RESTORE', unusedKey(slot), '1', payload, 'ABSTTL']);
+  if (reply.type !== 'error') return true;
+  if (/^ERR (DUMP payload|Bad data format)/.test(reply.text)) return false;
+  throw link.refusal(reply.text, 'RESTORE');
+}
+
+/** A server that is full refuses every RESTORE, but the restore is going to empty it. */
+function versionsByName(info: InfoFields): number[] {
+  const release = Number.parseFloat(info.get('valkey_version') ?? info.get('redis_version') ?? '');
+  if (info.has('vedette_version')) return SHARED_VERSIONS.concat(REDIS_VERSIONS);
+  if (info.has('valkey_version')) return SHARED_VERSIONS.slice(0, release >= 9 ? 3 : 2);
+  return REDIS_RELEASES.flatMap(([first, version]) => (release >= first ? version : []));
+}
+
+export function isFull(error: unknown): boolean {
+  return error instanceof RestoreError && error.message.includes(': OOM ');
+}
+
+/** Calls back with the keys that match a pattern, while their database is selected. A key may come twice. */
+export async function scanKeys(
+  link: TargetLink,
+  pattern: string,
+  onKeys: (keys: string[]) => unknown,
+): Promise<void> {
+  let selected = 0;
+  for (const database of keyCountsIn(await link.info('keyspace')).keys()) {
+    if (database !== selected) link.send(['SELECT', String((selected = database))]);
+    let cursor = '0';
+    do {
+      const [next, keys] = itemsOf(await link.call('SCAN', cursor, 'MATCH', pattern, 'COUNT', SCAN_COUNT));
+      await onKeys(
+        itemsOf(keys)
+          .map(textOf)
+          .filter((key) => key !== MARKER_KEY),
+      );
+      cursor = textOf(next);
+    } while (cursor !== '0');
+  }
+  if (selected !== 0) link.send(['SELECT', '0']);
+  await link.call('PING');
+}

@@ -1,0 +1,124 @@
+/** The pipeline of a restore to one master. The first error among the replies to its writes ends it. */
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import { infoFields, type InfoFields } from '../../../client/info.js';
+import type { WireConnection } from '../../../client/wire/wire-connection.js';
+import { textFromBytes } from '../../../base/resp/ascii.js';
+import { CommandWriter } from '../../../base/resp/command-writer.js';
+import type { WireReply } from '../../../base/resp/reply-reader.js';
+import type { Servers, Words } from '../taking/servers.js';
+import { RestoreError } from './errors.js';
+
+/** These errors end when a failover, a start or the move of a slot is over. */
+const PASSING_ERROR =
+  /^(READONLY|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|NOTLEADING|NOREPLICAS|UNCONFIRMED|UNBLOCKED)\b/;
+
+export class TargetLink {
+  /** The caller adds to {@link commandCount} for each command that it writes here. */
+  readonly output = new CommandWriter(4 * 1024 * 1024);
+  commandCount = 0;
+  private replyCount = 0;
+  /** The replies to the commands from this number on are answers, and may be errors. */
+  private firstQuestion = Infinity;
+  private answers: WireReply[] = [];
+  private failure: RestoreError | null = null;
+  private wake = (): void => undefined;
+
+  private constructor(
+    readonly name: string,
+    private readonly connection: WireConnection,
+  ) {
+    connection.onDrain(() => this.wake());
+    this.readReplies().catch(({ message }: Error) =>
+      this.end(new RestoreError('UNAVAILABLE', `${name}: ${message}`)),
+    );
+  }
+
+  /** @throws BackupError */
+  static async open(servers: Servers, address: HostAndPort): Promise<TargetLink> {
+    return await servers.openOwn(address, (connection) => new TargetLink(formatAddress(address), connection));
+  }
+
+  /** Adds a command whose reply is only checked for an error. */
+  send(words: Words): void {
+    this.output.words(words);
+    this.commandCount++;
+  }
+
+  /** Sends the collected commands, and resolves when more may be collected. @throws RestoreError */
+  async flush(): Promise<void> {
+    const { output, connection } = this;
+    if (output.length > 0) connection.write(output.buffer.subarray(0, output.length));
+    await this.until(() => connection.unsentBytes === 0);
+    output.clear();
+  }
+
+  /** Resolves to the replies, which may be errors. All earlier commands have succeeded then. @throws RestoreError */
+  async askAll(commands: readonly Words[]): Promise<WireReply[]> {
+    [this.firstQuestion, this.answers] = [this.commandCount, []];
+    for (const words of commands) this.send(words);
+    await this.flush();
+    await this.until(() => this.replyCount === this.commandCount);
+    this.firstQuestion = Infinity;
+    return this.answers;
+  }
+
+  async ask(words: Words): Promise<WireReply> {
+    return (await this.askAll([words]))[0];
+  }
+
+  /** As {@link ask}, but an error reply rejects. */
+  async call(...words: Words): Promise<WireReply> {
+    const reply = await this.ask(words);
+    if (reply.type === 'error') throw this.refusal(reply.text, words[0]);
+    return reply;
+  }
+
+  async info(...sections: Words): Promise<InfoFields> {
+    return infoFields(textOf(await this.call('INFO', ...sections)));
+  }
+
+  /** The error for an error reply. */
+  refusal(text: string, subject: string): RestoreError {
+    const code = PASSING_ERROR.test(text) ? 'UNAVAILABLE' : 'REFUSED';
+    return new RestoreError(code, `${this.name} refuses ${subject}: ${textFromBytes(text)}`);
+  }
+
+  close(): void {
+    this.end(new RestoreError('UNAVAILABLE', `${this.name}: the connection is closed`));
+  }
+
+  private async until(condition: () => boolean): Promise<void> {
+    while (this.failure === null && !condition()) {
+      this.connection.silence.start();
+      await new Promise<void>((resolve) => (this.wake = resolve));
+      this.connection.silence.stop();
+    }
+    if (this.failure !== null) throw this.failure;
+  }
+
+  private async readReplies(): Promise<void> {
+    for (;;) {
+      const reply = await this.connection.readMessage();
+      if (this.replyCount++ >= this.firstQuestion) this.answers.push(reply);
+      else if (reply.type === 'error') return this.end(this.refusal(reply.text, 'a write'));
+      if (this.replyCount === this.commandCount) this.wake();
+    }
+  }
+
+  private end(failure: RestoreError): void {
+    this.failure ??= failure;
+    this.connection.close();
+    this.wake();
+  }
+}
+
+/** The text of a string or an error, or the digits of an integer; empty for other replies. */
+export function textOf(reply: WireReply | undefined): string {
+  if (reply === undefined) return '';
+  return 'text' in reply ? reply.text : 'digits' in reply ? reply.digits : '';
+}
+
+/** The elements of an array; none for other replies. */
+export function itemsOf(reply: WireReply | undefined): readonly WireReply[] {
+  return reply?.type === 'array' ? reply.items : [];
+}

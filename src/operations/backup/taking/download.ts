@@ -1,0 +1,86 @@
+/** Receives a snapshot from a server, no faster than it is stored. */
+import { transferSnapshot } from '../../../client/wire/snapshot-transfer.js';
+import type { Timer } from '../../../base/platform/platform.js';
+import { BackupError } from '../errors.js';
+import type { Position } from '../format/types.js';
+import { openFollowerLink } from './follower-link.js';
+import type { ServerState } from './server-state.js';
+import { sourceError, type Servers } from './servers.js';
+
+/** A replica may share the snapshot, and a stock server holds a fork for it. So a stalled storage must not hold it for long. */
+const STALL_LIMIT_MS = 120_000;
+
+export interface Download {
+  /** The position of the snapshot's data. */
+  readonly position: Position;
+  readonly bytes: AsyncIterable<Buffer>;
+  /** The caller ends the download in any case. */
+  close(): void;
+}
+
+/** Resolves when the server has begun the snapshot. @throws BackupError */
+export async function beginDownload(
+  servers: Servers,
+  server: ServerState,
+  signal: AbortSignal,
+): Promise<Download> {
+  const { connection } = await openFollowerLink(servers, server, 'snapshot');
+  let waiting: { bytes: Buffer; done: (error: null) => void }[] = [];
+  let position: Position | null = null;
+  let end: BackupError | 'complete' | null = null;
+  let stall: Timer | null = null;
+  let wake = (): void => undefined;
+  const changed = (): Promise<void> => new Promise((resolve) => (wake = resolve));
+  const finish = (outcome: BackupError | 'complete'): void => {
+    end ??= outcome;
+    stall?.cancel();
+    signal.removeEventListener('abort', close);
+    connection.close();
+    wake();
+  };
+  const close = (): void => finish(sourceError(server.address, 'the backup was interrupted'));
+  signal.addEventListener('abort', close);
+  if (signal.aborted) close();
+
+  const write = (bytes: Buffer, done: (error: null) => void): void => {
+    waiting.push({ bytes, done });
+    wake();
+  };
+  const onPsyncReply = (line: string): void => {
+    const [, replid, offset] = /^\+FULLRESYNC (\w+) (\d{1,15})$/.exec(line) ?? [];
+    if (replid === undefined) return finish(sourceError(server.address, `it answers PSYNC with ${line}`));
+    position = { replid, offset: Number(offset) };
+    wake();
+  };
+  transferSnapshot(
+    connection,
+    ['PSYNC', '?', '-1'],
+    { write },
+    { onPsyncReply, onFrame: () => undefined },
+  ).then(
+    () => finish('complete'),
+    (error: Error) => finish(sourceError(server.address, `the snapshot failed: ${error.message}`)),
+  );
+
+  async function* bytes(): AsyncIterable<Buffer> {
+    while (end !== 'complete') {
+      if (end !== null) throw end;
+      if (waiting.length === 0) {
+        await changed();
+        continue;
+      }
+      const taken = waiting;
+      waiting = [];
+      stall = servers.platform.timers.after(STALL_LIMIT_MS, () =>
+        finish(new BackupError('PLACE', `The storage took no bytes for ${STALL_LIMIT_MS / 1000} s.`)),
+      );
+      yield taken.length === 1 ? taken[0].bytes : Buffer.concat(taken.map((chunk) => chunk.bytes));
+      stall.cancel();
+      for (const { done } of taken) done(null);
+    }
+  }
+
+  while (position === null && end === null) await changed();
+  if (position !== null) return { position, bytes: bytes(), close };
+  throw end === 'complete' ? sourceError(server.address, 'it names no position for its snapshot') : end;
+}

@@ -1,0 +1,43 @@
+/**
+ * Opens a connection on which a server sends its snapshot or its stream to a backup.
+ *
+ * Vedette does not count such a follower as a replica. Redis and Valkey do, so the follower announces the port -1. Sentinels
+ * ignore a replica with an invalid port, and so never list or promote it.
+ */
+import type { WireConnection } from '../../../client/wire/wire-connection.js';
+import { ALL_DIALECTS_CAPABILITY } from '../../../replication/master/replica-kind.js';
+import type { ServerState } from './server-state.js';
+import { sourceError, type Servers } from './servers.js';
+
+const CAPABILITIES = ['eof', 'psync2', ALL_DIALECTS_CAPABILITY].flatMap((name) => ['capa', name]);
+
+export interface FollowerLink {
+  readonly connection: WireConnection;
+  /** The server does not count this link as a replica. */
+  readonly isHidden: boolean;
+}
+
+/** The caller sends PSYNC next. @throws BackupError */
+export async function openFollowerLink(
+  servers: Servers,
+  { address, info }: ServerState,
+  purpose: 'snapshot' | 'stream',
+): Promise<FollowerLink> {
+  return await servers.openOwn(address, async (connection) => {
+    const accepts = async (...words: string[]): Promise<boolean> =>
+      (await connection.ask(words)).type !== 'error';
+    const demand = async (words: string[]): Promise<void> => {
+      const reply = await connection.ask(words);
+      if (reply.type === 'error') throw sourceError(address, reply.text);
+    };
+    await demand(['REPLCONF', 'listening-port', '-1', ...CAPABILITIES]);
+    const isHidden = info.has('vedette_version') && (await accepts('REPLCONF', 'follower', '1'));
+    if (purpose === 'snapshot') {
+      await demand(['REPLCONF', 'rdb-only', '1']);
+      // Valkey needs the version to send its newest format. On a stream it would make CLUSTER SETSLOT wait for this link.
+      const version = info.get('valkey_version');
+      if (version !== undefined) await accepts('REPLCONF', 'version', version);
+    }
+    return { connection, isHidden };
+  });
+}

@@ -1,0 +1,96 @@
+/** The connections over which a backup asks servers about their state. */
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import type { ClientPlatform } from '../../../client/connection.js';
+import { loginCommand, loginWith, type Credentials } from '../../../client/credentials.js';
+import { KeptConnection } from '../../../client/kept-connection.js';
+import { QueryPool } from '../../../client/query-pool.js';
+import { ReplyError, type Reply } from '../../../client/reply.js';
+import { WireConnection } from '../../../client/wire/wire-connection.js';
+import { printable } from '../../monitoring/reading/member-text.js';
+import { systemErrorText } from '../../../base/platform/system-errors.js';
+import { BackupError } from '../errors.js';
+
+/** A server sends a line feed each second while it prepares a snapshot. A large payload keeps it busy for some time. */
+const SILENCE_LIMIT_MS = 60_000;
+
+export type Words = readonly string[];
+
+export class Servers {
+  private readonly connections = new QueryPool(
+    (address) =>
+      new KeptConnection(
+        this.platform,
+        address,
+        loginWith(this.credentials, { isOptional: true }),
+        this.timeoutMs,
+      ),
+  );
+  private isClosed = false;
+
+  constructor(
+    readonly platform: ClientPlatform,
+    readonly credentials: Credentials,
+    readonly timeoutMs: number,
+  ) {}
+
+  /** Sends commands in one pipeline. An error reply is a reply. @throws BackupError */
+  async pipeline(
+    address: HostAndPort,
+    commands: readonly Words[],
+    timeoutMs = this.timeoutMs,
+  ): Promise<Reply[]> {
+    if (this.isClosed) throw sourceError(address, 'the backup has ended');
+    const connection = this.connections.of(address).open();
+    const ask = (words: Words): Promise<Reply> =>
+      new Promise((resolve, reject) => {
+        const settle = (error: Error | null, reply: Reply): void =>
+          error === null ? resolve(reply) : reject(sourceError(address, systemErrorText(error)));
+        connection.ask(words, settle, timeoutMs);
+      });
+    return await Promise.all(commands.map(ask));
+  }
+
+  /** @throws BackupError also for an error reply */
+  async call(address: HostAndPort, ...commands: readonly Words[]): Promise<Reply[]> {
+    const replies = await this.pipeline(address, commands);
+    const refusal = replies.flat().find((reply) => reply instanceof ReplyError);
+    if (refusal !== undefined) throw sourceError(address, refusal.message);
+    return replies;
+  }
+
+  /**
+   * Opens a connection for the caller alone, logs in, and lets the caller greet the server within the same time limit. If the server
+   * refuses the login, the next command says so. @throws BackupError
+   */
+  async openOwn<Link>(
+    address: HostAndPort,
+    greet: (own: WireConnection) => Link | Promise<Link>,
+  ): Promise<Link> {
+    const { platform, credentials, timeoutMs } = this;
+    const { password, formerPassword } = credentials;
+    const connection = await WireConnection.open(platform, address, SILENCE_LIMIT_MS).catch(
+      (error: unknown) => Promise.reject(sourceError(address, systemErrorText(error))),
+    );
+    const limit = platform.timers.after(4 * timeoutMs, () => connection.lose('it does not answer'));
+    const passwords = formerPassword === undefined ? [password] : [password, formerPassword];
+    try {
+      for (const login of passwords.map((word) => loginCommand(credentials, word)))
+        if (login !== null && (await connection.ask(login)).type !== 'error') break;
+      return await greet(connection);
+    } catch (error) {
+      connection.close();
+      throw error instanceof BackupError ? error : sourceError(address, systemErrorText(error));
+    } finally {
+      limit.cancel();
+    }
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.connections.close();
+  }
+}
+
+export function sourceError(address: HostAndPort, reason: string): BackupError {
+  return new BackupError('SOURCE', `${formatAddress(address)}: ${printable(reason)}`);
+}

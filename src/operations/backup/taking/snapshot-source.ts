@@ -1,0 +1,70 @@
+/** Begins a snapshot of a shard that has every write which its master had before. */
+import { formatAddress } from '../../../client/address.js';
+import { infoFields, keyCountIn, type InfoFields } from '../../../client/info.js';
+import { delay } from '../../../base/platform/delay.js';
+import { writeSnapshot } from '../format/snapshots.js';
+import type { SnapshotFile } from '../format/types.js';
+import type { Place } from '../place.js';
+import { beginDownload, type Download } from './download.js';
+import { answersOf } from './masters.js';
+import { currentReplica } from './replica-choice.js';
+import type { ServerState } from './server-state.js';
+import { sourceError, type Servers } from './servers.js';
+import { withoutSessions } from './without-sessions.js';
+
+const SAVE_POLL_MS = 200;
+/** Each replica that joins may begin a snapshot just before ours. */
+const MOST_EARLIER_SNAPSHOTS = 20;
+
+export interface ShardSnapshot extends Download {
+  readonly server: string;
+  /** Unknown if the server does not answer meanwhile. */
+  readonly keys: number | undefined;
+  readonly expectedBytes: number;
+}
+
+/**
+ * @param tried the replicas that were asked for a snapshot in vain; the chosen one is added. So a series of attempts reaches
+ * the master.
+ * @throws BackupError
+ */
+export async function beginShardSnapshot(
+  servers: Servers,
+  master: ServerState,
+  tried: Set<string>,
+  signal: AbortSignal,
+): Promise<ShardSnapshot> {
+  // A replica that takes writes of its own may have other data than its master.
+  const isUsable = ({ address, info }: ServerState): boolean =>
+    info.get('slave_read_only') !== '0' && !tried.has(formatAddress(address));
+  const source = (await currentReplica(servers, master, isUsable)) ?? master;
+  const { address } = source;
+  const readInfo = async (): Promise<InfoFields> =>
+    infoFields((await servers.call(address, ['INFO', 'memory', 'persistence', 'keyspace']))[0]);
+  tried.add(formatAddress(address));
+  for (let earlier = 0; ; earlier++) {
+    const download = await beginDownload(servers, source, signal);
+    const { replid, offset } = download.position;
+    // A master without a backlog begins a new history with its first snapshot.
+    const isOther = master.backlogFrom !== null && replid !== master.replid;
+    if (!isOther && (replid !== master.replid || offset >= master.offset)) {
+      const info = (await answersOf([readInfo()])).at(0);
+      const expectedBytes = Number(info?.get('used_memory') ?? 0);
+      return { ...download, server: formatAddress(address), keys: info && keyCountIn(info), expectedBytes };
+    }
+    download.close();
+    if (isOther) throw sourceError(address, 'its history changed before the snapshot began');
+    if (earlier === MOST_EARLIER_SNAPSHOTS)
+      throw sourceError(address, 'it is always busy with the snapshots of replicas');
+    // The server has offered the file that it is writing for a replica, which lacks the last writes.
+    do await delay(servers.platform.timers, SAVE_POLL_MS, signal);
+    while (!signal.aborted && (await readInfo()).get('rdb_bgsave_in_progress') === '1');
+  }
+}
+
+/** Stores all keys of a snapshot, so that a stream can continue it, and ends its download. @throws BackupError */
+export async function storeWhole(place: Place, id: string, snapshot: ShardSnapshot): Promise<SnapshotFile> {
+  const { bytes, expectedBytes, position, keys } = snapshot;
+  const writing = writeSnapshot(place, id, 'dump.rdb', withoutSessions(bytes), expectedBytes);
+  return { ...(await writing.finally(() => snapshot.close())), position, slots: null, keys };
+}

@@ -1,0 +1,287 @@
+/** Takes one backup: the snapshots of all shards, and then the manifest. */
+import { delay } from '../../../base/platform/delay.js';
+import { keySlot, SLOT_COUNT, slotOfRange } from '../../../base/resp/key-slot.js';
+import { RdbError } from '../../../data/rdb/errors.js';
+import { hasCode, PlaceFull } from '../errors.js';
+import { deleteExpired, removeUnfinished, versionsWarning } from '../following/upkeep.js';
+import { encodeAccess } from '../format/access.js';
+import { archiveClock } from '../format/archive-clock.js';
+import { openArchive, readCatalog, type Catalog } from '../format/catalog.js';
+import { Histories } from '../format/histories.js';
+import { idOf, snapshotName } from '../format/names.js';
+import { MARKER_KEY } from '../format/restore-marker.js';
+import { writeManifest, writeSnapshot } from '../format/snapshots.js';
+import type { Manifest, SnapshotFile } from '../format/types.js';
+import { emptyText, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
+import { claimPlace, originOf, type Claimant } from '../ownership.js';
+import { readWhole, type Place } from '../place.js';
+import { accessRevisionOf, NOT_BACKED_UP, readGroupAccess } from './group-access.js';
+import { answersOf, type Masters } from './masters.js';
+import { isNode, readNode, type NodeState, type ServerState } from './server-state.js';
+import { sourceError } from './servers.js';
+import { assignedSlots, rangesIn, settledSlots, type SlotMask } from '../../../client/slot-owners.js';
+import { beginShardSnapshot, storeWhole, type ShardSnapshot } from './snapshot-source.js';
+
+/** After a failure of a source the backup begins again. The pauses give a failover time. */
+const RETRY_DELAYS_MS = [500, 2000, 5000, 10_000];
+const SLOT_POLL_MS = 100;
+
+export interface BackupListener {
+  /** The bytes that have arrived in this attempt. */
+  onProgress(bytes: number): void;
+  onWarning(text: string): void;
+}
+
+export interface TakenBackup {
+  readonly manifest: Manifest;
+  /** The addresses of the servers that have sent snapshots. */
+  readonly servers: readonly string[];
+  /** The older backups that had expired. */
+  readonly deletedCount: number;
+}
+
+/**
+ * @param keepMs null: nothing expires
+ * @throws BackupError; the place then has no part of this backup, as far as it can be reached
+ */
+export async function takeBackup(
+  { machine, masters, place }: Claimant,
+  keepMs: number | null,
+  listener: BackupListener,
+  signal: AbortSignal,
+): Promise<TakenBackup> {
+  const warn = (error: unknown): null => {
+    if (!hasCode(error, 'PLACE')) throw error;
+    listener.onWarning(error.message);
+    return null;
+  };
+  await masters.read();
+  const identity = await openArchive(machine, place, masters.description);
+  // Keys that may write and not list are enough for a backup.
+  const catalog = (await readCatalog(place).catch(warn)) ?? {
+    ...identity,
+    manifests: [],
+    summaries: [],
+    indexCount: 0,
+    problems: [],
+  };
+  const { system, warning } = await claimPlace({ machine, masters, place }, catalog, false, signal);
+  if (warning !== null) listener.onWarning(warning);
+  const clock = archiveClock(machine.clock, catalog);
+  const { timers, random } = machine;
+  const tidy = async (contents: Catalog, abandonedMs?: number): Promise<number> => {
+    const { snapshots, refusal } = await deleteExpired(place, contents, {
+      system,
+      keepMs,
+      nowMs: machine.clock.nowMs(),
+      abandonedMs,
+    });
+    for (const text of [refusal, versionsWarning(place)]) if (text !== null) listener.onWarning(text);
+    return snapshots;
+  };
+  await removeUnfinished(place, machine.clock.nowMs()).catch(warn);
+  const tried = new Set<string>();
+  let deletedCount: number | null = null;
+  for (let failures = 0; ; failures++) {
+    const attempt = new Attempt({ clock, timers, random }, masters, place, listener, tried);
+    try {
+      const states = await masters.read();
+      refuseOlderData(catalog, states);
+      const member = states.find(accessRevisionOf);
+      const found = member && (await readGroupAccess(masters.servers, place.hash, member.address));
+      if (typeof found === 'string') listener.onWarning(`${NOT_BACKED_UP}: ${found}`);
+      const { manifest: taken, servers } = await attempt.run(states, signal);
+      const access = typeof found === 'object' ? await encodeAccess(place, taken.id, found) : undefined;
+      const manifest = { ...taken, access, origin: originOf(masters, states, system, keepMs) };
+      await writeManifest(place, identity.archive, manifest);
+      await expectFiles(place, manifest);
+      const manifests = [...catalog.manifests, manifest];
+      if (suddenlyEmpty(manifests).includes(manifest))
+        listener.onWarning(`This backup is ${emptyText(manifest)}, and the one before it is not.`);
+      const unowned = unownedSlotsText(manifest.files.map(({ slots }) => slots));
+      if (unowned !== null) listener.onWarning(`This backup ${unowned}.`);
+      const expired = keepMs === null ? 0 : await tidy({ ...catalog, manifests }).catch(warn);
+      return { manifest, servers, deletedCount: (deletedCount ?? 0) + (expired ?? 0) };
+    } catch (error) {
+      if (signal.aborted) throw error;
+      if (error instanceof PlaceFull && deletedCount === null) {
+        listener.onWarning(
+          `${error.message}; deleting what has expired or was left unfinished, and trying again`,
+        );
+        deletedCount = await tidy(catalog, machine.clock.nowMs());
+        continue;
+      }
+      if (!hasCode(error, 'SOURCE') || failures >= RETRY_DELAYS_MS.length) throw error;
+      listener.onWarning(`${error.message}; trying again`);
+      await delay(machine.timers, RETRY_DELAYS_MS[failures], signal);
+    }
+  }
+}
+
+/** A replica whose link hangs looks current while its master does not answer. */
+function refuseOlderData(catalog: Catalog, states: readonly ServerState[]): void {
+  for (const { address, replid, offset, isMaster } of states)
+    if (!isMaster && offset < (new Histories(catalog).endOf(replid) ?? 0))
+      throw sourceError(address, 'it is a replica that lacks writes which the backups have already');
+}
+
+/** Another process that has found the place full may have taken the files for abandoned ones. */
+async function expectFiles(place: Place, { id, files }: Manifest): Promise<void> {
+  for (const { name } of files) await readWhole(place, snapshotName(id, name), { start: 0, length: 1 });
+}
+
+class Attempt {
+  private readonly id: string;
+  private readonly files: SnapshotFile[] = [];
+  private readonly servers: string[] = [];
+  /** The slots that a snapshot has whole. */
+  private readonly taken: SlotMask = new Uint8Array(SLOT_COUNT);
+  private readonly abort = new AbortController();
+  private atMs = 0;
+  private receivedBytes = 0;
+
+  constructor(
+    private readonly machine: Claimant['machine'],
+    private readonly masters: Masters,
+    private readonly place: Place,
+    private readonly listener: BackupListener,
+    private readonly tried: Set<string>,
+  ) {
+    this.id = idOf(machine.clock.nowMs(), machine.random.hex(8));
+  }
+
+  async run(states: readonly ServerState[], signal: AbortSignal): Promise<Omit<TakenBackup, 'deletedCount'>> {
+    const { id, files, place } = this;
+    const stop = (): void => this.abort.abort();
+    signal.addEventListener('abort', stop);
+    if (signal.aborted) stop();
+    const nodes = states.filter(isNode);
+    const shards = nodes.filter(({ myself }) => myself.slots.length > 0);
+    const wasMidRestore = await this.hasMarker(shards);
+    const copies =
+      nodes.length === 0
+        ? [this.copyServer(states[0])]
+        : shards.map((node, at) => this.copyShard(node, `shard-${at + 1}.rdb`));
+    try {
+      await Promise.all(copies);
+      await this.copyMovingSlots(assignedSlots(nodes));
+      files.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+      const isMidRestore = wasMidRestore || (await this.hasMarker(shards));
+      const marked = isMidRestore ? files.map((file) => ({ ...file, isMidRestore })) : files;
+      return { manifest: { id, atMs: this.atMs, isWhole: true, files: marked }, servers: this.servers };
+    } catch (error) {
+      stop();
+      await Promise.allSettled(copies);
+      // Retention deletes the files that stay, because they have no manifest.
+      await Promise.allSettled(files.map(({ name }) => place.remove(snapshotName(id, name))));
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', stop);
+    }
+  }
+
+  /**
+   * The marker of a restore is in one shard, and the snapshots of the others have other times. So its master is asked before
+   * and after them. If it does not tell, its snapshot decides.
+   */
+  private async hasMarker(shards: readonly NodeState[]): Promise<boolean> {
+    const owner = shards.find((shard) => settledSlots(shard)[keySlot(MARKER_KEY)] === 1);
+    if (owner === undefined) return false;
+    // A backup's user has the right to PEXPIRETIME, and need not have that to EXISTS. Only a missing key gives -2.
+    const replies = await answersOf([
+      this.masters.servers.pipeline(owner.address, [['PEXPIRETIME', MARKER_KEY]]),
+    ]);
+    const expiry = replies.at(0)?.[0];
+    return typeof expiry === 'number' && expiry !== -2;
+  }
+
+  private async copyServer(master: ServerState): Promise<void> {
+    this.files.push(await storeWhole(this.place, this.id, await this.begin(master)));
+  }
+
+  /** A snapshot has a slot whole if the master had it settled both before and after the snapshot's offset. */
+  private async copyShard(master: NodeState, name: string): Promise<void> {
+    const { rewritten } = await import('../rewriting.js');
+    const beginning = this.begin(master);
+    const [begun, watched] = await Promise.allSettled([beginning, this.watchSlots(master, beginning)]);
+    if (begun.status === 'rejected') throw begun.reason;
+    const snapshot = begun.value;
+    try {
+      if (watched.status === 'rejected') throw watched.reason;
+      const states = watched.value;
+      const { replid, offset } = snapshot.position;
+      if (states.at(-1)?.replid !== replid || states.some(({ isMaster }) => !isMaster))
+        throw sourceError(master.address, 'it was replaced as master');
+      const from = states
+        .slice(0, -1)
+        .findLastIndex((state) => state.replid !== replid || state.offset <= offset);
+      const settled = states.slice(from).map(settledSlots);
+      const slots = this.taken.map((isTaken, slot) =>
+        Number(isTaken === 0 && settled.every((mask) => mask[slot] === 1)),
+      );
+      slots.forEach((isOwn, slot) => (this.taken[slot] |= isOwn));
+      let keys = 0;
+      // A node may also have keys of slots that arrive or have left.
+      const bytes = rewritten(snapshot.bytes, {
+        onEntry(entry, writer) {
+          if (slots[slotOfRange(entry.key.bytes, entry.key.start, entry.key.end)] === 0) return;
+          writer.copy(entry);
+          keys++;
+        },
+        onModuleAux: (module) =>
+          this.listener.onWarning(
+            `${snapshot.server}: the data of module ${module} that belong to no key are left out`,
+          ),
+      });
+      const file = await writeSnapshot(this.place, this.id, name, bytes, snapshot.expectedBytes);
+      this.files.push({ ...file, position: null, slots: rangesIn((slot) => slots[slot] === 1), keys });
+    } catch (error) {
+      throw error instanceof RdbError
+        ? sourceError(master.address, `its snapshot cannot be read: ${error.message}`)
+        : error;
+    } finally {
+      snapshot.close();
+    }
+  }
+
+  /** The states of a master from now until after its snapshot has begun. */
+  private async watchSlots(master: NodeState, beginning: Promise<unknown>): Promise<NodeState[]> {
+    const begun = new AbortController();
+    void Promise.allSettled([beginning]).then(() => begun.abort());
+    const states = [master];
+    for (let isLast = false; !isLast;) {
+      await delay(this.machine.timers, SLOT_POLL_MS, begun.signal);
+      isLast = begun.signal.aborted;
+      states.push(await readNode(this.masters.servers, master.address));
+    }
+    return states;
+  }
+
+  private async copyMovingSlots(assigned: SlotMask): Promise<void> {
+    const isLeft = (slot: number): boolean => assigned[slot] === 1 && this.taken[slot] === 0;
+    const left = [...assigned.keys()].filter(isLeft);
+    if (left.length === 0) return;
+    const { MovingSlots } = await import('./moving-slots.js');
+    let count = 0;
+    const store = async (bytes: Buffer, keys: number): Promise<void> => {
+      const file = await writeSnapshot(this.place, this.id, `moving-${++count}.rdb`, [bytes]);
+      this.files.push({ ...file, position: null, slots: rangesIn(isLeft), keys });
+    };
+    await new MovingSlots(this.masters, store, this.abort.signal).copy(left);
+    this.atMs = this.machine.clock.nowMs();
+  }
+
+  private async begin(master: ServerState): Promise<ShardSnapshot> {
+    const snapshot = await beginShardSnapshot(this.masters.servers, master, this.tried, this.abort.signal);
+    this.atMs = this.machine.clock.nowMs();
+    this.servers.push(snapshot.server);
+    return { ...snapshot, bytes: this.counted(snapshot) };
+  }
+
+  private async *counted({ bytes }: ShardSnapshot): AsyncIterable<Buffer> {
+    for await (const chunk of bytes) {
+      this.listener.onProgress((this.receivedBytes += chunk.length));
+      yield chunk;
+    }
+  }
+}

@@ -1,0 +1,189 @@
+/**
+ * The observer of a topology that this program has started. It can see more: the logs of the nodes, their views at short
+ * intervals, and the master that a client finds.
+ */
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import { parseClusterNodes } from '../../../client/cluster-nodes.js';
+import type { ClientPlatform } from '../../../client/connection.js';
+import { credentialsFromText } from '../../../client/credentials.js';
+import { MasterDiscovery } from '../../../client/master-discovery.js';
+import type { Reply } from '../../../client/reply.js';
+import type { Platform, Timer } from '../../../base/platform/platform.js';
+import { readClusterLogLine } from './cluster-log.js';
+import { LogFollower } from './log-follower.js';
+import { Observer } from './observer.js';
+import type { LiveStep, Nodes } from './signs.js';
+
+/** A step in the form of `up --json` and `timeline()`. */
+export interface Sighting {
+  /** Wall-clock time in milliseconds since the Unix epoch. */
+  readonly timeMs: number;
+  /** The name of the member that observed it, or `client`. */
+  readonly observer: string;
+  readonly event: string;
+  readonly detail: string;
+}
+
+interface LocalMember {
+  readonly name: string;
+  readonly role: string;
+  readonly engine: unknown;
+  readonly state: string;
+  /** No fault of the network hits connections to this address. */
+  readonly address: HostAndPort;
+  readonly announced: HostAndPort;
+  readonly logFile: string;
+  call(...args: string[]): Promise<Reply>;
+}
+
+export interface LocalTopology {
+  readonly members: readonly LocalMember[];
+  /** Absent in a cluster. */
+  readonly masterName?: string;
+  readonly password: string | undefined;
+  forClients(): ClientPlatform;
+}
+
+const LOOK_INTERVAL_MS = 20;
+/** Vedette's nodes publish their suspicions, so they are asked less often by this factor. */
+const PUBLISHING_FACTOR = 5;
+const SHOWN_ID_LENGTH = 8;
+
+export class LocalObserver extends Observer {
+  /** Null in a cluster. */
+  readonly discovery: MasterDiscovery | null = null;
+  private readonly logs = new Map<LocalMember, LogFollower>();
+  private readonly asked = new Set<LocalMember>();
+  private timer: Timer | null = null;
+  private looks = 0;
+
+  constructor(
+    platform: Platform,
+    private readonly topology: LocalTopology,
+  ) {
+    const { members, masterName: name, password } = topology;
+    const voters = members.filter(({ role }) => name === undefined || role === 'sentinel');
+    const machine = { ...topology.forClients(), clock: platform.clock };
+    super(machine, {
+      mode: name === undefined ? 'cluster' : 'sentinel',
+      credentials: credentialsFromText(undefined, name === undefined ? password : undefined),
+      voters: () => new Map(voters.map(({ announced, address }) => [formatAddress(announced), address])),
+    });
+    if (name === undefined) {
+      for (const node of members) this.logs.set(node, new LogFollower(platform.disk, node.logFile));
+      return;
+    }
+    this.discovery = new MasterDiscovery(machine, {
+      sentinels: voters.map(({ announced }) => announced),
+      name,
+      ...(password === undefined ? {} : { masterPassword: password }),
+      livenessPing: { intervalMs: 100, deadlineMs: 500 },
+    });
+    this.discovery.on('master', ({ address, configEpoch }, previous) => {
+      if (previous !== null)
+        this.reportClient('master', `${formatAddress(address)} (config epoch ${configEpoch})`);
+    });
+    this.discovery.on('lost', ({ address }, reason) =>
+      this.reportClient('lost', `${formatAddress(address)}: ${reason.message}`),
+    );
+  }
+
+  /** Resolves when the master or the views are known, so that changes are noticed. */
+  async start(): Promise<void> {
+    this.update();
+    this.discovery?.start();
+    if (this.discovery === null) this.timer = this.platform.timers.every(LOOK_INTERVAL_MS, () => this.look());
+    await Promise.all([this.discovery?.resolve(), ...[...this.logs.keys()].map((node) => this.ask(node))]);
+  }
+
+  override stop(): void {
+    this.readLogs();
+    super.stop();
+    this.discovery?.stop();
+    this.timer?.cancel();
+    this.timer = null;
+  }
+
+  /** Its own views are newer than those of a monitor. */
+  override takeView(): void {}
+
+  reportClient(sign: 'master' | 'lost' | 'counter', detail: string): void {
+    this.report('client', { sign, detail });
+  }
+
+  /** Reports a fault of a member, or the end of one. */
+  reportFault({ announced }: LocalMember, sign: string, detail: string, timeMs?: number): void {
+    const member = formatAddress(announced);
+    this.report(member, { sign, detail: `${member} ${detail}`.trimEnd(), master: member, member }, timeMs);
+  }
+
+  /** Reports the steps that the nodes have logged since the last look. */
+  readLogs(): void {
+    const { clock } = this.platform;
+    for (const [node, log] of this.logs) {
+      const member = formatAddress(node.announced);
+      for (const line of log.newLines()) {
+        const entry = readClusterLogLine(line, clock.utcOffsetMs(clock.nowMs()));
+        if (entry === null) continue;
+        const { event: sign, detail, timeMs } = entry;
+        this.report(
+          member,
+          detail === '' ? { sign, detail, member } : this.signOfNode(member, sign, detail),
+          timeMs,
+        );
+      }
+    }
+  }
+
+  /** The name of the member at an address; any other text stays as it is. */
+  nameOf(address: string): string {
+    return (
+      this.topology.members.find(({ announced }) => formatAddress(announced) === address)?.name ?? address
+    );
+  }
+
+  /** Null for a step that was only inferred. Names stand for the ids of nodes. */
+  sightingOf({ timeMs, observer, sign, detail }: LiveStep): Sighting | null {
+    if (detail === null) return null;
+    const nameOfNode = (id: string): string => {
+      const [address] = [...this.views].find(([, view]) => view.get(id)?.flags.has('myself')) ?? [];
+      return address === undefined ? id.slice(0, SHOWN_ID_LENGTH) : this.nameOf(address);
+    };
+    const named = this.discovery === null ? detail.replace(/[0-9a-z]{40}/, nameOfNode) : detail;
+    return { timeMs, observer: this.nameOf(observer), event: sign, detail: named };
+  }
+
+  private look(): void {
+    this.readLogs();
+    const isTurnOfAll = this.looks++ % PUBLISHING_FACTOR === 0;
+    for (const node of this.logs.keys()) if (isTurnOfAll || node.engine !== 'vedette') void this.ask(node);
+  }
+
+  private async ask(node: LocalMember): Promise<void> {
+    if (node.state !== 'running' || this.asked.has(node)) return;
+    this.asked.add(node);
+    // A node that does not answer is stopping or starting. Its faults are reported elsewhere.
+    const reply = await node.call('CLUSTER', 'NODES').catch(() => null);
+    this.asked.delete(node);
+    if (reply === null || this.timer === null) return;
+    this.compare(
+      formatAddress(node.announced),
+      new Map(parseClusterNodes(String(reply)).map((seen) => [seen.id, seen])),
+    );
+  }
+
+  private compare(node: string, view: Nodes): void {
+    const itself = [...view.values()].find(({ flags }) => flags.has('myself'));
+    const wasReplica =
+      this.views
+        .get(node)
+        ?.get(itself?.id ?? '')
+        ?.flags.has('slave') === true;
+    super.takeView(node, view);
+    if (wasReplica && itself?.masterId === null && itself.slots.length > 0)
+      this.reportClient(
+        'master',
+        `${node} (slots ${itself.slots.join(' ')}, config epoch ${itself.configEpoch})`,
+      );
+  }
+}

@@ -1,0 +1,159 @@
+/** Keeps the model and the history of a topology current. It polls the members, and their events make it look at once. */
+import { EventEmitter } from 'eventemitter3';
+import type { HostAndPort } from '../../../client/address.js';
+import { STEPS } from '../../../failover/steps.js';
+import type { Timer } from '../../../base/platform/platform.js';
+import { Chronicle } from '../history/chronicle.js';
+import type { Failover } from '../history/failovers.js';
+import { assess } from '../model/assess.js';
+import type { Status } from '../model/status.js';
+import { partsOf } from '../reading/member-text.js';
+import type { Probe, ProbePlatform } from '../reading/probe.js';
+import type { Reading } from '../reading/reading.js';
+import { Survey, type Target } from '../reading/survey.js';
+import { Observer } from './observer.js';
+import { releasedKind } from './released-names.js';
+import type { LiveStep } from './signs.js';
+
+const SHORTEST_ROUND_MS = 1000;
+/** A round is longer with many members, so that the cost stays the same. */
+const ROUND_MS_PER_MEMBER = 20;
+/** So many members are asked for everything in each round, in turn. */
+const FULL_READINGS = 10;
+/** Changes within this time are shown together. */
+const SETTLING_MS = { failovers: 2, status: 50 };
+
+export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
+  readonly survey: Survey;
+  status: Status;
+  failovers: readonly Failover[] = [];
+  private readonly observer: Observer;
+  private readonly timers = new Map<string, Timer>();
+  private rounds = 0;
+  private isStopped = false;
+
+  /** @param observer that of a topology which this program has started; the monitor stops it */
+  constructor(
+    private readonly platform: ProbePlatform,
+    target: Target,
+    private readonly cli: readonly string[],
+    observer?: Observer,
+    private readonly chronicle = new Chronicle(),
+  ) {
+    super();
+    const { mode, sentinelCredentials, serverCredentials } = target;
+    const credentials = mode === 'sentinel' ? sentinelCredentials : serverCredentials;
+    this.observer = observer ?? new Observer(platform, { mode, credentials, voters: () => this.voters() });
+    this.survey = new Survey(platform, target);
+    this.status = assess(this.survey.readings, cli);
+  }
+
+  /** Resolves when all members have been read. */
+  async start(): Promise<void> {
+    this.status = assess(await this.survey.readAll(), this.cli);
+    await Promise.all([...this.survey.probes.values()].map((probe) => this.chronicle.fetch(probe)));
+    this.failovers = this.chronicle.failovers(this.survey.readings);
+    this.survey.on('reading', (probe, previous) => this.take(probe, previous));
+    this.survey.on('forgotten', ({ options }) => this.observer.forget(options.address));
+    this.observer.on('step', (step) => this.note(step));
+    this.observer.on('heard', (voter, isMessage) => {
+      if (isMessage) this.readAllSoon();
+      this.fetchHistory(voter);
+    });
+    for (const probe of this.survey.probes.values()) this.take(probe, null);
+    this.planRound();
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.survey.close();
+    for (const timer of this.timers.values()) timer.cancel();
+    this.observer.stop();
+  }
+
+  /** Those that answer. If the host of a voter has restarted, its old subscription is dead without a sign. */
+  private voters(): Map<string, HostAndPort> {
+    const answering = [...this.survey.probes].filter(
+      ([, { options, reading }]) => options.kind !== 'server' && reading?.answer,
+    );
+    return new Map(answering.map(([address]) => [address, partsOf(address)]));
+  }
+
+  private tellsHistory(voter: string): boolean {
+    return this.survey.probes.get(voter)?.reading?.lastAnswer?.info.has('vedette_version') === true;
+  }
+
+  /** Keeps the faults of masters, and the steps of members that have no history of their own. */
+  private note({ sign: _sign, detail: _detail, member: _member, ...step }: LiveStep): void {
+    const isKept =
+      step.event === 'fault' || step.event === 'repaired'
+        ? this.status.groups.some(({ master }) => master === step.master)
+        : step.master !== '' &&
+          step.text !== '' &&
+          'told' in STEPS[step.event] &&
+          !this.tellsHistory(step.observer);
+    if (!isKept) return;
+    this.chronicle.add({ ...step, event: releasedKind(step.event), timeMs: Math.round(step.timeMs) });
+    this.showFailovers();
+  }
+
+  private fetchHistory(voter: string): void {
+    const probe = this.survey.probes.get(voter);
+    if (probe === undefined || !this.tellsHistory(voter)) return;
+    this.plan(`history ${voter}`, 0, () => void this.chronicle.fetch(probe).then(() => this.showFailovers()));
+  }
+
+  private planRound(): void {
+    const { probes } = this.survey;
+    this.plan('round', Math.max(SHORTEST_ROUND_MS, probes.size * ROUND_MS_PER_MEMBER), () => {
+      const turns = Math.ceil(probes.size / FULL_READINGS);
+      if (++this.rounds % FULL_READINGS === 0) this.survey.forgetUnnamed();
+      [...probes.values()].forEach(
+        (probe, index) => void this.survey.read(probe, (index + this.rounds) % turns !== 0),
+      );
+      this.observer.update();
+      this.planRound();
+    });
+  }
+
+  private take(probe: Probe, previous: Reading | null): void {
+    const { address, answer } = probe.reading!;
+    if (answer?.cluster) this.observer.takeView(address, answer.cluster.nodes);
+    if (Boolean(previous?.answer) !== Boolean(answer)) {
+      // The others may know why it has stopped answering.
+      if (answer === null) this.readAllSoon();
+      else this.fetchHistory(address);
+      this.observer.update();
+      // A suspicion is shown only while the master does not answer.
+      this.showFailovers();
+    }
+    this.plan('status', SETTLING_MS.status + this.survey.probes.size, () => {
+      this.status = assess(this.survey.readings, this.cli);
+      this.emit('status');
+    });
+  }
+
+  private readAllSoon(): void {
+    const { probes } = this.survey;
+    this.plan('all', SETTLING_MS.status + 3 * probes.size, () =>
+      probes.forEach((probe) => void this.survey.read(probe, true)),
+    );
+  }
+
+  private showFailovers(): void {
+    this.plan('failovers', SETTLING_MS.failovers, () => {
+      this.failovers = this.chronicle.failovers(this.survey.readings);
+      this.emit('failovers');
+    });
+  }
+
+  /** Runs work after a delay, unless work of that name is waiting already. */
+  private plan(name: string, delayMs: number, work: () => void): void {
+    if (this.isStopped || this.timers.has(name)) return;
+    const run = (): void => {
+      this.timers.delete(name);
+      work();
+    };
+    this.timers.set(name, this.platform.timers.after(delayMs, run));
+  }
+}

@@ -1,0 +1,114 @@
+/** Reports the steps of failovers as they happen. It subscribes at the voters, and compares the views of a cluster that it is given. */
+import { EventEmitter } from 'eventemitter3';
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import type { ClientPlatform } from '../../../client/connection.js';
+import type { Credentials } from '../../../client/credentials.js';
+import { FailoverSubscriptions } from '../../../client/failover-subscriptions.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { FAILOVER_CHANNEL } from '../../../base/resp/observers.js';
+import { printable } from '../reading/member-text.js';
+import type { Mode } from '../reading/reading.js';
+import {
+  SENTINEL_CHANNELS,
+  signAbout,
+  signOfMessage,
+  signsBetween,
+  stepOf,
+  type LiveStep,
+  type Nodes,
+  type Sign,
+} from './signs.js';
+
+const SUBSCRIBING_LIMIT_MS = 10_000;
+const RETRY_DELAY_MS = 200;
+
+export interface ObservedTopology {
+  readonly mode: Mode;
+  readonly credentials: Credentials;
+  /** The sentinels or the nodes: where to connect, by the addresses under which they are known. */
+  voters(): ReadonlyMap<string, HostAndPort>;
+}
+
+interface ObserverEvents {
+  step: [step: LiveStep];
+  /** A voter has sent a message, or its subscription has begun. It may have steps to tell. */
+  heard: [voter: string, isMessage: boolean];
+}
+
+export class Observer extends EventEmitter<ObserverEvents> {
+  /** The last view of each node. */
+  protected readonly views = new Map<string, Nodes>();
+  /** The nodes that publish their suspicions. A suspicion may be too short to be in a view. */
+  private readonly publishing = new Set<string>();
+  private readonly subscriptions: FailoverSubscriptions;
+
+  constructor(
+    protected readonly platform: ClientPlatform & Pick<Platform, 'clock'>,
+    private readonly observed: ObservedTopology,
+  ) {
+    super();
+    this.subscriptions = new FailoverSubscriptions({
+      platform,
+      masterName: null,
+      get credentials() {
+        return { ...observed.credentials, isOptional: true as const };
+      },
+      channels: observed.mode === 'sentinel' ? SENTINEL_CHANNELS : [FAILOVER_CHANNEL],
+      count: Infinity,
+      timeoutMs: SUBSCRIBING_LIMIT_MS,
+      // The user of `vedette watch` needs no right to PING.
+      pingIntervalMs: null,
+      retryDelayMs: RETRY_DELAY_MS,
+      servers: () => [...observed.voters().values()],
+      onHint: (server, channel, payload) => this.hear(this.voterAt(server), channel, printable(payload)),
+      onListening: (server) => this.emit('heard', this.voterAt(server), false),
+    });
+  }
+
+  /** Subscribes at the present voters, and ends the subscriptions at former ones. */
+  update(): void {
+    this.subscriptions.update();
+  }
+
+  stop(): void {
+    this.subscriptions.stop();
+  }
+
+  /** Reports the changes since the node's last view. */
+  takeView(node: string, view: Nodes): void {
+    const before = this.views.get(node);
+    this.views.set(node, view);
+    if (before === undefined || before === view) return;
+    for (const sign of signsBetween(before, view))
+      if (sign.sign !== 'pfail' || !this.publishing.has(node)) this.report(node, sign);
+  }
+
+  /** Forgets a node that has left the cluster. */
+  forget(node: string): void {
+    this.views.delete(node);
+    this.publishing.delete(node);
+  }
+
+  report(observer: string, sign: Sign, timeMs = this.platform.clock.nowMs()): void {
+    this.emit('step', stepOf(sign, observer, timeMs));
+  }
+
+  /** A sign with the id of a node in its detail, as the observing node knows that node. */
+  protected signOfNode(observer: string, sign: string, detail: string): Sign {
+    const node = this.views.get(observer)?.get(detail);
+    return node === undefined ? { sign, detail } : signAbout(node, sign, detail);
+  }
+
+  private hear(voter: string, channel: string, payload: string): void {
+    this.emit('heard', voter, true);
+    if (channel !== FAILOVER_CHANNEL) return this.report(voter, signOfMessage(channel, payload));
+    this.publishing.add(voter);
+    const [event, id = ''] = payload.split(' ');
+    if (event === '+pfail') this.report(voter, this.signOfNode(voter, 'pfail', id));
+  }
+
+  private voterAt(server: HostAndPort): string {
+    const address = formatAddress(server);
+    return [...this.observed.voters()].find(([, each]) => formatAddress(each) === address)?.[0] ?? address;
+  }
+}

@@ -1,0 +1,115 @@
+/** The counters of the servers and proxies at one moment, and the questions for them. */
+import { fieldsOfValue } from '../../../client/info.js';
+import { ReplyError, type Reply } from '../../../client/reply.js';
+import { isError } from '../../../base/platform/is-error.js';
+import type { ProxyWaits } from '../../../proxy/waits.js';
+import type { Status } from '../model/status.js';
+import { fieldsOfLines, numberIn, printableData, type Fields } from '../reading/member-text.js';
+import type { Probe } from '../reading/probe.js';
+import { elementsOf } from '../reading/questions.js';
+import type { Survey } from '../reading/survey.js';
+import type { ClientSource } from './load.js';
+
+export interface Counts {
+  readonly calls: number;
+  readonly microseconds: number;
+}
+
+/** Its texts are bytes. */
+export interface SlowEntry {
+  readonly id: number;
+  readonly server: string;
+  readonly atSeconds: number;
+  readonly microseconds: number;
+  readonly words: readonly string[];
+  readonly clientAddress: string;
+  readonly clientName: string;
+}
+
+/** The part of the load that the members of `vedette serve` know. */
+export interface MembersLoad {
+  readonly waits: readonly ProxyWaits[];
+  /** Null if no member has told it. */
+  readonly slowLog: readonly SlowEntry[] | null;
+  readonly notes: readonly string[];
+}
+
+export interface ServerSample {
+  readonly name: string;
+  /** On the monotonic clock. */
+  readonly atMs: number;
+  readonly info: Fields;
+  /** Null if the server does not tell them. */
+  readonly clients: ReadonlyMap<string, Counts & ClientSource> | null;
+}
+
+export interface Sample {
+  readonly atMs: number;
+  readonly servers: readonly ServerSample[];
+  readonly waits: readonly ProxyWaits[];
+}
+
+const SOURCE_LINE = /^(host=(.*) name=([^ ]*) user=([^ ]*)) connections=(\d+) cmds=(\d+) usec=(\d+)$/gm;
+
+/** One for each server. The survey may have two: by its name and by its address. */
+export function dataProbes({ probes }: Survey, { members }: Status): Probe[] {
+  return members.flatMap(({ role, address }) => (role === 'sentinel' ? [] : (probes.get(address) ?? [])));
+}
+
+/** Null if the server does not answer. The probe's next reading tells why. */
+export async function askAllInfo(probe: Probe): Promise<Fields | null> {
+  const reply = await answerOf(probe, 'INFO', 'all');
+  return typeof reply === 'string' ? fieldsOfLines(reply) : null;
+}
+
+export async function askClients(probe: Probe): Promise<ServerSample['clients']> {
+  if (probe.reading?.answer?.info.has('vedette_version') !== true) return null;
+  const reply = await answerOf(probe, 'CLIENT', 'LIST', 'SOURCES');
+  if (typeof reply !== 'string') return null;
+  return new Map(
+    [...reply.matchAll(SOURCE_LINE)].map(([, source, ...fields]) => {
+      const [host, name, user] = fields.slice(0, 3).map(printableData);
+      const [connections, calls, microseconds] = fields.slice(3).map(Number);
+      return [source, { host, name, user, connections, calls, microseconds }];
+    }),
+  );
+}
+
+/** Null if the server does not tell it. */
+export async function askSlowLog(probe: Probe, server: string, most: number): Promise<SlowEntry[] | null> {
+  const reply = await answerOf(probe, 'SLOWLOG', 'GET', String(most));
+  if (!Array.isArray(reply)) return null;
+  return elementsOf(reply)
+    .map(elementsOf)
+    .map(([id, atSeconds, microseconds, words, address, name]) => ({
+      id: Number(id) || 0,
+      server,
+      atSeconds: Number(atSeconds) || 0,
+      microseconds: Number(microseconds) || 0,
+      words: elementsOf(words).map(String),
+      clientAddress: String(address ?? ''),
+      clientName: String(name ?? ''),
+    }));
+}
+
+/** A server that is known to be silent is not asked, so that it delays no answer. */
+export async function answerOf(probe: Probe, ...args: string[]): Promise<Reply> {
+  const reply = probe.reading?.answer ? await probe.askIfAllowed(args) : null;
+  return reply instanceof ReplyError || isError(reply) ? null : reply;
+}
+
+/** The lines of INFO whose names have a prefix, by the rest of their names. */
+export function linesWith(info: Fields, prefix: string): [name: string, fields: Fields][] {
+  return [...info]
+    .filter(([name]) => name.startsWith(prefix))
+    .map(([name, value]) => [name.slice(prefix.length), fieldsOfValue(value)]);
+}
+
+export function commandsIn(info: Fields): Map<string, Counts & { name: string; fields: Fields }> {
+  return new Map(
+    linesWith(info, 'cmdstat_').map(([name, fields]) => [
+      name,
+      { name, fields, calls: numberIn(fields, 'calls') ?? 0, microseconds: numberIn(fields, 'usec') ?? 0 },
+    ]),
+  );
+}

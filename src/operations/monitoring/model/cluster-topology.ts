@@ -1,0 +1,221 @@
+/** Puts the views of all nodes of a cluster together. Pure. */
+import { formatAddress } from '../../../client/address.js';
+import { rangesOf, type NodeView } from '../../../client/cluster-nodes.js';
+import { maxOf } from '../../../base/platform/arrays.js';
+import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
+import { listed } from '../format.js';
+import type { Answer, ClusterView, Readings } from '../reading/reading.js';
+import { CLUSTER_DEFAULTS } from './cluster-election.js';
+import { candidateOf } from './replica-facts.js';
+import {
+  answersById,
+  commonest,
+  compareAddresses,
+  isVedette,
+  isSignOfLife,
+  majorityOf,
+  numberSetting,
+  settingOf,
+  type Candidate,
+  type Group,
+  type Server,
+  type Topology,
+} from './topology.js';
+
+/** The time from the end of `cluster-node-timeout` to the first write, as `vedette compare` measures it. */
+const FAILOVER_MS = { fast: 100, vedette: 1000, stock: 1700 };
+/** Gossip passes on the times of replies from other clocks, and nodes accept those that are so far ahead. */
+const CLOCK_ERROR_MS = 500;
+const DURABLE_PATIENCE_MS = 1000;
+/** A node that has never heard another one reports a time in 1970. */
+const LONGEST_SILENCE_MS = 10 * 365 * 24 * 60 * 60 * 1000;
+const NO_OWNER = -1;
+
+interface Node extends Server {
+  /** Its own line in CLUSTER NODES. If it does not answer, its line at another node. */
+  readonly line: NodeView;
+}
+
+export function clusterTopology(readings: Readings): Topology {
+  const known = nodesIn(readings);
+  const { ranges, uncovered } = slotOwners(known);
+  const nodes = withDisagreements(known, ranges);
+  const masters = nodes.filter(({ id }) => ranges.has(id));
+  const firstSlot = ({ id }: Node): number => parseInt(ranges.get(id)![0]);
+  masters.sort((a, b) => firstSlot(a) - firstSlot(b));
+  const groups = masters.map((master) => {
+    const [first, ...further] = ranges.get(master.id)!;
+    const replicas = nodes.filter(({ line }) => line.masterId === master.id);
+    return {
+      name: further.length === 0 ? first : `${first}+${further.length}`,
+      voters: masters,
+      ...shard(master, replicas, masters),
+    };
+  });
+  const spares = nodes
+    .filter(({ id, line }) => !ranges.has(id) && !ranges.has(line.masterId ?? ''))
+    .map((server) => ({
+      server,
+      role: server.line.masterId === null ? ('master' as const) : ('replica' as const),
+    }));
+  return { groups, sentinels: [], spares, uncovered: nodes.length === 0 ? [] : uncovered };
+}
+
+function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings): Node[] {
+  const answering = answersById(byAddress.values());
+  // The newest views come first.
+  const answers = [...answering.values()].map(({ answer }) => answer).sort((a, b) => b.atMs - a.atMs);
+  const views = answers.map(({ cluster }) => cluster!);
+  const usualOwners = commonest(views.map(({ owners }) => owners));
+  const lines = new Map<string, NodeView>();
+  const suspicions = new Map<string, number>();
+  for (const view of views.toSorted(
+    (a, b) => Number(b.owners === usualOwners) - Number(a.owners === usualOwners),
+  )) {
+    for (const line of view.nodes.values()) if (!lines.has(line.id)) lines.set(line.id, line);
+    for (const { id } of view.suspects) suspicions.set(id, (suspicions.get(id) ?? 0) + 1);
+  }
+  const nodes = [...lines.values()].map((known): Node => {
+    const { id } = known;
+    const own = answering.get(id);
+    const answer = own?.answer ?? null;
+    const line = answer?.cluster?.myself ?? known;
+    const announced = known.address ?? line.address;
+    const address = announced === null ? (own?.address ?? `${id.slice(0, 8)}:0`) : formatAddress(announced);
+    const reading = byAddress.get(address);
+    const isReplaced = answer === null && reading?.problem !== undefined && reading.problem === null;
+    const text = announced === null ? 'its address is not known' : 'another node has its address';
+    const hasNoAddress = answer === null && (announced === null || isReplaced);
+    const problem = hasNoAddress
+      ? { kind: 'unexpected' as const, text, sinceMs: 0 }
+      : (reading?.problem ?? null);
+    const suspecting = suspicions.get(id) ?? 0;
+    const mayRun = !hasNoAddress && suspecting < majorityOf(views.length);
+    const hasEnded = problem?.kind === 'refused' && (reading?.lastAnswer ?? null) !== null;
+    // A node that hangs keeps its connections, so only a later reply to another node proves that it runs.
+    const isVouchedFor =
+      problem?.kind === 'silent'
+        ? views.some(({ heardMs }) => (heardMs.get(id) ?? 0) > problem.sinceMs + CLOCK_ERROR_MS)
+        : !hasEnded && isLinked(id, answers, problem?.sinceMs ?? 0);
+    const heardMs = maxOf(views.map((view) => view.heardMs.get(id) ?? -Infinity)) + clockShiftMs;
+    return {
+      address,
+      id,
+      line,
+      answer,
+      lastAnswer: answer ?? (hasNoAddress ? null : (reading?.lastAnswer ?? null)),
+      problem,
+      isAlive: answer !== null || isSignOfLife(problem) || (mayRun && isVouchedFor),
+      isSuspected: suspecting >= majorityOf(views.length - Number(answer !== null)),
+      lastHeardMs: heardMs > timeMs - LONGEST_SILENCE_MS ? Math.round(heardMs) : null,
+      hostname: line.hostname,
+      epoch: line.configEpoch,
+      disagreement: null,
+      info: answer?.info ?? new Map(),
+    };
+  });
+  return nodes.sort((a, b) => compareAddresses(a.address, b.address));
+}
+
+/**
+ * Whether the first node that has shown its view since then has a link to this one. A stock node shows each attempt to
+ * connect as a link, so the replicas of that node must not have lost theirs.
+ */
+function isLinked(id: string, answers: readonly Answer[], sinceMs: number): boolean {
+  const witness = answers.find(({ cluster }) => cluster!.atMs >= sinceMs && cluster!.nodes.has(id));
+  const replicas = answers.filter(({ cluster }) => cluster!.myself.masterId === id);
+  const isLost =
+    replicas.length > 0 && replicas.every(({ info }) => info.get('master_link_status') === 'down');
+  return witness?.cluster!.nodes.get(id)!.isConnected === true && !isLost;
+}
+
+/** Gives each slot to the claim with the greatest epoch, as the nodes do. Ranges are texts such as `0-5460`. */
+function slotOwners(nodes: readonly Node[]): { ranges: Map<string, string[]>; uncovered: string[] } {
+  const claimants = nodes.filter(({ line }) => line.masterId === null);
+  claimants.sort((a, b) => a.line.configEpoch - b.line.configEpoch);
+  const owners = new Int32Array(SLOT_COUNT).fill(NO_OWNER);
+  claimants.forEach(({ line }, index) => {
+    for (const { first, last } of rangesOf(line)) owners.fill(index, first, last + 1);
+  });
+  const ranges = new Map<string, string[]>();
+  const uncovered: string[] = [];
+  for (let first = 0, last = 0; first < SLOT_COUNT; first = ++last) {
+    while (last + 1 < SLOT_COUNT && owners[last + 1] === owners[first]) last++;
+    const id = claimants[owners[first]]?.id;
+    if (id !== undefined && !ranges.has(id)) ranges.set(id, []);
+    (id === undefined ? uncovered : ranges.get(id)!).push(
+      first === last ? String(first) : `${first}-${last}`,
+    );
+  }
+  return { ranges, uncovered };
+}
+
+function withDisagreements(nodes: readonly Node[], ranges: ReadonlyMap<string, readonly string[]>): Node[] {
+  const byId = new Map(nodes.map((node) => [node.id, node]));
+  const usualOwners = commonest(nodes.flatMap(({ answer }) => answer?.cluster?.owners ?? []));
+  const differenceOf = ({ myself, owners, suspects }: ClusterView): string | null => {
+    if (myself.slots.length > 0 && !ranges.has(myself.id))
+      return 'claims slots that another master has taken';
+    if (owners !== usualOwners) return 'knows other owners of the slots';
+    const wronged = suspects
+      .flatMap(({ id }) => byId.get(id) ?? [])
+      .filter((node) => node.answer && !node.isSuspected);
+    return wronged.length === 0
+      ? null
+      : `holds ${listed(
+          wronged.map(({ address }) => address),
+          1,
+        )} to be down`;
+  };
+  return nodes.map((node) =>
+    node.answer?.cluster ? { ...node, disagreement: differenceOf(node.answer.cluster) } : node,
+  );
+}
+
+function shard(
+  master: Node,
+  nodes: readonly Node[],
+  voters: readonly Node[],
+): Omit<Group, 'name' | 'voters'> {
+  const isDurable = [master, ...nodes].some(({ info }) => info.has('durable_state'));
+  const replicas = nodes.map((replica): Candidate => {
+    const preferredZone = settingOf(replica, 'cluster-preferred-zone') ?? '';
+    const candidate = candidateOf(replica, [master, ...nodes], { priority: 1, preferredZone });
+    if (replica.answer !== null || !isDurable) return candidate;
+    // Nothing is known against it. The election reports that as a doubt.
+    return { ...candidate, facts: { ...candidate.facts, durable: { isMember: true, historyTerm: null } } };
+  });
+  // The settings of the replica decide when it asks for votes.
+  const deciding = replicas.find(({ answer }) => answer !== null) ?? master;
+  const ownTimeoutMs = numberSetting(deciding, 'cluster-node-timeout') ?? CLUSTER_DEFAULTS.nodeTimeoutMs;
+  const agreedMs = agreementMs(master, voters, ownTimeoutMs);
+  // The replicas of a durable shard do not wait long for the masters to agree.
+  const timeoutMs = isDurable ? Math.min(agreedMs, ownTimeoutMs + DURABLE_PATIENCE_MS) : agreedMs;
+  const isFast = settingOf(deciding, 'cluster-election-delay') === 'fast';
+  const failoverMs = FAILOVER_MS[isFast ? 'fast' : isVedette(deciding) ? 'vedette' : 'stock'];
+  return {
+    master,
+    replicas,
+    limits: {
+      maxSilentMs: Infinity,
+      maxInfoAgeMs: Infinity,
+      // Each replica has a limit of its own.
+      maxMasterLinkDownMs: Infinity,
+      membersOnly: isDurable,
+    },
+    outage: master.info.get('cluster_state') === 'fail' ? 'it replies CLUSTERDOWN' : null,
+    electors: 'masters',
+    suspicion: 'most voters do not reach it',
+    takesMs: timeoutMs + failoverMs,
+    takesAfterExitMs:
+      failoverMs + (settingOf(deciding, 'cluster-down-when-refused') === 'yes' ? 0 : timeoutMs),
+  };
+}
+
+/** The time after which a majority of the masters suspects a dead one. Each has a timeout of its own. */
+function agreementMs(master: Node, voters: readonly Node[], fallbackMs: number): number {
+  const times = voters
+    .filter((voter) => voter !== master && voter.isAlive)
+    .map((voter) => numberSetting(voter, 'cluster-node-timeout') ?? fallbackMs);
+  return times.sort((a, b) => a - b).at(majorityOf(voters.length) - 1) ?? fallbackMs;
+}

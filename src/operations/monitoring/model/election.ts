@@ -1,0 +1,155 @@
+/** The outcome of a failover after the loss of some members, as the files *-election.ts predict it. */
+import type { CheckResult } from '../../../failover/checks.js';
+import { describeRefusal, type Ranking } from '../../../failover/replica-ranking.js';
+import { numberIn } from '../reading/member-text.js';
+import { isSuspected } from '../reading/questions.js';
+import { counted, listed } from '../format.js';
+import type { GroupStatus, Verdict } from './status.js';
+import { settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
+import { wouldWin } from './trial-election.js';
+
+/** Something that this program could not find out. */
+export interface Doubt {
+  /** Continues "It could not be checked". */
+  readonly text: string;
+  readonly members: readonly Peer[];
+  /** The verdict rests on it. */
+  readonly isDecisive: boolean;
+  /** The trial was allowed, but the group has changed since. */
+  readonly isOutdated?: boolean;
+}
+
+export interface Election {
+  readonly votes: GroupStatus['voters'];
+  /** The replicas that may take over, the likeliest first, if there are enough votes. */
+  readonly winners: readonly Candidate[];
+  readonly refused: Verdict['refused'];
+  /** The replicas that would be told to follow the winner, or would find it. */
+  readonly directed: readonly Candidate[];
+  /** Attempts that may come first and fail, each of which delays the failover. */
+  readonly delays: readonly { readonly text: string; readonly member: Peer }[];
+  /** Most voters would hold this replica to be down when it has become the master. */
+  readonly losesSight: (winner: Candidate) => boolean;
+  readonly doubts: readonly Doubt[];
+}
+
+/** @param lost the members that fail together with the master */
+export type Elect = (group: Group, lost: ReadonlySet<Peer>) => Election;
+
+export function refusedIn({ refused }: Ranking): Verdict['refused'] {
+  return refused.map(({ replica, refusal }) => ({
+    replica: replica.name,
+    reason: refusal.kind === 'promotion-refused' ? refusal.text : describeRefusal(refusal),
+  }));
+}
+
+/**
+ * The member's own check of its files; null if it has made none.
+ * @param name the master's name for a sentinel
+ */
+export function fileCheck({ answer }: Peer, name = ''): CheckResult | null {
+  const checks = answer?.checks.own.get(name)?.filter(({ subject }) => subject === 'file') ?? [];
+  return checks.find(({ code }) => code !== 'ok') ?? checks.at(0) ?? null;
+}
+
+/** Null unless the member has found that it cannot save. */
+export function fileProblem(member: Peer, name = ''): string | null {
+  const check = fileCheck(member, name);
+  return check === null || check.code === 'ok' ? null : `cannot save its file (${check.reason})`;
+}
+
+/** False if a node of a cluster reports that it has no link to the other one. */
+export function reaches({ answer }: Peer, other: Peer): boolean {
+  if (!answer?.cluster) return true;
+  const line = answer.cluster.nodes.get(other.id);
+  return line !== undefined && line.isConnected && !isSuspected(line);
+}
+
+/** The result of a durable replica's trial question to another one; null if it has made none. */
+export function linkCheck({ answer }: Server, other: Server): CheckResult | null {
+  const id = other.info.get('durable_member');
+  return (
+    answer?.checks.own.get('')?.find(({ subject, name }) => subject === 'replica' && name === id) ?? null
+  );
+}
+
+/** False if the one server is known to be unable to replicate from the other. */
+function canFollow(replica: Server, master: Server): boolean {
+  const isSameUser = settingOf(replica, 'masteruser') === settingOf(master, 'masteruser');
+  if (linkCheck(replica, master)?.code === 'no-answer') return false;
+  return canLogIn(replica, master) && !(isSameUser && master.answer?.checks.rights?.servesReplicas === false);
+}
+
+/** False if the other server is known to refuse the `masteruser` or `masterauth` of the one. */
+export function canLogIn(replica: Server, master: Server): boolean {
+  const [own, rights] = [replica, master].map(({ answer }) => answer?.checks.rights);
+  const [user, password] = ['masteruser', 'masterauth'].map((name) => settingOf(replica, name));
+  if (user === null || password === null) return true;
+  if (!rights?.users || !own) {
+    const required = ['', 'default'].includes(user) ? settingOf(master, 'requirepass') : null;
+    return !required || required === password;
+  }
+  const known = rights.users.get(user || 'default');
+  return known !== undefined && (!known.needsPassword || known.passwordHashes.includes(own.masterauthHash));
+}
+
+/** The replicas that would count as those of a new master. */
+export function followersOf(winner: Candidate, directed: readonly Candidate[]): Candidate[] {
+  const counts = (replica: Candidate): boolean =>
+    winner.facts.durable === null || (replica.facts.durable !== null && fileProblem(replica) === null);
+  return directed.filter((replica) => replica !== winner && canFollow(replica, winner) && counts(replica));
+}
+
+/** Why a replica of a durable group would not get the consent of enough members; null if it would. */
+export function missingConsent(
+  candidate: Candidate,
+  group: Group,
+  lost: ReadonlySet<Peer>,
+  absentWitnesses = 0,
+): string | null {
+  if (!group.limits.membersOnly || candidate.facts.durable?.isMember !== true) return null;
+  if (fileProblem(candidate) !== null) return `it ${fileProblem(candidate)}`;
+  const { master } = group;
+  // A master that runs and has stopped leading answers too, if it can save its promise.
+  const isAsked = master.answer !== null && master.isSuspected && fileProblem(master) === null;
+  const copies = numberIn(master.info, 'durable_copies') ?? numberIn(candidate.info, 'durable_copies');
+  if ((numberIn(candidate.info, 'durable_witnesses') ?? 0) > 0 && !isAsked) {
+    if (copies === 1) return 'only the master has a copy that counts';
+    // A stale copy has a stale record. It learns that from the witness, which this program does not ask.
+    const refusal = candidate.info.get('durable_refusal') ?? '';
+    if (master.answer === null && refusal !== '') return refusal;
+  }
+  const running = group.replicas.filter(
+    (replica) => replica.isAlive && !lost.has(replica) && fileProblem(replica) === null,
+  );
+  const members = running.filter(({ facts }) => facts.durable?.isMember === true);
+  const causes = members.flatMap((member) => whyUnanswered(candidate, member) ?? []);
+  const whole = members.length - causes.length + Number(isAsked);
+  const recovering = running.filter(
+    (replica) => isRecoveringVoter(replica, candidate) && whyUnanswered(candidate, replica) === null,
+  ).length;
+  const needed = (numberIn(candidate.info, 'durable_answers_needed') ?? 1) + absentWitnesses;
+  const voters = (numberIn(candidate.info, 'durable_members') ?? 0) + absentWitnesses;
+  if (wouldWin({ voters, copies: copies ?? voters, needed, whole, recovering })) return null;
+  const answers = whole + recovering < needed ? whole + recovering : whole;
+  const lack = `${counted(answers, 'member')} of the durable group would answer it, and it needs ${needed}`;
+  return causes.length === 0 ? lack : `${lack}: ${listed(causes)}`;
+}
+
+function isRecoveringVoter({ info, address }: Candidate, candidate: Candidate): boolean {
+  const voters = candidate.info.get('durable_replicas')?.split(',') ?? [];
+  // A server on a new disk has the address of a voter, but no record and no vote.
+  return (
+    info.get('durable_recovering') === '1' && info.get('durable_group') !== '' && voters.includes(address)
+  );
+}
+
+/** Null if the member would answer the candidate's question. */
+export function whyUnanswered(candidate: Candidate, member: Candidate): string | null {
+  if (member === candidate) return null;
+  const code = linkCheck(candidate, member)?.code ?? 'ok';
+  if (!reaches(candidate, member) || code === 'no-answer') return `it does not reach ${member.address}`;
+  return canLogIn(candidate, member) && code === 'ok'
+    ? null
+    : `${member.address} refuses its masteruser or masterauth`;
+}

@@ -1,0 +1,172 @@
+/** Findings about the voters: the sentinels of a master, or the masters of a cluster. */
+import { maxOf } from '../../../../base/platform/arrays.js';
+import { counted, listed } from '../../format.js';
+import { numberIn, partsOf } from '../../reading/member-text.js';
+import { whyNodeIsAbsent } from '../cluster-election.js';
+import { whyNoVote } from '../sentinel-election.js';
+import { viewOf } from '../sentinel-views.js';
+import { machineOf, majorityOf, type Group, type Peer } from '../topology.js';
+import { addressesOf, blame, type Observation, type Rule, type Scene } from './rule.js';
+import { SENTINEL_FILE_RULES } from './sentinel-file-rules.js';
+import { advice, type Step } from './shell.js';
+
+export const VOTER_RULES: readonly Rule[] = [noQuorum, leftOverSentinels, evenVoters, oneHost];
+
+const LEAST_VOTERS = 3;
+const FIND_OTHERS = advice(
+  'If more sentinels run, compare their files: each needs its own "sentinel myid", and all need the same name and address in "sentinel monitor".',
+);
+
+function* noQuorum(scene: Scene): Iterable<Observation> {
+  for (const group of scene.groups) {
+    const { known, working, needed } = group.votes;
+    if (working >= needed || group.electors === 'servers') continue;
+    const { absent, causes, commands } = (
+      scene.readings.mode === 'sentinel' ? absentSentinels : absentMasters
+    )(group, scene);
+    const isTooSmall = needed > known - Number(scene.readings.mode === 'cluster');
+    // A sentinel that has just started does not know the others until they speak.
+    const lack =
+      needed > known
+        ? `, and knows of only ${counted(known, 'voter')}`
+        : ` of ${known}, and would get ${working}`;
+    yield {
+      code: 'no-quorum',
+      severity: 'at-risk',
+      title: 'No quorum',
+      members: addressesOf(absent),
+      reason: `A failover needs ${counted(needed, 'vote')}${lack}. ${causes}`.trimEnd(),
+      commands:
+        commands.length > 0 && !isTooSmall ? commands : [...commands, scene.shell.addVoter(group.voters)],
+      causedBy: isTooSmall
+        ? [{ address: null, codes: ['copied-sentinel-file'] }]
+        : absent.map((voter) => blame(voter, 'unwritable-file', 'left-over-sentinels')),
+    };
+  }
+}
+
+interface Absence {
+  readonly absent: readonly Peer[];
+  readonly causes: string;
+  readonly commands: readonly Step[];
+}
+
+function absentSentinels({ name, master, voters, votes }: Scene['groups'][number], scene: Scene): Absence {
+  const { shell } = scene;
+  const whyAbsent = (voter: Peer): string | null =>
+    whyNoVote(voter, name) ?? (voter.isSuspected ? 'is not reached by the others' : null);
+  const absent = voters.filter((voter) => whyAbsent(voter) !== null);
+  const { host, port } = partsOf(master.address);
+  const quorum = majorityOf(votes.known);
+  const mend = (voter: Peer): Step => {
+    if (!voter.isAlive) return shell.start(voter, 'sentinel');
+    if (viewOf(voter, name) !== undefined) return shell.at(voter, 'SENTINEL', 'CKQUORUM', name);
+    return shell.change(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum);
+  };
+  const demanding = voters.filter((voter) => quorumAt(voter, name) > votes.known);
+  // Sentinels that miss each other would each fail over on their own with a lower quorum.
+  const mayMissOthers =
+    votes.known < LEAST_VOTERS || SENTINEL_FILE_RULES.some((rule) => [...rule(scene)].length > 0);
+  return {
+    absent,
+    causes:
+      absent.length === 0 ? '' : `${listed(absent.map((voter) => `${voter.address} ${whyAbsent(voter)}`))}.`,
+    commands: [
+      ...absent.map(mend),
+      ...demanding.flatMap((voter) =>
+        mayMissOthers
+          ? [FIND_OTHERS, shell.at(voter, 'SENTINEL', 'SENTINELS', name)]
+          : shell.change(voter, 'SENTINEL', 'SET', name, 'quorum', quorum),
+      ),
+    ],
+  };
+}
+
+function absentMasters({ voters }: Group, { shell }: Scene): Absence {
+  const absent = voters.filter((voter) => whyNodeIsAbsent(voter) !== null);
+  return {
+    absent,
+    causes: [
+      'Only masters with slots vote, and a dead master does not.',
+      ...(absent.length === 0
+        ? []
+        : [`${listed(absent.map((voter) => `${voter.address} ${whyNodeIsAbsent(voter)}`))}.`]),
+    ].join(' '),
+    commands: absent.map((voter) =>
+      voter.isAlive ? shell.at(voter, 'CLUSTER', 'LINKS') : shell.start(voter, 'server'),
+    ),
+  };
+}
+
+function quorumAt(sentinel: Peer, name: string): number {
+  return numberIn(viewOf(sentinel, name)?.fields, 'quorum') ?? 0;
+}
+
+/**
+ * Sentinels that are gone for good, as far as that can be told: their address or their work has gone to another one, or
+ * more are known than the quorum was chosen for.
+ */
+export function leftOverIn({ name, voters }: Group): Peer[] {
+  const quorum = maxOf(voters.map((voter) => quorumAt(voter, name)));
+  if (quorum === 0) return [];
+  const isSurplus = voters.length > Math.max(2 * quorum - 1, LEAST_VOTERS);
+  return voters.filter((voter) =>
+    voter.isAlive
+      ? voter.answer !== null && viewOf(voter, name) === undefined
+      : isSurplus || voter.problem?.kind === 'unexpected',
+  );
+}
+
+function* leftOverSentinels({ groups, shell }: Scene): Iterable<Observation> {
+  for (const group of groups) {
+    const leftOver = leftOverIn(group);
+    if (leftOver.length === 0) continue;
+    const monitoring = group.voters.filter((voter) => viewOf(voter, group.name) !== undefined);
+    yield {
+      code: 'left-over-sentinels',
+      severity: 'advice',
+      title: 'Left-over sentinels',
+      members: addressesOf(leftOver),
+      reason:
+        'They do not vote, but a failover needs a majority of all known sentinels. If they are gone for good, ' +
+        'reset the others, one every 30 seconds.',
+      commands: monitoring.map((sentinel) => shell.change(sentinel, 'SENTINEL', 'RESET', group.name)),
+    };
+  }
+}
+
+/** All shards of a cluster have the same voters. */
+function electorates({ groups, readings }: Scene): readonly Group[] {
+  return readings.mode === 'cluster' ? groups.slice(0, 1) : groups;
+}
+
+function* evenVoters(scene: Scene): Iterable<Observation> {
+  for (const group of electorates(scene)) {
+    const count = group.voters.length - leftOverIn(group).length;
+    if (count % 2 === 1) continue;
+    yield {
+      code: 'even-voters',
+      severity: 'advice',
+      title: 'An even number of voters',
+      members: [],
+      reason: `${count} voters survive no more failures than ${count - 1}, and two halves have no majority. Add one.`,
+      commands: [scene.shell.addVoter(group.voters)],
+    };
+  }
+}
+
+function* oneHost(scene: Scene): Iterable<Observation> {
+  const voters = scene.shell.isServed && scene.readings.mode === 'sentinel' ? 'members' : 'voters';
+  for (const group of electorates(scene)) {
+    const hosts = new Set(group.voters.map(machineOf));
+    if (hosts.size > 1) continue;
+    yield {
+      code: 'one-host',
+      severity: 'advice',
+      title: `All ${voters} are on ${[...hosts][0]}`,
+      members: [],
+      reason: `If that host fails, no failover happens. Run ${voters} on three hosts.`,
+      commands: scene.shell.isServed ? [] : [scene.shell.addVoter(group.voters)],
+    };
+  }
+}

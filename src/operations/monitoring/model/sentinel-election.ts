@@ -1,0 +1,238 @@
+/** Predicts the failover of a master by its sentinels. Each sentinel may be elected, so each one's choice is made. Pure. */
+import { PASSED, type CheckResult } from '../../../failover/checks.js';
+import { rankReplicas, type Ranking, type ReplicaFacts } from '../../../failover/replica-ranking.js';
+import { leadsToOwnMachine } from '../../../base/platform/numeric-address.js';
+import { addressIn, numberIn, type Fields } from '../reading/member-text.js';
+import type { SentinelView } from '../reading/reading.js';
+import {
+  fileCheck,
+  fileProblem,
+  followersOf,
+  missingConsent,
+  refusedIn,
+  type Doubt,
+  type Election,
+} from './election.js';
+import { isLocalReplica, isPingRefused, isReached, viewOf } from './sentinel-views.js';
+import { isVedette, majorityOf, type Candidate, type Group, type Peer } from './topology.js';
+import { acknowledgementsAt, refusesPing } from './writes.js';
+
+/** Vedette's sentinels send the order alone if a server refuses the rest of the transaction. */
+const NEEDED_BY_VEDETTE: ReadonlySet<string> = new Set(['INFO', 'SLAVEOF']);
+/** Sentinels name their connections after so many characters of their ids. */
+const NAMED_ID_LENGTH = 8;
+
+/** A sentinel as the leader of the failover. */
+interface Leader {
+  readonly sentinel: Peer;
+  readonly votes: Election['votes'];
+  /** Its supporters that do not answer this program. */
+  readonly unheard: readonly Peer[];
+  readonly ranking: Ranking;
+  readonly winner: Candidate | undefined;
+  /** The replicas that it would turn to if the winner found no followers in a durable group. */
+  readonly substitutes: readonly Candidate[];
+}
+
+export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Election {
+  const { name, voters, replicas } = group;
+  const standing = voters
+    .flatMap((sentinel) => {
+      const view = viewOf(sentinel, name);
+      return view === undefined ? [] : [leaderOf(sentinel, view, group, lost)];
+    })
+    .sort((a, b) => b.votes.working - b.votes.needed - (a.votes.working - a.votes.needed));
+  const electable = standing.filter(({ votes }) => votes.working >= votes.needed);
+  const able = electable.filter(({ winner }) => winner !== undefined);
+  const leaders = electable.length > 0 ? able : standing;
+  const winners = [
+    ...new Set(leaders.flatMap(({ winner, substitutes }) => (winner ? [winner, ...substitutes] : []))),
+  ];
+  const unheard = voters.filter((voter) => voter.isAlive && voter.answer === null && !lost.has(voter));
+  // Among Vedette's sentinels one that gives up lets the next one stand at once.
+  const areAllOurs = voters.every((voter) => voter.lastAnswer === null || isVedette(voter));
+  const spoilers = areAllOurs ? [] : electable.filter(({ winner }) => winner === undefined);
+  const mayOrder = (replica: Candidate): boolean =>
+    leaders.some(({ sentinel }) => (presentCheck(sentinel, name, replica) ?? PASSED).code === 'ok');
+  return {
+    votes: standing[0].votes,
+    winners,
+    refused: refusedIn((able[0] ?? electable[0] ?? standing[0]).ranking),
+    directed: replicas.filter(
+      (replica) => replica.isAlive && !lost.has(replica) && (mayOrder(replica) || findsMaster(replica)),
+    ),
+    delays: spoilers.map(({ sentinel: member }) => ({
+      member,
+      text: `the sentinel ${member.address} may be elected and can promote no replica, which costs twice the failover-timeout`,
+    })),
+    losesSight: (winner) => {
+      const blind = standing.filter(
+        ({ sentinel }) => !lost.has(sentinel) && !seesAfterPromotion(sentinel, name, winner),
+      );
+      return blind.length >= majorityOf(standing.filter(({ sentinel }) => !lost.has(sentinel)).length);
+    },
+    doubts:
+      able.length === 0 && unheard.length > 0
+        ? [
+            {
+              text: `whether ${unheard[0].address} could lead a failover`,
+              members: unheard,
+              isDecisive: true,
+            },
+          ]
+        : doubtsAbout(able, name),
+  };
+}
+
+function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: ReadonlySet<Peer>): Leader {
+  const { name, voters, replicas, limits } = group;
+  const reached = new Set(view.sentinels.filter(isReached).map((fields) => fields.get('runid')));
+  const isVoting = (voter: Peer): boolean => !lost.has(voter) && whyNoVote(voter, name) === null;
+  const supporters = isVoting(sentinel)
+    ? voters.filter(
+        (voter) =>
+          (voter === sentinel || (reached.has(voter.id) && !hasOtherAddress(voter, view))) && isVoting(voter),
+      )
+    : [];
+  const votes = { known: view.sentinels.length + 1, working: supporters.length, needed: votesNeeded(view) };
+  const isOurs = isVedette(sentinel);
+  const refusals = new Map<string, string | null>();
+  const facts = replicas.map((replica): ReplicaFacts => {
+    const { code, reason } = presentCheck(sentinel, name, replica) ?? PASSED;
+    const isOrdered = code === 'ok';
+    const refusal = isOrdered ? missingConsent(replica, group, lost) : reason;
+    refusals.set(replica.address, refusal);
+    const isUnseen = code === 'no-answer' || code === 'login-refused';
+    const known = { ...replica.facts, suspected: !replica.isAlive || lost.has(replica) };
+    if (isOurs) return { ...known, promotionRefused: refusal ?? known.promotionRefused };
+    return { ...stockFacts(known), promotionRefused: isUnseen ? reason : null };
+  });
+  const ranking = rankReplicas(facts, { ...limits, membersOnly: isOurs && limits.membersOnly });
+  const unheard = supporters.filter(({ answer }) => answer === null);
+  const directed = replicas.filter(
+    (replica) =>
+      replica.isAlive &&
+      !lost.has(replica) &&
+      ((presentCheck(sentinel, name, replica) ?? PASSED).code === 'ok' || findsMaster(replica)),
+  );
+  const ranked = ranking.ranked.map((chosen) => replicas.find(({ address }) => address === chosen.name)!);
+  const [winner] = ranked;
+  // A stock sentinel does not notice a refusal, and chooses the same replica again.
+  const text = ranked.length === 0 ? null : (refusals.get(winner.address) ?? null);
+  if (text !== null) {
+    const refused = [
+      { replica: ranking.ranked[0], refusal: { kind: 'promotion-refused', text } } as const,
+      ...ranking.refused,
+    ];
+    return { sentinel, votes, unheard, ranking: { ranked: [], refused }, winner: undefined, substitutes: [] };
+  }
+  const followed = ranked.findIndex(
+    (replica) => followersOf(replica, directed).length >= acknowledgementsAt(replica),
+  );
+  return {
+    sentinel,
+    votes,
+    unheard,
+    ranking,
+    winner,
+    substitutes: ranked.slice(1, followed < 0 ? undefined : followed + 1),
+  };
+}
+
+/** Sentinels ask each other about an address, so one that knows the master only by a loopback address does not answer for it. */
+function hasOtherAddress(voter: Peer, { name, fields }: SentinelView): boolean {
+  const own = viewOf(voter, name)?.fields;
+  if (own === undefined) return false;
+  if (own.get('runid') !== fields.get('runid') && ![own, fields].some(isLocalReplica)) return false;
+  return leadsToOwnMachine(own.get('ip') ?? '') !== leadsToOwnMachine(fields.get('ip') ?? '');
+}
+
+/** A member of a durable group follows a new master without an order, except in release 0.1.0. */
+function findsMaster({ facts, info }: Candidate): boolean {
+  return facts.durable?.isMember === true && info.get('vedette_version') !== '0.1.0';
+}
+
+/** As {@link orderCheck}, for the sentinel's present connection, which may have logged in before the password changed. */
+function presentCheck(sentinel: Peer, name: string, replica: Candidate): CheckResult | null {
+  const check = orderCheck(sentinel, name, replica);
+  const fields = viewOf(sentinel, name)?.replicas.find((each) => addressIn(each) === replica.address);
+  const hasOldLogin = check?.code === 'login-refused' && fields !== undefined && isReached(fields);
+  return hasOldLogin ? checkByServer(sentinel, replica) : check;
+}
+
+/** A promotion ends the connections of the sentinels, so an old login is of no use afterwards. */
+function seesAfterPromotion(sentinel: Peer, name: string, replica: Candidate): boolean {
+  const code = orderCheck(sentinel, name, replica)?.code;
+  return code !== 'login-refused' && code !== 'no-answer';
+}
+
+/** A stock sentinel ranks by priority, offset and id alone. */
+function stockFacts(facts: ReplicaFacts): ReplicaFacts {
+  const masterLinkDownMs = Math.max(0, facts.masterLinkDownMs);
+  return { ...facts, masterLinkDownMs, dataGeneration: 1, durable: null, isInPreferredZone: false };
+}
+
+/** Each sentinel counts the majority of those that it knows. */
+function votesNeeded({ fields, sentinels }: SentinelView): number {
+  return Math.max(numberIn(fields, 'quorum') ?? 1, majorityOf(sentinels.length + 1));
+}
+
+/** Null if the sentinel would take part in a failover of that master. */
+export function whyNoVote(sentinel: Peer, name: string): string | null {
+  if (!sentinel.isAlive) return 'is down';
+  if (sentinel.answer === null) return null;
+  const view = viewOf(sentinel, name);
+  if (view === undefined) return 'does not monitor this master';
+  if (sentinel.answer.info.get('sentinel_tilt') === '1') return 'is in TILT mode';
+  if (fileCheck(sentinel, name) !== null) return fileProblem(sentinel, name);
+  // A release without CKFAILOVER does not count itself in CKQUORUM if it cannot save.
+  const usable = view.sentinels.filter((fields) => !fields.get('flags')?.includes('s_down')).length + 1;
+  const isMissing = isVedette(sentinel) && view.quorumCode === 'NOQUORUM' && usable >= votesNeeded(view);
+  return isMissing ? 'cannot save its file' : null;
+}
+
+/** The reply that a replica would give to a sentinel's order; null if neither of them tells. */
+export function orderCheck(sentinel: Peer, name: string, replica: Candidate): CheckResult | null {
+  const view = viewOf(sentinel, name);
+  if (view === undefined) return null;
+  const fields = view.replicas.find((each) => addressIn(each) === replica.address);
+  const own = sentinel.answer?.checks.own.get(name)?.find((check) => check.name === replica.address);
+  if (own !== undefined && own.code !== 'ok') return own;
+  if (fields === undefined) {
+    const hasHidden = (numberIn(view.fields, 'num-slaves') ?? 0) > view.replicas.length;
+    if (own === undefined && !(hasHidden && replica.info.get('replica_announced') === '0'))
+      return { code: 'no-answer', reason: 'the sentinel does not know it' };
+  } else if (!isReached(own === undefined ? fields : withoutSubscription(fields))) {
+    return isPingRefused(fields) && !refusesPing(replica)
+      ? { code: 'login-refused', reason: 'it refuses the password of the sentinel' }
+      : { code: 'no-answer', reason: 'the sentinel does not reach it' };
+  }
+  return own ?? checkByServer(sentinel, replica);
+}
+
+function checkByServer(sentinel: Peer, replica: Candidate): CheckResult | null {
+  const rights = replica.answer?.checks.rights?.ofSentinels;
+  const refusals = rights?.get(sentinel.id.slice(0, NAMED_ID_LENGTH)) ?? rights?.get('');
+  if (refusals === undefined) return null;
+  return (
+    [...refusals].find(([command]) => !isVedette(sentinel) || NEEDED_BY_VEDETTE.has(command))?.[1] ?? PASSED
+  );
+}
+
+/** The flag `disconnected` also stands for a missing subscription, without which Vedette's sentinels can promote. */
+function withoutSubscription(fields: Fields): Fields {
+  return new Map(fields).set('flags', (fields.get('flags') ?? '').replace(',disconnected', ''));
+}
+
+function doubtsAbout(able: readonly Leader[], name: string): Doubt[] {
+  const doubts: Doubt[] = [];
+  const unchecked = able.filter(({ sentinel, winner }) => presentCheck(sentinel, name, winner!) === null);
+  if (unchecked.length > 0) {
+    const members = [...new Set(unchecked.map(({ winner }) => winner!))];
+    const text = `whether the sentinels may promote ${members[0].address}`;
+    doubts.push({ text, members, isDecisive: unchecked.length === able.length });
+  }
+  if (able.length > 0 && able.every(({ votes, unheard }) => votes.working - unheard.length < votes.needed))
+    doubts.push({ text: 'whether enough sentinels would vote', members: able[0].unheard, isDecisive: true });
+  return doubts;
+}

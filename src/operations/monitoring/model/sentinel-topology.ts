@@ -1,0 +1,292 @@
+/** Puts the views of all sentinels and the answers of their servers together. Pure. */
+import { maxOf } from '../../../base/platform/arrays.js';
+import { addressIn, listedReplicas, numberIn, type Fields } from '../reading/member-text.js';
+import type { Answer, Readings, SentinelView } from '../reading/reading.js';
+import { candidateOf } from './replica-facts.js';
+import {
+  flagsOf,
+  isLocalReplica,
+  isPingRefused,
+  isReached,
+  viewOf,
+  SUSPECTS_MASTER,
+} from './sentinel-views.js';
+import {
+  answersById,
+  commonest,
+  compareAddresses,
+  isSignOfLife,
+  isVedette,
+  majorityOf,
+  type Group,
+  type Peer,
+  type Server,
+  type Topology,
+} from './topology.js';
+
+/** The time from the end of `down-after-milliseconds` to the first write, as `vedette compare` measures it. */
+export const FAILOVER_MS = { vedette: 100, stock: 1200 };
+const DEFAULT_DOWN_AFTER_MS = 30_000;
+/** A sentinel refuses a replica whose link has been down for this many times `down-after-milliseconds`. */
+const LINK_DOWN_FACTOR = 10;
+
+/** A sentinel with its view of one master. */
+interface Watcher {
+  readonly sentinel: Peer;
+  readonly view: SentinelView;
+}
+
+/** The fields that a sentinel has for another member, and when it was asked. */
+interface Opinion {
+  readonly fields: Fields;
+  readonly atMs: number;
+}
+
+export function sentinelTopology(readings: Readings): Topology {
+  const sentinels = sentinelsIn(readings);
+  const disagreements = new Map<Peer, string>();
+  const groups = readings.names.flatMap((name) => {
+    const watchers = sentinels.flatMap((sentinel) => {
+      const view = viewOf(sentinel, name);
+      return view === undefined ? [] : [{ sentinel, view }];
+    });
+    if (watchers.length === 0) return [];
+    const group = groupOf(readings, name, watchers, sentinels);
+    for (const watcher of watchers) {
+      const text = disagreementOf(watcher, group.master);
+      if (text !== null)
+        disagreements.set(watcher.sentinel, readings.names.length > 1 ? `${name}: ${text}` : text);
+    }
+    return [group];
+  });
+  return {
+    groups,
+    sentinels: sentinels.map((sentinel) => ({
+      ...sentinel,
+      disagreement: disagreements.get(sentinel) ?? null,
+    })),
+    spares: [],
+    uncovered: [],
+  };
+}
+
+/** The sentinels that answer, and those that the answering ones know. */
+function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[] {
+  const readings = [...byAddress.values()].filter(({ kind }) => kind === 'sentinel');
+  const answering = answersById(readings);
+  const viewsOf = ({ masters }: Answer) => masters.filter(({ name }) => names.includes(name));
+  const opinions = new Map<string, Opinion[]>();
+  for (const { answer } of answering.values()) {
+    for (const fields of viewsOf(answer).flatMap(({ sentinels }) => sentinels)) {
+      const id = fields.get('runid') ?? '';
+      opinions.set(id, [...(opinions.get(id) ?? []), { fields, atMs: answer.atMs }]);
+    }
+  }
+  const peerOf = (id: string, address: string, known: readonly Opinion[]): Peer => {
+    const reading = byAddress.get(address);
+    const answer = answering.get(id)?.answer ?? (reading?.answer?.id === '' ? reading.answer : null);
+    // Another sentinel has taken over the address.
+    const isReplaced = answer === null && reading?.problem === null;
+    const epochs =
+      answer === null ? [] : viewsOf(answer).map(({ fields }) => numberIn(fields, 'config-epoch') ?? 0);
+    return {
+      address,
+      id,
+      answer,
+      lastAnswer: answer ?? (isReplaced ? null : (reading?.lastAnswer ?? null)),
+      problem: isReplaced
+        ? { kind: 'unexpected', text: 'another sentinel has its address', sinceMs: 0 }
+        : (reading?.problem ?? null),
+      isAlive:
+        answer !== null ||
+        isSignOfLife(reading?.problem) ||
+        (!isReplaced && isVouchedFor(known, reading?.problem ?? null)),
+      isSuspected: isSuspectedByMost(known),
+      lastHeardMs: lastHeardIn(known, clockShiftMs),
+      epoch: epochs.length === 0 ? null : maxOf(epochs),
+      disagreement: null,
+    };
+  };
+  const peers = [...opinions].map(([id, known]) => peerOf(id, addressIn(known[0].fields), known));
+  for (const [id, { address, answer }] of answering) {
+    const isListed = peers.some((peer) => peer.answer === answer || peer.id === id);
+    if (!isListed && (viewsOf(answer).length > 0 || seeds.includes(address)))
+      peers.push(peerOf(id, address, []));
+  }
+  return peers.sort((a, b) => compareAddresses(a.address, b.address));
+}
+
+/** Whether a sentinel has heard from a member that does not answer this program. */
+function isVouchedFor(opinions: readonly Opinion[], problem: Peer['problem']): boolean {
+  return opinions.some(({ fields, atMs }) => {
+    // A view from before the problem says nothing about it.
+    if (!isReached(fields) || atMs < (problem?.sinceMs ?? 0)) return false;
+    const heardMs = atMs - (numberIn(fields, 'last-ok-ping-reply') ?? Infinity);
+    return problem?.kind !== 'silent' || heardMs > problem.sinceMs;
+  });
+}
+
+/** A sentinel that has started later counts from its own start, so the earliest time is the best one. */
+function lastHeardIn(opinions: readonly Opinion[], clockShiftMs: number): number | null {
+  const times = opinions.flatMap(({ fields, atMs }) => {
+    const silentMs = numberIn(fields, 'last-ok-ping-reply');
+    return silentMs === null ? [] : [Math.round(atMs - silentMs + clockShiftMs)];
+  });
+  return times.sort((a, b) => a - b).at(0) ?? null;
+}
+
+function isSuspectedByMost(opinions: readonly Opinion[]): boolean {
+  const suspicions = opinions.filter(({ fields }) => flagsOf(fields).includes('s_down'));
+  return suspicions.length >= majorityOf(opinions.length);
+}
+
+function groupOf(
+  readings: Readings,
+  name: string,
+  watchers: readonly Watcher[],
+  all: readonly Peer[],
+): Group {
+  const epochOf = ({ view }: Watcher): number => numberIn(view.fields, 'config-epoch') ?? 0;
+  const latestEpoch = maxOf(watchers.map(epochOf));
+  const latest = watchers.filter((watcher) => epochOf(watcher) === latestEpoch);
+  const masterAddress = commonest(latest.map(({ view }) => view.master))!;
+  const opinions = new Map<string, Opinion[]>([[masterAddress, []]]);
+  const listed = watchers.flatMap(({ view }) => view.replicas);
+  const isAlias = (fields: Fields): boolean =>
+    isLocalReplica(fields) &&
+    listed.some((each) => each.get('runid') === fields.get('runid') && addressIn(each) !== addressIn(fields));
+  for (const { sentinel, view } of watchers) {
+    for (const fields of isAlias(view.fields) ? view.replicas : [view.fields, ...view.replicas]) {
+      const opinion = { fields, atMs: sentinel.answer!.atMs };
+      opinions.set(addressIn(fields), [...(opinions.get(addressIn(fields)) ?? []), opinion]);
+    }
+  }
+  // Sentinels do not list a replica with `replica-announced no`, but they may promote it.
+  const hidden = [
+    ...listedReplicas(readings.byAddress.get(masterAddress)?.lastAnswer?.info ?? new Map()).keys(),
+  ].filter((address) => readings.byAddress.get(address)?.answer?.info.get('replica_announced') === '0');
+  for (const address of hidden) if (!opinions.has(address)) opinions.set(address, []);
+  const servers = [...opinions].map(([address, known]) => serverOf(readings, address, known));
+  const master = servers[0];
+  const { fields } = latest[0].view;
+  const preferredZone = fields.get('preferred-zone') ?? '';
+  const replicas = servers
+    .slice(1)
+    // The master may be known under a second address.
+    .filter(({ answer }) => answer === null || answer.id !== master.answer?.id)
+    .sort((a, b) => compareAddresses(a.address, b.address))
+    .map((replica) => {
+      const priority = numberIn(replica.info, 'slave_priority') ?? 100;
+      const candidate = candidateOf(replica, servers, { priority, preferredZone });
+      return { ...candidate, disagreement: roleDisagreement(replica, master) };
+    });
+  const ids = new Set(watchers.flatMap(({ view }) => view.sentinels.map((peer) => peer.get('runid'))));
+  const voters = all.filter((peer) => ids.has(peer.id) || viewOf(peer, name) !== undefined);
+  const downAfterMs = detectionMs(watchers, numberIn(fields, 'quorum') ?? 1);
+  const isOurs = watchers.every(({ sentinel }) => isVedette(sentinel));
+  const failoverMs = isOurs ? FAILOVER_MS.vedette : FAILOVER_MS.stock;
+  const noticing = watchers.filter(({ view }) => view.fields.get('down-when-refused') === 'yes');
+  const isAgreedDown = latest.some(
+    ({ view }) => addressIn(view.fields) === masterAddress && isAboutToFailOver(view),
+  );
+  const masterDownMs = maxOf(
+    latest.map(({ view }) => numberIn(view.fields, 's-down-time') ?? 0),
+    0,
+  );
+  const isDurable = servers.some(({ info }) => info.has('durable_state'));
+  const isLoginRefused = watchers.some(({ view }) => isPingRefused(view.fields));
+  const hasLostData = replicas.some(({ info }) => info.get('empty_master') === 'refused');
+  return {
+    name,
+    master,
+    replicas,
+    limits: {
+      maxSilentMs: Infinity,
+      maxInfoAgeMs: Infinity,
+      // A link that is down now is down for longer when the sentinels suspect the master.
+      maxMasterLinkDownMs: hasLostData
+        ? Infinity
+        : (LINK_DOWN_FACTOR - Number(master.isAlive)) * downAfterMs + masterDownMs,
+      membersOnly: isDurable,
+    },
+    electors: 'sentinels',
+    voters,
+    outage: isAgreedDown ? 'the sentinels agree that it is down' : null,
+    suspicion: isLoginRefused
+      ? 'it refuses the PING of the sentinels, so they hold it to be down'
+      : 'most voters do not reach it',
+    takesMs: downAfterMs + failoverMs,
+    takesAfterExitMs: failoverMs + (noticing.length >= (numberIn(fields, 'quorum') ?? 1) ? 0 : downAfterMs),
+  };
+}
+
+/** With a quorum of 1 a sentinel that is cut off agrees with itself, but it cannot act. */
+function isAboutToFailOver({ fields, sentinels }: SentinelView): boolean {
+  const reached = sentinels.filter(isReached).length + 1;
+  return flagsOf(fields).includes('o_down') && reached >= majorityOf(sentinels.length + 1);
+}
+
+/** The time after which as many sentinels as the quorum suspect a dead master. */
+function detectionMs(watchers: readonly Watcher[], quorum: number): number {
+  const times = watchers.map(
+    ({ view }) => numberIn(view.fields, 'down-after-milliseconds') ?? DEFAULT_DOWN_AFTER_MS,
+  );
+  return times.sort((a, b) => a - b)[Math.min(Math.max(quorum, 1), times.length) - 1];
+}
+
+export function serverOf(
+  { byAddress, clockShiftMs }: Readings,
+  address: string,
+  opinions: readonly Opinion[],
+): Server {
+  const { answer = null, lastAnswer = null, problem = null } = byAddress.get(address) ?? {};
+  const known = (opinions.find(({ fields }) => isReached(fields)) ?? opinions.at(0))?.fields ?? new Map();
+  return {
+    address,
+    id: answer?.id ?? known.get('runid') ?? '',
+    answer,
+    lastAnswer,
+    problem,
+    isAlive: answer !== null || isSignOfLife(problem) || isVouchedFor(opinions, problem),
+    isSuspected: isSuspectedByMost(opinions),
+    lastHeardMs: lastHeardIn(opinions, clockShiftMs),
+    epoch: null,
+    disagreement: null,
+    info: answer?.info ?? infoFrom(known),
+  };
+}
+
+/** The names in INFO of the fields that a sentinel has for a server. */
+const INFO_NAMES = {
+  runid: 'run_id',
+  'role-reported': 'role',
+  'slave-priority': 'slave_priority',
+  'slave-repl-offset': 'slave_repl_offset',
+  'durable-state': 'durable_state',
+  'durable-is-member': 'durable_is_member',
+};
+
+function infoFrom(known: Fields): Fields {
+  const info = new Map<string, string>();
+  for (const [field, name] of Object.entries(INFO_NAMES))
+    if (known.has(field)) info.set(name, known.get(field)!);
+  if (!known.has('master-link-status')) return info;
+  const downMs = numberIn(known, 'master-link-down-time') ?? 0;
+  info.set('master_link_status', known.get('master-link-status') === 'ok' ? 'up' : 'down');
+  return info.set('master_link_down_since_seconds', String(downMs < 0 ? -1 : downMs / 1000));
+}
+
+function disagreementOf({ view }: Watcher, master: Server): string | null {
+  if (view.master !== master.address) return `names ${view.master} as the master`;
+  const isBlind = flagsOf(view.fields).includes('s_down') && addressIn(view.fields) === master.address;
+  return isBlind && master.answer !== null ? SUSPECTS_MASTER : null;
+}
+
+export function roleDisagreement({ answer, info }: Server, master: Server): string | null {
+  if (answer === null) return null;
+  if (info.get('role') === 'master') return 'acts as a master';
+  const followed = addressIn(info, 'master_host', 'master_port');
+  // The same master may have another name here. Then the replica has its stream.
+  const hasStream = master.answer === null || info.get('master_replid') === master.info.get('master_replid');
+  return followed === master.address || hasStream ? null : `follows ${followed}`;
+}

@@ -1,0 +1,38 @@
+/** Reads the fields that a sentinel has for a master, a replica or another sentinel. Pure. */
+import { leadsToOwnMachine } from '../../../base/platform/numeric-address.js';
+import { numberIn, type Fields } from '../reading/member-text.js';
+import type { SentinelView } from '../reading/reading.js';
+import type { Peer } from './topology.js';
+
+/** A member that has left a PING without a valid reply for so long will be suspected, however long the timeout is. */
+const OVERDUE_PING_MS = 3000;
+/** Sentinels send PING at least once a second. */
+const TWO_PINGS_MS = 2000;
+
+/** The disagreement of a sentinel with a master that answers. */
+export const SUSPECTS_MASTER = 'holds the master to be down';
+
+export function viewOf({ answer }: Peer, name: string): SentinelView | undefined {
+  return answer?.masters.find((view) => view.name === name);
+}
+
+export function flagsOf(fields: Fields): string[] {
+  return (fields.get('flags') ?? '').split(',');
+}
+
+/** Whether a sentinel's fields for a master describe a replica at a loopback address. */
+export function isLocalReplica(fields: Fields): boolean {
+  return fields.get('role-reported') === 'slave' && leadsToOwnMachine(fields.get('ip') ?? '');
+}
+
+export function isReached(fields: Fields): boolean {
+  if ((numberIn(fields, 'last-ping-sent') ?? 0) > OVERDUE_PING_MS || isPingRefused(fields)) return false;
+  return !flagsOf(fields).some((flag) => flag === 's_down' || flag === 'disconnected');
+}
+
+/** The member replies to PING, but with an error. */
+export function isPingRefused(fields: Fields, forMs?: number): boolean {
+  const ageOf = (name: string): number => numberIn(fields, name) ?? NaN;
+  const refusedMs = ageOf('last-ok-ping-reply') - ageOf('last-ping-reply');
+  return refusedMs > (forMs ?? Math.min(ageOf('down-after-milliseconds'), TWO_PINGS_MS));
+}

@@ -1,0 +1,45 @@
+/** Predicts the election among the servers of a group of `vedette serve`. While they have no master, it repeats their own refusals. Pure. */
+import { rankReplicas, type ReplicaFacts } from '../../../failover/replica-ranking.js';
+import { numberIn } from '../reading/member-text.js';
+import { fileProblem, missingConsent, refusedIn, type Election } from './election.js';
+import { majorityOf, type Candidate, type Group, type Peer } from './topology.js';
+
+export function servedElection(group: Group, lost: ReadonlySet<Peer>): Election {
+  const { master, replicas, voters, witnesses = [], limits } = group;
+  const works = (voter: Peer): boolean => voter.isAlive && !lost.has(voter) && fileProblem(voter) === null;
+  const record = [master, ...replicas].find(({ info }) => numberIn(info, 'durable_members'))?.info;
+  const witnessCount = numberIn(record, 'durable_witnesses') ?? 0;
+  // A witness that has become a copy votes until its server does. The master reports whether that is enough.
+  const absentWitnesses = witnesses.length === 0 || witnesses.some(works) ? 0 : witnessCount;
+  const refusalAt = (replica: Candidate): string | null => {
+    if (replica.answer === null) return null;
+    if (!limits.membersOnly) return 'durable mode is not on yet';
+    const own =
+      master.info.get('durable_state') === 'leading' && master.answer
+        ? ''
+        : replica.info.get('durable_refusal');
+    return own || missingConsent(replica, group, lost, absentWitnesses);
+  };
+  const facts = replicas.map((replica): ReplicaFacts => ({
+    ...replica.facts,
+    handicap: numberIn(replica.info, 'durable_handicap') ?? 0,
+    // The servers break a tie by this id.
+    runId: replica.info.get('durable_member') ?? '',
+    suspected: !replica.isAlive || lost.has(replica),
+    promotionRefused: refusalAt(replica) ?? replica.facts.promotionRefused,
+  }));
+  const ranking = rankReplicas(facts, limits);
+  return {
+    votes: {
+      known: voters.length,
+      working: voters.filter((voter) => voter !== master && works(voter)).length,
+      needed: (numberIn(record, 'durable_answers_needed') ?? majorityOf(voters.length)) + witnessCount,
+    },
+    winners: replicas.filter(({ address }) => address === ranking.ranked.at(0)?.name),
+    refused: refusedIn(ranking),
+    directed: replicas.filter(works),
+    delays: [],
+    losesSight: () => false,
+    doubts: [],
+  };
+}

@@ -1,0 +1,218 @@
+/**
+ * The model of a topology. `vedette status`, the page, the metrics, the health checks and the table of `vedette up` all
+ * show it. It is plain data without passwords, and it is the JSON that docs/reference/monitoring.md describes.
+ */
+import type { VoterState, Wait } from '../../../failover/durable/wait.js';
+
+/** `at-risk`: a failover would not work now, would lose data, or could not be checked. `down`: some data cannot be written now, or no member answers. */
+export type Health = 'healthy' | 'at-risk' | 'down';
+
+export interface Status {
+  readonly mode: 'sentinel' | 'cluster';
+  readonly timeMs: number;
+  readonly health: Health;
+  /** The health in one sentence. */
+  readonly summary: string;
+  readonly members: readonly MemberStatus[];
+  readonly groups: readonly GroupStatus[];
+  /** The gravest first. */
+  readonly findings: readonly Finding[];
+  /** The findings as people get them: one for each cause, the gravest first. */
+  readonly causes: readonly Cause[];
+  /** One sentence that says whether clients are served now, and whether a further member may fail. */
+  readonly outlook: string;
+  /** Only for `vedette serve`: its members, whose servers and ports for Sentinel clients are in `members`. */
+  readonly served?: readonly ServedMemberStatus[];
+  /** Only for members of `vedette serve` with `--backup`. */
+  readonly backup?: BackupStatus;
+}
+
+/** The name of its member under `vedette serve`, and otherwise its address. */
+export function nameOfServer({ served }: Status, address: string): string {
+  return served?.find(({ addresses }) => addresses.includes(address))?.name ?? address;
+}
+
+export interface BackupStatus {
+  readonly place: string;
+  /** The newest restorable moment and its age; null if there is none. */
+  readonly newestMs: number | null;
+  readonly ageMs: number | null;
+  readonly problem: string | null;
+}
+
+/**
+ * `unlinked`: a replica without a link to its master. `unreachable`: this program gets no answer, but other members do.
+ * `suspected`: the reverse.
+ */
+export type MemberState = 'up' | 'loading' | 'syncing' | 'unlinked' | 'suspected' | 'unreachable' | 'down';
+
+/** Figures are null where the member does not answer or has none. */
+export interface MemberStatus {
+  readonly address: string;
+  readonly id: string;
+  /** The role that the member itself reports. If it does not answer, the role that the others know. */
+  readonly role: 'master' | 'replica' | 'sentinel';
+  /** The name of its group; null for a sentinel, and for a node outside of all shards with slots. */
+  readonly group: string | null;
+  readonly state: MemberState;
+  /** How far its load or copy has come, in words. */
+  readonly progress: string | null;
+  /** Why it does not answer. */
+  readonly problem: string | null;
+  /** `vedette 0.1.0`, `redis 7.0.15`, `valkey 9.1.0` */
+  readonly version: string | null;
+  /** The address of the master that a replica follows. */
+  readonly follows: string | null;
+  /** The configuration epoch of a cluster node, or the greatest one of a sentinel. */
+  readonly epoch: number | null;
+  /** The bytes of the master's stream that a replica lacks. */
+  readonly lagBytes: number | null;
+  /** The time since a replica has last confirmed its position to the master. */
+  readonly lagSeconds: number | null;
+  readonly clients: number | null;
+  readonly memoryBytes: number | null;
+  readonly commandsPerSecond: number | null;
+  /** The differences between its view and that of the others. */
+  readonly disagreement: string | null;
+}
+
+/** A server's own reason why it neither takes writes nor follows a master. */
+export type WaitStatus = Wait<{ readonly name: string; readonly state: VoterState }>;
+
+export interface ServedMemberStatus {
+  /** As in the list of members. */
+  readonly name: string;
+  /** Null if no part tells it. */
+  readonly role: 'master' | 'replica' | 'witness' | 'spare' | null;
+  readonly group: string | null;
+  /** `hanging`: its parts answer, and its own process does not. `idle`: it runs no parts. */
+  readonly state:
+    MemberState | 'overloaded' | 'hanging' | 'stopping' | 'idle' | 'not ready' | 'disk fails' | 'load fails';
+  readonly progress: string | null;
+  readonly wait: WaitStatus | null;
+  /** Empty unless the member answers and its server does not. `sentinel` is its port for Sentinel clients. */
+  readonly parts: readonly { readonly part: 'server' | 'sentinel'; readonly state: MemberState }[];
+  /** Those of its server and of that port. */
+  readonly addresses: readonly string[];
+  readonly version: string | null;
+  readonly lagBytes: number | null;
+  readonly memoryBytes: number | null;
+  /** The applications at its server. Those of all proxies count at the master. */
+  readonly clients: number | null;
+  readonly commandsPerSecond: number | null;
+}
+
+/** A master with its replicas. */
+export interface GroupStatus {
+  /** The master's name at the sentinels. In a cluster the first range of slots, and `+2` for two more ranges. */
+  readonly name: string;
+  readonly master: string;
+  readonly replicas: readonly string[];
+  readonly isDurable: boolean;
+  /** The sentinels, the masters of a cluster, or the members of `vedette serve`. `working` counts those that would vote after the master's death. */
+  readonly voters: { readonly known: number; readonly working: number; readonly needed: number };
+  /** The text of the verdict, with the names of members in place of the addresses of their parts. */
+  readonly forecast: string;
+  readonly verdict: Verdict;
+}
+
+/** The predicted outcome if the master died now. */
+export interface Verdict {
+  readonly health: Health;
+  /** The whole verdict in sentences. */
+  readonly text: string;
+  /** Why the master does not serve now; null if it does. */
+  readonly outage: string | null;
+  /** Why no replica would take over; null if one would. */
+  readonly obstacle: string | null;
+  readonly successor: string | null;
+  /** Replicas that may take over instead of the successor. Chance decides between them. */
+  readonly rivals: readonly string[];
+  /** The replicas that may take over if the master's host fails. The successor and its rivals if all members are on one host. */
+  readonly successorsWithoutHost: readonly string[];
+  /** Why the successor would not give clients a working master with their data. */
+  readonly risks: readonly string[];
+  /** The questions that could not be checked. */
+  readonly unchecked: readonly string[];
+  /** An estimate of the time without a master, if its machine freezes or fails. */
+  readonly takesMs: number | null;
+  /** The same, if only its process ends. It is shorter with `down-when-refused`. */
+  readonly takesAfterExitMs: number | null;
+  /** The writes that could be lost. */
+  readonly loss: string | null;
+  readonly refused: readonly { readonly replica: string; readonly reason: string }[];
+}
+
+export const FINDING_CODES = [
+  'member-trouble',
+  'no-answer',
+  'master-down',
+  'uncovered-slots',
+  'copied-sentinel-file',
+  'no-quorum',
+  'no-replica',
+  'no-successor',
+  'shared-host',
+  'majority-on-one-machine',
+  'unchecked',
+  'overloaded',
+  'stalled-command',
+  'too-many-clients',
+  'member-down',
+  'unreachable-address',
+  'no-access',
+  'loopback-address',
+  'disagreement',
+  'broken-replication',
+  'order-refused',
+  'unwritable-file',
+  'left-over-sentinels',
+  'passwords-differ',
+  'no-client-password',
+  'certificate',
+  'old-backup',
+  'open-slot',
+  'no-persistence',
+  'small-disk',
+  'small-backlog',
+  'settings-differ',
+  'even-voters',
+  'one-host',
+  'shared-machine',
+  'clocks-differ',
+] as const;
+
+export type FindingCode = (typeof FINDING_CODES)[number];
+
+export const SEVERITIES = ['down', 'at-risk', 'advice'] as const;
+
+export interface Finding {
+  readonly code: FindingCode;
+  /** The health that it causes. Advice does not change the health. */
+  readonly severity: Exclude<Health, 'healthy'> | 'advice';
+  readonly title: string;
+  /** The addresses of the members that it concerns. */
+  readonly members: readonly string[];
+  readonly reason: string;
+  /** Shell commands that mend it. Words in capitals stand for values that only the operator knows. */
+  readonly commands: readonly string[];
+}
+
+/** One thing that is wrong, with all findings that follow from it. Its texts call members of `vedette serve` by their names. */
+export interface Cause {
+  /** The gravest of those findings. */
+  readonly severity: Finding['severity'];
+  /** Those of its findings. A note of a member has none. */
+  readonly codes: readonly FindingCode[];
+  readonly title: string;
+  /** Whether members are down. Then the title names them. */
+  readonly isAbsence: boolean;
+  /** The wall-clock time at which it has begun, if that is known. */
+  readonly sinceMs: number | null;
+  readonly members: readonly string[];
+  readonly reason: string;
+  /** The steps that have no command, as sentences. */
+  readonly advice: readonly string[];
+  /** Shell commands that can be pasted as they are. */
+  readonly commands: readonly string[];
+}

@@ -1,0 +1,130 @@
+/** A topology in terms that are the same for Sentinel and Cluster. Verdicts and findings are made from it. */
+import type { EligibilityLimits, ReplicaFacts } from '../../../failover/replica-ranking.js';
+import { numberIn, partsOf, type Fields } from '../reading/member-text.js';
+import type { Answer, Problem, Reading } from '../reading/reading.js';
+
+/** A member, with its own answer and the opinion of the voters. */
+export interface Peer {
+  /** The address that the other members know. */
+  readonly address: string;
+  readonly id: string;
+  /** Its own answer, which may have come from another of its addresses. */
+  readonly answer: Answer | null;
+  readonly lastAnswer: Answer | null;
+  /** Why this program gets no answer at `address`. */
+  readonly problem: Problem | null;
+  /** It answers this program, or the voters have heard from it since this program has not. */
+  readonly isAlive: boolean;
+  /** Most voters do not reach it. */
+  readonly isSuspected: boolean;
+  /** The wall-clock time at which the voters have last heard from it; null if they do not tell. */
+  readonly lastHeardMs: number | null;
+  /** The host name that a node of a cluster announces beside its address. */
+  readonly hostname?: string;
+  readonly epoch: number | null;
+  readonly disagreement: string | null;
+}
+
+/** A data server. */
+export interface Server extends Peer {
+  /** The fields of its INFO. If it does not answer, those that a sentinel knows. */
+  readonly info: Fields;
+}
+
+export interface Candidate extends Server {
+  readonly facts: ReplicaFacts;
+  /** The master's writes arrive at it; null if it does not tell. */
+  readonly isLinked: boolean | null;
+}
+
+export interface Group {
+  readonly name: string;
+  readonly master: Server;
+  readonly replicas: readonly Candidate[];
+  readonly limits: EligibilityLimits;
+  readonly electors: 'sentinels' | 'masters' | 'servers';
+  /** All that have a vote in a failover of this master. */
+  readonly voters: readonly Peer[];
+  /** The voters without data among the members of `vedette serve`. */
+  readonly witnesses?: readonly Peer[];
+  /** A reason outside of the master itself why it does not serve. */
+  readonly outage: string | null;
+  /** The cause in words, if the master runs and is suspected. */
+  readonly suspicion: string;
+  readonly takesMs: number;
+  readonly takesAfterExitMs: number;
+  /** Only where a busy server has more time than a silent machine. */
+  readonly takesIfBusyMs?: number;
+}
+
+export interface Topology {
+  /** Replicas of a durable group of `vedette serve` that belong to no member. They are in no group here. */
+  readonly outsiders?: readonly Server[];
+  readonly groups: readonly Group[];
+  readonly sentinels: readonly Peer[];
+  /** The ports at which the members of `vedette serve` answer Sentinel clients. */
+  readonly ports?: readonly Peer[];
+  /** Nodes of a cluster that belong to no shard with slots, with the role that the others know. */
+  readonly spares: readonly { readonly server: Server; readonly role: 'master' | 'replica' }[];
+  /** Ranges of slots without an owner. */
+  readonly uncovered: readonly string[];
+}
+
+/** The answers by the ids of their members. A member may answer at several addresses. */
+export function answersById(readings: Iterable<Reading>): Map<string, Reading & { readonly answer: Answer }> {
+  const byId = new Map<string, Reading & { readonly answer: Answer }>();
+  for (const reading of readings) {
+    const { answer, address } = reading;
+    const id = answer?.id || address;
+    if (answer !== null && !byId.has(id)) byId.set(id, { ...reading, answer });
+  }
+  return byId;
+}
+
+/** Whether the member has shown that it runs, although it has not answered the questions. */
+export function isSignOfLife(problem: Problem | null | undefined): boolean {
+  return problem?.kind === 'denied' || problem?.kind === 'busy' || problem?.kind === 'full';
+}
+
+export function isVedette({ lastAnswer }: Pick<Peer, 'lastAnswer'>): boolean {
+  return lastAnswer?.info.has('vedette_version') === true;
+}
+
+export function settingOf({ answer }: Peer, name: string): string | null {
+  return answer?.settings.get(name) ?? null;
+}
+
+export function numberSetting({ answer }: Peer, name: string): number | null {
+  return numberIn(answer?.settings, name);
+}
+
+export const LOOPBACK = 'localhost';
+
+/** The host of a member, as far as its address tells it. */
+export function machineOf({ address }: Pick<Peer, 'address'>): string {
+  const { host } = partsOf(address);
+  return /^(127\.|::1$)/.test(host) ? LOOPBACK : host;
+}
+
+export function majorityOf(count: number): number {
+  return Math.floor(count / 2) + 1;
+}
+
+/** The value that most items have. Of equally frequent ones the first. */
+export function commonest<Value>(values: readonly Value[]): Value | undefined {
+  const counts = new Map<Value, number>();
+  for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
+  return [...counts].sort((a, b) => b[1] - a[1])[0]?.[0];
+}
+
+/** Sorts addresses as people do: port 999 before port 1000. */
+export const compareAddresses = new Intl.Collator('en', { numeric: true }).compare;
+
+/** Whether the server is in a durable group that needs no sentinel to find its master. */
+export function electsByItself(server: Server): boolean {
+  return (
+    server.answer?.cluster === null &&
+    server.info.has('durable_state') &&
+    (numberSetting(server, 'durable-election-timeout') ?? 0) > 0
+  );
+}

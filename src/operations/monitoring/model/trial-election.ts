@@ -1,0 +1,50 @@
+/** Asks the rule of a durable group's elections about a future one. INFO has only the numbers of the record, so the voters are nameless. Pure. */
+import type { GroupAnswer } from '../../../failover/durable/answer.js';
+import type { GroupRecord } from '../../../failover/durable/group-record.js';
+import { decideSuccession } from '../../../failover/durable/succession.js';
+import { NO_MEMBER, NO_TERM, type MemberId } from '../../../failover/durable/term.js';
+
+export interface Turnout {
+  readonly voters: number;
+  /** The voters whose copies count. */
+  readonly copies: number;
+  readonly needed: number;
+  /** The voters that would answer. The candidate is one of the whole ones, and has the longest history. */
+  readonly whole: number;
+  readonly recovering: number;
+}
+
+/** The numbers come from another process. */
+const MOST_VOTERS = 1000;
+
+export function wouldWin({ voters, copies, needed, whole, recovering }: Turnout): boolean {
+  const length = Math.min(MOST_VOTERS, Math.max(voters, needed, whole + recovering));
+  const ids = Array.from({ length }, (_, index) => String(index) as MemberId);
+  const record: GroupRecord = {
+    group: NO_MEMBER,
+    term: NO_TERM,
+    version: 0,
+    master: NO_MEMBER,
+    members: ids.map((id) => ({ id, host: id, port: 0 })),
+    acknowledgements: length - needed,
+    former: null,
+    rules: 2,
+    witnesses: [],
+    away: ids.slice(Math.max(1, copies)),
+    since: null,
+  };
+  const answers = ids.slice(0, whole + recovering).map((id, index): GroupAnswer => ({
+    id,
+    promised: NO_TERM,
+    isMaster: false,
+    isFollowing: false,
+    isRecovering: index >= whole,
+    record,
+    history: { term: NO_TERM, offset: 0 },
+    boundForMs: 0,
+    formerIds: [],
+    inheritedIds: [],
+  }));
+  const circumstances = { isComplete: false, wiped: [], haveRivalsFailed: false };
+  return decideSuccession(ids[0], NO_TERM, answers, circumstances).kind === 'succeed';
+}

@@ -1,0 +1,189 @@
+/** Whether a master takes writes now, and whether a replica would as the master. Pure. */
+import { formatBytes } from '../format.js';
+import { fieldsOfValue } from '../../../client/info.js';
+import { numberIn } from '../reading/member-text.js';
+import type { Doubt } from './election.js';
+import { electsByItself, numberSetting, settingOf, type Group, type Server } from './topology.js';
+
+const TOO_FEW_REPLICAS = 'it has too few replicas to accept writes';
+const DISK_FAILS = 'it refuses writes, because its disk fails';
+const OUT_OF_MEMORY = 'it refuses writes, because it is out of memory (OOM)';
+/** An idle server uses this much, so less is no cause. */
+const LEAST_HOG_BYTES = 1024 * 1024;
+/** By the code of the reply to a write. */
+const CAUSES: ReadonlyMap<string, string> = new Map([
+  ['MISCONF', DISK_FAILS],
+  ['NOREPLICAS', TOO_FEW_REPLICAS],
+  ['NOTLEADING', TOO_FEW_REPLICAS],
+  ['CLUSTERDOWN', 'it replies CLUSTERDOWN'],
+  ['TIMEOUT', 'it holds writes back, as it does after CLIENT PAUSE'],
+]);
+
+/** Why the master does not take writes now. */
+export function outageOf({ master, replicas, outage, suspicion }: Group): string | null {
+  const { info, problem, answer } = master;
+  if (!master.isAlive) return problem?.text ?? 'it does not answer';
+  if (problem?.kind === 'busy' || problem?.kind === 'full') return problem.text;
+  if (answer === null && problem?.kind === 'unexpected') return `it replies "${problem.text}"`;
+  if (info.get('role') === 'slave') return 'it acts as a replica';
+  if (info.get('loading') === '1') return 'it is loading its data';
+  if (replicas.some((replica) => replica.info.get('empty_master') === 'refused'))
+    return 'it has come back empty';
+  if (hasFailedDisk(master)) return DISK_FAILS;
+  // With its own timer a group decides who leads, whatever the sentinels think.
+  const needsVoters = !electsByItself(master);
+  if (needsVoters && master.isSuspected && !refusesPing(master)) return suspicion;
+  if (demandsTooManyReplicas(master, replicas))
+    return `${TOO_FEW_REPLICAS}: min-replicas-to-write is ${replicasToWrite(master)}, and the group has ${replicas.length}`;
+  if (lacksReplicas(master)) return TOO_FEW_REPLICAS;
+  const write = answer?.write ?? null;
+  if (write !== null && write.code !== 'QUEUED')
+    return write.code === 'OOM'
+      ? memoryOutage(master)
+      : (CAUSES.get(write.code) ?? `it replies "${write.text}"`);
+  if (write === null && isFull(master) && !canEvict(master)) return memoryOutage(master);
+  if (write === null && answer?.checks.rights?.hasWriter === false) return 'none of its users may write';
+  if (!takesClients(master)) return 'it takes no more clients, because it has maxclients of them';
+  if (!needsVoters) return null;
+  return master.isSuspected ? suspicion : outage;
+}
+
+function memoryOutage(master: Server): string {
+  const limit = formatBytes(numberIn(master.info, 'maxmemory') ?? 0);
+  const hog = memoryHogOf(master);
+  if (hog === null) return OUT_OF_MEMORY;
+  return `${OUT_OF_MEMORY}: ${HOGS[hog].text} most of its maxmemory of ${limit}`;
+}
+
+const HOGS = {
+  backlog: { field: 'mem_replication_backlog', text: 'its backlog takes' },
+  clients: { field: 'mem_clients_normal', text: 'the buffers of its clients take' },
+  scripts: { field: 'used_memory_scripts_eval', text: 'its cached scripts take' },
+};
+type Hog = keyof typeof HOGS;
+
+/** The part of a server besides its data that takes most of `maxmemory`; null without one. */
+export function memoryHogOf({ info }: Server): Hog | null {
+  const halfBytes = Math.max(LEAST_HOG_BYTES, (numberIn(info, 'maxmemory') || Infinity) / 2);
+  return (
+    (Object.keys(HOGS) as Hog[]).find((hog) => (numberIn(info, HOGS[hog].field) ?? 0) > halfBytes) ?? null
+  );
+}
+
+/** Null if the master has accepted a write, or if its INFO and its settings leave no reason for a refusal. */
+export function doubtAboutWrites(master: Server): Doubt | null {
+  const { answer, info } = master;
+  const dependsOnSettings =
+    info.has('min_slaves_good_slaves') || info.get('rdb_last_bgsave_status') === 'err';
+  if (answer !== null && (answer.write !== null || answer.settings.size > 0 || !dependsOnSettings))
+    return null;
+  return { text: `whether ${master.address} takes writes`, members: [master], isDecisive: true };
+}
+
+/** A reason against writes, with the setting that removes it. */
+export interface Unfitness {
+  readonly text: string;
+  readonly mend: readonly [setting: string, value: string | number] | null;
+}
+
+/** Why a replica would refuse writes or drop keys as the master. @param followers the replicas that it would have */
+export function unfitnessOf(replica: Server, master: Server, followers: number): Unfitness | null {
+  const refusal = (cause: string, mend: Unfitness['mend'] = null): Unfitness => ({
+    text: `${replica.address} would refuse writes, because ${cause}`,
+    mend,
+  });
+  const acknowledgements = acknowledgementsAt(replica);
+  if (followers < acknowledgements)
+    return refusal(`min-replicas-to-acknowledge is ${acknowledgements} and ${followers} would follow it`);
+  const needed = replicasToWrite(replica);
+  if (followers < needed)
+    return refusal(`min-replicas-to-write is ${needed} and ${followers} would follow it`, [
+      'min-replicas-to-write',
+      followers,
+    ]);
+  if (hasFailedDisk(replica)) return refusal('its disk fails');
+  if (replica.answer?.checks.rights?.hasWriter === false) return refusal('none of its users may write');
+  if (!takesClients(replica)) return refusal('it has maxclients clients');
+  const [limit, usual] = [replica, master].map(({ info }) => numberIn(info, 'maxmemory') ?? 0);
+  // A replica ignores its limit. With the master's limit it is a little above it whenever the master evicts.
+  if (!isFull(replica) || (canEvict(replica) && usual !== 0 && limit >= usual)) return null;
+  const cause = `its data exceed its maxmemory of ${formatBytes(limit)}`;
+  const mend = ['maxmemory', usual > limit ? usual : 0] as const;
+  return canEvict(replica)
+    ? { text: `${replica.address} would evict keys, because ${cause}`, mend }
+    : refusal(cause, mend);
+}
+
+/** In these states a server replies to the PING of sentinels with an error, whatever their password is. */
+export function refusesPing(server: Server): boolean {
+  const { info } = server;
+  const isMaster = info.get('role') === 'master';
+  return hasFailedDisk(server) || (isMaster && info.has('durable_state') && lacksReplicas(server));
+}
+
+export function lacksReplicas(master: Server): boolean {
+  const { info } = master;
+  return (
+    (info.get('durable_state') ?? 'leading') !== 'leading' ||
+    info.get('durable_isolated') === '1' ||
+    (numberIn(info, 'durable_members_connected') ?? Infinity) <
+      (numberIn(info, 'durable_replicas_needed') ?? numberIn(info, 'min_replicas_to_acknowledge') ?? 0) ||
+    (numberIn(info, 'min_slaves_good_slaves') ?? Infinity) < replicasToWrite(master)
+  );
+}
+
+/** The master would refuse writes even with all replicas that the group has. */
+export function demandsTooManyReplicas(master: Server, replicas: readonly Server[]): boolean {
+  return lacksReplicas(master) && replicas.length > 0 && replicasToWrite(master) > replicas.length;
+}
+
+/** The replicas without which a master takes no writes. */
+export function replicasNeededBy(server: Server): number {
+  return Math.max(replicasToWrite(server), acknowledgementsAt(server));
+}
+
+/** The replicas that a durable server needs as the master. A witness stands in for one. */
+export function acknowledgementsAt({ info }: Server): number {
+  return (numberIn(info, 'min_replicas_to_acknowledge') ?? 0) - (numberIn(info, 'durable_witnesses') ?? 0);
+}
+
+function replicasToWrite(server: Server): number {
+  return numberSetting(server, 'min-replicas-max-lag') === 0
+    ? 0
+    : (numberSetting(server, 'min-replicas-to-write') ?? 0);
+}
+
+function hasFailedDisk(server: Server): boolean {
+  const { info } = server;
+  const stopsOnError =
+    settingOf(server, 'stop-writes-on-bgsave-error') === 'yes' && settingOf(server, 'save') !== '';
+  return (
+    (stopsOnError && info.get('rdb_last_bgsave_status') === 'err') ||
+    info.get('aof_last_write_status') === 'err'
+  );
+}
+
+export function takesClients({ info }: Pick<Server, 'info'>): boolean {
+  const connections = ['connected_clients', 'connected_slaves', 'cluster_connections'];
+  const count = connections.reduce((sum, name) => sum + (numberIn(info, name) ?? 0), 0);
+  return count < (numberIn(info, 'maxclients') ?? Infinity);
+}
+
+function isFull({ info }: Server): boolean {
+  const limit = numberIn(info, 'maxmemory') ?? 0;
+  return (
+    limit > 0 &&
+    (numberIn(info, 'used_memory') ?? 0) - (numberIn(info, 'mem_not_counted_for_evict') ?? 0) > limit
+  );
+}
+
+function canEvict({ info }: Server): boolean {
+  const policy = info.get('maxmemory_policy') ?? 'noeviction';
+  return policy !== 'noeviction' && keyCount(info, policy.startsWith('volatile') ? 'expires' : 'keys') > 0;
+}
+
+/** Over all databases. */
+export function keyCount(info: Server['info'], kind: 'keys' | 'expires'): number {
+  const databases = [...info].filter(([name]) => /^db\d+$/.test(name));
+  return databases.reduce((sum, [, value]) => sum + (numberIn(fieldsOfValue(value), kind) ?? 0), 0);
+}

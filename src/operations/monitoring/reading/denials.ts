@@ -1,0 +1,36 @@
+/** Each denied command is an entry in the server's ACL LOG, so it is not sent again for a while. */
+import { ReplyError, type Reply } from '../../../client/reply.js';
+import type { Clock } from '../../../base/platform/platform.js';
+
+const DENIAL_LASTS_MS = 60_000;
+
+export class Denials {
+  private readonly byName = new Map<
+    string,
+    { readonly reply: ReplyError; readonly untilMs: number; readonly lastsMs: number }
+  >();
+
+  constructor(private readonly clock: Clock) {}
+
+  async ask(args: readonly string[], send: () => Promise<Reply | Error>): Promise<Reply | Error> {
+    const name = args.slice(0, 2).join(' ');
+    const denial = this.of(name);
+    if (denial !== null) return denial;
+    const reply = await send();
+    this.note(name, reply);
+    return reply;
+  }
+
+  of(name: string): ReplyError | null {
+    const denial = this.byName.get(name);
+    return denial !== undefined && this.clock.monotonicMs() < denial.untilMs ? denial.reply : null;
+  }
+
+  note(name: string, reply: Reply | Error): void {
+    if (!(reply instanceof ReplyError) || reply.code !== 'NOPERM') return;
+    // No verdict needs the slow log, so a user may lack that right for good.
+    const backoffMs = name.startsWith('SLOWLOG') ? 2 * (this.byName.get(name)?.lastsMs ?? 0) : 0;
+    const lastsMs = Math.max(DENIAL_LASTS_MS, backoffMs);
+    this.byName.set(name, { reply, lastsMs, untilMs: this.clock.monotonicMs() + lastsMs });
+  }
+}

@@ -1,0 +1,199 @@
+/** The connection to one member, and its latest reading. A member that does not reply delays no other probe. */
+import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
+import { loginCommand, type Credentials } from '../../../client/credentials.js';
+import { ClientError, reasonOf } from '../../../client/errors.js';
+import { ReplyError, type Reply } from '../../../client/reply.js';
+import { isError } from '../../../base/platform/is-error.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import type { OBSERVER_NAME } from '../../../base/resp/observers.js';
+import { Denials } from './denials.js';
+import { numberIn, partsOf, printable, type Fields } from './member-text.js';
+import { askMember, type Ask } from './questions.js';
+import { Trials } from './trials.js';
+import type { Answer, MemberKind, Problem, Reading } from './reading.js';
+
+export type ProbePlatform = ClientPlatform & Pick<Platform, 'clock' | 'hash'>;
+
+export interface ProbeOptions {
+  readonly address: string;
+  readonly kind: MemberKind;
+  readonly credentials: Credentials;
+  /** A sentinel checks only this master; null: all. */
+  readonly masterName: string | null;
+  /** It has no part in a failover, so it gets no trials. */
+  readonly isOnlyRead?: boolean;
+  readonly clientName?: typeof OBSERVER_NAME;
+  /** Limit for each reply. */
+  readonly timeoutMs: number;
+  /** Called when the member closes a connection on which it has answered. */
+  readonly onDisconnect: () => void;
+}
+
+const DENIALS: ReadonlySet<string> = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM', 'DENIED']);
+const FULL = /^ERR max number of clients/;
+/** Over a shorter time one command would look like a high rate. */
+const SHORTEST_RATE_MS = 150;
+const LOOK_UP_MS = 500;
+const SILENT_NAME_SERVER = 'the name server does not answer this machine';
+
+export class Probe {
+  /** Null until the first attempt has ended. */
+  reading: Reading | null = null;
+  private connection: ClientConnection | null = null;
+  private underWay: Promise<void> | null = null;
+  private isClosed = false;
+  private readonly trials: Trials;
+  private readonly denials: Denials;
+
+  constructor(
+    private readonly platform: ProbePlatform,
+    readonly options: ProbeOptions,
+  ) {
+    this.denials = new Denials(platform.clock);
+    this.trials = new Trials(platform, options, this.denials, () => this.open());
+  }
+
+  /**
+   * Asks the member, unless that is under way. Never rejects: a failure becomes the problem of the reading.
+   * @param isBrief leave out the settings, and the view of a cluster that seems unchanged
+   */
+  read(isBrief = false): Promise<void> {
+    return (this.underWay ??= this.attempt(isBrief).finally(() => (this.underWay = null)));
+  }
+
+  readonly ask: Ask = (...args) => this.send(args);
+
+  private send(args: readonly string[]): Promise<Reply> {
+    return new Promise<Reply>((resolve, reject) => {
+      if (this.isClosed) throw new ClientError('CLOSED', 'the probe is closed');
+      this.connection ??= this.connect();
+      this.connection.ask(args, (error, reply) => (error === null ? resolve(reply) : reject(error)));
+    });
+  }
+
+  /** For a command that this program's user may lack. Resolves to the error if the connection fails. */
+  askIfAllowed(args: readonly string[]): Promise<Reply | Error> {
+    return this.denials.ask(args, () => this.send(args).catch((error: Error) => error));
+  }
+
+  /** Opens a further connection, which the caller closes. */
+  open(): ClientConnection {
+    const { address, timeoutMs, credentials, clientName } = this.options;
+    const connection = new ClientConnection(this.platform, {
+      address: partsOf(address),
+      connectTimeoutMs: timeoutMs,
+      callTimeoutMs: timeoutMs,
+    });
+    const login = loginCommand({ username: credentials.username, clientName }, credentials.password);
+    // The next command shows a wrong password. A member that needs none refuses AUTH, and can be read all the same.
+    const closeIfRefused = (_error: Error | null, reply: Reply): void => {
+      if (reply instanceof ReplyError && (reply.code === 'DENIED' || FULL.test(reply.message)))
+        connection.close(reply);
+    };
+    if (login !== null) connection.ask(login, closeIfRefused);
+    return connection;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.trials.close();
+    this.connection?.close();
+  }
+
+  private connect(): ClientConnection {
+    const connection = this.open();
+    connection.once('close', () => {
+      this.connection = null;
+      if (!this.isClosed && this.underWay === null && this.reading?.answer) this.options.onDisconnect();
+    });
+    return connection;
+  }
+
+  private async attempt(isBrief: boolean, isRepeated = false): Promise<void> {
+    const { address, kind } = this.options;
+    const earlier = this.reading?.answer ?? null;
+    const atMs = this.platform.clock.monotonicMs();
+    const wasConnected = this.connection !== null;
+    try {
+      const reusable = isBrief && wasConnected ? earlier : null;
+      const facts = await askMember(this.ask, kind, reusable, atMs);
+      const tried = await this.trials.run(facts, reusable);
+      const answer = {
+        ...facts,
+        ...tried,
+        atMs,
+        streamBytesPerSecond: streamRate(facts.info, atMs, earlier),
+        applicationCommandsPerSecond: commandRate(facts.info, atMs, earlier),
+      };
+      this.reading = { address, kind, answer, problem: null, lastAnswer: answer };
+    } catch (error) {
+      if (!isError(error)) throw error;
+      const sinceMs = this.reading?.problem?.sinceMs ?? atMs;
+      const problem = problemOf(error, sinceMs, this.options.timeoutMs, wasConnected);
+      this.connection?.close();
+      // Sentinels disconnect the clients of a server whose role they change. That is no failure of the server.
+      const wasClosed = !isRepeated && error instanceof ClientError && error.code === 'CLOSED';
+      if ((wasConnected || wasClosed) && problem.kind === 'refused' && !this.isClosed)
+        return this.attempt(false, true);
+      const isUnresolved = problem.isReached === false && !wasConnected && !(await this.endsLookUp());
+      const cause = isUnresolved ? { ...problem, isUnresolved, text: SILENT_NAME_SERVER } : problem;
+      const lastAnswer = this.reading?.lastAnswer ?? null;
+      this.reading = { address, kind, answer: null, problem: cause, lastAnswer };
+    }
+  }
+
+  /** A numeric address, and a name that has resolved before, need no name server. */
+  private endsLookUp(): Promise<boolean> {
+    const { network, timers } = this.platform;
+    return new Promise((resolve) => {
+      const timer = timers.after(LOOK_UP_MS, () => {
+        resolution.cancel();
+        resolve(false);
+      });
+      const resolution = network.resolve(partsOf(this.options.address).host, () => {
+        timer.cancel();
+        resolve(true);
+      });
+    });
+  }
+}
+
+function streamRate(info: Fields, atMs: number, earlier: Answer | null): number | null {
+  if (earlier === null || earlier.info.get('master_replid') !== info.get('master_replid')) return null;
+  if (atMs - earlier.atMs < SHORTEST_RATE_MS) return earlier.streamBytesPerSecond;
+  const [from, to] = [earlier.info, info].map((fields) => numberIn(fields, 'master_repl_offset') ?? 0);
+  return (Math.max(0, to - from) * 1000) / (atMs - earlier.atMs);
+}
+
+function commandRate(info: Fields, atMs: number, earlier: Answer | null): number | null {
+  if (earlier === null) return null;
+  if (atMs - earlier.atMs < SHORTEST_RATE_MS) return earlier.applicationCommandsPerSecond;
+  const [from, to] = [earlier.info, info].map((fields) => numberIn(fields, 'application_commands'));
+  if (from === null || to === null) return null;
+  return Math.round((Math.max(0, to - from) * 1000) / (atMs - earlier.atMs));
+}
+
+function problemOf(error: Error, sinceMs: number, timeoutMs: number, wasConnected: boolean): Problem {
+  const text = printable(reasonOf(error));
+  // A server that refuses a connection replies before it is asked.
+  const replyCode = error instanceof ReplyError ? error.code : text.split(' ')[0];
+  if (DENIALS.has(replyCode)) return { kind: 'denied', text, sinceMs };
+  if (FULL.test(text))
+    return { kind: 'full', text: 'it takes no more clients, because it has maxclients of them', sinceMs };
+  if (replyCode === 'BUSY') return { kind: 'busy', text: 'it is busy with a script or function', sinceMs };
+  if (error instanceof ReplyError) return { kind: 'unexpected', text, sinceMs };
+  if (!(error instanceof ClientError)) {
+    return {
+      kind: 'refused',
+      text: isSystemError(error) ? printable(systemErrorText(error)) : text,
+      sinceMs,
+    };
+  }
+  if (error.code === 'TIMEOUT') {
+    const isReached = !wasConnected && !error.message.startsWith('No connection');
+    return { kind: 'silent', text: `no reply in ${timeoutMs} ms`, isReached, sinceMs };
+  }
+  if (error.code === 'CLOSED') return { kind: 'refused', text: 'it closes the connection', sinceMs };
+  return { kind: 'unexpected', text, sinceMs };
+}

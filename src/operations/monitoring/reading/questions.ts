@@ -1,0 +1,174 @@
+/** The commands that each kind of member is asked, and their replies as an {@link Answer}. The commands only read. */
+import { formatAddress } from '../../../client/address.js';
+import { parseNodeLine, type NodeView } from '../../../client/cluster-nodes.js';
+import { ClientError } from '../../../client/errors.js';
+import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
+import {
+  addressIn,
+  fieldsOfLines,
+  fieldsOfMap,
+  numberIn,
+  printable,
+  printableLines,
+  type Fields,
+} from './member-text.js';
+import type { Answer, ClusterView, MemberKind, SentinelView } from './reading.js';
+
+/** Sends a command. An error reply is a reply. Rejects if the connection fails. */
+export type Ask = (...args: readonly string[]) => Promise<Reply>;
+
+export type Facts = Omit<
+  Answer,
+  'atMs' | 'streamBytesPerSecond' | 'applicationCommandsPerSecond' | 'write' | 'checks'
+>;
+
+/** CONFIG GET shows some of them only when it gets their whole names. */
+const SETTINGS = [
+  ...['save', 'appendonly', 'stop-writes-on-bgsave-error', 'maxmemory', 'maxmemory-policy', 'databases'],
+  ...['requirepass', 'masterauth', 'masteruser', 'repl-backlog-size', 'repl-ping-replica-period'],
+  ...[
+    'repl-backlog-disk-size',
+    'min-replicas-to-write',
+    'min-replicas-max-lag',
+    'min-replicas-to-acknowledge',
+    'durable-election-timeout',
+    'replica-refuse-empty-master',
+  ],
+  ...[
+    'cluster-node-timeout',
+    'cluster-election-delay',
+    'cluster-down-when-refused',
+    'cluster-preferred-zone',
+  ],
+  ...['cluster-replica-validity-factor', 'cluster-require-full-coverage'],
+];
+
+/** The fields of CLUSTER INFO that change when the view of a node does. */
+const VIEW_FIELDS = [
+  ...['role', 'master_port', 'master_host', 'cluster_state', 'cluster_known_nodes', 'cluster_size'],
+  ...[
+    'cluster_slots_ok',
+    'cluster_slots_pfail',
+    'cluster_slots_fail',
+    'cluster_current_epoch',
+    'cluster_my_epoch',
+  ],
+];
+
+/**
+ * @param earlier an answer whose settings, and whose view of a cluster, may be used again; null: ask for everything
+ * @throws ReplyError if the member refuses a needed command; ClientError if it is not of that kind
+ */
+export async function askMember(
+  ask: Ask,
+  kind: MemberKind,
+  earlier: Answer | null,
+  atMs: number,
+): Promise<Facts> {
+  if (kind === 'sentinel') return askSentinel(ask);
+  const [infoText, clusterText, settings] = await Promise.all([
+    ask('INFO'),
+    kind === 'node' ? ask('CLUSTER', 'INFO') : '',
+    earlier?.settings ?? askSettings(ask),
+  ]);
+  const info = fieldsOfLines(textOf(infoText));
+  if (kind === 'server') return { id: info.get('run_id') ?? '', info, settings, masters: [], cluster: null };
+  if (info.get('cluster_enabled') !== '1')
+    throw new ClientError('BAD_ANSWER', 'it is no node of a cluster; for sentinels use --sentinel');
+  for (const [name, value] of fieldsOfLines(textOf(clusterText))) info.set(name, value);
+  const isUnchanged = VIEW_FIELDS.every((name) => info.get(name) === earlier?.info.get(name));
+  const cluster =
+    (isUnchanged ? earlier?.cluster : null) ?? clusterView(textOf(await ask('CLUSTER', 'NODES')), info, atMs);
+  return { id: cluster.myself.id, info, settings, masters: [], cluster };
+}
+
+async function askSettings(ask: Ask): Promise<Fields> {
+  const reply = await ask('CONFIG', 'GET', ...SETTINGS);
+  // Before Redis 7 the command takes one pattern.
+  const takesOne = reply instanceof ReplyError && /wrong number of arguments/i.test(reply.message);
+  return fieldsOfMap(takesOne ? await ask('CONFIG', 'GET', '*') : reply);
+}
+
+function clusterView(text: string, info: Fields, atMs: number): ClusterView {
+  const lines = printableLines(text);
+  const shiftMs = atMs - (numberIn(info, 'server_time_usec') ?? Infinity) / 1000;
+  const pongs = lines
+    .map((line) => line.split(' ', 6))
+    .map((words) => [words[0], Number(words[5]) + shiftMs] as const);
+  const all = lines.flatMap((line) => parseNodeLine(line) ?? []);
+  const members = all.filter(({ id, flags }) => id !== '' && !flags.has('handshake'));
+  const myself = members.find(({ flags }) => flags.has('myself'));
+  if (myself === undefined) throw new ClientError('BAD_ANSWER', 'its CLUSTER NODES does not list itself');
+  const claims = members
+    .filter(({ slots }) => slots.length > 0)
+    .map(({ id, slots }) => `${id} ${slots.join()}`);
+  return {
+    atMs,
+    heardMs: new Map(pongs),
+    myself,
+    nodes: new Map(members.map((node) => [node.id, node])),
+    owners: claims.sort().join(' '),
+    suspects: members.filter(isSuspected),
+  };
+}
+
+export function isSuspected({ flags }: NodeView): boolean {
+  return flags.has('fail') || flags.has('fail?');
+}
+
+async function askSentinel(ask: Ask): Promise<Facts> {
+  const [infoText, id, list] = await Promise.all([
+    ask('INFO'),
+    ask('SENTINEL', 'MYID'),
+    ask('SENTINEL', 'MASTERS'),
+  ]);
+  const info = fieldsOfLines(textOf(infoText));
+  if (!info.has('sentinel_masters'))
+    throw new ClientError(
+      'BAD_ANSWER',
+      'it is no sentinel; those usually have port 26379, and a cluster needs --cluster',
+    );
+  if (list instanceof ReplyError) throw list;
+  const masters = await Promise.all(elementsOf(list).map((master) => askAboutMaster(ask, master)));
+  // Sentinels before Redis 6.2 do not tell their id.
+  return {
+    id: typeof id === 'string' ? printable(id) : '',
+    info,
+    settings: new Map(),
+    masters,
+    cluster: null,
+  };
+}
+
+async function askAboutMaster(ask: Ask, master: Reply): Promise<SentinelView> {
+  const name = fieldsOf(master)?.get('name') ?? '';
+  const subcommands = ['GET-MASTER-ADDR-BY-NAME', 'REPLICAS', 'SENTINELS', 'CKQUORUM'];
+  const [address, replicas, sentinels, check] = await Promise.all(
+    subcommands.map((subcommand) => ask('SENTINEL', subcommand, name)),
+  );
+  for (const reply of [replicas, sentinels])
+    if (reply instanceof ReplyError && reply.code === 'NOPERM') throw reply;
+  const fields = fieldsOfMap(master);
+  const [host, port] = elementsOf(address);
+  return {
+    name: printable(name),
+    master:
+      typeof host === 'string'
+        ? formatAddress({ host: printable(host), port: Number(port) })
+        : addressIn(fields),
+    fields,
+    replicas: elementsOf(replicas).map(fieldsOfMap),
+    sentinels: elementsOf(sentinels).map(fieldsOfMap),
+    quorumCode: printable(check instanceof ReplyError ? check.code : String(check).split(' ')[0]),
+  };
+}
+
+export function elementsOf(reply: Reply): readonly Reply[] {
+  return Array.isArray(reply) ? reply : [];
+}
+
+function textOf(reply: Reply): string {
+  if (reply instanceof ReplyError) throw reply;
+  if (typeof reply !== 'string') throw new ClientError('BAD_ANSWER', 'its reply is no text');
+  return reply;
+}

@@ -1,0 +1,232 @@
+/** Finds the members of a topology from a few addresses, and keeps a probe for each of them. */
+import { EventEmitter } from 'eventemitter3';
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import type { Credentials } from '../../../client/credentials.js';
+import { OBSERVER_NAME } from '../../../base/resp/observers.js';
+import { delay } from '../../../base/platform/delay.js';
+import type { MembersLoad } from '../load/sample.js';
+import type { BackupReport } from '../model/backup.js';
+import type { OverloadReport } from '../model/overload.js';
+import { describeStall, type StallReport } from '../model/stall.js';
+import { addressIn, listedReplicas, printable } from './member-text.js';
+import { Probe, type ProbePlatform } from './probe.js';
+import type {
+  Answer,
+  LoginWords,
+  MemberKind,
+  Mode,
+  Placement,
+  Reading,
+  Readings,
+  Served,
+} from './reading.js';
+
+/** A topology, and how to get into its members. */
+export interface Target {
+  readonly mode: Mode;
+  /** Sentinels, or nodes of a cluster. */
+  readonly seeds: readonly HostAndPort[];
+  /** Only this master of the sentinels; null: all that the seeds monitor. */
+  readonly name: string | null;
+  readonly serverCredentials: Credentials;
+  readonly sentinelCredentials: Credentials;
+  /** For the commands of findings. */
+  readonly logins?: LoginWords;
+  /** Limit for each reply. */
+  readonly timeoutMs: number;
+  /** Present if members of `vedette serve` run the servers. */
+  readonly served?: Served;
+  /** The latest reports of those members about their backup. */
+  readonly backups?: () => readonly BackupReport[];
+  readonly stalls?: () => ReadonlyMap<string, StallReport>;
+  readonly overloads?: () => ReadonlyMap<string, OverloadReport>;
+  readonly placements?: () => readonly Placement[];
+  readonly askMembersLoad?: () => Promise<MembersLoad>;
+}
+
+/** A sentinel pings once a second. After a longer silence its own view tells whether only this program is cut off. */
+export const DEFAULT_TIMEOUT_MS = 1500;
+/** The time between two looks, over which the rate of writes is measured. */
+const SECOND_LOOK_MS = 200;
+
+interface SurveyEvents {
+  /** A probe has a new reading. */
+  reading: [probe: Probe, previous: Reading | null];
+  /** No member names this one any more. */
+  forgotten: [probe: Probe];
+}
+
+export class Survey extends EventEmitter<SurveyEvents> {
+  readonly probes = new Map<string, Probe>();
+  isClosed = false;
+  private readonly seeds: readonly string[];
+
+  constructor(
+    private readonly platform: ProbePlatform,
+    readonly target: Target,
+  ) {
+    super();
+    this.seeds = [...new Set(target.seeds.map(formatAddress))];
+    for (const seed of this.seeds) this.add(seed, target.mode === 'sentinel' ? 'sentinel' : 'node');
+    for (const [address, kind] of this.listed) if (!this.probes.has(address)) this.add(address, kind);
+  }
+
+  get readings(): Readings {
+    const byAddress = new Map<string, Reading>();
+    const stalls = this.byAnnouncedAddress(this.target.stalls?.());
+    const overloads = this.byAnnouncedAddress(this.target.overloads?.());
+    for (const [address, { reading }] of this.probes) {
+      if (reading !== null)
+        byAddress.set(address, explained(reading, stalls?.get(address), overloads?.has(address) === true));
+    }
+    const { seeds, names } = this;
+    const { mode, served, logins } = this.target;
+    const { clock } = this.platform;
+    const backups = this.target.backups?.();
+    const placements = this.target.placements?.();
+    return {
+      mode,
+      served,
+      backups,
+      stalls,
+      overloads,
+      placements,
+      logins,
+      timeMs: clock.nowMs(),
+      clockShiftMs: clock.nowMs() - clock.monotonicMs(),
+      seeds,
+      names,
+      byAddress,
+    };
+  }
+
+  /**
+   * Reads all members. Then it reads those that have answered once more: that gives the rate of writes, and the voters'
+   * opinion of the members that have not answered.
+   */
+  async readAll(): Promise<Readings> {
+    await Promise.all([...this.probes.values()].map((probe) => this.read(probe)));
+    const answering = [...this.probes.values()].filter(({ reading }) => reading?.answer);
+    const isComplete = answering.length === this.probes.size || this.target.mode === 'sentinel';
+    if (answering.length > 0) {
+      await delay(this.platform.timers, SECOND_LOOK_MS);
+      await Promise.all(answering.map((probe) => this.read(probe, isComplete)));
+    }
+    return this.readings;
+  }
+
+  /** Reads one member, and the members that nobody has named before. */
+  async read(probe: Probe, isBrief = false): Promise<void> {
+    const previous = probe.reading;
+    await probe.read(isBrief);
+    if (this.isClosed) return;
+    this.emit('reading', probe, previous);
+    const answer = probe.reading?.answer ?? null;
+    if (answer === null || (answer.cluster !== null && answer.cluster === previous?.answer?.cluster)) return;
+    const unknown = [...this.namedBy(answer)].filter(([address]) => !this.probes.has(address));
+    await Promise.all(unknown.map(([address, kind]) => this.read(this.add(address, kind))));
+  }
+
+  /** Closes the probes of former members. While no member answers, all are kept. */
+  forgetUnnamed(): void {
+    const answers = [...this.probes.values()].flatMap(({ reading }) => reading?.answer ?? []);
+    const named = new Set(answers.flatMap((answer) => [...this.namedBy(answer).keys()]));
+    if (named.size === 0) return;
+    for (const [address] of this.listed) named.add(address);
+    for (const [address, probe] of this.probes) {
+      // A sentinel does not name itself, and it may be the last one that answers.
+      if (named.has(address) || this.seeds.includes(address) || probe.reading?.answer?.masters.length)
+        continue;
+      probe.close();
+      this.probes.delete(address);
+      this.emit('forgotten', probe);
+    }
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const probe of this.probes.values()) probe.close();
+  }
+
+  private get names(): readonly string[] {
+    if (this.target.name !== null) return [this.target.name];
+    const views = this.seeds.flatMap((seed) => this.probes.get(seed)?.reading?.lastAnswer?.masters ?? []);
+    return [...new Set(views.map(({ name }) => name))].sort();
+  }
+
+  /** The servers of a group of `vedette serve` work while their members hang, so they are asked without a member's word. */
+  private get listed(): (readonly [string, MemberKind])[] {
+    const roster = this.target.mode === 'sentinel' ? this.target.served?.roster?.() : undefined;
+    if (roster === undefined) return [];
+    return roster.members.flatMap(({ name, isWitness }) =>
+      (isWitness ? (['sentinel'] as const) : (['sentinel', 'server'] as const)).map(
+        (kind) => [roster.addressOf(name, kind), kind] as const,
+      ),
+    );
+  }
+
+  /** Members know each other by name, and the nodes of a cluster by numeric address. */
+  private byAnnouncedAddress<Value>(
+    byName?: ReadonlyMap<string, Value>,
+  ): ReadonlyMap<string, Value> | undefined {
+    if (byName === undefined || byName.size === 0) return byName;
+    const announced = new Map<string, string>();
+    for (const { reading } of this.probes.values()) {
+      for (const { address, hostname, flags } of reading?.answer?.cluster?.nodes.values() ?? []) {
+        if (address !== null && hostname !== undefined && !flags.has('myself') && !flags.has('fail'))
+          announced.set(formatAddress({ host: hostname, port: address.port }), formatAddress(address));
+      }
+    }
+    return new Map([...byName].map(([name, value]) => [announced.get(name) ?? name, value]));
+  }
+
+  private namedBy({ masters, cluster, info }: Answer): Map<string, MemberKind> {
+    const named = new Map<string, MemberKind>();
+    if (this.target.served !== undefined && cluster === null && info.get('durable_state') === 'following')
+      named.set(addressIn(info, 'master_host', 'master_port'), 'server');
+    // Sentinels do not list a replica with `replica-announced no`, but they may promote it.
+    if (cluster === null && info.get('role') === 'master')
+      for (const address of listedReplicas(info).keys()) named.set(address, 'server');
+    for (const { address } of cluster?.nodes.values() ?? []) {
+      if (address !== null) named.set(formatAddress(address), 'node');
+    }
+    const names = new Set(masters.length === 0 ? [] : this.names);
+    for (const { name, master, fields, replicas, sentinels } of masters) {
+      if (!names.has(name)) continue;
+      named.set(master, 'server');
+      for (const server of [fields, ...replicas]) named.set(addressIn(server), 'server');
+      for (const sentinel of sentinels) named.set(addressIn(sentinel), 'sentinel');
+    }
+    return named;
+  }
+
+  private add(address: string, kind: MemberKind): Probe {
+    const { sentinelCredentials, serverCredentials, timeoutMs } = this.target;
+    const probe: Probe = new Probe(this.platform, {
+      address,
+      kind,
+      credentials: kind === 'sentinel' ? sentinelCredentials : serverCredentials,
+      masterName: this.target.name,
+      isOnlyRead: kind === 'sentinel' && this.target.served?.roster?.().electsByItself,
+      clientName: kind === 'sentinel' ? undefined : observerNameIn(this.target),
+      timeoutMs,
+      onDisconnect: () => void this.read(probe),
+    });
+    this.probes.set(address, probe);
+    return probe;
+  }
+}
+
+/** The servers of `vedette serve` do not count a connection with this name as an application, and keep room for it. Elsewhere the user may lack the right to set it. */
+export function observerNameIn({ served }: Pick<Target, 'served'>): typeof OBSERVER_NAME | undefined {
+  return served === undefined ? undefined : OBSERVER_NAME;
+}
+
+/** A server that is stuck cannot tell the cause, but its member can. */
+function explained(reading: Reading, stall: StallReport | undefined, isOverloaded: boolean): Reading {
+  const { problem } = reading;
+  if (problem === null || problem.kind === 'denied') return reading;
+  if (isOverloaded) return { ...reading, problem: { ...problem, kind: 'busy', text: 'it is overloaded' } };
+  if (stall?.outcome !== 'running') return reading;
+  return { ...reading, problem: { ...problem, kind: 'busy', text: printable(`it ${describeStall(stall)}`) } };
+}

@@ -1,0 +1,93 @@
+/** Listens for HTTP, and lets only requests through that are meant for this program and have its password. */
+import { formatAddress } from '../../../client/address.js';
+import type { HttpListener, HttpOptions, HttpRequest, HttpResponse } from '../../../base/platform/http.js';
+import { listenForHttp } from '../../../base/platform/node/http-server.js';
+import { isLoopbackHost } from '../../../base/platform/numeric-address.js';
+import type { Hashing } from '../../../base/platform/platform.js';
+
+export interface SiteOptions extends HttpOptions {
+  /** The SHA-256 of each password that requests may have now. Empty: they need none. */
+  readonly passwordHashes: () => readonly string[];
+  /** Names by which clients may ask for this site, besides localhost and its own addresses. Null: any. */
+  readonly hostNames: readonly string[] | null;
+}
+
+export type Route = (url: URL, method: string) => HttpResponse | Promise<HttpResponse>;
+
+const HEADERS = {
+  'cache-control': 'no-store',
+  'content-security-policy': "default-src 'self'; img-src data:; frame-ancestors 'none'; base-uri 'none'",
+  'cross-origin-resource-policy': 'same-origin',
+  'x-content-type-options': 'nosniff',
+};
+
+/** These paths tell no details, and the probes of load balancers and of Kubernetes have neither a password nor a known host name. */
+const PROBES: ReadonlySet<string> = new Set(['/live', '/ready']);
+
+/** Enough for a change of the password. More would make guessing cheaper. */
+const MOST_PASSWORD_LINES = 3;
+
+export function respond(
+  status: number,
+  body: HttpResponse['body'],
+  type = 'text/plain; charset=utf-8',
+): HttpResponse {
+  return { status, headers: { ...HEADERS, 'content-type': type }, body };
+}
+
+export async function openSite(
+  hash: Hashing,
+  options: SiteOptions,
+  route: Route,
+): Promise<HttpListener & { url: string }> {
+  const scheme = options.tls === null ? 'http' : 'https';
+  const listener = await listenForHttp(options, async (request) => {
+    const refusal = PROBES.has(request.target) ? null : refusalOf(request, options, hash);
+    if (refusal !== null) return refusal;
+    const url = `${scheme}://site${request.target}`;
+    return URL.canParse(url) ? route(new URL(url), request.method) : respond(400, 'Bad path\n');
+  });
+  return { ...listener, url: `${scheme}://${formatAddress({ host: options.host, port: listener.port })}/` };
+}
+
+function refusalOf(
+  request: HttpRequest,
+  { passwordHashes, hostNames, host }: SiteOptions,
+  hash: Hashing,
+): HttpResponse | null {
+  // Another site can point its own name at this address. Browsers always send the name; some health checks do not.
+  const authority = request.header('host')?.toLowerCase();
+  const name = authority?.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1') ?? 'localhost';
+  if (
+    hostNames !== null &&
+    !isLoopbackHost(name) &&
+    ![request.localAddress, host, ...hostNames].some((known) => known.toLowerCase() === name)
+  ) {
+    return respond(403, 'This host name is not allowed. See --http-host.\n');
+  }
+  const origin = request.header('origin');
+  const isForeign = origin !== undefined && origin.replace(/^https?:\/\//, '') !== authority;
+  if (isForeign || !['same-origin', 'none'].includes(request.header('sec-fetch-site') ?? 'none')) {
+    return respond(403, 'Requests from other sites are refused. Enter the address in the browser.\n');
+  }
+  const accepted = passwordHashes();
+  if (accepted.length === 0) return null;
+  const [, scheme = '', token = ''] = /^(\w+) (.*)$/.exec(request.header('authorization') ?? '') ?? [];
+  const given = /^basic$/i.test(scheme)
+    ? Buffer.from(token, 'base64')
+        .toString('latin1')
+        .replace(/^[^:]*:/, '')
+    : token;
+  // Prometheus sends a whole password file, which has the new and the old password during a change.
+  const lines = given
+    .split(/\r?\n/)
+    .filter((line) => line.trim() !== '')
+    .slice(0, MOST_PASSWORD_LINES);
+  // The time to compare two digests tells nothing about the password.
+  if ([given, ...lines].some((password) => accepted.includes(hash.sha256Hex(password)))) return null;
+  const refusal = respond(401, 'The password is missing or wrong.\n');
+  return {
+    ...refusal,
+    headers: { ...refusal.headers, 'www-authenticate': 'Basic realm="Vedette", charset="UTF-8"' },
+  };
+}

@@ -1,9 +1,0 @@
-/** Reports changed passwords and certificates for a command without a log. Its standard output may be JSON. */
-import type { ChangeLog } from '../client/watched-files.js';
-import type { Platform } from '../platform/platform.js';
-import { bytesFromText } from '../resp/ascii.js';
-
-export function changeLog({ logs }: Pick<Platform, 'logs'>): ChangeLog {
-  const write = (text: string): void => logs.standardError().write(bytesFromText(`vedette: ${text}\n`));
-  return { notice: write, warning: write };
-}

@@ -1,0 +1,54 @@
+/** `vedette group accept-loss` before a member that gives prepared reports. */
+import { expect, it } from 'vitest';
+import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
+import type { MemberName } from '../../../../src/member/model/member-list.js';
+import type { Screen } from '../../../../src/apps/vedette/screen.js';
+import type { MemberAccess } from '../../../../src/apps/vedette/serve/member-access.js';
+import { acceptLoss } from '../../../../src/apps/vedette/serve/orders.js';
+
+const FOLLOWING = { master: 'b:6379', isLeading: false, counts: true, term: 9 };
+const WAITING = { ...FOLLOWING, counts: false };
+
+function reportOf(name: string, server: unknown) {
+  return { name, server, hasData: true, list: { names: ['a:6379', 'b:6379', 'c:6379'], witnesses: [] } };
+}
+
+/** Resolves to the printed lines. Each question and each order takes one of `servers`. */
+async function run(servers: unknown[], others: readonly object[] = [], leader?: string): Promise<string[]> {
+  const ask = () => Promise.resolve(reportOf('a:6379', servers.shift()));
+  const leads = (name: string) => Promise.resolve(name === leader);
+  const access = { machine: createNodePlatform(), ask, leads, askAll: async () => [await ask(), ...others] };
+  const lines: string[] = [];
+  const screen = { line: (text: string) => lines.push(text) };
+  await acceptLoss(access as unknown as MemberAccess, screen as unknown as Screen, 'a:6379' as MemberName);
+  return lines;
+}
+
+it.each([
+  ['a:6379', { master: null, isLeading: true, counts: false, term: 10 }],
+  ['c:6379', { master: 'c:6379', isLeading: false, counts: true, term: 11 }],
+])('ends when %s leads in a later term', async (master, last) => {
+  const servers = [WAITING, WAITING, FOLLOWING, last];
+  expect(await run(servers)).toEqual([
+    `${master} is the master. Members without data copy it.`,
+    expect.stringMatching(/^Warning: b:6379, c:6379 did not answer/),
+  ]);
+  expect(servers).toEqual([]);
+});
+
+it('gives no order if another member serves', async () => {
+  const servers = [WAITING, WAITING];
+  const master = reportOf('b:6379', { ...FOLLOWING, master: null, isLeading: true });
+  await expect(run(servers, [master])).rejects.toThrow('the group works, and b:6379 is its master');
+  expect(servers).toHaveLength(1);
+});
+
+it('gives no order if the server of a silent member serves', async () => {
+  const servers = [WAITING, WAITING];
+  await expect(run(servers, [], 'c:6379')).rejects.toThrow('the server of c:6379 works as master');
+  expect(servers).toHaveLength(1);
+});
+
+it('gives no order while the server still follows a master', async () => {
+  await expect(run([FOLLOWING])).rejects.toThrow('a:6379 still reaches the master b:6379');
+});

@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { hasSentinel } from '../../../../src/apps/vedette/sentinel-detection.js';
+import { SentinelWorld } from '../../../support/sentinel-world.js';
+
+test('a sentinel is recognized without its password, and neither a server nor a closed port is', async () => {
+  const world = new SentinelWorld();
+  world.startServer('server-1', null, ['requirepass word']);
+  world.startSentinel('sentinel-1', { lines: ['requirepass word', 'port 5000'] });
+  world.advance(100);
+  const process = world.virtualWorld.createProcess('status');
+  const addresses = [
+    { host: 'sentinel-1', port: 5000 },
+    { host: 'server-1', port: 6379 },
+    { host: 'server-1', port: 26379 },
+  ];
+  const answers = addresses.map((address) => hasSentinel(process, [address], 1000));
+  world.advance(2000);
+  expect(await Promise.all(answers)).toEqual([true, false, false]);
+});

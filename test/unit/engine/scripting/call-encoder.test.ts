@@ -1,0 +1,52 @@
+/** The request of a script's call does not depend on the calls before it. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { encodeCommand } from '../../../../src/base/resp/command-writer.js';
+import { CallEncoder, mostCallBytes } from '../../../../src/engine/scripting/call-encoder.js';
+import { argumentBytes } from '../../../../src/engine/scripting/result-writer.js';
+import type { Command } from '../../../../src/engine/server/dispatch/command.js';
+
+const newEncoder = (): CallEncoder =>
+  new CallEncoder({
+    findRequested: (request) =>
+      request.is(0, 'unknown') ? undefined : ({ name: request.text(0) } as Command),
+  });
+
+function check(encoder: CallEncoder, values: (string | number)[]): void {
+  const stack = [true, ...values, true];
+  const { request, named } = encoder.encode(stack, 1, values.length, mostCallBytes(stack, 1, values.length));
+  const words = values.map((value) => argumentBytes(value)!);
+  expect(request.buffer.latin1Slice(request.start, request.end)).toBe(encodeCommand(words).latin1Slice());
+  expect(request.texts()).toEqual(words);
+  expect(named?.name ?? 'unknown').toBe(words[0]);
+}
+
+test('each of a sequence of calls is canonical RESP', () => {
+  const texts = [0, 1, 9, 10, 100, 900].flatMap((length) => ['1'.repeat(length), '\xff'.repeat(length)]);
+  const word = fc.constantFrom<(string | number)[]>(
+    0,
+    -0,
+    1,
+    -7,
+    2 ** 53 - 1,
+    2 ** 62,
+    0.1,
+    -Number.MAX_VALUE,
+    NaN,
+  );
+  const call = fc.tuple(
+    fc.constantFrom('set', 'SET', 'unknown', 5),
+    fc.array(fc.oneof(word, fc.constantFrom(...texts)), { maxLength: 4 }),
+  );
+  const encoder = newEncoder();
+  for (const [name, args] of fc.sample(call, { seed: 1, numRuns: 5000 })) check(encoder, [name, ...args]);
+});
+
+test('calls stay right after a huge one, and with more kinds than are remembered', () => {
+  const encoder = newEncoder();
+  for (let round = 0; round < 3; round++) {
+    check(encoder, ['name0', 'x'.repeat(2_000_000)]);
+    encoder.clear();
+    for (let kind = 0; kind < 600; kind++) check(encoder, [`name${kind}`, round]);
+  }
+});

@@ -1,0 +1,159 @@
+/** An overloaded server, with clients on sockets and on a proxy's shared link. */
+import { beforeEach, describe, expect, test } from 'vitest';
+import type { Client } from '../../../../src/engine/server/clients/client.js';
+import { ProxiedCluster, type VirtualClient } from '../../../support/proxied-cluster.js';
+import { MASTER, ProxiedGroup } from '../../../support/proxied-group.js';
+import { makeSlow } from '../../../support/slow-commands.js';
+
+const SLOW = 'KEYS none';
+const SLOW_MS = 25;
+const times = <Item>(count: number, item: Item): Item[] => new Array<Item>(count).fill(item);
+
+let group: ProxiedGroup;
+let callers: Client[];
+
+beforeEach(() => {
+  group = new ProxiedGroup();
+  callers = makeSlow('keys', SLOW_MS);
+});
+
+function connect(target: string, count: number): VirtualClient[] {
+  const clients = times(count, target).map((name) => group.connect(name));
+  for (const client of clients) client.call('SET ready 1');
+  return clients;
+}
+
+function burst(target: string, count: number, command = SLOW): VirtualClient[] {
+  const clients = connect(target, count);
+  for (const client of clients) client.send(command);
+  group.world.advance(100);
+  return clients;
+}
+
+function latencyMs(client: VirtualClient, command: string): number {
+  const sentMs = group.world.nowMs;
+  client.send(command);
+  group.world.until(() => client.received.length > 0);
+  client.take(1);
+  return group.world.nowMs - sentMs;
+}
+
+const master = () => group.world.service(MASTER).server;
+
+describe.each([MASTER, 'proxy'])('at %s', (target) => {
+  test('a burst delays other commands by a few of its own, and is served without a failover', () => {
+    const [bystander] = connect(target, 1);
+    const clients = burst(target, 300);
+    for (const command of ['PING', 'INCR count', 'HGETALL hash'])
+      expect(latencyMs(bystander, command)).toBeLessThan(4 * SLOW_MS);
+    expect(clients.map((client) => client.take(1)[0])).toEqual(times(300, []));
+    expect([master().role, callers.length]).toEqual(['master', 300]);
+    expect(group.logLines.join()).not.toContain('is dead');
+  });
+
+  test('a pipeline takes turns with a client that sends the same command, and keeps its order', () => {
+    const [sender, other] = connect(target, 2);
+    sender.send(...times(50, [SLOW, 'INCR count', 'PING']).flat());
+    group.world.advance(100);
+    expect(latencyMs(other, SLOW)).toBeLessThan(5 * SLOW_MS);
+    expect(sender.take(150)).toEqual(times(50, 0).flatMap((_, index) => [[], index + 1, 'PONG']));
+  });
+
+  test('a transaction stays atomic', () => {
+    const [sender, other] = connect(target, 2);
+    sender.send(SLOW, 'MULTI', 'INCR count', SLOW, SLOW, 'INCR count', 'EXEC');
+    const seen = new Set(times(10, 'GET count').map((command) => other.call(command)));
+    expect([...seen].filter((value) => value !== null)).toEqual(['2']);
+  });
+
+  test('the writes of a client that sends and closes all run', () => {
+    const [sender] = connect(target, 1);
+    sender.send(...times(20, [SLOW, 'INCR count']).flat());
+    sender.connection.end();
+    group.world.advance(2000);
+    expect(group.world.call(MASTER, 'GET', 'count')).toBe('20');
+  });
+
+  test('the reads of clients that have timed out are skipped', () => {
+    const clients = burst(target, 300);
+    group.world.advance(900);
+    for (const client of clients) client.connection.end();
+    group.world.advance(10_000);
+    expect(callers.length).toBeLessThan(150);
+    expect(master().clients.count).toBeLessThan(10);
+  });
+
+  test('a client with a backlog is not read further, and so stays within its query buffer limit', () => {
+    group.world.call(MASTER, 'CONFIG', 'SET', 'client-query-buffer-limit', '1mb');
+    const [sender] = connect(target, 1);
+    sender.send(...times(100, ['KEYS', 'x'.repeat(50_000)]));
+    expect(sender.take(100)).toEqual(times(100, []));
+  });
+});
+
+test('queued commands run once when their shared link breaks', () => {
+  const [sender] = connect('proxy', 1);
+  sender.send(...times(40, [SLOW, 'INCR count']).flat());
+  group.world.advance(300);
+  group.breakLinks();
+  expect(sender.take(80)).toEqual(times(40, 0).flatMap((_, index) => [[], index + 1]));
+});
+
+test('a client that closes only its side gets the replies to its queued inline commands', () => {
+  const [sender] = connect(MASTER, 1);
+  sender.connection.write(Buffer.from(`${SLOW}\r\n`.repeat(50)));
+  group.world.until(() => callers.length > 0);
+  callers[0].onEnd();
+  expect(sender.take(50)).toEqual(times(50, []));
+});
+
+test('a burst of administrative commands does not delay health checks', () => {
+  makeSlow('client|list', SLOW_MS);
+  const [checker] = connect(MASTER, 1);
+  burst(MASTER, 50, 'CLIENT LIST');
+  expect(latencyMs(checker, 'PING')).toBeLessThan(4 * SLOW_MS);
+});
+
+test('the commands that a pause has held do not all run in one turn', () => {
+  const [checker, ...clients] = connect(MASTER, 51);
+  checker.call('CLIENT PAUSE 100');
+  for (const client of clients) client.send(SLOW);
+  group.world.advance(150);
+  expect(latencyMs(checker, 'PING')).toBeLessThan(4 * SLOW_MS);
+  expect(clients.map((client) => client.take(1)[0])).toEqual(times(50, []));
+});
+
+test('a queued client is not idle', () => {
+  const clients = burst(MASTER, 150);
+  group.world.call(MASTER, 'CONFIG', 'SET', 'timeout', 1);
+  expect(clients.map((client) => client.take(1)[0])).toEqual(times(150, []));
+});
+
+test('an overload names its command and client while it lasts, and the queue is unused before and after', () => {
+  const { runQueue } = master();
+  const [sender, other] = connect(MASTER, 2);
+  expect(runQueue.turns).toBe(0);
+  sender.send(...times(80, SLOW));
+  group.world.advance(1500);
+  other.call('GET key');
+  expect(runQueue.overload?.command).toBe('keys');
+  expect(runQueue.overload?.client.id).toBe(callers[0].id);
+  group.world.advance(1500);
+  const { turns } = runQueue;
+  other.call('GET key');
+  expect([runQueue.overload, runQueue.turns]).toEqual([null, turns]);
+});
+
+test('a shard serves a burst, and skips the reads of clients that have timed out', () => {
+  const cluster = new ProxiedCluster();
+  const readers = makeSlow('hgetall', 100);
+  const owner = cluster.ownerOf('hash');
+  const [patient, ...impatient] = times(100, 0).map(() => cluster.connect());
+  for (const client of [...impatient, patient]) client.send('HGETALL hash');
+  cluster.world.advance(1000);
+  for (const client of impatient) client.connection.end();
+  expect(patient.take(1)).toEqual([[]]);
+  cluster.world.advance(10_000);
+  expect(readers.length).toBeLessThan(50);
+  expect(cluster.ownerOf('hash')).toBe(owner);
+});

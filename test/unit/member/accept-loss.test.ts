@@ -1,0 +1,98 @@
+/** When members name `accept-loss`, and when they refuse it. The time is virtual. */
+import { expect, test } from 'vitest';
+import { objectionToLoss } from '../../../src/member/decisions/accept-loss.js';
+import { ServedWorld, type ServedOptions } from '../../../src/apps/simulator/serve/served-world.js';
+import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
+
+test('it is refused while a member with data is starting', () => {
+  const world = formed();
+  const [, b, c] = ['a', 'b', 'c'].map((host) => world.machine(host).member!.report);
+  expect(
+    objectionToLoss({ ...b!, server: { ...b!.server!, counts: false } }, [{ ...c!, server: null }]),
+  ).toContain('c:6379 is starting');
+});
+
+test('it is refused if a member with more of the data has returned since the last reports', () => {
+  const world = formed();
+  world.kill('c');
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  const heal = world.virtualWorld.network.partition(['b'], ['a', 'c']);
+  world.kill('a');
+  world.loseDisk('a');
+  world.start('c');
+  world.advance(8000);
+  // Only the members meet again, because the servers would elect b before the order is judged.
+  world.virtualWorld.network.partition(['b/server'], ['c/server']);
+  heal();
+  expect(world.order('c', 'accept-loss')).toContain('b:6379 has more of the data');
+});
+
+/** Gives b and c new disks, and lets the group stall. */
+function afterTwoLostDisks(options: ServedOptions): ServedWorld {
+  const world = formed(options);
+  for (const host of ['b', 'c']) {
+    world.kill(host);
+    world.loseDisk(host);
+  }
+  for (const host of ['b', 'c']) world.start(host);
+  world.advance(5000);
+  return world;
+}
+
+test('it is named if the replica and the witness lose their disks, so that the new replica cannot finish joining', () => {
+  const world = afterTwoLostDisks({ members: ['a', 'b'], witnesses: ['c'] });
+  expect(world.notesOf('a').join()).toMatch(/No vote at b.*accept-loss a/);
+});
+
+test('a server without a vote is not taken for a voter while it is recovering', () => {
+  const world = afterTwoLostDisks(THREE);
+  world.kill('a');
+  world.losePower('b');
+  world.start('b');
+  world.advance(3000);
+  expect(world.notesOf('b').join()).toMatch(/No vote at b.*No answer from a/);
+});
+
+test('it is never named while a group forms, at whichever moment the servers of two members stand still', () => {
+  for (const delayMs of [0, 5, 10, 20, 50]) {
+    const world = new ServedWorld();
+    for (const host of THREE.members) world.start(host, THREE);
+    const servers = () => ['b', 'c'].flatMap((host) => world.virtualWorld.process(`${host}/server`) ?? []);
+    world.until(() => servers().length === 2, LIMIT_MS);
+    world.advance(delayMs);
+    for (const server of servers()) server.pause();
+    const isNamed = () => THREE.members.some((host) => world.notesOf(host).join().includes('accept-loss'));
+    expect(world.holdsWithin(isNamed, 5000)).toBe(false);
+  }
+});
+
+test.each([THREE, { members: ['a', 'b'] }])(
+  'it is never named while one lost disk of %j is replaced',
+  (options) => {
+    for (const host of 'ab') {
+      const world = formed(options);
+      world.loseDisk(host);
+      world.start(host);
+      const isNamed = () => options.members.some((each) => /To go on/.test(world.notesOf(each).join()));
+      world.until(() => isNamed() || world.isReady(host), LIMIT_MS);
+      expect(isNamed()).toBe(false);
+    }
+  },
+);
+
+test.each([
+  ['a copy returns as the witness', THREE, { members: ['a', 'b'], witnesses: ['c'] }],
+  ['the witness returns as a copy', { members: ['a', 'b'], witnesses: ['c'] }, THREE],
+])('it is named and helps if %s on a new disk, and another copy is lost', (_, before, after) => {
+  for (const [lost, left] of ['ab', 'ba']) {
+    const world = formed(before);
+    expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+    world.advance(100);
+    for (const host of [lost!, 'c']) world.loseDisk(host);
+    for (const host of [lost!, 'c']) world.start(host, after);
+    world.advance(5000);
+    expect(world.notesOf(left!).join()).toContain(`accept-loss ${left}`);
+    expect(world.order(left!, 'accept-loss')).toBeNull();
+    expect(call(world, left!, 'INCR', 'n')).toBe(2);
+  }
+});

@@ -1,0 +1,122 @@
+/** The notes of a member, and the lines that its log takes from its parts. */
+import { expect, test } from 'vitest';
+import { createLogger } from '../../../src/base/log/logger.js';
+import { parseMemberName } from '../../../src/member/model/member-list.js';
+import { waitingFor } from '../../../src/member/model/note-kinds.js';
+import { Notes } from '../../../src/member/notes.js';
+import { damageFiles } from '../../../src/apps/simulator/serve/damage.js';
+import { ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PLAIN_ORDERS, rosterOf } from '../../../src/apps/vedette/serve/roster.js';
+import { PartLines } from '../../../src/apps/vedette/serve/routine-lines.js';
+import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
+
+const RULES = { level: 'notice', format: 'redis', hasMember: true } as const;
+const warning = (text: string): string => `7:M 17 May 2031 10:29:01.788 # ${text}\n`;
+const logOf = (world: ServedWorld, host: string): string => world.machine(host).process.output.join('\n');
+
+test('the log offers accept-loss only when no member is silent', () => {
+  const world = formed(THREE, new ServedWorld({}, 'notice'));
+  for (const host of ['a', 'b']) world.loseDisk(host);
+  world.advance(10_000);
+  expect(logOf(world, 'c')).toContain('Start the silent members');
+  expect(logOf(world, 'c')).not.toContain('accept-loss');
+  for (const host of ['a', 'b']) world.start(host);
+  world.advance(10_000);
+  expect(logOf(world, 'c')).toContain('vedette group accept-loss c:6379');
+});
+
+test('the log advises no repair by hand while a member waits briefly for the others', () => {
+  const world = formed(THREE, new ServedWorld({}, 'notice'));
+  world.advance(1500);
+  for (const host of THREE.members) world.kill(host);
+  damageFiles(world, 'c', /\.manifest$/);
+  world.start('c');
+  world.advance(3000);
+  expect(world.notesOf('c').join()).toContain('check-aof');
+  for (const host of ['a', 'b']) world.start(host);
+  untilReady(world, THREE.members);
+  expect(logOf(world, 'c')).toContain('copies the data again');
+  expect(logOf(world, 'c')).not.toContain('check-aof');
+});
+
+test('the sentences of a member of 0.2.0 are shown like notes with fields', () => {
+  const world = formed();
+  for (const host of ['a', 'b']) world.loseDisk(host);
+  world.start('a');
+  world.advance(8000);
+  const reports = ['a', 'c'].map((host) => world.machine(host).member!.report);
+  const { notes, losses, failedLinks } = rosterOf(reports[0]!.list, reports, PLAIN_ORDERS);
+  expect(losses[0]).toMatchObject({ emptied: ['a'], silent: ['b'], best: 'c' });
+  const released = reports.map((report) => ({ ...report, typedNotes: undefined }));
+  expect(rosterOf(reports[0]!.list, released, PLAIN_ORDERS)).toMatchObject({ notes, losses, failedLinks });
+});
+
+test('a warning of a part is logged once while it keeps coming', () => {
+  const lines = new PartLines(RULES);
+  const line = warning('WARNING: Sentinel was not able to save the new configuration on disk!!!');
+  const shown = [0, 100, 50_000, 100_000, 200_000].map((nowMs) => lines.shown('sentinel', line, nowMs));
+  expect(shown).toEqual([line, null, null, null, line]);
+});
+
+test('failed handshakes are one warning, whatever their ports', () => {
+  const lines = new PartLines(RULES);
+  const failures = [40_001, 40_002].map((port) =>
+    warning(`Error accepting a client connection: timeout (addr=10.0.0.2:${port} laddr=10.0.0.1:16379)`),
+  );
+  expect(failures.map((line) => lines.shown('server', line, 0))).toEqual([failures[0], null]);
+});
+
+test.each([
+  'Bad file format reading the append only file a.aof: make a backup of your AOF file, then use ./redis-check-aof',
+  'This master cannot reach enough members of its durable group, and serves no data until they are back.',
+])('the advice for a single server is logged only at the level verbose: %s', (text) => {
+  expect(new PartLines(RULES).shown('server', warning(text), 0)).toBeNull();
+  expect(new PartLines({ ...RULES, level: 'verbose' }).shown('server', warning(text), 0)).not.toBeNull();
+});
+
+test('a wait is one notice and one warning, although its reason changes', () => {
+  const world = new ServedWorld();
+  const platform = world.virtualWorld.createProcess('a');
+  const notes = new Notes(
+    platform.clock,
+    createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' }),
+  );
+  for (let second = 0; second < 70; second++) {
+    const reason = second % 4 < 2 ? 'No route to host' : 'No connection';
+    notes.replace([waitingFor(parseMemberName('b'), { kind: 'absent', reason })]);
+    world.advance(1000);
+  }
+  expect(platform.output).toEqual([
+    expect.stringContaining('* Waiting for b'),
+    expect.stringContaining('# For a minute now'),
+  ]);
+});
+
+test('the log names the master that waits for a replica with all data', () => {
+  const directives = ['repl-diskless-sync-delay 20', 'repl-diskless-sync-max-replicas 0'];
+  const world = formed({ members: ['a', 'b'] }, new ServedWorld({}, 'notice'));
+  for (const line of directives) call(world, 'a', 'CONFIG', 'SET', ...line.split(' '));
+  world.loseDisk('b');
+  world.start('b');
+  world.advance(12_000);
+  expect(logOf(world, 'a')).not.toContain('accept-loss');
+  expect(logOf(world, 'a')).toContain('because too few replicas have all data of a:6379');
+});
+
+test('a member says that the masters are spread unevenly, until it has taken its shard back', () => {
+  const members = [...'abcdefghi'];
+  const world = new ServedWorld();
+  for (const [index, host] of members.entries())
+    world.start(host, { members, isCluster: true, zone: `zone-${index % 3}` });
+  untilReady(world, members);
+  const master = world.masters[0]!;
+  world.kill(master);
+  world.advance(5000);
+  world.start(master);
+  untilReady(world, members);
+  world.advance(2000);
+  expect(world.notesOf(master).join()).toContain('The loss of one zone may stop the cluster');
+  world.advance(15_000);
+  expect(world.masters).toContain(master);
+  expect(world.notesOf(master)).toEqual([]);
+});

@@ -1,0 +1,79 @@
+/** What `vedette status` prints in each state of the table of failures (docs/reference/durability.md). */
+import { expect, test } from 'vitest';
+import { joinedSentences } from '../../../../src/operations/monitoring/format.js';
+import { parseMemberName } from '../../../../src/member/model/member-list.js';
+import { PASSWORD, type ServedWorld } from '../../../../src/apps/simulator/serve/served-world.js';
+import { firstReports } from '../../../../src/apps/vedette/serve/first-reports.js';
+import { MemberAccess } from '../../../../src/apps/vedette/serve/member-access.js';
+import { settled, statusAt } from '../../../simulation/verdict/served-experiment.js';
+import { printed } from '../../../support/printed-status.js';
+import { call, formed, THREE } from '../../../support/served-calls.js';
+
+const SYNCED = { ...THREE, directives: ['appendfsync always'] };
+const WITNESS = { members: ['a', 'b'], witnesses: ['c'] };
+const SERVES = 'The group serves, but no other member may fail.';
+
+const STEPS: Record<string, (world: ServedWorld, host: string) => unknown> = {
+  kill: (world, host) => world.kill(host),
+  unplug: (world, host) => world.losePower(host),
+  wipe: (world, host) => world.loseDisk(host),
+  start: (world, host) => world.start(host),
+  write: (world, host) => {
+    world.advance(3000);
+    expect(call(world, host, 'INCR', 'n')).toBe(2);
+  },
+};
+
+test.each([
+  ['write b', THREE, 'healthy', 'any one member may fail'],
+  ['kill abc, start bc', THREE, 'at-risk', SERVES],
+  ['unplug abc, start bc', SYNCED, 'at-risk', SERVES],
+  ['kill c, write a, unplug a, start a', THREE, 'at-risk', SERVES],
+  ['kill c, write a, unplug ab, start ab', THREE, 'at-risk', SERVES],
+  ['unplug ab, start b', THREE, 'down', 'the last writes may be only at a.'],
+  ['kill c, wipe a, start a', THREE, 'down', '$ vedette group accept-loss b'],
+  ['kill a', WITNESS, 'at-risk', 'Only the copy of b counts.'],
+  ['kill c', WITNESS, 'at-risk', SERVES],
+  ['kill b, write a, kill a, start b', WITNESS, 'down', 'the last writes may be only at a.'],
+])('after "%s" the group %j is %s', async (steps, options, health, sentence) => {
+  const world = formed(options);
+  expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+  world.advance(1200);
+  for (const [step, hosts] of steps.split(', ').map((each) => each.split(' ')))
+    for (const host of hosts) STEPS[step](world, host);
+  world.advance(6000);
+  const status = await statusAt(world, 'b');
+  const text = printed(status).replace(/\s+/g, ' ');
+  expect(status.health).toBe(health);
+  expect(text).toContain(sentence);
+  expect(text).not.toMatch(/sentinel|quorum/i);
+  expect(status.served![1].wait?.needsVoters ?? false).toBe(health === 'down');
+});
+
+test('a machine that has just lost power is down, and one that only this program misses is not', async () => {
+  const world = formed({ ...THREE, downAfterMs: 3000 });
+  world.advance(1000);
+  world.virtualWorld.host(`status-${world.nowMs}`);
+  world.virtualWorld.network.partition([`status-${world.nowMs}`], ['a']);
+  expect((await statusAt(world, 'b', ['a'])).served![0].state).toBe('unreachable');
+  world.losePower('a');
+  expect((await statusAt(world, 'b')).causes).toMatchObject([{ severity: 'down', title: 'a is down' }]);
+});
+
+test('the server of a member that hangs leads to the other members', async () => {
+  const world = formed();
+  world.machine('c').process.pause();
+  const access = new MemberAccess(world.virtualWorld.createProcess('status'), {
+    password: PASSWORD,
+    timeout: 500,
+  });
+  const reports = await settled(world, firstReports(access, [parseMemberName('c')], 500));
+  expect(reports.map(({ name }) => name).sort()).toEqual(['a:6379', 'b:6379']);
+});
+
+test('a sentence that announces a command stands directly before it', () => {
+  expect(joinedSentences(['To form the group:', 'Waiting for b.', 'Waiting for b.', ''])).toBe(
+    'Waiting for b. To form the group:',
+  );
+  expect(joinedSentences(['Go on with b:', 'Go on with e:'])).toBe('Go on with b (see below). Go on with e:');
+});
