@@ -2,7 +2,7 @@
 import type { Logger } from '../base/log/logger.js';
 import type { Clock } from '../base/platform/platform.js';
 import type { Proxy } from '../proxy/proxy.js';
-import type { Outlook } from './decisions/outlook.js';
+import type { GroupView } from './decisions/group-view.js';
 import { ConditionTimer } from './model/condition-timer.js';
 import type { ServeError } from './model/errors.js';
 import { majorityOf } from './model/member-list.js';
@@ -25,16 +25,16 @@ export class CutOff {
   }
 
   /** A failover among members that hear each other ends no connection. */
-  look(outlook: Outlook, works: boolean, proxy: Proxy): void {
+  reconcile(groupView: GroupView, works: boolean, proxy: Proxy): void {
     const isInMinority = this.conditions.hasHeld(
       'minority',
-      !works && !this.hearsMajority(outlook),
+      !works && !this.hearsMajority(groupView),
       ELECTION_MS,
     );
     // The others may need the whole timeout to notice that they have lost the master too.
     const isApart = this.conditions.hasHeld(
       'apart',
-      !works && outlook.isApartFromMaster,
+      !works && groupView.isApartFromMaster,
       this.downAfterMs + ELECTION_MS,
     );
     if ((isInMinority || isApart) === proxy.isRefusing) return;
@@ -51,7 +51,7 @@ export class CutOff {
   }
 
   /** A heartbeat is overdue long before its member counts as absent. One of two members has no better one to send clients to. */
-  private hearsMajority({ list: { names }, own }: Outlook): boolean {
+  private hearsMajority({ list: { names }, own }: GroupView): boolean {
     const sinceMs = this.clock.monotonicMs() - HEARTBEAT_MS;
     const heard = names.filter(
       (name) => name === own.name || (this.peers.answeredAtMs(name) ?? -Infinity) >= sinceMs,

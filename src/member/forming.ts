@@ -4,7 +4,7 @@ import type { Timer } from '../base/platform/platform.js';
 import { decideFormation, type Formation } from './decisions/formation.js';
 import { sizeOf } from './decisions/group-size.js';
 import { firstLayout } from './decisions/layout.js';
-import { Outlook } from './decisions/outlook.js';
+import { GroupView } from './decisions/group-view.js';
 import type { Folder } from './directory/folder.js';
 import { ServeError } from './model/errors.js';
 import type { Note } from './model/note-kinds.js';
@@ -35,7 +35,7 @@ interface FormingOwner {
 export class Forming {
   /** The members with which this one agrees to found a group. */
   roster: string | null = null;
-  /** Follows the server of `--replicate-from`, until a keeper takes over. */
+  /** Follows the server of `--replicate-from`, until a controller takes over. */
   moveIn: MoveIn | null = null;
   private ending: Timer | null = null;
 
@@ -50,7 +50,7 @@ export class Forming {
   }
 
   /** Takes the next step, and returns its notes. Null: damaged files keep this member from it. */
-  look(report: Report): readonly Note[] | null {
+  reconcile(report: Report): readonly Note[] | null {
     const { machine, peers, repair } = this.context;
     const formation = decideFormation(report, peers.contacts, (text) =>
       machine.platform.hash.sha256Hex(text),
@@ -59,8 +59,9 @@ export class Forming {
     if (repair.isDamaged) {
       const hasNobodyGroup = formation.kind !== 'wait' && formation.kind !== 'join';
       if (hasNobodyGroup && this.context.folder.beginAnew()) return null;
-      const outlook = formation.kind === 'join' ? new Outlook(report, formation.group, peers.contacts) : null;
-      if (outlook === null || !repair.setAside(outlook)) return null;
+      const groupView =
+        formation.kind === 'join' ? new GroupView(report, formation.group, peers.contacts) : null;
+      if (groupView === null || !repair.setAside(groupView)) return null;
     }
     this.roster = 'roster' in formation ? formation.roster : null;
     return this.follow(formation);
@@ -79,7 +80,7 @@ export class Forming {
     };
     switch (formation.kind) {
       case 'wait':
-        return [...formation.notes, ...(this.moveIn === null ? [] : [this.moveIn.look()])];
+        return [...formation.notes, ...(this.moveIn === null ? [] : [this.moveIn.reconcile()])];
       case 'move-in':
         if (formation.follower !== self || source === null)
           return [
@@ -89,7 +90,7 @@ export class Forming {
             },
           ];
         this.moveIn ??= this.owner.createMoveIn(source);
-        return [this.moveIn.look()];
+        return [this.moveIn.reconcile()];
       case 'found': {
         const isAloneAndEmpty = list.names.length === 1 && !formation.reports[0].hasData;
         const objections = isAloneAndEmpty ? visitors.objections() : null;

@@ -69,7 +69,7 @@ export class Front {
           passwordTokens: this.passwords.ownTokens,
           waits: waitsOf(runId, this.proxy),
         }),
-        onChange: () => this.look(),
+        onChange: () => this.reconcile(),
       },
     );
     this.users = this.createUsers();
@@ -92,7 +92,7 @@ export class Front {
   start(onFirstAnswers: FirstAnswersCallback | null = null): void {
     this.onFirstAnswers = onFirstAnswers;
     this.peers.watch(this.settings.list.names);
-    this.timer = this.machine.platform.timers.every(LOOK_MS, () => this.look());
+    this.timer = this.machine.platform.timers.every(LOOK_MS, () => this.reconcile());
     this.listen();
   }
 
@@ -120,11 +120,11 @@ export class Front {
     this.proxy.listen((error) => {
       if (error !== null) return fail(error);
       this.isListening = true;
-      this.look();
+      this.reconcile();
     });
   }
 
-  private look(): void {
+  private reconcile(): void {
     if (!this.isListening) return;
     const { contacts, reports } = this.peers;
     this.addresses?.follow(contacts, [...new Set(reports.flatMap(({ list }) => list.names))]);

@@ -2,7 +2,7 @@
 import type { Logger } from '../base/log/logger.js';
 import type { Clock } from '../base/platform/platform.js';
 import { shardOf } from './decisions/layout.js';
-import type { Outlook } from './decisions/outlook.js';
+import type { GroupView } from './decisions/group-view.js';
 import { longestHistory } from './decisions/server-start.js';
 import type { MemberName } from './model/member-list.js';
 import { reasonIn } from './model/note-kinds.js';
@@ -29,16 +29,16 @@ export class GroupLog {
   ) {}
 
   /** @param pausedMs the whole time that the clients of this member's proxy have waited for masters */
-  look(outlook: Outlook, pausedMs: number): void {
-    const { own, list } = outlook;
-    for (const name of list.names) if (name !== own.name) this.followMember(name, outlook);
-    this.followMaster(outlook);
+  reconcile(groupView: GroupView, pausedMs: number): void {
+    const { own, list } = groupView;
+    for (const name of list.names) if (name !== own.name) this.followMember(name, groupView);
+    this.followMaster(groupView);
     if (pausedMs > this.pausedMs)
       this.log.notice(`Commands at this member have waited ${pausedMs - this.pausedMs} ms for a master.`);
     this.pausedMs = pausedMs;
   }
 
-  private followMember(name: MemberName, { contacts }: Outlook): void {
+  private followMember(name: MemberName, { contacts }: GroupView): void {
     const contact = contacts.get(name);
     if (contact === undefined || contact.kind === 'untried') return;
     const fellow = this.fellows.get(name) ?? { last: 'unheard', silentSinceMs: null, logged: 'nothing' };
@@ -69,8 +69,8 @@ export class GroupLog {
     }
   }
 
-  private followMaster(outlook: Outlook): void {
-    const { all, own, group, list } = outlook;
+  private followMaster(groupView: GroupView): void {
+    const { all, own, group, list } = groupView;
     const mates = list.isCluster ? shardOf(group.layout, own.name)?.members : all.map(({ name }) => name);
     if (mates === undefined) return;
     const subject = list.isCluster ? 'this shard' : 'the group';

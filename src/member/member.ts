@@ -1,7 +1,7 @@
 /**
- * A member of `vedette serve`. It finds the other members, forms or joins their group, and then lets a keeper run its parts.
+ * A member of `vedette serve`. It finds the other members, forms or joins their group, and then lets a controller run its parts.
  *
- * All work happens in {@link Member.look}, from the present reports. Nothing is remembered but the folder's state and how long
+ * All work happens in {@link Member.reconcile}, from the present reports. Nothing is remembered but the folder's state and how long
  * conditions have lasted, so a member can be killed at any moment.
  */
 import { join } from 'node:path';
@@ -16,23 +16,23 @@ import { Administrator } from './access/administrator.js';
 import { flagLinesOf } from './access/config-files.js';
 import { Ledger } from './access/ledger.js';
 import { Passwords } from './access/passwords.js';
-import { membersIn, SecretKeeper } from './access/secret-controller.js';
+import { membersIn, SecretController } from './access/secret-controller.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
 import { listeningOnAll } from './addresses/listening.js';
 import { Admitter } from './admission/admitter.js';
 import { CutOff } from './cut-off.js';
 import { disagreements } from './decisions/disagreements.js';
 import { promiseOf } from './decisions/group-size.js';
-import { Outlook } from './decisions/outlook.js';
+import { GroupView } from './decisions/group-view.js';
 import { Exchange } from './exchange.js';
-import { FitnessKeeper } from './fitness/fitness-controller.js';
+import { FitnessController } from './fitness/fitness-controller.js';
 import { Folder } from './directory/folder.js';
 import { checkFolder, Forming } from './forming.js';
 import { GroupLog } from './group-log.js';
-import { ClusterKeeper } from './controllers/cluster-controller.js';
+import { ClusterController } from './controllers/cluster-controller.js';
 import { Departure } from './controllers/departure.js';
-import { GroupKeeper } from './controllers/group-controller.js';
-import type { Keeper, KeeperContext } from './controllers/controller.js';
+import { GroupController } from './controllers/group-controller.js';
+import type { Controller, ControllerContext } from './controllers/controller.js';
 import { ServeError } from './model/errors.js';
 import { stampOf, type Keyring } from './model/keyring.js';
 import { addressOf, type MemberName } from './model/member-list.js';
@@ -67,7 +67,7 @@ export class Member {
   private readonly users: Users;
   private readonly ledger: Ledger;
   private readonly administrator: Administrator;
-  private readonly secretKeeper: SecretKeeper;
+  private readonly secretController: SecretController;
   private readonly passwords: Passwords;
   private readonly notes: Notes;
   private readonly groupLog: GroupLog;
@@ -84,18 +84,18 @@ export class Member {
   private readonly cutOff: CutOff;
   private readonly forming: Forming;
   private readonly departure: Departure;
-  private readonly fitness: FitnessKeeper;
+  private readonly fitness: FitnessController;
   private listener: Listener | null = null;
   private timer: Timer | null = null;
   private busyCheck: Timer | null = null;
   private phase: Report['phase'] = 'running';
-  private keeper: Keeper | null = null;
+  private controller: Controller | null = null;
   /** The keyring whose passwords the parts have. */
   private appliedKeyring: Keyring | null = null;
-  /** Set if the last look has failed at a file. */
+  /** Set if the last reconciliation has failed at a file. */
   private folderTrouble: Trouble | null = null;
-  private isLookScheduled = false;
-  /** At the last look all listed members were there and ready. */
+  private isReconcileScheduled = false;
+  /** At the last reconciliation all listed members were there and ready. */
   private isSettled = false;
   private hasEnded = false;
 
@@ -114,8 +114,8 @@ export class Member {
     this.addresses = new KnownAddresses(platform, join(settings.directory, MEMBER_DIRECTORY), settings);
     this.runId = platform.random.hex(40);
     this.users = new Users(platform.hash, () => this.folder.keyring);
-    this.ledger = new Ledger(platform, settings, this.log, () => this.lookSoon());
-    this.secretKeeper = new SecretKeeper(platform, this.folder, this.log);
+    this.ledger = new Ledger(platform, settings, this.log, () => this.reconcileSoon());
+    this.secretController = new SecretController(platform, this.folder, this.log);
     this.passwords = new Passwords(platform, settings, this.ledger);
     this.notes = new Notes(platform.clock, this.log);
     this.groupLog = new GroupLog(platform.clock, this.log, settings.downAfterMs);
@@ -127,7 +127,7 @@ export class Member {
       platform.timers,
       (request, reply) => this.exchange.answer(request, reply),
       portConnections,
-      () => this.keeper?.witness ?? null,
+      () => this.controller?.witness ?? null,
     );
     const owner = this.peersOwner();
     this.peers = new Peers(
@@ -153,7 +153,7 @@ export class Member {
       { machine, settings, runId, folder, users, passwords, ledger, administrator, peers },
       {
         report: () => this.report,
-        hasParts: () => this.keeper !== null,
+        hasParts: () => this.controller !== null,
         proxy: () => this.proxy,
         carryOut: (order, subject, done) => this.takeOrder(order, subject, done),
       },
@@ -167,11 +167,11 @@ export class Member {
       this.stop(error),
     );
     this.departure = new Departure(this.folder, this.log);
-    this.fitness = new FitnessKeeper(this.keeperContext(), peers);
+    this.fitness = new FitnessController(this.controllerContext(), peers);
     this.forming = new Forming(
       { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
       {
-        createMoveIn: (source) => new MoveIn(this.keeperContext(), source, administrator),
+        createMoveIn: (source) => new MoveIn(this.controllerContext(), source, administrator),
         onConflict: (error) => this.stop(error),
       },
     );
@@ -191,8 +191,8 @@ export class Member {
     const { settings, folder } = this;
     const { state } = folder;
     const isWitness = settings.list.witnesses.includes(settings.self);
-    const view = this.keeper?.server?.view ?? undefined;
-    const parts = this.keeper?.describe() ?? {
+    const view = this.controller?.server?.view ?? undefined;
+    const parts = this.controller?.describe() ?? {
       hasData: !isWitness && this.phase === 'running' && (folder.hasLog || folder.hasSnapshot),
       server: null,
       sentinel: null,
@@ -218,7 +218,7 @@ export class Member {
       hasSource: settings.source !== null && state.group === null && !state.hasMovedIn,
       passwordHashes: this.passwords.ownHashes,
       phase:
-        this.phase === 'running' && state.group !== null && this.keeper === null ? 'retired' : this.phase,
+        this.phase === 'running' && state.group !== null && this.controller === null ? 'retired' : this.phase,
       isReady: this.isReady,
       isLeaving: this.isLeaving,
       notes: this.notes.texts,
@@ -271,13 +271,13 @@ export class Member {
   }
 
   get proxy(): Proxy | null {
-    return this.keeper?.proxy ?? null;
+    return this.controller?.proxy ?? null;
   }
 
   /** Null while the member takes no part in a group, because it may lack the secret, and beside members of 0.3.0. */
   get observerLogin(): Credentials | null {
     if (!this.otherReports.every(({ hasObserverUser }) => hasObserverUser)) return null;
-    return this.keeper && this.users.loginOf('observer');
+    return this.controller && this.users.loginOf('observer');
   }
 
   /** The SHA-256 of each password that clients may use. */
@@ -309,7 +309,7 @@ export class Member {
         this.listener = listener;
         if (this.settings.busyTimeoutMs !== undefined)
           this.busyCheck = platform.timers.every(BUSY_CHECK_MS, () => this.checkBusy());
-        this.look();
+        this.reconcile();
       },
     );
   }
@@ -333,20 +333,20 @@ export class Member {
       this.peers.watch([]);
       this.ledger.close(() => this.onEnd(error));
     };
-    const parts = this.keeper ?? this.forming.moveIn;
+    const parts = this.controller ?? this.forming.moveIn;
     if (parts === null) finish();
     else parts.stop(finish);
   }
 
   private peersOwner(): PeersOwner {
-    return { request: (receiver) => this.exchange.request(receiver), onChange: () => this.lookSoon() };
+    return { request: (receiver) => this.exchange.request(receiver), onChange: () => this.reconcileSoon() };
   }
 
   private createAdmitter(): Admitter {
     const { machine, settings, folder, log } = this;
     const onSecretChange = (): void => {
       this.peers.watch([]);
-      this.lookSoon();
+      this.reconcileSoon();
     };
     return new Admitter(
       { machine, settings, folder, log },
@@ -354,17 +354,17 @@ export class Member {
     );
   }
 
-  private lookSoon(): void {
-    if (this.isLookScheduled) return;
-    this.isLookScheduled = true;
+  private reconcileSoon(): void {
+    if (this.isReconcileScheduled) return;
+    this.isReconcileScheduled = true;
     this.machine.platform.timers.endOfTurn(() => {
-      this.isLookScheduled = false;
-      this.look();
+      this.isReconcileScheduled = false;
+      this.reconcile();
     });
   }
 
-  /** Events cause most looks. The timer is for conditions that must last, and for the file of a stuck server. */
-  private look(): void {
+  /** Events cause most reconciliations. The timer is for conditions that must last, and for the file of a stuck server. */
+  private reconcile(): void {
     if (this.hasEnded) return;
     this.isSettled = false;
     this.settings.list = this.settings.presentList?.() ?? this.settings.list;
@@ -374,11 +374,11 @@ export class Member {
     // The proxies must learn the command of a stuck master before the failover.
     const settledMs = Math.max(LOOK_MS, Math.min(HEARTBEAT_MS, this.settings.downAfterMs / 3));
     const mayRest = this.isSettled && !this.serverWatch.isWorking;
-    this.timer = this.machine.platform.timers.after(mayRest ? settledMs : LOOK_MS, () => this.look());
+    this.timer = this.machine.platform.timers.after(mayRest ? settledMs : LOOK_MS, () => this.reconcile());
   }
 
   private work(): void {
-    this.exchange.slowLog.takeOwn(this.keeper?.server?.view?.slowLog ?? null);
+    this.exchange.slowLog.takeOwn(this.controller?.server?.view?.slowLog ?? null);
     this.administer();
     if (this.phase === 'stopping') return this.exchange.announce();
     this.watchServer();
@@ -390,7 +390,7 @@ export class Member {
       else this.keep(group);
     } catch (error) {
       if (error instanceof ServeError) return this.stop(error);
-      // The parts that run do not need the file, and the next look reads it again.
+      // The parts that run do not need the file, and the next reconciliation reads it again.
       if (!isSystemError(error)) throw error;
       const text = `${this.settings.self} cannot use its folder: ${error.message}. It goes on by itself when that is repaired.`;
       this.folderTrouble = { title: 'A member cannot use its folder', text, command: null };
@@ -403,11 +403,11 @@ export class Member {
   /** Clients wait for this work, so it goes on during a stop. */
   private administer(): void {
     const { group } = this.folder.state;
-    this.administrator.attach(this.keeper?.server ?? this.forming.moveIn?.server ?? null);
-    const outlook = group && new Outlook(this.report, group, this.peers.contacts);
-    if (outlook !== null) this.masterWatch?.look(outlook, this.keeper);
-    if (outlook !== null) this.keeper?.followLeader?.(outlook);
-    this.administrator.look(outlook);
+    this.administrator.attach(this.controller?.server ?? this.forming.moveIn?.server ?? null);
+    const groupView = group && new GroupView(this.report, group, this.peers.contacts);
+    if (groupView !== null) this.masterWatch?.reconcile(groupView, this.controller);
+    if (groupView !== null) this.controller?.followLeader?.(groupView);
+    this.administrator.reconcile(groupView);
   }
 
   private watchServer(): void {
@@ -415,10 +415,10 @@ export class Member {
     const shard = report.group?.layout?.shards.find(({ members }) => members.includes(report.name));
     const fellows = otherReports.filter(({ group }) => group?.id === report.group?.id);
     const mates = fellows.filter(({ name }) => shard?.members.includes(name) ?? !report.list.isCluster);
-    this.serverWatch.look(report.server, mates);
+    this.serverWatch.reconcile(report.server, mates);
     const all = [{ ...report, ...this.serverWatch.report }, ...fellows];
     tellStalls(this.proxy, all);
-    const server = this.keeper?.server ?? null;
+    const server = this.controller?.server ?? null;
     if (server === null) return;
     this.busyRelay.relayHeartbeats(server, fellows);
     this.busyRelay.sendLimits(server, all, mates);
@@ -426,7 +426,7 @@ export class Member {
   }
 
   private checkBusy(): void {
-    if (this.serverWatch.readPulse()) this.lookSoon();
+    if (this.serverWatch.readPulse()) this.reconcileSoon();
   }
 
   /** Does the checks of a start, which the damaged state has prevented. @throws ServeError */
@@ -436,55 +436,55 @@ export class Member {
     this.admitter = this.createAdmitter();
     checkFolder(this.folder, this.settings);
     this.peers.watch([]);
-    this.lookSoon();
+    this.reconcileSoon();
   }
 
   private form(): void {
     const { self, list } = this.settings;
     this.peers.watch(list.names.filter((name) => name !== self));
     if (this.forming.isBusy) return;
-    const notes = this.forming.look(this.report);
+    const notes = this.forming.reconcile(this.report);
     if (notes === null) this.tell([]);
     else this.notes.replace(notes);
   }
 
   private keep(group: Group): void {
-    const { settings, keeper, admitter, repair } = this;
-    const outlook = new Outlook(this.report, group, this.peers.contacts);
+    const { settings, controller, admitter, repair } = this;
+    const groupView = new GroupView(this.report, group, this.peers.contacts);
     const formerNames = admitter.formerNames.filter((name) => name !== settings.self);
-    this.peers.watch([...namesToAsk(outlook), ...formerNames, ...this.departure.successors]);
+    this.peers.watch([...namesToAsk(groupView), ...formerNames, ...this.departure.successors]);
     if (this.phase === 'retired') return;
-    if (outlook.isStranger) return this.stop(this.strangerError());
-    const isBehind = this.secretKeeper.adopt(outlook.contacts);
-    if (keeper === null) return isBehind ? undefined : this.begin(outlook);
-    if (!isBehind && !admitter.keeps(outlook)) return this.withdraw(keeper);
-    this.passwords.learn(outlook);
+    if (groupView.isStranger) return this.stop(this.strangerError());
+    const isBehind = this.secretController.adopt(groupView.contacts);
+    if (controller === null) return isBehind ? undefined : this.begin(groupView);
+    if (!isBehind && !admitter.keeps(groupView)) return this.withdraw(controller);
+    this.passwords.learn(groupView);
     this.users.notePasswords(this.passwords.acceptedHashes);
-    const condition = keeper.look(outlook);
-    if (condition.hasLogins) this.noteLogins(outlook);
-    this.secretKeeper.look(outlook);
+    const condition = controller.reconcile(groupView);
+    if (condition.hasLogins) this.noteLogins(groupView);
+    this.secretController.reconcile(groupView);
     this.isSettled =
-      condition.works && outlook.agreementOn(settings.list)?.every(({ isReady }) => isReady) === true;
-    repair.look(outlook, keeper.server, keeper.hasAllParts);
+      condition.works && groupView.agreementOn(settings.list)?.every(({ isReady }) => isReady) === true;
+    repair.reconcile(groupView, controller.server, controller.hasAllParts);
     this.tell([
       ...condition.notes,
-      ...this.fitness.look(outlook, keeper.server),
+      ...this.fitness.reconcile(groupView, controller.server),
       ...admitter.notes,
-      ...disagreements(outlook),
-      ...this.exchange.visitors.notes(outlook),
+      ...disagreements(groupView),
+      ...this.exchange.visitors.notes(groupView),
     ]);
-    this.groupLog.look(outlook, keeper.proxy?.counters.pausedMs ?? 0);
-    if (settings.refusesWhenCutOff === true && keeper.proxy !== null)
-      this.cutOff.look(outlook, condition.works, keeper.proxy);
-    this.readiness.judge(outlook, condition, {
-      hasAllParts: keeper.hasAllParts && !repair.hasFailingDisk && keeper.proxy?.isRefusing !== true,
+    this.groupLog.reconcile(groupView, controller.proxy?.counters.pausedMs ?? 0);
+    if (settings.refusesWhenCutOff === true && controller.proxy !== null)
+      this.cutOff.reconcile(groupView, condition.works, controller.proxy);
+    this.readiness.judge(groupView, condition, {
+      hasAllParts: controller.hasAllParts && !repair.hasFailingDisk && controller.proxy?.isRefusing !== true,
       isGateClosed: this.administrator.isGateClosed,
     });
-    if (this.departure.look(outlook, keeper)) this.withdraw(keeper);
+    if (this.departure.reconcile(groupView, controller)) this.withdraw(controller);
   }
 
   /** A replica's link outlasts its password. */
-  private noteLogins(outlook: Outlook): void {
+  private noteLogins(groupView: GroupView): void {
     const {
       appliedKeyring: former,
       folder: { keyring },
@@ -496,21 +496,21 @@ export class Member {
       (former.step === 'settled' && former.secret === keyring.secret)
     )
       return;
-    const kind = outlook.list.isCluster ? 'clients' : 'server';
+    const kind = groupView.list.isCluster ? 'clients' : 'server';
     this.administrator.keepOnlyReplicas(
-      membersIn(outlook).map((name) => formatAddress(addressOf(name, kind))),
+      membersIn(groupView).map((name) => formatAddress(addressOf(name, kind))),
     );
   }
 
-  /** Makes the keeper, when the member is admitted. */
-  private begin(outlook: Outlook): void {
+  /** Makes the controller, when the member is admitted. */
+  private begin(groupView: GroupView): void {
     const { folder, settings, admitter } = this;
-    if (this.departure.holdsBack(outlook)) return;
-    if (!admitter.admits(outlook))
-      return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(outlook)] : []);
+    if (this.departure.holdsBack(groupView)) return;
+    if (!admitter.admits(groupView))
+      return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(groupView)] : []);
     if (
       folder.state.hasLeft === true &&
-      !outlook.others.some(({ list }) => list.names.includes(settings.self))
+      !groupView.others.some(({ list }) => list.names.includes(settings.self))
     )
       return this.tell([
         {
@@ -520,21 +520,21 @@ export class Member {
         },
       ]);
     // The group may have ended durable mode while this member had left. Then it joins as a new one does.
-    const size = outlook.others.find(({ group }) => group?.size.acknowledgements === 0)?.group?.size;
+    const size = groupView.others.find(({ group }) => group?.size.acknowledgements === 0)?.group?.size;
     // Other members that have left may still answer, with the size of their time.
     const isOutsider =
-      !folder.state.wasListed && (folder.state.hasLeft === true || outlook.others.length === 1);
-    if (size !== undefined && outlook.group.size.acknowledgements > 0 && isOutsider)
-      return folder.save({ group: { ...outlook.group, size } }, () => this.lookSoon());
-    if (folder.state.hasLeft === true) return folder.save({ hasLeft: false }, () => this.lookSoon());
-    this.passwords.learn(outlook);
+      !folder.state.wasListed && (folder.state.hasLeft === true || groupView.others.length === 1);
+    if (size !== undefined && groupView.group.size.acknowledgements > 0 && isOutsider)
+      return folder.save({ group: { ...groupView.group, size } }, () => this.reconcileSoon());
+    if (folder.state.hasLeft === true) return folder.save({ hasLeft: false }, () => this.reconcileSoon());
+    this.passwords.learn(groupView);
     this.forming.moveIn = null;
     if (settings.source !== null && !folder.state.hasMovedIn)
       this.log.warning('--replicate-from is ignored, because the group is formed.');
-    this.keeper = settings.list.isCluster
-      ? new ClusterKeeper(this.keeperContext())
-      : new GroupKeeper(this.keeperContext());
-    this.lookSoon();
+    this.controller = settings.list.isCluster
+      ? new ClusterController(this.controllerContext())
+      : new GroupController(this.controllerContext());
+    this.reconcileSoon();
   }
 
   private get trouble(): Trouble | undefined {
@@ -552,18 +552,18 @@ export class Member {
   }
 
   /** Ends the parts. The member goes on answering, and starts them again when it is admitted. */
-  private withdraw(keeper: Keeper): void {
+  private withdraw(controller: Controller): void {
     this.phase = 'retired';
     this.readiness.isReady = false;
     this.tell([]);
-    keeper.stop(() => {
+    controller.stop(() => {
       if (this.phase !== 'retired') return;
-      this.keeper = null;
+      this.controller = null;
       this.phase = 'running';
     });
   }
 
-  private keeperContext(): KeeperContext {
+  private controllerContext(): ControllerContext {
     const { machine, settings, folder, log, passwords, users, ledger } = this;
     return {
       machine,
@@ -581,8 +581,8 @@ export class Member {
         passwordHashes: settings.isOpenToClients === true ? [] : passwords.acceptedHashes,
       }),
       answeredAtMs: (name) => this.peers.answeredAtMs(name),
-      mayStart: () => this.keeper === null || this.repair.mayStart(),
-      onChange: () => this.lookSoon(),
+      mayStart: () => this.controller === null || this.repair.mayStart(),
+      onChange: () => this.reconcileSoon(),
       onFailure: (error) => this.stop(error),
     };
   }
@@ -595,14 +595,15 @@ export class Member {
   }
 
   private orderContext(): OrderContext {
-    const { report, keeper, log, folder, ledger, peers, administrator, secretKeeper, admitter } = this;
-    const state = { report, keeper, moveIn: this.forming.moveIn, isRunning: this.phase === 'running' };
-    return { ...state, log, folder, ledger, peers, administrator, secretKeeper, admitter };
+    const { report, controller, log, folder, ledger, peers, administrator, secretController, admitter } =
+      this;
+    const state = { report, controller, moveIn: this.forming.moveIn, isRunning: this.phase === 'running' };
+    return { ...state, log, folder, ledger, peers, administrator, secretController, admitter };
   }
 }
 
 /** While the list changes, a member must also hear those that only others list. */
-function namesToAsk({ own, group, others }: Outlook): MemberName[] {
+function namesToAsk({ own, group, others }: GroupView): MemberName[] {
   const listed = others.filter(({ name }) => own.list.names.includes(name));
   const names = [
     ...[own, ...listed].flatMap(({ list }) => list.names),

@@ -14,7 +14,7 @@ import { ReplyError, type Reply } from '../client/reply.js';
 import { textFromBytes } from '../base/resp/ascii.js';
 import type { Administrator } from './access/administrator.js';
 import { accessOfSource, SOURCE_QUESTIONS, type SourceAccess } from './access/source-access.js';
-import type { KeeperContext } from './controllers/controller.js';
+import type { ControllerContext } from './controllers/controller.js';
 import { waiting, type Note } from './model/note-kinds.js';
 import type { Source } from './model/settings.js';
 import { serverLines } from './components/configuration.js';
@@ -28,7 +28,7 @@ export class MoveIn {
   private isTakingOver = false;
 
   constructor(
-    private readonly context: KeeperContext,
+    private readonly context: ControllerContext,
     private readonly source: Source,
     private readonly administrator: Administrator,
   ) {
@@ -36,7 +36,7 @@ export class MoveIn {
   }
 
   /** Starts the server if it does not run, and returns the note for the operator. */
-  look(): Note {
+  reconcile(): Note {
     const { server, context, source } = this;
     if (server.rest !== null && !this.isTakingOver)
       server.start(serverLines(context.configurationFacts(), { kind: 'follower', source }, false));

@@ -3,13 +3,13 @@ import type { Logger } from '../base/log/logger.js';
 import type { Administrator } from './access/administrator.js';
 import type { Ledger } from './access/ledger.js';
 import { listChanges } from './access/listing.js';
-import type { SecretKeeper } from './access/secret-controller.js';
+import type { SecretController } from './access/secret-controller.js';
 import type { Admitter } from './admission/admitter.js';
 import { decideFormation } from './decisions/formation.js';
 import { objectionToLoss } from './decisions/accept-loss.js';
-import { Outlook } from './decisions/outlook.js';
+import { GroupView } from './decisions/group-view.js';
 import type { Folder } from './directory/folder.js';
-import type { Keeper } from './controllers/controller.js';
+import type { Controller } from './controllers/controller.js';
 import { wordsOf } from './model/note-kinds.js';
 import { sentenceOf, type Report } from './model/report.js';
 import type { MoveIn } from './move-in.js';
@@ -20,19 +20,19 @@ import type { Order, OrderDone } from './peers/protocol.js';
 export interface OrderContext {
   readonly report: Report;
   readonly isRunning: boolean;
-  readonly keeper: Keeper | null;
+  readonly controller: Controller | null;
   readonly moveIn: MoveIn | null;
   readonly log: Logger;
   readonly folder: Folder;
   readonly ledger: Ledger;
   readonly peers: Peers;
   readonly administrator: Administrator;
-  readonly secretKeeper: SecretKeeper;
+  readonly secretController: SecretController;
   readonly admitter: Admitter;
 }
 
 export function carryOut(context: OrderContext, order: Order, subject: string, done: OrderDone): void {
-  const { report, keeper, folder, peers, administrator } = context;
+  const { report, controller, folder, peers, administrator } = context;
   if (order === 'prove-lead') return proveLead(administrator, done);
   if (order === 'list-changes') {
     const { changes, files } = context.ledger;
@@ -41,23 +41,23 @@ export function carryOut(context: OrderContext, order: Order, subject: string, d
   context.log.notice(`The operator orders ${order}.`);
   if (!context.isRunning || folder.pending !== null)
     return done('this member is busy or has ended; try again');
-  const outlook = report.group && new Outlook(report, report.group, peers.contacts);
+  const groupView = report.group && new GroupView(report, report.group, peers.contacts);
   switch (order) {
     case 'revert':
     case 'rotate-secret':
-      if (keeper === null || outlook === null) return done('this member takes no part in a group');
+      if (controller === null || groupView === null) return done('this member takes no part in a group');
       return order === 'revert'
-        ? administrator.revert(outlook, subject, done)
-        : context.secretKeeper.rotate(outlook, done);
+        ? administrator.revert(groupView, subject, done)
+        : context.secretController.rotate(groupView, done);
     case 'separate':
-      if (keeper !== null || outlook === null) return done('this member is no copy');
-      return done(context.admitter.separateByOrder(outlook));
+      if (controller !== null || groupView === null) return done('this member is no copy');
+      return done(context.admitter.separateByOrder(groupView));
     case 'accept-loss': {
       if (report.trouble !== undefined) return done(sentenceOf(report.trouble));
-      if (keeper === null || outlook === null) return done('this member has no group yet');
-      if (!outlook.hasAskedAll) return done('this member has not asked all others yet; try again');
+      if (controller === null || groupView === null) return done('this member has no group yet');
+      if (!groupView.hasAskedAll) return done('this member has not asked all others yet; try again');
       const objection = objectionToLoss(report, peers.reports);
-      return objection === null ? keeper.acceptLoss(outlook, done) : done(objection);
+      return objection === null ? controller.acceptLoss(groupView, done) : done(objection);
     }
     case 'inspect-source':
     case 'take-over':

@@ -1,7 +1,7 @@
 /** Whether a member is ready. It becomes ready only when all is well, and stays ready through a failover. */
 import type { Logger } from '../base/log/logger.js';
 import type { Clock } from '../base/platform/platform.js';
-import type { Outlook } from './decisions/outlook.js';
+import type { GroupView } from './decisions/group-view.js';
 import type { Condition } from './controllers/controller.js';
 import { ConditionTimer } from './model/condition-timer.js';
 import type { MemberSettings } from './model/settings.js';
@@ -26,22 +26,22 @@ export class Readiness {
   }
 
   judge(
-    outlook: Outlook,
+    groupView: GroupView,
     { works, isAcknowledged }: Condition,
     { hasAllParts, isGateClosed }: OwnState,
   ): void {
     const { downAfterMs, list } = this.settings;
     const isLate = this.conditions.hasHeld('unready', !works, downAfterMs + FAILOVER_MARGIN_MS);
     // No failover helps a member without a majority. One of two members has none whenever the other restarts.
-    const isInMinority = !works && !outlook.hasMajority && list.names.length > 2;
+    const isInMinority = !works && !groupView.hasMajority && list.names.length > 2;
     const isCutOff = this.conditions.hasHeld(
       'cut off',
       isInMinority,
       Math.max(0, downAfterMs - PEER_TIMEOUT_MS),
     );
-    const isApart = this.conditions.hasHeld('apart', !works && outlook.isApartFromMaster, ELECTION_MS);
+    const isApart = this.conditions.hasHeld('apart', !works && groupView.isApartFromMaster, ELECTION_MS);
     const isWell = this.isReady ? !isLate && !isCutOff && !isApart : works && isAcknowledged && !isGateClosed;
-    this.set(hasAllParts && isWell && !outlook.isLeftOut);
+    this.set(hasAllParts && isWell && !groupView.isLeftOut);
   }
 
   private set(isReady: boolean): void {

@@ -6,7 +6,7 @@ import type { Assignment, Subject } from '../../instance/administration/changes.
 import type { Instruction, ServerStatus } from '../../instance/administration/protocol.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform, Timer } from '../../base/platform/platform.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { AccessReport } from '../model/report.js';
@@ -109,21 +109,21 @@ export class Administrator {
     this.releaseTurn();
   }
 
-  /** @param outlook null before the member has a group */
-  look(outlook: Outlook | null): void {
+  /** @param groupView null before the member has a group */
+  reconcile(groupView: GroupView | null): void {
     const { link, context } = this;
     const { ledger } = context;
     const status = link?.status ?? null;
-    const confirms = outlook === null ? status?.doubt : this.inquire(outlook, status);
+    const confirms = groupView === null ? status?.doubt : this.inquire(groupView, status);
     this.queue.ask(context.self, this.wantsTurn);
-    if (status !== null) this.advance(outlook, status);
-    if (outlook !== null) {
-      this.lookAtCommits(outlook);
-      this.forgetOld(outlook);
-      if (status?.doubt === 0) this.takeLostLines(outlook);
+    if (status !== null) this.advance(groupView, status);
+    if (groupView !== null) {
+      this.lookAtCommits(groupView);
+      this.forgetOld(groupView);
+      if (status?.doubt === 0) this.takeLostLines(groupView);
     }
     const { work, keptReplicas } = this;
-    const isCutOff = outlook !== null && status?.doubt === 0 && !status.isMaster && isCutOffIn(outlook);
+    const isCutOff = groupView !== null && status?.doubt === 0 && !status.isMaster && isCutOffIn(groupView);
     const instruction: Omit<Instruction, 'runId'> = {
       ledger:
         status === null || status.digest === ledger.digest
@@ -152,8 +152,8 @@ export class Administrator {
   }
 
   /** Takes a change back, also while the servers let nobody in. The callback gets the problem, or null. */
-  revert(outlook: Outlook, subject: Subject, done: (problem: string | null) => void): void {
-    if (!outlook.hasMajority) return done('most members do not answer, so nothing was changed');
+  revert(groupView: GroupView, subject: Subject, done: (problem: string | null) => void): void {
+    if (!groupView.hasMajority) return done('most members do not answer, so nothing was changed');
     if ((this.context.ledger.changes.get(subject)?.words ?? null) === null)
       return done(`the group has no change of the ${subject}`);
     this.context.log.notice(`Taking back the change of the ${subject}.`);
@@ -168,7 +168,7 @@ export class Administrator {
   }
 
   /** Returns the closing of the gate that can end now. */
-  private inquire(outlook: Outlook, status: ServerStatus | null): number | undefined {
+  private inquire(groupView: GroupView, status: ServerStatus | null): number | undefined {
     const { ledger, peers } = this.context;
     const closing = status?.doubt ?? 0;
     // A server that has opened its gate by itself has not compared its file with the changes.
@@ -177,9 +177,9 @@ export class Administrator {
       this.inquiry = { closing, round: peers.beginRound() };
       this.conditions.hasHeld('alone', false, 0);
     }
-    const quorum = ownQuorum(outlook);
-    const heard = heardIn(outlook, this.inquiry.round);
-    const works = outlook.own.server?.counts === true && hasTried(outlook, quorum, this.inquiry.round);
+    const quorum = ownQuorum(groupView);
+    const heard = heardIn(groupView, this.inquiry.round);
+    const works = groupView.own.server?.counts === true && hasTried(groupView, quorum, this.inquiry.round);
     const isAlone = !hasSilentReplica(quorum, heard, this.link?.server.view?.replicas ?? []);
     const isSure =
       hasAllChanges(quorum, heard) ||
@@ -189,36 +189,37 @@ export class Administrator {
     if (!isSure) return undefined;
     ledger.noteInformed();
     const lines = this.link?.files;
-    if (status !== null && lines && !this.hasTakenEdits) this.files.takeFile(outlook, lines, status.harmful);
+    if (status !== null && lines && !this.hasTakenEdits)
+      this.files.takeFile(groupView, lines, status.harmful);
     this.hasTakenEdits = status !== null;
     return closing;
   }
 
-  private takeLostLines(outlook: Outlook): void {
-    const leader = leaderOf(outlook, quorumsOf(outlook)[0]);
-    if (leader === this.context.self && this.isLedgerShared(outlook))
-      this.files.deleteUsersOfLostLines(outlook);
+  private takeLostLines(groupView: GroupView): void {
+    const leader = leaderOf(groupView, quorumsOf(groupView)[0]);
+    if (leader === this.context.self && this.isLedgerShared(groupView))
+      this.files.deleteUsersOfLostLines(groupView);
   }
 
-  private isLedgerShared(outlook: Outlook): boolean {
+  private isLedgerShared(groupView: GroupView): boolean {
     const { digest } = this.context.ledger;
     return (
-      outlook.agreementOn(outlook.list)?.every(({ access }) => access?.appliedLedger === digest) === true
+      groupView.agreementOn(groupView.list)?.every(({ access }) => access?.appliedLedger === digest) === true
     );
   }
 
-  private advance(outlook: Outlook | null, status: ServerStatus): void {
+  private advance(groupView: GroupView | null, status: ServerStatus): void {
     const { wantedBatch, batch, isOpen } = status;
     const { work, context } = this;
     const nowMs = context.platform.clock.monotonicMs();
     if (batch !== null && (work === null || work.batch < batch.number)) {
-      this.commitBatch(outlook, batch.number, batch.assignments);
+      this.commitBatch(groupView, batch.number, batch.assignments);
     } else if (work === null && wantedBatch !== null) {
       this.wantsTurn = true;
       this.work = { kind: 'asking', batch: wantedBatch, round: context.peers.beginRound(), sinceMs: nowMs };
-      this.advance(outlook, status);
+      this.advance(groupView, status);
     } else if (work?.kind === 'asking') {
-      const obstacle = this.obstacleToTurn(outlook, work.round);
+      const obstacle = this.obstacleToTurn(groupView, work.round);
       if (obstacle?.isFinal === false && nowMs - work.sinceMs < CHANGE_TIMEOUT_MS) return;
       const refusal = obstacle && `TRYAGAIN The change was not made, because ${obstacle.reason}`;
       this.work = { kind: 'deciding', batch: work.batch, refusal };
@@ -229,24 +230,24 @@ export class Administrator {
   }
 
   private obstacleToTurn(
-    outlook: Outlook | null,
+    groupView: GroupView | null,
     round: number,
   ): { reason: string; isFinal: boolean } | null {
-    if (outlook === null) return { reason: 'the group is not formed yet', isFinal: true };
-    const quorum = ownQuorum(outlook);
-    const heard = heardIn(outlook, round);
+    if (groupView === null) return { reason: 'the group is not formed yet', isFinal: true };
+    const quorum = ownQuorum(groupView);
+    const heard = heardIn(groupView, round);
     if (!hasAllChanges(quorum, heard)) {
       const silent = quorum.filter((name) => !heard.some((report) => report.name === name));
       return { reason: `too few members answer; missing are ${silent.join(', ')}`, isFinal: false };
     }
-    const leader = orderingMember(outlook, this.ledgerExchange.olderMembers);
+    const leader = orderingMember(groupView, this.ledgerExchange.olderMembers);
     if (leader === undefined) return { reason: 'no member with a master answers', isFinal: false };
-    return this.hasTurnFrom(leader, outlook, round)
+    return this.hasTurnFrom(leader, groupView, round)
       ? null
       : { reason: 'other members are making changes', isFinal: false };
   }
 
-  private hasTurnFrom(leader: MemberName, { contacts }: Outlook, round: number): boolean {
+  private hasTurnFrom(leader: MemberName, { contacts }: GroupView, round: number): boolean {
     const { context } = this;
     const contact = contacts.get(leader);
     const isGranted =
@@ -269,8 +270,8 @@ export class Administrator {
     this.context.peers.askAll();
   }
 
-  private commitBatch(outlook: Outlook | null, batch: number, assignments: readonly Assignment[]): void {
-    this.files.takeCommands(outlook, assignments);
+  private commitBatch(groupView: GroupView | null, batch: number, assignments: readonly Assignment[]): void {
+    this.files.takeCommands(groupView, assignments);
     const work = { kind: 'committing', batch } as const;
     this.work = work;
     this.commit((problem) => {
@@ -294,28 +295,28 @@ export class Administrator {
     context.onChange();
   }
 
-  private lookAtCommits(outlook: Outlook): void {
+  private lookAtCommits(groupView: GroupView): void {
     const { ledger, platform } = this.context;
     for (const [commit, done] of this.commits) {
-      const lacking = commit.look(outlook, ledger.digest, platform.clock.monotonicMs());
+      const lacking = commit.reconcile(groupView, ledger.digest, platform.clock.monotonicMs());
       if (lacking === null) continue;
       this.commits.delete(commit);
-      done(lacking.length === 0 ? null : describeLack(lacking, outlook.list.isCluster));
+      done(lacking.length === 0 ? null : describeLack(lacking, groupView.list.isCluster));
     }
   }
 
-  private forgetOld(outlook: Outlook): void {
+  private forgetOld(groupView: GroupView): void {
     const { ledger, platform } = this.context;
-    if (!this.conditions.hasHeld('forget', true, TOMBSTONE_MS) || !this.isLedgerShared(outlook)) return;
+    if (!this.conditions.hasHeld('forget', true, TOMBSTONE_MS) || !this.isLedgerShared(groupView)) return;
     this.conditions.hasHeld('forget', false, 0);
-    const linesAbout = this.files.linesIn(outlook);
+    const linesAbout = this.files.linesIn(groupView);
     ledger.forget(
       Math.floor(platform.clock.nowMs() - TOMBSTONE_MS),
       (subject) => linesAbout(subject).length > 0,
     );
   }
 
-  /** Events bring a change forward. This look is for its timeouts. */
+  /** Events bring a change forward. This reconciliation is for its timeouts. */
   private lookAgainSoon(): void {
     this.nextLook ??= this.context.platform.timers.after(LOOK_MS, () => {
       this.nextLook = null;
@@ -324,10 +325,10 @@ export class Administrator {
   }
 }
 
-function isCutOffIn(outlook: Outlook): boolean {
-  const quorum = ownQuorum(outlook);
-  const count = quorum.filter((name) => outlook.reportOf(name) !== undefined).length;
-  return count < majorityOf(quorum.length) && !hasOpenMaster(outlook.others);
+function isCutOffIn(groupView: GroupView): boolean {
+  const quorum = ownQuorum(groupView);
+  const count = quorum.filter((name) => groupView.reportOf(name) !== undefined).length;
+  return count < majorityOf(quorum.length) && !hasOpenMaster(groupView.others);
 }
 
 function describeLack(lacking: readonly Quorum[], isCluster: boolean): string {

@@ -3,7 +3,7 @@
  * same rules, and one would undo the other. The proxy of a group sends all changes to the leader, whose member then asks no other one.
  */
 import type { Clock } from '../../base/platform/platform.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
 import { NEWS_MS } from '../times.js';
 import { leaderOf, quorumsOf } from './quorums.js';
@@ -13,14 +13,14 @@ import { leaderOf, quorumsOf } from './quorums.js';
  * @param olderMembers those of 0.3.0. They ask the first name that answers, so all do while one of them runs.
  */
 export function orderingMember(
-  outlook: Outlook,
+  groupView: GroupView,
   olderMembers: ReadonlySet<MemberName>,
 ): MemberName | undefined {
-  if (outlook.others.some(({ name }) => olderMembers.has(name)))
-    return outlook.list.names.toSorted().find((name) => outlook.reportOf(name) !== undefined);
+  if (groupView.others.some(({ name }) => olderMembers.has(name)))
+    return groupView.list.names.toSorted().find((name) => groupView.reportOf(name) !== undefined);
   // While the list of a group changes, its leader may be missing in it.
-  const quorums = outlook.list.isCluster ? quorumsOf(outlook) : [outlook.all.map(({ name }) => name)];
-  return quorums.map((names) => leaderOf(outlook, names)).find((name) => name !== undefined);
+  const quorums = groupView.list.isCluster ? quorumsOf(groupView) : [groupView.all.map(({ name }) => name)];
+  return quorums.map((names) => leaderOf(groupView, names)).find((name) => name !== undefined);
 }
 
 /** The members that want to make a change. Each member keeps this queue, so a new leader has it already. */

@@ -4,7 +4,7 @@
  * A shard has the change when all its members have stored and applied it. If one is missing, most must have, and then one of them must
  * prove that it is the master. A later master is promoted after that one's lease. It then asks most members, and so finds the change.
  */
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS } from '../times.js';
 import { leaderOf, quorumsOf, type Quorum } from './quorums.js';
@@ -22,28 +22,28 @@ export class Commit {
   ) {}
 
   /** Returns the shards that lack the change, or null while it is too early to say. */
-  look(outlook: Outlook, digest: string, nowMs: number): Quorum[] | null {
+  reconcile(groupView: GroupView, digest: string, nowMs: number): Quorum[] | null {
     this.digests.add(digest);
-    for (const { name, access } of outlook.all)
+    for (const { name, access } of groupView.all)
       if (this.digests.has(access?.appliedLedger ?? '')) this.holders.add(name);
     // A member that answers is left behind if its disk or its server is too slow. A silent one is not awaited at all.
-    const isAwaited = outlook.all.some(({ name }) => !this.holders.has(name));
+    const isAwaited = groupView.all.some(({ name }) => !this.holders.has(name));
     if (isAwaited && nowMs - this.beganMs < PEER_TIMEOUT_MS) return null;
-    const lacking = quorumsOf(outlook).filter((quorum) => !this.hasChange(outlook, quorum));
+    const lacking = quorumsOf(groupView).filter((quorum) => !this.hasChange(groupView, quorum));
     const isHopeless = (quorum: Quorum): boolean =>
-      outlook.hasAskedAll &&
-      quorum.filter((name) => this.holders.has(name) || outlook.reportOf(name) !== undefined).length <
+      groupView.hasAskedAll &&
+      quorum.filter((name) => this.holders.has(name) || groupView.reportOf(name) !== undefined).length <
         majorityOf(quorum.length);
     return lacking.every(isHopeless) || nowMs - this.beganMs >= CHANGE_TIMEOUT_MS ? lacking : null;
   }
 
-  private hasChange(outlook: Outlook, quorum: Quorum): boolean {
+  private hasChange(groupView: GroupView, quorum: Quorum): boolean {
     const holders = quorum.filter((name) => this.holders.has(name));
     if (holders.length === quorum.length) return true;
     if (holders.length < majorityOf(quorum.length)) return false;
     const { proofs } = this;
     if (holders.some((name) => proofs.get(name) === 'given')) return true;
-    const master = leaderOf(outlook, holders);
+    const master = leaderOf(groupView, holders);
     if (master !== undefined && !proofs.has(master)) {
       proofs.set(master, 'asked');
       this.askLeads(master, (leads) => (leads ? proofs.set(master, 'given') : proofs.delete(master)));

@@ -15,14 +15,14 @@ import {
 } from '../../instance/administration/changes.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Hashing } from '../../base/platform/platform.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { dataMembers, type MemberName } from '../model/member-list.js';
 import type { AccessReport } from '../model/report.js';
 import type { MemberSettings } from '../model/settings.js';
 import type { Ledger } from './ledger.js';
 
 type Fingerprints = NonNullable<AccessReport['files']>;
-type Members = Pick<Outlook, 'list' | 'others'>;
+type Members = Pick<GroupView, 'list' | 'others'>;
 
 const FINGERPRINT_LENGTH = 12;
 /** The record of a file is a change without words, which no server applies. With this first line it is no tombstone. */

@@ -6,7 +6,7 @@
  * it is written into the file of a running member, or when most members have it.
  */
 import type { Platform } from '../../base/platform/platform.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
@@ -44,7 +44,7 @@ export class Passwords {
     this.conditions = new ConditionTimer(platform.clock);
   }
 
-  /** A member needs them several times at each look, so they are computed only for new passwords. */
+  /** A member needs them several times at each reconciliation, so they are computed only for new passwords. */
   get ownHashes(): string[] {
     const known = this.hashByPassword;
     const passwords = this.settings.passwords();
@@ -77,15 +77,15 @@ export class Passwords {
     return tokens.some((token) => accepted.includes(hash.sha256Hex(token)));
   }
 
-  learn(outlook: Outlook): void {
+  learn(groupView: GroupView): void {
     const nowMs = this.platform.clock.monotonicMs();
-    for (const { name, passwordHashes } of outlook.others)
+    for (const { name, passwordHashes } of groupView.others)
       this.others.set(name, { hashes: passwordHashes, heardAtMs: nowMs });
     for (const [name, { heardAtMs }] of this.others)
       // The passwords of a silent member stay during its restart, unless the others have removed them.
       if (nowMs - heardAtMs > RESTART_MS) this.others.delete(name);
-    this.ledger?.notePasswords(this.newRecords(outlook, nowMs));
-    const { all } = outlook;
+    this.ledger?.notePasswords(this.newRecords(groupView, nowMs));
+    const { all } = groupView;
     const inUse = all.flatMap(({ passwordHashes }) => passwordHashes).filter((hash) => !this.isGivenUp(hash));
     // A member with an old file is reported as such.
     const differ = all.some(
@@ -95,11 +95,11 @@ export class Passwords {
     this.areDisputed = this.conditions.hasHeld('disputed', differ, ROTATION_MS);
   }
 
-  private newRecords(outlook: Outlook, nowMs: number): PasswordRecord[] {
+  private newRecords(groupView: GroupView, nowMs: number): PasswordRecord[] {
     const { records, heldHashes, ownHashes, formerOwnHashes } = this;
-    const { names } = outlook.list;
+    const { names } = groupView.list;
     this.formerOwnHashes = ownHashes;
-    const listed = names.flatMap((name): Report | [] => outlook.reportOf(name) ?? []);
+    const listed = names.flatMap((name): Report | [] => groupView.reportOf(name) ?? []);
     const returns = (hash: string): boolean =>
       (ownHashes.includes(hash) && !formerOwnHashes.includes(hash)) ||
       listed.filter(({ passwordHashes }) => passwordHashes.includes(hash)).length >= majorityOf(names.length);
@@ -109,9 +109,9 @@ export class Passwords {
       const wasOwn = this.onceOwn.has(key);
       const isHeld = wasOwn
         ? ownHashes.includes(hash) ||
-          outlook.others.some(({ passwordHashes }) => passwordHashes.includes(hash))
+          groupView.others.some(({ passwordHashes }) => passwordHashes.includes(hash))
         : heldHashes.includes(hash);
-      if (isHeld || !outlook.hasMajority || !outlook.hasAskedAll) {
+      if (isHeld || !groupView.hasMajority || !groupView.hasAskedAll) {
         this.missedSinceMs.delete(key);
         return false;
       }

@@ -3,38 +3,38 @@
  *
  * A change is stored by most members of each shard; a group is one shard. So most members of any shard have all changes among them.
  */
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 
 export type Quorum = readonly MemberName[];
 
-export function quorumsOf({ group, list }: Outlook): Quorum[] {
+export function quorumsOf({ group, list }: GroupView): Quorum[] {
   return group.layout?.shards.map(({ members }) => members) ?? [list.names];
 }
 
 /** A spare of a cluster has no shard, and asks the first one. */
-export function ownQuorum(outlook: Outlook): Quorum {
-  const quorums = quorumsOf(outlook);
-  return quorums.find((names) => names.includes(outlook.own.name)) ?? quorums[0];
+export function ownQuorum(groupView: GroupView): Quorum {
+  const quorums = quorumsOf(groupView);
+  return quorums.find((names) => names.includes(groupView.own.name)) ?? quorums[0];
 }
 
 /** The one of these members that answers and whose server leads. A former leader may not know of its successor yet. */
-export function leaderOf(outlook: Outlook, names: Quorum): MemberName | undefined {
-  const termOf = (name: MemberName): number => outlook.reportOf(name)?.server?.term ?? 0;
+export function leaderOf(groupView: GroupView, names: Quorum): MemberName | undefined {
+  const termOf = (name: MemberName): number => groupView.reportOf(name)?.server?.term ?? 0;
   return names
-    .filter((name) => outlook.reportOf(name)?.server?.isLeading === true)
+    .filter((name) => groupView.reportOf(name)?.server?.isLeading === true)
     .sort((a, b) => termOf(b) - termOf(a))
     .at(0);
 }
 
 /** The members that have answered in this round or a later one, and this member. */
-export function heardIn({ own, others, contacts }: Outlook, round: number): Report[] {
+export function heardIn({ own, others, contacts }: GroupView, round: number): Report[] {
   return [own, ...others.filter(({ name }) => (contacts.get(name)?.round ?? 0) >= round)];
 }
 
 /** Whether each of these members has answered in this round, or has failed to. */
-export function hasTried({ own, contacts }: Outlook, names: Quorum, round: number): boolean {
+export function hasTried({ own, contacts }: GroupView, names: Quorum, round: number): boolean {
   return names.every((name) => name === own.name || (contacts.get(name)?.round ?? 0) >= round);
 }
 

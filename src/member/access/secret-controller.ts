@@ -2,7 +2,7 @@
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { mayHaveVote } from '../decisions/departure.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import type { Folder } from '../directory/folder.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import type { Contacts } from '../model/contact.js';
@@ -10,7 +10,7 @@ import { isLater, nextStep, renewed, stampOf, type Keyring } from '../model/keyr
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import { NEWS_MS, RESTART_MS } from '../times.js';
 
-export class SecretKeeper {
+export class SecretController {
   private readonly conditions: ConditionTimer<'majority'>;
 
   constructor(
@@ -33,30 +33,32 @@ export class SecretKeeper {
     return latest !== own;
   }
 
-  look(outlook: Outlook): void {
+  reconcile(groupView: GroupView): void {
     const { keyring } = this.folder;
-    if (keyring.step === 'settled') this.followList(outlook, keyring);
-    else if (this.isApplied(outlook, keyring)) this.save(nextStep(keyring), () => undefined);
+    if (keyring.step === 'settled') this.followList(groupView, keyring);
+    else if (this.isApplied(groupView, keyring)) this.save(nextStep(keyring), () => undefined);
   }
 
   /** `vedette group rotate-secret`. The callback gets the reason against it, or null when the change has begun. */
-  rotate(outlook: Outlook, done: (refusal: string | null) => void): void {
+  rotate(groupView: GroupView, done: (refusal: string | null) => void): void {
     const { keyring } = this.folder;
-    if (!outlook.hasMajority) return done('most members do not answer');
+    if (!groupView.hasMajority) return done('most members do not answer');
     if (keyring.step !== 'settled') return done('the secret is changing already; try again');
     this.log.notice('Changing the secret of the members.');
-    this.save(renewed(keyring, membersIn(outlook), this.platform.random.hex(64)), () => done(null));
+    this.save(renewed(keyring, membersIn(groupView), this.platform.random.hex(64)), () => done(null));
   }
 
   /** The first listed member notes a new list, when all have it and those that leave have no vote and no parts. */
-  private followList(outlook: Outlook, keyring: Keyring): void {
-    const names = membersIn(outlook);
-    if (names[0] !== outlook.own.name || names.join() === keyring.names.join()) return;
-    const agreed = outlook.agreementOn(outlook.list);
+  private followList(groupView: GroupView, keyring: Keyring): void {
+    const names = membersIn(groupView);
+    if (names[0] !== groupView.own.name || names.join() === keyring.names.join()) return;
+    const agreed = groupView.agreementOn(groupView.list);
     const left = keyring.names.filter((name) => !names.includes(name));
     const isDue =
       agreed?.every(({ isReady, access }) => isReady && access !== undefined) === true &&
-      left.every((name) => outlook.reportOf(name) === undefined && !mayHaveVote(outlook, outlook.list, name));
+      left.every(
+        (name) => groupView.reportOf(name) === undefined && !mayHaveVote(groupView, groupView.list, name),
+      );
     if (!isDue) return;
     this.save(renewed(keyring, names, left.length === 0 ? null : this.platform.random.hex(64)), () => {
       if (left.length > 0)
@@ -64,15 +66,15 @@ export class SecretKeeper {
     });
   }
 
-  private isApplied(outlook: Outlook, keyring: Keyring): boolean {
+  private isApplied(groupView: GroupView, keyring: Keyring): boolean {
     const stamp = stampOf(this.platform.hash, keyring);
-    const answering = keyring.names.flatMap((name) => outlook.reportOf(name) ?? []);
+    const answering = keyring.names.flatMap((name) => groupView.reportOf(name) ?? []);
     const count = answering.filter(({ access }) => access?.appliedKeyring === stamp).length;
     // A member that does not apply a step is left behind, and catches up later. Proxies that are no members must hear of a switch.
     const waitMs = count < answering.length ? RESTART_MS : keyring.step === 'switched' ? NEWS_MS : 0;
     return this.conditions.isDue(
       'majority',
-      outlook.hasAskedAll && count >= majorityOf(keyring.names.length),
+      groupView.hasAskedAll && count >= majorityOf(keyring.names.length),
       waitMs,
     );
   }
@@ -87,7 +89,7 @@ export class SecretKeeper {
 }
 
 /** The members of a shard that is leaving still have data to hand over. */
-export function membersIn({ list, group }: Pick<Outlook, 'list' | 'group'>): MemberName[] {
+export function membersIn({ list, group }: Pick<GroupView, 'list' | 'group'>): MemberName[] {
   return [
     ...new Set([...list.names, ...(group.layout?.shards.flatMap(({ members }) => members) ?? [])]),
   ].sort();

@@ -103,7 +103,7 @@ export class ServerLink {
     );
   }
 
-  /** The first try after a failure comes at once, and further ones with the member's looks. The part logs why its server does not answer. */
+  /** The first try after a failure comes at once, and further ones with the member's reconciliations. The part logs why its server does not answer. */
   private fail(): void {
     this.state = 'idle';
     if (!this.hasFailed) this.onChange();

@@ -11,7 +11,7 @@ import {
   type Objection,
   type SeparatedGroup,
 } from '../decisions/admission.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import type { Folder } from '../directory/folder.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { addressOf, describeList, isMemberName, nameAt, type MemberName } from '../model/member-list.js';
@@ -69,10 +69,10 @@ export class Admitter {
   }
 
   /** Whether a member without parts may start them now. */
-  admits(outlook: Outlook): boolean {
+  admits(groupView: GroupView): boolean {
     const { folder, settings } = this.context;
     if (folder.pending !== null) return false;
-    const facts = this.factsIn(outlook);
+    const facts = this.factsIn(groupView);
     const found = objectionTo(facts);
     const separated = found?.kind === 'twin' ? null : separatedMember(facts);
     this.notes = [];
@@ -100,8 +100,8 @@ export class Admitter {
   }
 
   /** Whether a member with parts may keep them. */
-  keeps(outlook: Outlook): boolean {
-    const found = objectionTo(this.factsIn(outlook));
+  keeps(groupView: GroupView): boolean {
+    const found = objectionTo(this.factsIn(groupView));
     const isClone = this.conditions.hasHeld('clone', found?.kind === 'clone', GONE_MS);
     this.objection = found?.kind === 'clone' && !isClone ? null : found;
     this.mustBeReached = isClone;
@@ -112,18 +112,18 @@ export class Admitter {
         ? [
             {
               kind: 'information',
-              text: `The folder of ${outlook.own.name} is a copy of that of ${original}, which runs again.`,
+              text: `The folder of ${groupView.own.name} is a copy of that of ${original}, which runs again.`,
               detail: 'They are separate groups, and share no writes.',
             },
           ]
         : [];
-    if (found === null) this.remember(outlook);
+    if (found === null) this.remember(groupView);
     return this.objection === null;
   }
 
   /** `vedette group separate`. Returns the reason against it, or null. */
-  separateByOrder(outlook: Outlook): string | null {
-    const facts = this.factsIn(outlook);
+  separateByOrder(groupView: GroupView): string | null {
+    const facts = this.factsIn(groupView);
     if (this.objection === null && facts.savedName === facts.own.name) return 'this member is no copy';
     return refusalOfSeparation(facts) ?? this.separate(facts, null);
   }
@@ -132,7 +132,7 @@ export class Admitter {
     this.ownPlaces.watch([]);
   }
 
-  private factsIn({ own, group, contacts }: Outlook): AdmissionFacts {
+  private factsIn({ own, group, contacts }: GroupView): AdmissionFacts {
     const { ownPlaces, formerNames, mustBeReached, original } = this;
     ownPlaces.watch([own.name, ...this.formerPlaces, ...(original === null ? [] : [original])]);
     const places = new Map([...ownPlaces.contacts].filter(([name]) => name !== original));
@@ -140,11 +140,11 @@ export class Admitter {
     return { own, group, secret, savedName, formerNames, contacts, ownPlaces: places, mustBeReached };
   }
 
-  private remember(outlook: Outlook): void {
+  private remember(groupView: GroupView): void {
     const { folder, settings } = this.context;
     const { list, machineAddresses } = settings;
     const { state } = folder;
-    const names = outlook.own.isReady && outlook.agreementOn(list) !== null ? list.names : state.names;
+    const names = groupView.own.isReady && groupView.agreementOn(list) !== null ? list.names : state.names;
     if (names?.join() !== state.names?.join() || machineAddresses?.join() !== state.machineAddresses?.join())
       folder.save({ names, machineAddresses }, () => undefined);
   }

@@ -131,7 +131,7 @@ export class ServerWatch {
   }
 
   /** @param mates the reports of the other members that have copies of the same data */
-  look(own: ServerView | null, mates: readonly Report[]): void {
+  reconcile(own: ServerView | null, mates: readonly Report[]): void {
     const { stall } = this;
     const nowMs = this.platform.clock.monotonicMs();
     if (stall?.outcome !== 'running' && nowMs - this.noticedAtMs > STALL_MEMORY_MS) this.stall = undefined;

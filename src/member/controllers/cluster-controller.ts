@@ -4,7 +4,7 @@ import type { Proxy } from '../../proxy/proxy.js';
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { firstSlots, labelsIn, leavingShards, nextLayout, shardOf, zonesIn } from '../decisions/layout.js';
 import { outageNotes } from '../decisions/outage.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { headOf, isOwner, shouldTakeBack } from '../decisions/shard.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
@@ -15,10 +15,10 @@ import { ServerProcess } from '../components/server-process.js';
 import { startGroupProxy } from '../components/proxy.js';
 import type { OwnServer } from '../components/views.js';
 import { PEER_TIMEOUT_MS, RESTART_MS, RETRY_MS } from '../times.js';
-import type { Condition, Keeper, KeeperContext } from './controller.js';
+import type { Condition, Controller, ControllerContext } from './controller.js';
 import { keepLogins } from './logins.js';
 
-export class ClusterKeeper implements Keeper {
+export class ClusterController implements Controller {
   readonly proxy: Proxy;
   readonly witness = null;
   readonly server: ServerProcess;
@@ -26,7 +26,7 @@ export class ClusterKeeper implements Keeper {
   private readonly orderedAtMs = new Map<string, number>();
   private hasData = false;
 
-  constructor(private readonly context: KeeperContext) {
+  constructor(private readonly context: ControllerContext) {
     this.readFolder();
     this.server = new ServerProcess(context);
     const { machine, settings, users, log } = context;
@@ -46,12 +46,12 @@ export class ClusterKeeper implements Keeper {
     return { hasData: this.hasData, server, sentinel: null };
   }
 
-  look(outlook: Outlook): Condition {
+  reconcile(groupView: GroupView): Condition {
     const { server, context, conditions } = this;
-    const { own, list } = outlook;
-    const layout = this.keepLayout(outlook);
+    const { own, list } = groupView;
+    const layout = this.keepLayout(groupView);
     const shard = shardOf(layout, own.name);
-    const mates = shard?.members.flatMap((name) => outlook.reportOf(name) ?? []) ?? [];
+    const mates = shard?.members.flatMap((name) => groupView.reportOf(name) ?? []) ?? [];
     const { view } = server;
     const hasHolder = mates.some(({ hasData }) => hasData);
     const isHeadless = hasHolder && mates.every((mate) => mate.server?.isLeading !== true || !mate.hasData);
@@ -60,32 +60,32 @@ export class ClusterKeeper implements Keeper {
     const isOnlyLoss = mates.filter(({ hasData }) => hasData).length + 1 >= (shard?.members.length ?? 0);
     // An empty node must not stand in for its predecessor while the shard may still fail over, or if too many are empty.
     const mayStart =
-      context.folder.hasNodesFile || (outlook.hasAskedAll && (!isHeadless || (isStuck && isOnlyLoss)));
+      context.folder.hasNodesFile || (groupView.hasAskedAll && (!isHeadless || (isStuck && isOnlyLoss)));
     if (server.rest !== null && mayStart) {
       this.readFolder();
       server.start(serverLines(context.configurationFacts(), { kind: 'node' }, false));
     }
-    const isUneven = layout !== null && shard !== undefined && shouldTakeBack(outlook, layout, shard);
+    const isUneven = layout !== null && shard !== undefined && shouldTakeBack(groupView, layout, shard);
     if (view !== null) {
-      this.meet(outlook, view.nodes);
-      this.forgetGhosts(outlook, view);
-      if (layout !== null && shard !== undefined) this.takePlace(outlook, layout, shard, view);
+      this.meet(groupView, view.nodes);
+      this.forgetGhosts(groupView, view);
+      if (layout !== null && shard !== undefined) this.takePlace(groupView, layout, shard, view);
       if (conditions.isDue('uneven', isUneven, RESTART_MS)) this.takeShardBack();
     }
 
     const isSpare = shard === undefined;
     const works = view?.info.get('cluster_state') === 'ok' && (isSpare || view.shared.counts);
-    const isAcknowledged = outlook.others.every(
+    const isAcknowledged = groupView.others.every(
       ({ server: other }) => other === null || knows(view?.nodes ?? [], other.node?.id),
     );
     const notes = [
-      ...(shard !== undefined && hasHolder ? outageNotes(outlook, shard.members) : []),
+      ...(shard !== undefined && hasHolder ? outageNotes(groupView, shard.members) : []),
       ...(isStuck && !mayStart
         ? [{ ...waiting(`${own.name} has no data, and waits for a master.`), holdsServerBack: true }]
         : []),
-      ...this.rebalancingNotes(outlook, layout, shard),
+      ...this.rebalancingNotes(groupView, layout, shard),
       ...(isUneven ? [unevenSpreadNote(own.name)] : []),
-      ...(isSpare && outlook.agreementOn(list) !== null
+      ...(isSpare && groupView.agreementOn(list) !== null
         ? [
             {
               kind: 'information',
@@ -98,7 +98,7 @@ export class ClusterKeeper implements Keeper {
     return { works, isAcknowledged, hasLogins, notes };
   }
 
-  acceptLoss({ own }: Outlook, callback: (refusal: string | null) => void): void {
+  acceptLoss({ own }: GroupView, callback: (refusal: string | null) => void): void {
     if (!own.hasData) callback('no member of the shard has its data. Use vedette-cli --cluster fix.');
     else this.server.order(['CLUSTER', 'FAILOVER', 'TAKEOVER', 'ACCEPT-LOSS'], callback);
   }
@@ -113,16 +113,16 @@ export class ClusterKeeper implements Keeper {
   }
 
   /** Adopts the newest layout. The first listed member makes the next one, when all listed members are there. */
-  private keepLayout(outlook: Outlook): Layout | null {
-    const { own, group, list } = outlook;
+  private keepLayout(groupView: GroupView): Layout | null {
+    const { own, group, list } = groupView;
     const { folder, log } = this.context;
-    const layouts = outlook.all.flatMap((report) => report.group?.layout ?? []);
+    const layouts = groupView.all.flatMap((report) => report.group?.layout ?? []);
     let next = layouts.reduce((a, b) => (b.version > a.version ? b : a));
-    const agreed = outlook.agreementOn(list);
+    const agreed = groupView.agreementOn(list);
     const nodes = this.server.view?.nodes;
     if (agreed !== null && nodes !== undefined && own.name === list.names.toSorted()[0]) {
-      next = nextLayout(next, list.names, zonesIn(outlook.all), labelsIn(outlook.all), (shard) =>
-        isDrained(outlook, shard, nodes),
+      next = nextLayout(next, list.names, zonesIn(groupView.all), labelsIn(groupView.all), (shard) =>
+        isDrained(groupView, shard, nodes),
       );
     }
     if (next.version > (group.layout?.version ?? 0)) {
@@ -134,8 +134,8 @@ export class ClusterKeeper implements Keeper {
     return group.layout;
   }
 
-  private meet(outlook: Outlook, nodes: readonly NodeView[]): void {
-    for (const { name, server } of outlook.others) {
+  private meet(groupView: GroupView, nodes: readonly NodeView[]): void {
+    for (const { name, server } of groupView.others) {
       if (server === null || knows(nodes, server.node?.id) || !this.isDue(`meet ${name}`)) continue;
       const { host, port } = addressOf(name, 'clients');
       const { network, platform } = this.context.machine;
@@ -148,10 +148,10 @@ export class ClusterKeeper implements Keeper {
   }
 
   /** When all listed members are there, a silent node without slots is that of a lost disk or of a member that has left. */
-  private forgetGhosts(outlook: Outlook, view: OwnServer): void {
+  private forgetGhosts(groupView: GroupView, view: OwnServer): void {
     const { nodes } = view;
-    const isWhole = outlook.agreementOn(outlook.list)?.every(({ server }) => server !== null) === true;
-    const ids = outlook.all.map(({ server }) => server?.node?.id);
+    const isWhole = groupView.agreementOn(groupView.list)?.every(({ server }) => server !== null) === true;
+    const ids = groupView.all.map(({ server }) => server?.node?.id);
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
     const ghosts = nodes.filter(
       ({ id, slots, flags, isConnected }) =>
@@ -169,11 +169,11 @@ export class ClusterKeeper implements Keeper {
     for (const { id } of ghosts) this.server.order(['CLUSTER', 'FORGET', id]);
   }
 
-  private takePlace(outlook: Outlook, layout: Layout, shard: Shard, view: OwnServer): void {
+  private takePlace(groupView: GroupView, layout: Layout, shard: Shard, view: OwnServer): void {
     const { nodes } = view;
     const { server, context } = this;
     const { folder } = context;
-    const { own } = outlook;
+    const { own } = groupView;
     // A replica tells its wish in the handshake, so this comes before it follows a master.
     const wish = ['durable-wish', shard.members.join(), 'durable-wish-version', String(layout.version)];
     server.ensure('wish', ['CONFIG', 'SET', ...wish]);
@@ -185,7 +185,7 @@ export class ClusterKeeper implements Keeper {
       if (this.isDue('slots')) server.ensure('slots', ['CLUSTER', 'ADDSLOTSRANGE', ...range]);
       return;
     }
-    const head = headOf(outlook, shard, nodes, knowsAllOwners(view));
+    const head = headOf(groupView, shard, nodes, knowsAllOwners(view));
     const headId = head?.server?.node?.id;
     const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
     if (head === own && ownMaster !== null && this.isDue('detach')) {
@@ -202,11 +202,11 @@ export class ClusterKeeper implements Keeper {
     this.server.order(['CLUSTER', 'FAILOVER']);
   }
 
-  private rebalancingNotes(outlook: Outlook, layout: Layout | null, shard: Shard | undefined): Note[] {
-    const { own } = outlook;
+  private rebalancingNotes(groupView: GroupView, layout: Layout | null, shard: Shard | undefined): Note[] {
+    const { own } = groupView;
     if (layout === null || shard === undefined || own.server?.isLeading !== true || !own.server.counts)
       return [];
-    const { list, name } = outlook.successors?.[0] ?? own;
+    const { list, name } = groupView.successors?.[0] ?? own;
     const command = `vedette group rebalance ${name}`;
     if (leavingShards(layout, list.names).includes(shard))
       return isOwner(own)
@@ -236,9 +236,9 @@ function knows(nodes: readonly NodeView[], id: string | undefined): boolean {
 }
 
 /** The members of the shard may be gone. So all slots must be seen at the members of other shards. */
-function isDrained(outlook: Outlook, shard: Shard, nodes: readonly NodeView[]): boolean {
+function isDrained(groupView: GroupView, shard: Shard, nodes: readonly NodeView[]): boolean {
   const isInShard = (name: MemberName): boolean => shard.members.includes(name);
-  const otherIds = outlook.all.flatMap(({ name, server }) => (isInShard(name) ? [] : [server?.node?.id]));
+  const otherIds = groupView.all.flatMap(({ name, server }) => (isInShard(name) ? [] : [server?.node?.id]));
   return nodes.every(({ id, slots }) => slots.length === 0 || otherIds.includes(id));
 }
 

@@ -2,7 +2,7 @@
 import type { Proxy } from '../../proxy/proxy.js';
 import type { FileUsers } from '../access/file-users.js';
 import type { Ledger } from '../access/ledger.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import type { Report } from '../model/report.js';
@@ -10,14 +10,14 @@ import type { ConfigurationFacts } from '../components/configuration.js';
 import type { PartContext, ServerProcess } from '../components/server-process.js';
 import type { Witness } from './witness.js';
 
-export interface KeeperContext extends PartContext {
+export interface ControllerContext extends PartContext {
   readonly ledger: Ledger;
   readonly fileUsers: FileUsers;
   configurationFacts(): ConfigurationFacts;
   answeredAtMs(name: MemberName): number | null;
 }
 
-/** The result of one look at the group. */
+/** The result of one reconciliation of the group. */
 export interface Condition {
   /** The parts run, and the member does its share. */
   readonly works: boolean;
@@ -28,7 +28,7 @@ export interface Condition {
   readonly notes: readonly Note[];
 }
 
-export interface Keeper {
+export interface Controller {
   /** Null for a witness. */
   readonly server: ServerProcess | null;
   /** Null for a witness. */
@@ -38,11 +38,11 @@ export interface Keeper {
   /** Whether all processes run and answer. */
   readonly hasAllParts: boolean;
   /** Tells the proxy and Sentinel clients who leads. In a cluster they ask the nodes. */
-  followLeader?(outlook: Outlook): void;
+  followLeader?(groupView: GroupView): void;
   /** Starts the parts that do not run, and corrects their settings. */
-  look(outlook: Outlook): Condition;
+  reconcile(groupView: GroupView): Condition;
   /** Makes this member's data the group's. The callback gets the reason against it, or null. */
-  acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void;
+  acceptLoss(groupView: GroupView, callback: (refusal: string | null) => void): void;
   /** Ends the parts in their order. The master hands over first. */
   stop(callback: () => void): void;
 }

@@ -1,10 +1,10 @@
 /** Applies decisions/departure.ts, and keeps a member out that has left. */
 import type { Logger } from '../../base/log/logger.js';
 import { decideDeparture } from '../decisions/departure.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import type { Folder } from '../directory/folder.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Keeper } from './controller.js';
+import type { Controller } from './controller.js';
 
 export class Departure {
   /** The members of the list for which this member has ended its parts. */
@@ -18,14 +18,14 @@ export class Departure {
   ) {}
 
   /** Returns true when the parts have to end. */
-  look(outlook: Outlook, { server }: Keeper): boolean {
+  reconcile(groupView: GroupView, { server }: Controller): boolean {
     const { folder } = this;
-    if (!folder.state.wasListed && outlook.agreementOn(outlook.list) !== null)
+    if (!folder.state.wasListed && groupView.agreementOn(groupView.list) !== null)
       folder.save({ wasListed: true }, () => undefined);
-    const successors = folder.state.wasListed ? outlook.successors : null;
+    const successors = folder.state.wasListed ? groupView.successors : null;
     this.isUnderWay = successors !== null;
     if (successors === null || folder.pending !== null) return false;
-    const step = decideDeparture(outlook, successors);
+    const step = decideDeparture(groupView, successors);
     if (step === 'hand-over') {
       this.log.notice('Handing over, because the others do not list this member.');
       server?.stop(() => undefined);
@@ -37,14 +37,16 @@ export class Departure {
   }
 
   /** Whether a member without parts must not start them. */
-  holdsBack(outlook: Outlook): boolean {
+  holdsBack(groupView: GroupView): boolean {
     if (this.isUnderWay && this.successors.length > 0)
       this.log.notice(
         'This member has left the group, because the others do not list it. It can be stopped.',
       );
     this.isUnderWay = false;
     if (
-      this.successors.some((name) => outlook.reportOf(name)?.list.names.includes(outlook.own.name) === true)
+      this.successors.some(
+        (name) => groupView.reportOf(name)?.list.names.includes(groupView.own.name) === true,
+      )
     ) {
       this.successors = [];
       this.log.notice('The others list this member again, so it returns.');

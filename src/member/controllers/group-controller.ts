@@ -10,7 +10,7 @@ import type { Proxy } from '../../proxy/proxy.js';
 import { chosenValue } from '../access/config-files.js';
 import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
 import { outageNotes } from '../decisions/outage.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { decideServerStart, leaderOf } from '../decisions/server-start.js';
 import { savedMaster } from '../directory/saved-configuration.js';
 import { ConditionTimer } from '../model/condition-timer.js';
@@ -25,11 +25,11 @@ import { Announcer } from '../sentinel-port/announcer.js';
 import { SentinelPort } from '../sentinel-port/sentinel-port.js';
 import type { Vote } from '../sentinel-port/shown-group.js';
 import { RETRY_MS } from '../times.js';
-import type { Condition, Keeper, KeeperContext } from './controller.js';
+import type { Condition, Controller, ControllerContext } from './controller.js';
 import { keepLogins } from './logins.js';
 import { Witness } from './witness.js';
 
-export class GroupKeeper implements Keeper {
+export class GroupController implements Controller {
   /** A witness has neither a server nor a proxy. */
   readonly server: ServerProcess | null;
   readonly proxy: Proxy | null;
@@ -39,7 +39,7 @@ export class GroupKeeper implements Keeper {
   private readonly onlyJob: Report['onlyJob'];
   private readonly conditions: ConditionTimer<'silent' | 'busy' | 'astray'>;
   private readonly savedPortLines: readonly (readonly string[])[];
-  /** These two begin with the first look, because a new member has the master and the epoch from the others. */
+  /** These two begin with the first reconciliation, because a new member has the master and the epoch from the others. */
   private announcer: Announcer | null = null;
   private port: SentinelPort | null = null;
   private hasData = false;
@@ -52,7 +52,7 @@ export class GroupKeeper implements Keeper {
   private wasAnnounced = false;
   private hasStopped = false;
 
-  constructor(private readonly context: KeeperContext) {
+  constructor(private readonly context: ControllerContext) {
     const { settings, users, machine } = context;
     const isWitness = settings.list.witnesses.includes(settings.self);
     this.server = isWitness ? null : new ServerProcess(context);
@@ -94,35 +94,35 @@ export class GroupKeeper implements Keeper {
     };
   }
 
-  followLeader(outlook: Outlook): void {
+  followLeader(groupView: GroupView): void {
     if (this.hasStopped) return;
     const { context } = this;
     const former = this.announcer?.current;
-    const announcer = (this.announcer ??= new Announcer(context, outlook, this.savedPortLines));
-    announcer.follow(outlook);
+    const announcer = (this.announcer ??= new Announcer(context, groupView, this.savedPortLines));
+    announcer.follow(groupView);
     if (announcer.current !== former) this.proxy?.tellMaster(addressOf(announcer.current.master, 'server'));
-    if (this.port?.isClosed !== false) this.port = new SentinelPort(context, announcer, outlook);
-    this.port.show(outlook, this.vote);
-    this.tellAnnouncements(outlook, announcer);
+    if (this.port?.isClosed !== false) this.port = new SentinelPort(context, announcer, groupView);
+    this.port.show(groupView, this.vote);
+    this.tellAnnouncements(groupView, announcer);
     const view = this.server?.view ?? undefined;
-    this.outsideReplicas = view && outsideReplicasOf(view, [...outlook.contacts.keys()]);
-    const { server } = outlook.own;
+    this.outsideReplicas = view && outsideReplicasOf(view, [...groupView.contacts.keys()]);
+    const { server } = groupView.own;
     this.isPlainMasterAbsent =
       server?.acknowledgements === 0 &&
       server.master !== null &&
-      outlook.reportOf(server.master) === undefined;
+      groupView.reportOf(server.master) === undefined;
   }
 
-  look(outlook: Outlook): Condition {
-    const { own } = outlook;
-    const leader = leaderOf(outlook);
+  reconcile(groupView: GroupView): Condition {
+    const { own } = groupView;
+    const leader = leaderOf(groupView);
     const notes = [
-      ...this.startServer(outlook),
-      ...this.keepServer(outlook, leader),
-      ...plainGroupNotes(outlook),
+      ...this.startServer(groupView),
+      ...this.keepServer(groupView, leader),
+      ...plainGroupNotes(groupView),
     ];
-    this.keepFormerCopy(outlook, leader);
-    this.saveProgress(outlook);
+    this.keepFormerCopy(groupView, leader);
+    this.saveProgress(groupView);
     this.port?.keepPasswords();
     this.port?.keepVersion(chosenValue(this.context.ledger, 'reported-redis-version'));
     const hasLogins = this.server === null || keepLogins(this.server, 'server', this.context);
@@ -134,23 +134,23 @@ export class GroupKeeper implements Keeper {
         leader.server?.committed?.list.includes(own.name) === false);
     const votes = this.witness?.isJoining !== true || leader?.server?.acknowledgements === 0 || isUnknown;
     const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
-    const works = serves && outlook.hasMajority;
+    const works = serves && groupView.hasMajority;
     const isAcknowledged =
       leader?.server?.counts === true &&
       own.sentinel?.master === leader.name &&
-      !isRaisingAcknowledgements(outlook);
+      !isRaisingAcknowledgements(groupView);
 
     return { works, isAcknowledged, hasLogins, notes };
   }
 
-  acceptLoss(outlook: Outlook, callback: (refusal: string | null) => void): void {
+  acceptLoss(groupView: GroupView, callback: (refusal: string | null) => void): void {
     const { server } = this;
     if (server === null) return callback('a witness has no data');
-    if (!server.isRunning && outlook.others.some(({ hasData }) => hasData))
+    if (!server.isRunning && groupView.others.some(({ hasData }) => hasData))
       return callback('another member has data, and is starting');
     if (!server.isRunning) return this.context.folder.save({ isFounding: true }, () => callback(null));
     server.order(
-      outlook.group.size.acknowledgements > 0 ? ['FAILOVER', 'ACCEPT-LOSS'] : ['REPLICAOF', 'NO', 'ONE'],
+      groupView.group.size.acknowledgements > 0 ? ['FAILOVER', 'ACCEPT-LOSS'] : ['REPLICAOF', 'NO', 'ONE'],
       callback,
     );
   }
@@ -180,7 +180,7 @@ export class GroupKeeper implements Keeper {
   }
 
   /** Lets a former master disconnect the clients that a port has sent to it (replication/misdirected-clients.ts). */
-  private tellAnnouncements({ own, others }: Outlook, { current }: Announcer): void {
+  private tellAnnouncements({ own, others }: GroupView, { current }: Announcer): void {
     const masters = [current.master, ...others.map(({ sentinel }) => sentinel?.master)];
     this.wasAnnounced ||= masters.includes(own.name);
     if (this.wasAnnounced) this.server?.ensure('announced', [MEMBER_COMMAND, 'ANNOUNCED', masters.join()]);
@@ -192,7 +192,7 @@ export class GroupKeeper implements Keeper {
     this.hasData = this.server !== null && (state.isFounding || (hasLog && (hasGroupRecord || !isDurable)));
   }
 
-  private startServer(outlook: Outlook): Note[] {
+  private startServer(groupView: GroupView): Note[] {
     const { server, context } = this;
     const { folder } = context;
     const rest = server?.rest ?? null;
@@ -200,7 +200,7 @@ export class GroupKeeper implements Keeper {
     this.readFolder();
     const { hasLog } = folder;
     const saved = hasLog ? savedMaster(folder.savedConfig('server')) : undefined;
-    const start = decideServerStart(outlook, {
+    const start = decideServerStart(groupView, {
       ...rest,
       downAfterMs: context.settings.downAfterMs,
       isFounding: folder.state.isFounding,
@@ -212,7 +212,7 @@ export class GroupKeeper implements Keeper {
     const role = {
       kind: 'member',
       master: start.master,
-      acknowledgements: outlook.group.size.acknowledgements,
+      acknowledgements: groupView.group.size.acknowledgements,
     } as const;
     server.start(
       serverLines(context.configurationFacts(), role, start.master === null && !hasLog && folder.hasSnapshot),
@@ -221,7 +221,7 @@ export class GroupKeeper implements Keeper {
   }
 
   /** The vote and the writes of that server count until the record has the witness in its place. It never leads meanwhile. */
-  private keepFormerCopy({ group, list }: Outlook, leader: Report | null): void {
+  private keepFormerCopy({ group, list }: GroupView, leader: Report | null): void {
     const { formerCopy: server, context } = this;
     if (server === null) return;
     const { acknowledgements } = group.size;
@@ -239,12 +239,12 @@ export class GroupKeeper implements Keeper {
     keepLogins(server, 'server', context);
   }
 
-  private keepServer(outlook: Outlook, leader: Report | null): Note[] {
+  private keepServer(groupView: GroupView, leader: Report | null): Note[] {
     const { server, conditions } = this;
     const { settings } = this.context;
-    const { own, list } = outlook;
-    const { acknowledgements } = outlook.group.size;
-    const notes = outageNotes(outlook, dataMembers(list));
+    const { own, list } = groupView;
+    const { acknowledgements } = groupView.group.size;
+    const notes = outageNotes(groupView, dataMembers(list));
     if (leader === own && isOnlyCopy(server?.view?.info))
       notes.push({ kind: 'only-copy', text: `${onlyCopyTitle(own.name)}.`, detail: ONLY_COPY_RISK });
     if (server === null) return notes;
@@ -280,10 +280,10 @@ export class GroupKeeper implements Keeper {
     this.server?.order(['REPLICAOF', host, String(port)]);
   }
 
-  private saveProgress(outlook: Outlook): void {
+  private saveProgress(groupView: GroupView): void {
     const { folder, log } = this.context;
-    const { own, group } = outlook;
-    const size = nextSize(outlook, this.server?.view?.record ?? null);
+    const { own, group } = groupView;
+    const size = nextSize(groupView, this.server?.view?.record ?? null);
     // Without durable mode the saved announcement decides who starts as the master.
     const maySave = size.acknowledgements > 0 || this.announcer?.isSaved === true;
     if (size.acknowledgements !== group.size.acknowledgements && maySave) {

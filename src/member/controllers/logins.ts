@@ -1,9 +1,13 @@
 /** Keeps the passwords that a running part accepts and uses, when those of clients or the members' secret change. */
 import type { ServerProcess } from '../components/server-process.js';
-import type { KeeperContext } from './controller.js';
+import type { ControllerContext } from './controller.js';
 
 /** Returns whether the part has the present passwords, or will start with them. */
-export function keepLogins(part: ServerProcess, kind: 'server' | 'node', context: KeeperContext): boolean {
+export function keepLogins(
+  part: ServerProcess,
+  kind: 'server' | 'node',
+  context: ControllerContext,
+): boolean {
   const { users, passwordHashes } = context.configurationFacts();
   const commands = [
     ...users.passwordCommands(kind, passwordHashes),

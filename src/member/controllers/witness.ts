@@ -19,7 +19,7 @@ import { newWitness, witnessAfter, witnessAnswer } from '../../failover/durable/
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { GroupFile, GroupFileError } from '../../replication/group/group-file.js';
 import { isMemberName, votingMembers, votingWitness, type MemberName } from '../model/member-list.js';
-import type { KeeperContext } from './controller.js';
+import type { ControllerContext } from './controller.js';
 import type { Caller } from '../peers/peer-port.js';
 
 export class Witness {
@@ -39,14 +39,14 @@ export class Witness {
   private masterConnection: Caller | null = null;
 
   /** A former witness goes on voting, because its server has no vote before it has copied the data. Null for other members. */
-  static of(context: KeeperContext): Witness | null {
+  static of(context: ControllerContext): Witness | null {
     const { settings, machine } = context;
     if (votingWitness(settings.list) === settings.self) return new Witness(context);
     return machine.platform.disk.statusSync(pathOf(context)) === null ? null : new Witness(context, true);
   }
 
   constructor(
-    private readonly context: KeeperContext,
+    private readonly context: ControllerContext,
     private readonly isLeaving = false,
   ) {
     this.file = new GroupFile(context.machine.platform.disk, pathOf(context));
@@ -148,6 +148,6 @@ export class Witness {
   }
 }
 
-function pathOf({ folder }: KeeperContext): string {
+function pathOf({ folder }: ControllerContext): string {
   return join(dirname(folder.configPath('sentinel')), 'witness.json');
 }

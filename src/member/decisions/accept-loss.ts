@@ -1,7 +1,7 @@
 /** The copy with which a group or a shard can go on after `accept-loss`, and the reasons against that order. Pure. */
 import type { Report } from '../model/report.js';
 import { shardOf } from './layout.js';
-import { masterReachedBy } from './outlook.js';
+import { masterReachedBy } from './group-view.js';
 import { longestHistory } from './server-start.js';
 
 /** The copy to go on with. A replica can seem to be ahead of its master, because their reports are from different moments. */

@@ -7,7 +7,7 @@
 import { maxOf } from '../../base/platform/arrays.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Announcement } from '../model/report.js';
-import type { Outlook } from './outlook.js';
+import type { GroupView } from './group-view.js';
 
 /** A server says that it leads, or its replica says so. That may be outdated. Without durable mode the term is 0. */
 export interface Leader {
@@ -20,18 +20,18 @@ export function newestOf(first: Announcement, others: readonly Announcement[]): 
   return others.reduce((a, b) => (b.epoch > a.epoch ? b : a), first);
 }
 
-export function announcementsOfOthers({ others }: Outlook): Announcement[] {
+export function announcementsOfOthers({ others }: GroupView): Announcement[] {
   return others.flatMap(({ sentinel }) => sentinel ?? []);
 }
 
 /** The leader with the greatest term. A replica's word counts, because the leader's member may hang or be unlisted. */
-export function latestLeader(outlook: Outlook, own: Announcement): Leader | null {
-  const named = newestOf(own, announcementsOfOthers(outlook)).master;
-  const leaders = outlook.all.flatMap(({ name, server }) => {
+export function latestLeader(groupView: GroupView, own: Announcement): Leader | null {
+  const named = newestOf(own, announcementsOfOthers(groupView)).master;
+  const leaders = groupView.all.flatMap(({ name, server }) => {
     if (server === null) return [];
     const { isLeading, counts, master, term } = server;
     if (isLeading) return [{ master: name, term, rank: name === named ? 2 : 1 }];
-    const isOnlySign = master !== null && outlook.reportOf(master)?.server?.isLeading !== true;
+    const isOnlySign = master !== null && groupView.reportOf(master)?.server?.isLeading !== true;
     return isOnlySign && counts && term > 0 ? [{ master, term, rank: 0 }] : [];
   });
   return leaders.sort((a, b) => b.term - a.term || b.rank - a.rank).at(0) ?? null;

@@ -3,15 +3,15 @@ import type { MemberList, MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import { sizeOf } from './group-size.js';
 import { shardOf } from './layout.js';
-import type { Outlook } from './outlook.js';
+import type { GroupView } from './group-view.js';
 import { isOwner } from './shard.js';
 
 /** A master never takes its own vote away, so it hands over first. */
 export type DepartureStep = 'stay' | 'hand-over' | 'leave';
 
 /** @param successors the members of a list without this one, which all have that list */
-export function decideDeparture(outlook: Outlook, successors: readonly Report[]): DepartureStep {
-  const { own, group } = outlook;
+export function decideDeparture(groupView: GroupView, successors: readonly Report[]): DepartureStep {
+  const { own, group } = groupView;
   const [{ list }] = successors;
   const hasPlace = (name: MemberName): boolean => shardOf(group.layout, name) !== undefined;
   const copies = successors.filter(({ name }) =>
@@ -26,16 +26,16 @@ export function decideDeparture(outlook: Outlook, successors: readonly Report[])
   // A single copy cannot elect itself, so a master whose hand-over has failed starts again and repeats it.
   const mayLead = own.hasData && (own.server?.master ?? null) === null && group.size.acknowledgements > 0;
   const lacksSuccessor = mayLead && copies.length === 1 && copies[0].server?.isLeading !== true;
-  if (!lacksSuccessor && !mayHaveVote(outlook, list, own.name)) return 'leave';
+  if (!lacksSuccessor && !mayHaveVote(groupView, list, own.name)) return 'leave';
   return (list.isCluster ? isOwner(own) : own.server?.isLeading === true) ? 'hand-over' : 'stay';
 }
 
 /** False if the master of this list, or of each shard, has a committed record without the member. One copy needs no votes. */
-export function mayHaveVote(outlook: Outlook, list: MemberList, name: MemberName): boolean {
-  const { layout, size } = outlook.group;
+export function mayHaveVote(groupView: GroupView, list: MemberList, name: MemberName): boolean {
+  const { layout, size } = groupView.group;
   if (size.acknowledgements === 0 || sizeOf(list).acknowledgements === 0) return false;
   return (layout?.shards ?? [{ members: list.names }]).some(({ members }) => {
-    const records = members.flatMap((each) => outlook.reportOf(each)?.server?.committed ?? []);
+    const records = members.flatMap((each) => groupView.reportOf(each)?.server?.committed ?? []);
     return records.length === 0 || records.some(({ voters }) => voters.includes(name));
   });
 }

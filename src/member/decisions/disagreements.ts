@@ -3,9 +3,9 @@ import { describeList } from '../model/member-list.js';
 import { missing, type Note } from '../model/note-kinds.js';
 import { noteOf } from '../model/report.js';
 import { differentLists } from './formation.js';
-import type { Outlook } from './outlook.js';
+import type { GroupView } from './group-view.js';
 
-export function disagreements({ own, contacts, others }: Outlook): Note[] {
+export function disagreements({ own, contacts, others }: GroupView): Note[] {
   const absent = own.list.names.flatMap((name) => {
     const contact = contacts.get(name);
     if (contact?.kind === 'answered' && contact.report.trouble !== undefined)

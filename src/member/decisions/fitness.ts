@@ -5,7 +5,7 @@ import type { Note } from '../model/note-kinds.js';
 import { WEAKNESSES, type Fitness, type Report, type Weakness } from '../model/report.js';
 import { HARMFUL_DELAYS_MS } from '../times.js';
 import { shardOf } from './layout.js';
-import type { Outlook } from './outlook.js';
+import type { GroupView } from './group-view.js';
 
 /** A delay is clearly shorter than another one by this factor. Copies on one overloaded machine differ by less. */
 export const CLEAR_FACTOR = 4;
@@ -18,7 +18,7 @@ export interface HandOver {
 }
 
 /** The other members that have the same data. */
-export function matesOf({ own, list, group }: Outlook): MemberName[] {
+export function matesOf({ own, list, group }: GroupView): MemberName[] {
   const names = list.isCluster ? (shardOf(group.layout, own.name)?.members ?? []) : dataMembers(list);
   return names.filter((name) => name !== own.name);
 }

@@ -7,7 +7,7 @@ import type { GroupRecord } from '../../failover/durable/group-record.js';
 import { dataMembers, majorityOf, votingWitness, type MemberList } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
 import type { Group, GroupSize, Report } from '../model/report.js';
-import type { Outlook } from './outlook.js';
+import type { GroupView } from './group-view.js';
 
 export function sizeOf(list: MemberList): GroupSize {
   const copies = dataMembers(list).length;
@@ -23,7 +23,7 @@ function isNotYetDurable(list: MemberList, group: Group | null): boolean {
 }
 
 /** For a group that has grown from one member, or has had a witness under 0.2.0. */
-export function plainGroupNotes({ list, group }: Outlook): Note[] {
+export function plainGroupNotes({ list, group }: GroupView): Note[] {
   const detail = 'It begins when all members run at the same time, with this list and this release.';
   return isNotYetDurable(list, group) ? [waiting(NOT_YET_DURABLE, detail)] : [];
 }
@@ -42,11 +42,11 @@ export function promiseOf(list: MemberList, group: Group | null): string {
   return `${acknowledgements} of the ${copies} copies may fail, and no acknowledged write is lost.`;
 }
 
-export function nextSize(outlook: Outlook, record: GroupRecord | null): GroupSize {
-  const wanted = sizeOf(outlook.list);
-  const { size } = outlook.group;
+export function nextSize(groupView: GroupView, record: GroupRecord | null): GroupSize {
+  const wanted = sizeOf(groupView.list);
+  const { size } = groupView.group;
   if (wanted.acknowledgements === 0 || size.acknowledgements === 0)
-    return maySwitchMode(outlook) ? wanted : size;
+    return maySwitchMode(groupView) ? wanted : size;
   return {
     ...wanted,
     acknowledgements: Math.min(wanted.acknowledgements, (record ?? size).acknowledgements),
@@ -54,18 +54,18 @@ export function nextSize(outlook: Outlook, record: GroupRecord | null): GroupSiz
 }
 
 /** Whether the members are about to keep more copies of a write. Until they do, the group has not the promise of its list. */
-export function isRaisingAcknowledgements(outlook: Outlook): boolean {
-  const wanted = sizeOf(outlook.list).acknowledgements;
-  const servers = agreedServers(outlook) ?? [];
+export function isRaisingAcknowledgements(groupView: GroupView): boolean {
+  const wanted = sizeOf(groupView.list).acknowledgements;
+  const servers = agreedServers(groupView) ?? [];
   return (
     canRaiseTo(wanted, servers) && servers.some(({ server }) => (server?.acknowledgements ?? 0) < wanted)
   );
 }
 
-function maySwitchMode(outlook: Outlook): boolean {
-  const { own, list } = outlook;
+function maySwitchMode(groupView: GroupView): boolean {
+  const { own, list } = groupView;
   const wanted = sizeOf(list).acknowledgements;
-  const servers = agreedServers(outlook);
+  const servers = agreedServers(groupView);
   if (servers === null) return false;
   const isMaster = own.server?.isLeading === true;
   // The master ends durable mode first and begins it last, so that it refuses no write.
@@ -82,9 +82,9 @@ function maySwitchMode(outlook: Outlook): boolean {
 }
 
 /** The reports of the members with data; null unless all members run with this list. */
-function agreedServers(outlook: Outlook): Report[] | null {
-  const { list } = outlook;
-  const agreed = outlook.agreementOn(list);
+function agreedServers(groupView: GroupView): Report[] | null {
+  const { list } = groupView;
+  const agreed = groupView.agreementOn(list);
   if (agreed === null) return null;
   return agreed.filter(({ name }) => !list.witnesses.includes(name));
 }

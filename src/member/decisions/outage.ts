@@ -10,29 +10,29 @@ import type { MemberName } from '../model/member-list.js';
 import type { Loss, Note } from '../model/note-kinds.js';
 import type { AwaitedMember, Report, ServerWait } from '../model/report.js';
 import { bestCopy } from './accept-loss.js';
-import type { Outlook } from './outlook.js';
+import type { GroupView } from './group-view.js';
 
 /** @param copies the members with data in the list or the shard */
-export function outageNotes(outlook: Outlook, copies: readonly MemberName[]): Note[] {
+export function outageNotes(groupView: GroupView, copies: readonly MemberName[]): Note[] {
   // While the list changes, members that it lacks may have the data.
-  const mates = outlook.all.filter(
-    ({ name, server }) => copies.includes(name) || (!outlook.list.isCluster && server !== null),
+  const mates = groupView.all.filter(
+    ({ name, server }) => copies.includes(name) || (!groupView.list.isCluster && server !== null),
   );
-  if (!outlook.hasAskedAll || mates.some(({ server }) => server?.counts === true)) return [];
+  if (!groupView.hasAskedAll || mates.some(({ server }) => server?.counts === true)) return [];
   const holders = mates.filter(({ hasData }) => hasData);
   const voters = holders.filter(({ server }) => server?.wait?.reason !== 'no-vote');
   // The server with the longest history has the best chance, so its obstacle is that of the group.
   const speaker = bestCopy(voters.filter(({ server }) => server?.wait !== undefined));
   const told =
     voters.length === 0
-      ? waitForAnyVoter(outlook, copies)
+      ? waitForAnyVoter(groupView, copies)
       : (speaker?.server?.wait ?? waitForPlainMaster(voters));
   if (told === undefined) return [];
-  const wait = told.reason === 'masters' ? withUnaskedCopies(told, outlook, copies) : told;
+  const wait = told.reason === 'masters' ? withUnaskedCopies(told, groupView, copies) : told;
   // A member that is starting, or has damaged files, may have later writes.
   const areCopiesKnown =
     holders.every(({ server }) => server !== null) && mates.every(({ trouble }) => trouble === undefined);
-  const loss = areCopiesKnown ? lossIn(wait, outlook, bestCopy(holders)?.name ?? null) : null;
+  const loss = areCopiesKnown ? lossIn(wait, groupView, bestCopy(holders)?.name ?? null) : null;
   if (loss !== null) return [noteOfLoss(loss, reasonOfLoss(wait, loss), copies)];
   return speaker === null ? [] : [{ kind: 'outage', text: sentenceOf(wait, speaker.name, voters) }];
 }
@@ -45,21 +45,25 @@ function waitForPlainMaster(holders: readonly Report[]): ServerWait | undefined 
 }
 
 /** No server that answers has a record, so none can name the voters. */
-function waitForAnyVoter(outlook: Outlook, copies: readonly MemberName[]): ServerWait {
+function waitForAnyVoter(groupView: GroupView, copies: readonly MemberName[]): ServerWait {
   const voters = copies.map((name): AwaitedMember => {
     return {
       name,
-      state: outlook.reportOf(name)?.server?.wait?.reason === 'no-vote' ? 'replaced' : 'silent',
+      state: groupView.reportOf(name)?.server?.wait?.reason === 'no-vote' ? 'replaced' : 'silent',
     };
   });
   return { reason: 'votes', voters, needsVoters: true };
 }
 
 /** A replica that lacks masters does not ask its shard. A second copy may be gone, and then `accept-loss` can cost writes. */
-function withUnaskedCopies(wait: ServerWait, outlook: Outlook, copies: readonly MemberName[]): ServerWait {
-  const gone = copies.filter((name) => outlook.reportOf(name)?.hasData !== true);
+function withUnaskedCopies(
+  wait: ServerWait,
+  groupView: GroupView,
+  copies: readonly MemberName[],
+): ServerWait {
+  const gone = copies.filter((name) => groupView.reportOf(name)?.hasData !== true);
   const voters = [...new Set([...namesOf(wait.voters), ...gone])].map((name): AwaitedMember => {
-    return { name, state: gone.includes(name) && outlook.reportOf(name)?.server ? 'replaced' : 'silent' };
+    return { name, state: gone.includes(name) && groupView.reportOf(name)?.server ? 'replaced' : 'silent' };
   });
   return { ...wait, voters, reason: gone.length > 1 ? 'votes' : 'masters' };
 }
@@ -67,11 +71,11 @@ function withUnaskedCopies(wait: ServerWait, outlook: Outlook, copies: readonly 
 /** Null unless the servers cannot go on without these voters, and each of them is silent or has lost its files. */
 function lossIn(
   { reason, voters, needsVoters }: ServerWait,
-  outlook: Outlook,
+  groupView: GroupView,
   best: MemberName | null,
 ): Loss | null {
   const fateOf = ({ name, state, isWitness }: AwaitedMember): keyof Loss | 'running' => {
-    const report = outlook.reportOf(name);
+    const report = groupView.reportOf(name);
     const isEmpty = report?.hasData === false && !report.list.witnesses.includes(name);
     if (state === 'returning') return 'running';
     if (state !== 'silent') return isEmpty ? 'empty' : state === 'outdated' ? state : 'newcomers';

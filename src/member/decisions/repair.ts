@@ -2,7 +2,7 @@
 import { dataMembers, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import { shardOf } from './layout.js';
-import type { Outlook } from './outlook.js';
+import type { GroupView } from './group-view.js';
 import { leaderOf, longestHistory } from './server-start.js';
 
 export interface DamagedCopy {
@@ -15,22 +15,25 @@ export interface DamagedCopy {
 }
 
 /** Whether other members have all that the damaged files may have. */
-export function isCopySpare(outlook: Outlook, { promisedTerm, keepsVote, isLasting }: DamagedCopy): boolean {
-  const { list, group } = outlook;
-  const names = otherCopies(outlook);
+export function isCopySpare(
+  groupView: GroupView,
+  { promisedTerm, keepsVote, isLasting }: DamagedCopy,
+): boolean {
+  const { list, group } = groupView;
+  const names = otherCopies(groupView);
   const holders = names
-    .flatMap((name) => outlook.reportOf(name) ?? [])
+    .flatMap((name) => groupView.reportOf(name) ?? [])
     .filter(({ hasData, server }) => hasData && server !== null);
   const master = list.isCluster
     ? longestHistory(holders.filter(({ server }) => server?.isLeading === true))
-    : leaderOf(outlook);
+    : leaderOf(groupView);
   if (master?.hasData === true && master.server !== null) {
     // A master that is cut off may have a successor, whose writes only this member has.
     const { term, counts, acknowledgements } = master.server;
     const isLatest = counts || (promisedTerm !== null && term >= promisedTerm);
     // The master may not have noticed yet that this member's server has ended, and may still need its vote.
     const voters =
-      holders.length + list.witnesses.filter((name) => outlook.reportOf(name) !== undefined).length;
+      holders.length + list.witnesses.filter((name) => groupView.reportOf(name) !== undefined).length;
     const isVoteSpare = voters > acknowledgements || (promisedTerm !== null && term > promisedTerm);
     if (isLatest && (keepsVote || isVoteSpare)) return true;
   }
@@ -43,10 +46,10 @@ export function isCopySpare(outlook: Outlook, { promisedTerm, keepsVote, isLasti
 }
 
 /** The replica that is to take over from this master; null if its disk works, or no other one does. */
-export function successorOf(outlook: Outlook, master: Report): Report | null {
+export function successorOf(groupView: GroupView, master: Report): Report | null {
   if (master.hasFailingDisk !== true || master.server?.isLeading !== true) return null;
-  const names = copiesWith(outlook, master.name);
-  const fit = outlook.all.filter(
+  const names = copiesWith(groupView, master.name);
+  const fit = groupView.all.filter(
     ({ name, server, hasFailingDisk, phase }) =>
       names.includes(name) &&
       hasFailingDisk !== true &&
@@ -58,10 +61,10 @@ export function successorOf(outlook: Outlook, master: Report): Report | null {
   return fit.toSorted((a, b) => (a.name < b.name ? -1 : 1)).at(0) ?? null;
 }
 
-export function otherCopies(outlook: Outlook): MemberName[] {
-  return copiesWith(outlook, outlook.own.name).filter((name) => name !== outlook.own.name);
+export function otherCopies(groupView: GroupView): MemberName[] {
+  return copiesWith(groupView, groupView.own.name).filter((name) => name !== groupView.own.name);
 }
 
-function copiesWith({ list, group }: Outlook, name: MemberName): readonly MemberName[] {
+function copiesWith({ list, group }: GroupView, name: MemberName): readonly MemberName[] {
   return list.isCluster ? (shardOf(group.layout, name)?.members ?? []) : dataMembers(list);
 }

@@ -11,7 +11,7 @@ import { waiting, type Note } from '../model/note-kinds.js';
 import type { Report, ServerView } from '../model/report.js';
 import { ELECTION_MS, NEWS_MS } from '../times.js';
 import { announcementsOfOthers, newestOf } from './announcement.js';
-import type { Outlook } from './outlook.js';
+import type { GroupView } from './group-view.js';
 
 export type ServerStart =
   | { readonly kind: 'start'; readonly master: MemberName | null }
@@ -29,9 +29,9 @@ export interface StartFacts {
   readonly downAfterMs: number;
 }
 
-export function decideServerStart(outlook: Outlook, facts: StartFacts): ServerStart {
-  const { own, group, list } = outlook;
-  const leader = leaderOf(outlook);
+export function decideServerStart(groupView: GroupView, facts: StartFacts): ServerStart {
+  const { own, group, list } = groupView;
+  const leader = leaderOf(groupView);
   if (leader !== null && leader.name !== own.name) return { kind: 'start', master: leader.name };
   if (facts.isFounding || (dataMembers(list).length === 1 && group.size.acknowledgements === 0))
     return { kind: 'start', master: null };
@@ -43,13 +43,13 @@ export function decideServerStart(outlook: Outlook, facts: StartFacts): ServerSt
   // A server with data finds its master by itself.
   if (isDurable && facts.hasFiles && facts.savedMaster !== undefined)
     return { kind: 'start', master: facts.savedMaster };
-  if (!outlook.hasAskedAll) return { kind: 'wait', note: null };
-  return isDurable ? emptyStart(outlook, facts) : plainStart(outlook, facts);
+  if (!groupView.hasAskedAll) return { kind: 'wait', note: null };
+  return isDurable ? emptyStart(groupView, facts) : plainStart(groupView, facts);
 }
 
-function emptyStart(outlook: Outlook, { hasFiles, waitedMs }: StartFacts): ServerStart {
-  const { own, group, list } = outlook;
-  const holders = outlook.others.filter(({ hasData }) => hasData);
+function emptyStart(groupView: GroupView, { hasFiles, waitedMs }: StartFacts): ServerStart {
+  const { own, group, list } = groupView;
+  const holders = groupView.others.filter(({ hasData }) => hasData);
   const unknownCount = dataMembers(list).length - holders.length - Number(hasFiles);
   // An empty server starts without a master too, because the election may need an answer from its address.
   if (!hasFiles && waitedMs < NEWS_MS) return { kind: 'wait', note: null };
@@ -65,12 +65,12 @@ function emptyStart(outlook: Outlook, { hasFiles, waitedMs }: StartFacts): Serve
  * Without durable mode there is no election: the named master stays the master until an operator accepts its loss. It takes writes
  * at once, so it first hears from most members that this has not happened.
  */
-function plainStart(outlook: Outlook, { hasFiles }: StartFacts): ServerStart {
-  const { own } = outlook;
-  const named = namedMaster(outlook);
+function plainStart(groupView: GroupView, { hasFiles }: StartFacts): ServerStart {
+  const { own } = groupView;
+  const named = namedMaster(groupView);
   if (named !== own.name && hasFiles) return { kind: 'start', master: named };
   if (!hasFiles) return { kind: 'wait', note: waiting(`${own.name} has no data, and waits for a master.`) };
-  const isConfirmed = outlook.hasMajority && outlook.others.every(({ sentinel }) => sentinel !== null);
+  const isConfirmed = groupView.hasMajority && groupView.others.every(({ sentinel }) => sentinel !== null);
   if (isConfirmed) return { kind: 'start', master: null };
   return {
     kind: 'wait',
@@ -79,17 +79,17 @@ function plainStart(outlook: Outlook, { hasFiles }: StartFacts): ServerStart {
 }
 
 /** The member whose server is the group's master, as far as the reports show. */
-export function leaderOf(outlook: Outlook): Report | null {
-  const leading = outlook.all.filter(({ server }) => server?.isLeading === true);
+export function leaderOf(groupView: GroupView): Report | null {
+  const leading = groupView.all.filter(({ server }) => server?.isLeading === true);
   const durable = leading.filter(({ server }) => server?.acknowledgements !== 0);
   if (durable.length > 0) return longestHistory(durable);
-  const named = namedMaster(outlook);
+  const named = namedMaster(groupView);
   return leading.find(({ name }) => name === named) ?? null;
 }
 
-function namedMaster(outlook: Outlook): MemberName {
-  const own = outlook.own.sentinel ?? { master: outlook.group.founder, epoch: 0 };
-  return newestOf(own, announcementsOfOthers(outlook)).master;
+function namedMaster(groupView: GroupView): MemberName {
+  const own = groupView.own.sentinel ?? { master: groupView.group.founder, epoch: 0 };
+  return newestOf(own, announcementsOfOthers(groupView)).master;
 }
 
 /** Null if none of these members has a running server. */

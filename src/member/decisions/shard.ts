@@ -3,7 +3,7 @@ import type { NodeView } from '../../client/cluster-nodes.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Layout, Report, Shard } from '../model/report.js';
 import { shardOf, zonesIn } from './layout.js';
-import type { Outlook } from './outlook.js';
+import type { GroupView } from './group-view.js';
 
 export function isOwner({ server }: Report): boolean {
   return (server?.node?.slots ?? 0) > 0;
@@ -18,29 +18,29 @@ export function isOwner({ server }: Report): boolean {
  * @param knowsAllOwners false at a new node while a master with slots is dead
  */
 export function headOf(
-  outlook: Outlook,
+  groupView: GroupView,
   shard: Shard,
   nodes: readonly NodeView[],
   knowsAllOwners: boolean,
 ): Report | null {
-  const mates = shard.members.flatMap((name) => outlook.reportOf(name) ?? []);
+  const mates = shard.members.flatMap((name) => groupView.reportOf(name) ?? []);
   const nodeOf = ({ server }: Report): NodeView | undefined =>
     nodes.find(({ id }) => id === server?.node?.id);
   const masterOf = (mate: Report): NodeView | undefined =>
     nodes.find(({ id }) => id === nodeOf(mate)?.masterId);
   const memberOf = ({ id }: NodeView): Report | undefined =>
-    outlook.all.find(({ server }) => server?.node?.id === id);
+    groupView.all.find(({ server }) => server?.node?.id === id);
   // The owner may also be dead, or have lost its place in the layout.
   const isOfOtherShard = (member: Report | undefined): boolean =>
     member !== undefined &&
     !shard.members.includes(member.name) &&
-    shardOf(outlook.group.layout, member.name) !== undefined;
+    shardOf(groupView.group.layout, member.name) !== undefined;
   const ownerAt = (mate: Report): NodeView | undefined =>
     [nodeOf(mate), masterOf(mate)].find(
       (node) => node !== undefined && node.slots.length > 0 && !isOfOtherShard(memberOf(node)),
     );
 
-  if (ownerAt(outlook.own) !== undefined) return null;
+  if (ownerAt(groupView.own) !== undefined) return null;
   const owners = mates.flatMap((mate) => ownerAt(mate) ?? []).map(memberOf);
   if (owners.length > 0 || mates.some(isOwner))
     return (
@@ -55,32 +55,32 @@ export function headOf(
 }
 
 /** Whether this member is the preferred master of its shard, and the masters of a whole cluster are spread unevenly. */
-export function shouldTakeBack(outlook: Outlook, layout: Layout, shard: Shard): boolean {
-  const { own } = outlook;
+export function shouldTakeBack(groupView: GroupView, layout: Layout, shard: Shard): boolean {
+  const { own } = groupView;
   if (shard.members[0] !== own.name || own.server?.isLeading !== false) return false;
-  return isSteady(outlook) && isUneven(outlook, layout, ownersIn(outlook));
+  return isSteady(groupView) && isUneven(groupView, layout, ownersIn(groupView));
 }
 
 /** Whether all listed members are ready and stay, so that a change of the master disturbs no other procedure. */
-export function isSteady(outlook: Outlook): boolean {
+export function isSteady(groupView: GroupView): boolean {
   const stays = ({ isReady, isLeaving }: Report): boolean => isReady && isLeaving !== true;
-  return outlook.agreementOn(outlook.list)?.every(stays) === true;
+  return groupView.agreementOn(groupView.list)?.every(stays) === true;
 }
 
 /** Whether no shard is taken back after this member has handed over to the successor. */
-export function isSpreadEvenlyWith(outlook: Outlook, successor: MemberName): boolean {
-  const { own, group } = outlook;
+export function isSpreadEvenlyWith(groupView: GroupView, successor: MemberName): boolean {
+  const { own, group } = groupView;
   if (group.layout === null) return true;
-  const masters = ownersIn(outlook).map((name) => (name === own.name ? successor : name));
-  return isOwner(own) && !isUneven(outlook, group.layout, masters);
+  const masters = ownersIn(groupView).map((name) => (name === own.name ? successor : name));
+  return isOwner(own) && !isUneven(groupView, group.layout, masters);
 }
 
-function ownersIn({ all }: Outlook): MemberName[] {
+function ownersIn({ all }: GroupView): MemberName[] {
   return all.filter(isOwner).map(({ name }) => name);
 }
 
-function isUneven(outlook: Outlook, layout: Layout, masters: readonly MemberName[]): boolean {
-  const zoneOf = zonesIn(outlook.all);
+function isUneven(groupView: GroupView, layout: Layout, masters: readonly MemberName[]): boolean {
+  const zoneOf = zonesIn(groupView.all);
   const masterZones = masters.map(zoneOf);
   const zones = new Set(layout.shards.flatMap(({ members }) => members.map(zoneOf)));
   const counts = [...zones]

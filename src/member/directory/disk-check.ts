@@ -42,7 +42,7 @@ export class DiskCheck {
   }
 
   /** @param isUrgent a part has ended or reports an error */
-  look(isUrgent: boolean): void {
+  reconcile(isUrgent: boolean): void {
     const { disk, clock } = this.platform;
     const intervalMs = isUrgent ? LOOK_MS : DISK_CHECK_MS;
     if (this.endedAtMs === null || clock.monotonicMs() - this.endedAtMs < intervalMs) return;

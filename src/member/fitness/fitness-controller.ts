@@ -11,7 +11,7 @@ import {
   type Copy,
   type HandOver,
 } from '../decisions/fitness.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { isSpreadEvenlyWith, isSteady } from '../decisions/shard.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
@@ -26,7 +26,7 @@ import { DelayMeter } from './delay-meter.js';
 /** A member's next attempt waits so many times longer than its first. A hand-over can fail, and an election can undo it. */
 const REPETITION_FACTOR = 30;
 
-export class FitnessKeeper {
+export class FitnessController {
   private readonly meter: DelayMeter;
   private readonly conditions: ConditionTimer<Weakness | 'leading' | 'outclassed' | 'sound master'>;
   private server: ServerProcess | null = null;
@@ -38,7 +38,7 @@ export class FitnessKeeper {
   private hasToldHandicap = false;
   private yieldedFor: Weakness | undefined;
   private nextAttemptAtMs = -Infinity;
-  /** The last look at this server as a replica; null if its master has gone away since. */
+  /** The last reconciliation of this server as a replica; null if its master has gone away since. */
   private asReplica: { readonly master: Report; readonly weaknesses: readonly Weakness[] } | null = null;
 
   constructor(
@@ -64,31 +64,31 @@ export class FitnessKeeper {
   }
 
   /** @param server null for a witness */
-  look(outlook: Outlook, server: ServerProcess | null): Note[] {
+  reconcile(groupView: GroupView, server: ServerProcess | null): Note[] {
     const { conditions } = this;
     this.meter.start();
     this.server = server;
-    this.mates = server === null ? [] : matesOf(outlook);
+    this.mates = server === null ? [] : matesOf(groupView);
     this.settings = {
       priority: this.numberInView('never_fails_over') === 1 ? 0 : this.numberInView('durable_priority'),
       isInPreferredZone: this.numberInView('in_preferred_zone') === 1,
     };
-    const own = { name: outlook.own.name, ...this.report };
-    const reports = this.mates.flatMap((name) => outlook.reportOf(name) ?? []);
+    const own = { name: groupView.own.name, ...this.report };
+    const reports = this.mates.flatMap((name) => groupView.reportOf(name) ?? []);
     const mates = reports.flatMap(({ name, fitness }) => (fitness === undefined ? [] : { name, ...fitness }));
     // A server of 0.3.0 ranks without handicaps. With two orders each candidate could wait for the other one.
     const doAllMeasure = mates.length === reports.length;
     this.tellHandicap(doAllMeasure ? handicapOf(own) : 0);
 
     const weaknesses = weaknessesOf(own, mates);
-    const isMaster = outlook.own.server?.isLeading === true;
-    const accepted = this.acceptedWeaknesses(outlook, weaknesses);
-    const fitsLayout = (name: MemberName): boolean => isSpreadEvenlyWith(outlook, name);
+    const isMaster = groupView.own.server?.isLeading === true;
+    const accepted = this.acceptedWeaknesses(groupView, weaknesses);
+    const fitsLayout = (name: MemberName): boolean => isSpreadEvenlyWith(groupView, name);
     const handOver = isMaster && doAllMeasure ? decideHandOver(own, mates, accepted, fitsLayout) : null;
     if (conditions.hasHeld('outclassed', handOver !== null, WEAK_MASTER_MS) && handOver !== null)
-      this.handOver(outlook, own, handOver);
+      this.handOver(groupView, own, handOver);
 
-    const master = isMaster ? own : mates.find(({ name }) => outlook.reportOf(name)?.server?.isLeading);
+    const master = isMaster ? own : mates.find(({ name }) => groupView.reportOf(name)?.server?.isLeading);
     const hasWeakMaster = master !== undefined && weaknessesOf(master, [own, ...mates]).length > 0;
     if (conditions.hasHeld('sound master', !hasWeakMaster, LOAD_CYCLE_MS)) this.yieldedFor = undefined;
 
@@ -108,29 +108,31 @@ export class FitnessKeeper {
   }
 
   /** The weaknesses with which an operator has made this server the master. A master that stops gives the same order, but has no choice. */
-  private acceptedWeaknesses(outlook: Outlook, weaknesses: readonly Weakness[]): readonly Weakness[] {
-    const { server } = outlook.own;
+  private acceptedWeaknesses(groupView: GroupView, weaknesses: readonly Weakness[]): readonly Weakness[] {
+    const { server } = groupView.own;
     if (server === null) return [];
     const isEstablished = this.conditions.hasHeld('leading', server.master === null, RESTART_MS);
     if (server.master !== null) {
-      const master = this.mates.map((name) => outlook.reportOf(name)).find((each) => each?.server?.isLeading);
+      const master = this.mates
+        .map((name) => groupView.reportOf(name))
+        .find((each) => each?.server?.isLeading);
       if (master !== undefined) this.asReplica = { master, weaknesses };
     } else if (!isEstablished && this.asReplica !== null) {
-      const former = outlook.reportOf(this.asReplica.master.name);
+      const former = groupView.reportOf(this.asReplica.master.name);
       if (former?.phase !== 'running' || former.runId !== this.asReplica.master.runId) this.asReplica = null;
     }
     return this.numberInView('leads_by_order') === 1 ? (this.asReplica?.weaknesses ?? []) : [];
   }
 
-  private handOver(outlook: Outlook, own: Copy, { successor, weakness }: HandOver): void {
+  private handOver(groupView: GroupView, own: Copy, { successor, weakness }: HandOver): void {
     const { context } = this;
     const nowMs = context.machine.platform.clock.monotonicMs();
-    if (nowMs < this.nextAttemptAtMs || !isSteady(outlook)) return;
+    if (nowMs < this.nextAttemptAtMs || !isSteady(groupView)) return;
     this.nextAttemptAtMs = nowMs + REPETITION_FACTOR * WEAK_MASTER_MS;
     this.yieldedFor = weakness;
     context.log.notice(`${weaknessNote(own, weakness).text} It hands over to ${successor}.`);
     const { host, port } = addressOf(successor, 'server');
-    const [receiver, order] = outlook.list.isCluster
+    const [receiver, order] = groupView.list.isCluster
       ? [addressOf(successor, 'clients'), ['CLUSTER', 'FAILOVER']]
       : [
           addressOf(own.name, 'server'),

@@ -31,7 +31,7 @@ export interface FrontSettings extends AccessSettings {
 }
 
 export interface MemberSettings extends AccessSettings {
-  /** Only the member replaces it, before a look, so that all decisions of that look see one list. */
+  /** Only the member replaces it, before a reconciliation, so that all decisions of that reconciliation see one list. */
   list: MemberList;
   /** The list of `--members-file` at this moment. It is that of a cluster, and has this member. */
   readonly presentList?: () => MemberList;

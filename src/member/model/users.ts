@@ -48,7 +48,7 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
 };
 
 export class Users {
-  /** A member needs the same few digests and commands at each look. */
+  /** A member needs the same few digests and commands at each reconciliation. */
   private readonly digests = new Map<string, string>();
   private readonly commands = new Map<string, { readonly basis: string; readonly commands: string[][] }>();
   /** The hashes of the present and former passwords of clients. */

@@ -5,7 +5,7 @@
  * In the same way a member that lists only itself notices a group that lists it.
  */
 import type { Clock } from '../../base/platform/platform.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import { GONE_MS, PROCEDURE_MS, ROUND_MS } from '../times.js';
@@ -42,7 +42,7 @@ export class Visitors {
     return [{ kind: 'lists-differ', text, detail: 'Give it the same --members, or another port.' }];
   }
 
-  notes({ all }: Outlook): Note[] {
+  notes({ all }: GroupView): Note[] {
     const nowMs = this.clock.monotonicMs();
     for (const [name, { lastMs }] of this.visits) {
       const isListed = all.some((other) => other.name !== name && other.list.names.includes(name));

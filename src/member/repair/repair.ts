@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { Logger } from '../../base/log/logger.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { isCopySpare, otherCopies, successorOf } from '../decisions/repair.js';
 import { DiskCheck } from '../directory/disk-check.js';
 import type { Folder } from '../directory/folder.js';
@@ -136,25 +136,25 @@ export class Repair {
     return false;
   }
 
-  look(outlook: Outlook, server: ServerProcess | null, hasAllParts: boolean): void {
+  reconcile(groupView: GroupView, server: ServerProcess | null, hasAllParts: boolean): void {
     const view = server?.view ?? null;
     this.isLogFailing = view?.info.get('aof_last_write_status') === 'err';
     this.isFsyncOverdue = view?.info.get('durable_fsync_overdue') === '1';
-    this.check.look(!hasAllParts || this.isLogFailing);
-    if (server === null) this.setAside(outlook);
+    this.check.reconcile(!hasAllParts || this.isLogFailing);
+    if (server === null) this.setAside(groupView);
     else if (view !== null) {
       this.damage = null;
-      this.handOver(outlook, server);
-    } else if (this.nowMs < this.retryAtMs) this.setAside(outlook);
+      this.handOver(groupView, server);
+    } else if (this.nowMs < this.retryAtMs) this.setAside(groupView);
   }
 
   /** Sets the damaged files aside if the group can spare them, and tells whether it has. */
-  setAside(outlook: Outlook): boolean {
+  setAside(groupView: GroupView): boolean {
     const { damage, files } = this;
     const { log, settings, folder } = this.context;
     if (damage === null || damage.lacksDatabases === true) return false;
     const isWitness = settings.list.witnesses.includes(settings.self);
-    this.hasOtherCopies = otherCopies(outlook).length > 0;
+    this.hasOtherCopies = otherCopies(groupView).length > 0;
     const isSpareNode = settings.list.isCluster && !this.hasOtherCopies;
     const copy = {
       promisedTerm: files.promisedTerm,
@@ -162,7 +162,7 @@ export class Repair {
       isLasting: this.confirmedAtMs - this.damagedSinceMs >= READ_ERROR_MS,
     };
     if (MAY_PASS.test(damage.problem) && !copy.isLasting) return false;
-    if (!isWitness && !isSpareNode && !isCopySpare(outlook, copy)) return false;
+    if (!isWitness && !isSpareNode && !isCopySpare(groupView, copy)) return false;
     try {
       const target = files.setAside(damage);
       log.warning(
@@ -178,11 +178,13 @@ export class Repair {
     return true;
   }
 
-  private handOver(outlook: Outlook, server: ServerProcess): void {
-    const { own, list } = outlook;
+  private handOver(groupView: GroupView, server: ServerProcess): void {
+    const { own, list } = groupView;
     // In a cluster the successor gives the order.
-    const master = list.isCluster ? outlook.others.find((other) => successorOf(outlook, other) === own) : own;
-    const successor = master === undefined ? null : successorOf(outlook, master);
+    const master = list.isCluster
+      ? groupView.others.find((other) => successorOf(groupView, other) === own)
+      : own;
+    const successor = master === undefined ? null : successorOf(groupView, master);
     if (successor === null || this.nowMs < this.nextHandOverMs) return;
     this.nextHandOverMs = this.nowMs + NEWS_MS;
     this.context.log.warning(`The disk of the master takes no writes, so ${successor.name} takes over.`);

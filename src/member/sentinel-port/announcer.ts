@@ -10,7 +10,7 @@ import {
   newestOf,
   nextAnnouncement,
 } from '../decisions/announcement.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import {
   EXTERNAL_REPLICA,
   externalReplicaLine,
@@ -40,14 +40,14 @@ export class Announcer {
   /** @param lines those of the file */
   constructor(
     private readonly context: PortContext,
-    outlook: Outlook,
+    groupView: GroupView,
     lines: readonly (readonly string[])[],
   ) {
-    const first = { master: outlook.group.founder, epoch: 0, term: 0 };
+    const first = { master: groupView.group.founder, epoch: 0, term: 0 };
     const { master, epoch, term } =
-      savedAnnouncement(lines) ?? newestOf(first, announcementsOfOthers(outlook));
+      savedAnnouncement(lines) ?? newestOf(first, announcementsOfOthers(groupView));
     this.current = { master, epoch, term };
-    this.id = lines.find(([, option]) => option === 'myid')?.[2] ?? outlook.own.id;
+    this.id = lines.find(([, option]) => option === 'myid')?.[2] ?? groupView.own.id;
     this.externalReplicas = savedExternalReplicas(lines);
     this.knownLines = lines
       .filter(([, option]) => option.startsWith('known-') && option !== EXTERNAL_REPLICA)
@@ -58,11 +58,11 @@ export class Announcer {
     return this.saved === this.current;
   }
 
-  follow(outlook: Outlook): void {
+  follow(groupView: GroupView): void {
     const own = this.proven === null ? this.current : newestOf(this.proven, [this.current]);
     this.proven = null;
-    const others = announcementsOfOthers(outlook);
-    const leader = latestLeader(outlook, own);
+    const others = announcementsOfOthers(groupView);
+    const leader = latestLeader(groupView, own);
     const next = nextAnnouncement(own, others, leader);
     if (!isSameAnnouncement(next, this.current)) this.current = next;
     const known = [next, ...others];
@@ -124,7 +124,7 @@ export class Announcer {
         this.saved = current;
         this.savedReplicaLines = replicaLines.join();
       } else {
-        // The member warns of a failing disk by itself, and its next look tries again.
+        // The member warns of a failing disk by itself, and its next reconciliation tries again.
         log.verbose(`Cannot write ${folder.configPath('sentinel')}: ${systemErrorText(error)}`);
       }
       if (waiting.length > 0) this.write(waiting);

@@ -70,7 +70,7 @@ export function portCommands(parts: CommandParts): CommandSpec[] {
   return commandsAround(
     Object.entries(handlers).map(([name, handler]) => subcommand(name as SubcommandName, handler)),
     () => [MASTER_NAME],
-    (hello) => olderSentinels.takeHello(hello, group.outlook),
+    (hello) => olderSentinels.takeHello(hello, group.groupView),
   );
 }
 

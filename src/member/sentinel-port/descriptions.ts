@@ -83,14 +83,14 @@ function replicaFields(group: ShownGroup, { view, unlinkedSinceMs }: ShownInstan
   ];
 }
 
-function durableFields({ outlook }: ShownGroup, view: ServerView): Fields {
+function durableFields({ groupView }: ShownGroup, view: ServerView): Fields {
   const asMaster = view.isLeading ? 'leading' : 'not-leading';
   const asReplica = isLinkUp(view) ? 'following' : 'apart';
   return [
     ['durable-state', view.master === null ? asMaster : asReplica],
     ['durable-term', view.term],
     ['durable-is-member', Number(isWholeVoter(view))],
-    ['durable-members', dataMembers(outlook.list).length],
+    ['durable-members', dataMembers(groupView.list).length],
     ['durable-refusal', view.refusal ?? ''],
   ];
 }
@@ -105,7 +105,7 @@ type Candidate = ReplicaFacts & { readonly member: MemberName };
 export function rankingOf(group: ShownGroup, acceptsLoss = false): Ranking<Candidate> {
   const candidates = group.replicas.map((instance): Candidate => {
     const { name, id, view, downSinceMs, silentSinceMs, unlinkedSinceMs } = instance;
-    const report = group.outlook.reportOf(name);
+    const report = group.groupView.reportOf(name);
     return {
       member: name,
       name: group.referenceOf(instance).name,
@@ -139,13 +139,13 @@ export function rankingOf(group: ShownGroup, acceptsLoss = false): Ranking<Candi
 
 /** Null without durable mode. */
 export function safetyOf(group: ShownGroup): DurableOutlook | null {
-  if (group.outlook.group.size.acknowledgements === 0) return null;
+  if (group.groupView.group.size.acknowledgements === 0) return null;
   const { ranked, refused } = rankingOf(group);
   const remarks = refused.map(({ replica, refusal }) => `${replica.name}: ${describeRefusal(refusal)}`);
   const answers = group.replicas.filter(
     ({ view, silentSinceMs }) => silentSinceMs === null && view !== null && isWholeVoter(view),
   ).length;
-  const needed = group.master.view?.answersNeeded ?? group.outlook.own.server?.answersNeeded ?? 1;
+  const needed = group.master.view?.answersNeeded ?? group.groupView.own.server?.answersNeeded ?? 1;
   if (answers < needed) remarks.unshift(describeRefusal({ kind: 'too-few-members', answers, needed }));
   return { isSafe: answers >= needed && ranked.length > 0, remarks };
 }

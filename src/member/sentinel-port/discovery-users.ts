@@ -17,7 +17,7 @@ import type { Command } from '../../engine/server/dispatch/command.js';
 import type { Server } from '../../engine/server/server.js';
 import { loginRules } from '../access/file-users.js';
 import { hasOpenMaster } from '../access/quorums.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
 import type { PortContext } from './context.js';
 
@@ -67,9 +67,9 @@ export class DiscoveryUsers {
     return this.isCutOff && !command.needsNoAuth && this.hasGroupUser(client) ? CUT_OFF : null;
   }
 
-  update(outlook: Outlook, master: MemberName): void {
+  update(groupView: GroupView, master: MemberName): void {
     this.applyChanges(this.context.fileUsers.current(master));
-    this.isCutOff = !outlook.hasMajority && !hasOpenMaster(outlook.all);
+    this.isCutOff = !groupView.hasMajority && !hasOpenMaster(groupView.all);
     if (!this.isCutOff) return;
     // Subscribers send no command that could be refused.
     for (const client of [...this.server.clients.all()])

@@ -3,7 +3,7 @@
  * down or follow a former master, until an operator detaches them.
  */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { addressOf, nameAt, type MemberName } from '../model/member-list.js';
 import type { KnownReplica } from '../model/report.js';
 import type { PortContext } from './context.js';
@@ -45,14 +45,14 @@ export class ExternalReplicas {
   }
 
   /** @param forgetAfterMs 0 for never */
-  update(outlook: Outlook, master: MemberName, forgetAfterMs: number): void {
+  update(groupView: GroupView, master: MemberName, forgetAfterMs: number): void {
     // This member may have been away when a replica was last connected.
     if (master !== this.master)
-      for (const known of outlook.others.flatMap(({ sentinel }) => sentinel?.externalReplicas ?? []))
+      for (const known of groupView.others.flatMap(({ sentinel }) => sentinel?.externalReplicas ?? []))
         this.add(known);
     this.master = master;
-    const connected = outlook.reportOf(master)?.server?.outsideReplicas ?? [];
-    const names = [outlook.own.name, master, ...outlook.contacts.keys()];
+    const connected = groupView.reportOf(master)?.server?.outsideReplicas ?? [];
+    const names = [groupView.own.name, master, ...groupView.contacts.keys()];
     const isOfMember = (address: HostAndPort): boolean => names.includes(nameAt(address, 'server'));
     for (const address of connected) if (!isOfMember(address)) this.add({ aliases: [], ...address });
     if (this.replicas.size === 0) return;

@@ -7,7 +7,7 @@ import { NO_EPOCH, toEpoch, type Epoch } from '../../failover/epoch.js';
 import { toNodeId, type NodeId } from '../../failover/identity.js';
 import { formatHello, parseHello } from '../../sentinel/hello.js';
 import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { addressOf, nameAt, type MemberName } from '../model/member-list.js';
 import { MASTER_NAME } from '../components/configuration.js';
 import { PEER_TIMEOUT_MS } from '../times.js';
@@ -29,7 +29,7 @@ export class OlderSentinels {
     private readonly announcer: Announcer,
   ) {}
 
-  inform({ own, others }: Outlook): void {
+  inform({ own, others }: GroupView): void {
     const { epoch } = this.announcer.current;
     for (const { name, sentinel } of others) {
       if (sentinel === null || sentinel.id !== undefined || this.awaited.has(name)) continue;
@@ -37,11 +37,11 @@ export class OlderSentinels {
     }
   }
 
-  takeHello(payload: string, outlook: Outlook): void {
+  takeHello(payload: string, groupView: GroupView): void {
     const hello = parseHello(payload);
     if (hello === null) return;
     const name = nameAt(hello, 'sentinel');
-    if (outlook.reportOf(name) !== undefined) this.ids.set(name, hello.runId);
+    if (groupView.reportOf(name) !== undefined) this.ids.set(name, hello.runId);
   }
 
   /** SENTINEL FAILOVER at such a sentinel needs votes. They are not saved, because the servers decide each promotion themselves. */

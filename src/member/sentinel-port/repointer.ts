@@ -1,5 +1,5 @@
 /** Points external replicas at the present master, `parallel-syncs` at a time. One member does it for the whole group. */
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
 import { askLeads } from '../components/lead-proof.js';
 import { RETRY_MS } from '../times.js';
@@ -27,7 +27,7 @@ export class Repointer {
     for (const replica of this.replicas.all)
       if (this.hasOrderEnded(replica, master)) this.orders.delete(replica);
     if (this.isProving || this.next(master).length === 0) return;
-    if (responsibleMember(group.outlook, master) !== context.settings.self) return;
+    if (responsibleMember(group.groupView, master) !== context.settings.self) return;
     this.isProving = true;
     const connection = connectAs(context, 'member', address);
     askLeads(connection, (leads) => {
@@ -77,7 +77,7 @@ export class Repointer {
 }
 
 /** The master's member, unless it is absent or runs 0.4.0, which repoints nothing. */
-function responsibleMember({ all }: Outlook, master: MemberName): MemberName | undefined {
+function responsibleMember({ all }: GroupView, master: MemberName): MemberName | undefined {
   const able = all.filter(({ sentinel }) => sentinel?.externalReplicas !== undefined).map(({ name }) => name);
   return able.includes(master) ? master : able.sort().at(0);
 }

@@ -18,7 +18,7 @@ import { Client } from '../../engine/server/clients/client.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
 import { listeningOnAll } from '../addresses/listening.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { ServeError } from '../model/errors.js';
 import { addressOf, majorityOf, type MemberName } from '../model/member-list.js';
 import { UNLIMITED_PROCESS } from '../model/process-limits.js';
@@ -57,7 +57,7 @@ export class SentinelPort {
   constructor(
     private readonly context: PortContext,
     private readonly announcer: Announcer,
-    outlook: Outlook,
+    groupView: GroupView,
   ) {
     const { platform } = context.machine;
     const { list, downAfterMs } = context.settings;
@@ -86,7 +86,7 @@ export class SentinelPort {
       answeredAtMs: (name: MemberName) => context.answeredAtMs(name),
       idOf: (name: MemberName) => this.idOf(name),
     };
-    const group = (this.group = new ShownGroup(parts, outlook, announcer.current));
+    const group = (this.group = new ShownGroup(parts, groupView, announcer.current));
     this.repointer = new Repointer(context, external, group);
     const masterQueries = (this.masterQueries = new MasterQueries(platform.timers, group));
     server.commands.register(
@@ -124,17 +124,17 @@ export class SentinelPort {
     };
   }
 
-  show(outlook: Outlook, vote: Vote): void {
+  show(groupView: GroupView, vote: Vote): void {
     const { server, announcer, external } = this;
     server.beginTurn();
     const { master } = announcer.current;
-    this.discoveryUsers.update(outlook, master);
-    external.update(outlook, master, this.settings.forgetAfterMs);
+    this.discoveryUsers.update(groupView, master);
+    external.update(groupView, master, this.settings.forgetAfterMs);
     announcer.remember(external.known);
-    this.group.update(outlook, announcer.current, vote);
+    this.group.update(groupView, announcer.current, vote);
     this.masterQueries.update();
     this.repointer.update();
-    this.olderSentinels.inform(outlook);
+    this.olderSentinels.inform(groupView);
     // A server without keys needs no other periodic work.
     server.statistics.sample(server.nowMs);
     server.clients.cron();
@@ -173,7 +173,7 @@ export class SentinelPort {
   /** Clients tell sentinels apart by their ids, so a member that has not told its own needs one too. */
   private idOf(name: MemberName): string {
     return (
-      this.group.outlook.reportOf(name)?.sentinel?.id ??
+      this.group.groupView.reportOf(name)?.sentinel?.id ??
       this.olderSentinels.ids.get(name) ??
       this.context.machine.platform.hash.sha256Hex(name).slice(0, ID_LENGTH)
     );

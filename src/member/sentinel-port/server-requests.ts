@@ -37,7 +37,7 @@ export class ServerRequests {
     const acceptsLoss = mode === 'accept-loss';
     if (words.length > 1 || (mode !== 'coordinated' && !acceptsLoss))
       return reply.error(wrongArgumentCount('sentinel|failover'));
-    if (acceptsLoss && group.outlook.group.size.acknowledgements === 0)
+    if (acceptsLoss && group.groupView.group.size.acknowledgements === 0)
       return reply.error('ERR ACCEPT-LOSS is for groups with min-replicas-to-acknowledge above 0');
     const refuse = (reason: string): void =>
       reply.error(`NOGOODSLAVE No suitable replica to promote (${reason})`);

@@ -5,7 +5,7 @@ import { toNodeId, type PeerReference } from '../../failover/identity.js';
 import type { Clock, Timer, Timers } from '../../base/platform/platform.js';
 import type { MasterSettings } from '../../sentinel/configuration/master-settings.js';
 import type { SentinelEventPublisher } from '../../sentinel/event-publisher.js';
-import type { Outlook } from '../decisions/outlook.js';
+import type { GroupView } from '../decisions/group-view.js';
 import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
 import type { Announcement, ServerView } from '../model/report.js';
 import type { PartKind } from '../model/settings.js';
@@ -68,7 +68,7 @@ export class ShownGroup {
 
   constructor(
     private readonly parts: ShownGroupParts,
-    public outlook: Outlook,
+    public groupView: GroupView,
     public announcement: Announcement,
   ) {
     this.master = this.instanceOf(announcement.master, 'server');
@@ -94,10 +94,11 @@ export class ShownGroup {
 
   /** With `--refuse-when-cut-off`: this member knows no working master, and the members that it does not reach may have elected one. */
   get isCutOff(): boolean {
-    const { outlook } = this;
-    if (!this.parts.refusesWhenCutOff || outlook.hasMajority || outlook.list.names.length <= 2) return false;
-    const master = outlook.reportOf(this.master.name);
-    return master === undefined ? outlook.isLeaderless : master.server?.counts !== true;
+    const { groupView } = this;
+    if (!this.parts.refusesWhenCutOff || groupView.hasMajority || groupView.list.names.length <= 2)
+      return false;
+    const master = groupView.reportOf(this.master.name);
+    return master === undefined ? groupView.isLeaderless : master.server?.counts !== true;
   }
 
   ageOf(sinceMs: number | null): number {
@@ -111,8 +112,8 @@ export class ShownGroup {
     return { role: 'replica', name: formatAddress(address), ...address };
   }
 
-  update(outlook: Outlook, announcement: Announcement, vote: Vote): void {
-    const { own, list, others } = (this.outlook = outlook);
+  update(groupView: GroupView, announcement: Announcement, vote: Vote): void {
+    const { own, list, others } = (this.groupView = groupView);
     const former = this.announcement;
     this.announcement = announcement;
     if (announcement.master !== former.master) this.publishVote(vote, former);
@@ -126,7 +127,7 @@ export class ShownGroup {
     );
     for (const server of this.servers.values()) this.updateServer(server);
     for (const sentinel of this.sentinels.values()) {
-      const view = outlook.reportOf(sentinel.name)?.sentinel ?? null;
+      const view = groupView.reportOf(sentinel.name)?.sentinel ?? null;
       if (view !== null) sentinel.id = this.parts.idOf(sentinel.name);
       this.judge(sentinel, view !== null);
     }
@@ -209,13 +210,15 @@ export class ShownGroup {
   }
 
   private updateServer(instance: Instance): void {
-    const { outlook, parts } = this;
-    const view = outlook.reportOf(instance.name)?.server ?? null;
+    const { groupView, parts } = this;
+    const view = groupView.reportOf(instance.name)?.server ?? null;
     if (view !== null) this.takeView(instance, view);
-    const own = outlook.own.server;
+    const own = groupView.own.server;
     const loss = own?.master === instance.name ? own.lostMaster : undefined;
     if (loss === undefined) {
-      const isFollowed = outlook.all.some(({ server }) => server?.master === instance.name && server.counts);
+      const isFollowed = groupView.all.some(
+        ({ server }) => server?.master === instance.name && server.counts,
+      );
       // The report of a dead master may outlast the election of its successor.
       const isOutdated =
         instance.downSinceMs !== null &&
@@ -227,7 +230,7 @@ export class ShownGroup {
     if (instance.downSinceMs !== null) return;
     const limitMs = Math.min(
       this.settings.downAfterMs,
-      (own?.isMasterMachineSilent && outlook.own.silenceLimitMs) || Infinity,
+      (own?.isMasterMachineSilent && groupView.own.silenceLimitMs) || Infinity,
     );
     if (loss === 'silent') instance.silentSinceMs = this.nowMs - limitMs;
     else if (instance === this.master)
@@ -318,7 +321,7 @@ export class ShownGroup {
     { master, epoch, term: masterTerm = Infinity }: Announcement,
   ): void {
     if (term <= masterTerm || term === this.votedTerm) return;
-    if (candidate === null || candidate === master || candidate === this.outlook.own.name) return;
+    if (candidate === null || candidate === master || candidate === this.groupView.own.name) return;
     const votedEpoch = epoch + term - masterTerm;
     this.votedTerm = term;
     this.confirm();
@@ -338,7 +341,7 @@ export class ShownGroup {
     const successor = this.instanceOf(this.announcement.master, 'server');
     const { master, peer } = this.about(successor);
     const epoch = toEpoch(this.announcement.epoch);
-    const isWinner = successor.name === this.outlook.own.name;
+    const isWinner = successor.name === this.groupView.own.name;
     this.failover = isWinner ? new LedFailover(events, master, this.nowMs) : null;
     if (this.failover !== null) {
       this.confirm();

@@ -5,8 +5,8 @@
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { formatAddress } from '../../client/address.js';
 import { KeptConnection } from '../../client/kept-connection.js';
-import type { Outlook } from '../decisions/outlook.js';
-import type { Keeper } from '../controllers/controller.js';
+import type { GroupView } from '../decisions/group-view.js';
+import type { Controller } from '../controllers/controller.js';
 import { addressOf, type MemberName, type PortKind } from '../model/member-list.js';
 import type { MemberSettings } from '../model/settings.js';
 import type { Users } from '../model/users.js';
@@ -34,15 +34,16 @@ export class MasterWatch {
     return this.limit.at(this.context.machine.platform.clock.monotonicMs());
   }
 
-  look(outlook: Outlook, keeper: Keeper | null): void {
+  reconcile(groupView: GroupView, controller: Controller | null): void {
     const { watches } = this;
-    const needed = keeper && (masterOf(outlook, keeper) ?? onlyReplicaOf(outlook, keeper));
+    const needed = controller && (masterOf(groupView, controller) ?? onlyReplicaOf(groupView, controller));
     for (const [name, watch] of watches) {
       if (name !== needed && !watch.isSilent) watch.close();
       if (watch.hasEnded) watches.delete(name);
     }
-    if (needed !== null && outlook.reportOf(needed)?.silenceLimitMs !== undefined) this.watch(needed);
-    if (keeper !== null) this.tell(keeper, needed !== null && watches.get(needed)?.isSilent ? needed : null);
+    if (needed !== null && groupView.reportOf(needed)?.silenceLimitMs !== undefined) this.watch(needed);
+    if (controller !== null)
+      this.tell(controller, needed !== null && watches.get(needed)?.isSilent ? needed : null);
   }
 
   close(): void {
@@ -69,7 +70,7 @@ export class MasterWatch {
     this.watches.set(needed, new MachineWatch({ limit, downAfterMs, ...context }, needed, server));
   }
 
-  private tell({ server, witness }: Keeper, silent: MemberName | null): void {
+  private tell({ server, witness }: Controller, silent: MemberName | null): void {
     if (witness !== null) witness.silentMember = silent;
     // A node may follow its master at another address than the member's name.
     const known = silent && (server?.view?.shared.master ?? silent);
@@ -80,7 +81,7 @@ export class MasterWatch {
 }
 
 /** Null if this member has no master, or if too few voters are left to replace it. */
-function masterOf({ own, list, others }: Outlook, { server, witness }: Keeper): MemberName | null {
+function masterOf({ own, list, others }: GroupView, { server, witness }: Controller): MemberName | null {
   if (list.names.length <= 2) return null;
   if (server === null) return witness?.master ?? null;
   if (!list.isCluster) return own.server?.master ?? null;
@@ -89,9 +90,9 @@ function masterOf({ own, list, others }: Outlook, { server, witness }: Keeper): 
 }
 
 /** Null unless a witness can let this member's server go on without that replica. */
-function onlyReplicaOf(outlook: Outlook, { server }: Keeper): MemberName | null {
-  const { list } = outlook;
-  if (!list.witnesses.some((name) => outlook.reportOf(name) !== undefined)) return null;
+function onlyReplicaOf(groupView: GroupView, { server }: Controller): MemberName | null {
+  const { list } = groupView;
+  if (!list.witnesses.some((name) => groupView.reportOf(name) !== undefined)) return null;
   const replicas = server?.view?.replicas.filter((name) => list.names.includes(name)) ?? [];
   return replicas.length === 1 ? replicas[0] : null;
 }

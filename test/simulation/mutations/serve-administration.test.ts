@@ -23,7 +23,7 @@ testMutations([
     name: 'a change of users or settings is acknowledged, and stays at the master',
     apply: () =>
       all(
-        patch(Commit, 'look', () => () => []),
+        patch(Commit, 'reconcile', () => () => []),
         patch(Ledger, 'changesAfter', () => () => NO_CHANGES),
       ),
     plan: (seed) => withChanges(seed, at(500, 1000, { kind: 'kill', target: 'node-1' })),

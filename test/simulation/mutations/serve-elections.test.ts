@@ -138,8 +138,8 @@ testMutations([
         Announcer,
         'follow',
         (original) =>
-          function (this: Announcer, outlook) {
-            original.call(this, outlook);
+          function (this: Announcer, groupView) {
+            original.call(this, groupView);
             Object.assign(this.current, { epoch: 1 });
           },
       ),

@@ -4,8 +4,8 @@ import type { MembershipFacts, Voters } from '../../../src/failover/durable/memb
 import { VOTER_POLICY } from '../../../src/failover/durable/policies/voters.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
 import { Departure } from '../../../src/member/controllers/departure.js';
-import { GroupKeeper } from '../../../src/member/controllers/group-controller.js';
-import type { KeeperContext } from '../../../src/member/controllers/controller.js';
+import { GroupController } from '../../../src/member/controllers/group-controller.js';
+import type { ControllerContext } from '../../../src/member/controllers/controller.js';
 import { Peers } from '../../../src/member/peers/peers.js';
 import { Announcer } from '../../../src/member/sentinel-port/announcer.js';
 import type { ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
@@ -68,12 +68,12 @@ function patchVoters(change: (chosen: Voters, facts: MembershipFacts) => Voters)
 function leaveWhenOthersAreReady(): Patch[] {
   return patch(
     Departure,
-    'look',
+    'reconcile',
     (original) =>
-      function (this: Departure, outlook, keeper) {
-        original.call(this, outlook, keeper);
-        if (this.isUnderWay && outlook.successors?.every(({ isReady }) => isReady) === true)
-          this.successors = outlook.successors.map(({ name }) => name);
+      function (this: Departure, groupView, controller) {
+        original.call(this, groupView, controller);
+        if (this.isUnderWay && groupView.successors?.every(({ isReady }) => isReady) === true)
+          this.successors = groupView.successors.map(({ name }) => name);
         return this.successors.length > 0;
       },
   );
@@ -88,9 +88,9 @@ testMutations([
         Announcer,
         'follow',
         (original) =>
-          function (this: Announcer, outlook) {
-            original.call(this, outlook);
-            const { own, list, group } = outlook;
+          function (this: Announcer, groupView) {
+            original.call(this, groupView);
+            const { own, list, group } = groupView;
             if (list.names.length === 1 && own.server?.master === this.current.master) former = this.current;
             if (former !== undefined && list.names.length === 2 && group.size.acknowledgements === 0)
               this.current = { ...this.current, master: former.master };
@@ -137,7 +137,7 @@ testMutations([
     name: 'a copy gives up its vote as soon as it is started as the witness',
     apply: () =>
       patch(
-        GroupKeeper as unknown as { prototype: { keepFormerCopy(): void } },
+        GroupController as unknown as { prototype: { keepFormerCopy(): void } },
         'keepFormerCopy',
         () => () => undefined,
       ),
@@ -187,22 +187,22 @@ testMutations([
     name: 'an empty member starts as the master when the group has none',
     apply: () =>
       patch(
-        GroupKeeper,
-        'look',
+        GroupController,
+        'reconcile',
         (original) =>
-          function (this: GroupKeeper, outlook) {
-            const { folder } = (this as unknown as { context: KeeperContext }).context;
-            const [first] = outlook.all
+          function (this: GroupController, groupView) {
+            const { folder } = (this as unknown as { context: ControllerContext }).context;
+            const [first] = groupView.all
               .filter(({ hasData }) => !hasData)
               .map(({ name }) => name)
               .sort();
             if (
-              first === outlook.own.name &&
-              outlook.others.every(({ server }) => server?.isLeading !== true) &&
-              outlook.others.some(({ server }) => server !== null)
+              first === groupView.own.name &&
+              groupView.others.every(({ server }) => server?.isLeading !== true) &&
+              groupView.others.some(({ server }) => server !== null)
             )
               folder.state = { ...folder.state, isFounding: true };
-            return original.call(this, outlook);
+            return original.call(this, groupView);
           },
       ),
     plan: twoLostDisksAndAbsentCopy,

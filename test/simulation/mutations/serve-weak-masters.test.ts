@@ -1,5 +1,5 @@
 /** A deliberate fault in the hand-over of a weak master. */
-import { FitnessKeeper } from '../../../src/member/fitness/fitness-controller.js';
+import { FitnessController } from '../../../src/member/fitness/fitness-controller.js';
 import { testMutations } from './mutation.js';
 import { wrapGetter } from './patch.js';
 import { withProcedure } from './served-plans.js';
@@ -7,7 +7,8 @@ import { withProcedure } from './served-plans.js';
 testMutations([
   {
     name: 'a member does not tell that it has handed over for a weakness',
-    apply: () => wrapGetter(FitnessKeeper, 'report', (fitness) => ({ ...fitness, yieldedFor: undefined })),
+    apply: () =>
+      wrapGetter(FitnessController, 'report', (fitness) => ({ ...fitness, yieldedFor: undefined })),
     plan: withProcedure('load that starves each master'),
     rules: ['steady-master'],
   },

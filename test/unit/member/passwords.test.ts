@@ -4,14 +4,14 @@ import { NodeHashing } from '../../../src/base/platform/node/hashing.js';
 import type { Clock } from '../../../src/base/platform/platform.js';
 import type { Ledger } from '../../../src/member/access/ledger.js';
 import { Passwords } from '../../../src/member/access/passwords.js';
-import type { Outlook } from '../../../src/member/decisions/outlook.js';
+import type { GroupView } from '../../../src/member/decisions/group-view.js';
 import type { PasswordRecord } from '../../../src/member/model/shared-ledger.js';
 import { passwordHash } from '../../../src/member/model/users.js';
 
 const hash = new NodeHashing();
 const [OLD, NEW] = ['old', 'new'].map((password) => passwordHash(hash, password));
 
-/** The record of a new password has come through a third member. Returns a look, which gives the hashes that it gives up. */
+/** The record of a new password has come through a third member. Returns a reconciliation, which gives the hashes that it gives up. */
 function memberWithRecord(): (atMs: number, hashesOfSecond: string[]) => string[] {
   let nowMs = 0;
   let noted: readonly PasswordRecord[] = [];
@@ -34,17 +34,21 @@ function memberWithRecord(): (atMs: number, hashesOfSecond: string[]) => string[
       reportOf: (name: string) => all.find((each) => each.name === name),
       hasMajority: true,
       hasAskedAll: true,
-    } as unknown as Outlook);
+    } as unknown as GroupView);
     return noted.map((record) => record.hash);
   };
 }
 
 test('a new password stays if the report of its member arrives after its record', () => {
-  const look = memberWithRecord();
-  expect([look(0, [OLD]), look(1000, [NEW, OLD]), look(10_000, [NEW, OLD])]).toEqual([[], [], []]);
+  const reconcile = memberWithRecord();
+  expect([reconcile(0, [OLD]), reconcile(1000, [NEW, OLD]), reconcile(10_000, [NEW, OLD])]).toEqual([
+    [],
+    [],
+    [],
+  ]);
 });
 
 test('it is given up if no report has it for some seconds', () => {
-  const look = memberWithRecord();
-  expect([look(0, [OLD]), look(5000, [OLD])]).toEqual([[], [NEW]]);
+  const reconcile = memberWithRecord();
+  expect([reconcile(0, [OLD]), reconcile(5000, [OLD])]).toEqual([[], [NEW]]);
 });

@@ -1,7 +1,7 @@
 /** A member of a cluster leaves its node as it is while the reports do not show who leads its shard. */
 import { expect, test } from 'vitest';
 import type { NodeView } from '../../../src/client/cluster-nodes.js';
-import type { Outlook } from '../../../src/member/decisions/outlook.js';
+import type { GroupView } from '../../../src/member/decisions/group-view.js';
 import { headOf } from '../../../src/member/decisions/shard.js';
 import type { Shard } from '../../../src/member/model/report.js';
 
@@ -17,14 +17,14 @@ function headAtA(holders: string, views: Record<string, object>, knowsAllOwners:
     hasData: holders.includes(name),
     server: { counts: false, isLeading: false, node: { id: name, slots: 0 } },
   }));
-  const outlook = {
+  const groupView = {
     own: all[0],
     all,
     group: { layout: { shards: [shard] } },
     reportOf: (wanted: string) => all.find(({ name }) => name === wanted),
-  } as unknown as Outlook;
+  } as unknown as GroupView;
   const nodes = shard.members.map((id) => ({ id, masterId: null, slots: [], ...views[id] }));
-  return headOf(outlook, shard, nodes as unknown as NodeView[], knowsAllOwners)?.name ?? null;
+  return headOf(groupView, shard, nodes as unknown as NodeView[], knowsAllOwners)?.name ?? null;
 }
 
 test('empty members begin a shard, but not beside the member with its data while slots have no known owner', () => {

@@ -9,7 +9,7 @@ export function masterReachedBy({ name, list, server, sentinel }: Report): Membe
   return server?.counts === true ? (server.master ?? undefined) : undefined;
 }
 
-export class Outlook {
+export class GroupView {
   /** The members of this group that answer and take part, without this one. They may be missing in this member's list. */
   readonly others: readonly Report[];
   readonly list: MemberList;
