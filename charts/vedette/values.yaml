@@ -52,6 +52,14 @@ clientsWithoutPassword: false
 # Lets Sentinel clients find the master without a login. The data still need one.
 discoveryWithoutPassword: false
 
+# The login with which members repoint replicas outside the group after a failover.
+externalReplicas:
+  # A Secret with their password. Members read it at their start. Empty: no login.
+  existingSecret: ''
+  key: password
+  # Empty: the default user.
+  user: ''
+
 tls:
   # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. All connections then use TLS. Choose it at the installation.
   # The certificate needs the names NAME.NAMESPACE.svc.cluster.local and *.NAME-members.NAMESPACE.svc.cluster.local.

@@ -251,10 +251,23 @@ describe('the chart', () => {
     expect(settings).toEqual([undefined, 'yes']);
   });
 
-  test('takes the values of a release that lacks the newer ones', () => {
-    const [older, newer] = [{ nameOverride: null, sharedNodes: null, stopWaitSeconds: null }, {}].map(
-      (values) => render(values),
+  test('gives the members the login for external replicas from a Secret', () => {
+    const [usual, given] = [{}, { externalReplicas: { existingSecret: 'outside', user: 'repoint' } }].map(
+      (values) => podsIn(ofKind(render(values), 'StatefulSet'))[0],
     );
+    expect(JSON.stringify(usual)).not.toContain('EXTERNAL_REPLICA');
+    expect(variablesOf(given).VEDETTE_EXTERNAL_REPLICA_USER).toBe('repoint');
+    expect(given.spec.containers[0].env).toContainEqual({
+      name: 'VEDETTE_EXTERNAL_REPLICA_PASSWORD',
+      valueFrom: { secretKeyRef: { name: 'outside', key: 'password' } },
+    });
+  });
+
+  test('takes the values of a release that lacks the newer ones', () => {
+    const [older, newer] = [
+      { externalReplicas: null, nameOverride: null, sharedNodes: null, stopWaitSeconds: null },
+      {},
+    ].map((values) => render(values));
     expect(ofKind(older, 'StatefulSet')).toEqual(ofKind(newer, 'StatefulSet'));
   });
 

@@ -26,6 +26,15 @@ An emptyDir for temporary files would make `kubectl drain` refuse the pod.
 {{- if $.Values.discoveryWithoutPassword }}
 {{- $env = set $env "VEDETTE_DISCOVERY_WITHOUT_PASSWORD" (dict "value" "yes") }}
 {{- end }}
+{{- with $.Values.externalReplicas }}
+{{- if .existingSecret }}
+{{- $source := dict "secretKeyRef" (dict "name" .existingSecret "key" (.key | default "password")) }}
+{{- $env = set $env "VEDETTE_EXTERNAL_REPLICA_PASSWORD" (dict "valueFrom" $source) }}
+{{- end }}
+{{- with .user }}
+{{- $env = set $env "VEDETTE_EXTERNAL_REPLICA_USER" (dict "value" .) }}
+{{- end }}
+{{- end }}
 {{- if $.Values.clientsWithoutPassword }}
 {{- $env = set $env "VEDETTE_CLIENTS_WITHOUT_PASSWORD" (dict "value" "yes") }}
 {{- end }}
