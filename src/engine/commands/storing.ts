@@ -5,9 +5,26 @@ import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { typeOf } from '../../data/value-types/index.js';
 
+/** Reading so many members takes some milliseconds. */
+const EXPENSIVE_MEMBERS = 200_000;
+/** To encode a member of the result and add it on a replica takes about as long as reading so many. */
+const READS_PER_PROPAGATED_MEMBER = 32;
+const READ_COST_BYTES = 4;
+
+/** In a durable group all replies wait while a replica repeats a slow write. A small result of much work is quicker to send. */
+export function isCheaperAsEffect(
+  { server, isTrusted }: Client,
+  readMembers: number,
+  result: Value,
+): boolean {
+  if (readMembers < EXPENSIVE_MEMBERS || isTrusted || !server.heldReplies.sparesPlainReplies) return false;
+  const resultBytes = result.large?.sizeBytes ?? 0;
+  return readMembers > Math.max(result.size * READS_PER_PROPAGATED_MEMBER, resultBytes / READ_COST_BYTES);
+}
+
 /**
  * Replaces the key in an argument by a collection, or deletes it if that is empty, and replies with the size.
- * @param propagatesEffect not every replica can execute the command, so DEL and the additions are propagated
+ * @param propagatesEffect DEL and the additions are propagated instead of the command
  */
 export function storeResult(
   client: Client,

@@ -189,6 +189,18 @@ export class RankedTree {
     return this.leafAt(rank).scoreAt(rank - this.leafRank);
   }
 
+  /** Copies the slots from a rank to the end of its leaf, and returns their number. The arrays have room for {@link SLOTS}. */
+  readLeaf(rank: number, addresses: Int32Array, scores: Float64Array): number {
+    const leaf = this.leafAt(rank);
+    const first = rank - this.leafRank;
+    const count = leaf.count - first;
+    for (let i = 0; i < count; i++) {
+      addresses[i] = leaf.addressAt(first + i);
+      scores[i] = leaf.scoreAt(first + i);
+    }
+    return count;
+  }
+
   countBefore(boundary: Boundary): number {
     let node = this.root;
     let rank = 0;

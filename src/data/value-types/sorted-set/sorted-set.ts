@@ -212,7 +212,7 @@ export class SortedSet {
     else large.remove(rank, count);
   }
 
-  private get large(): ScoredMembers | null {
+  get large(): ScoredMembers | null {
     return this.value.large as ScoredMembers | null;
   }
 

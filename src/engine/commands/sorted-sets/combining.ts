@@ -1,11 +1,13 @@
 /** The union, intersection and difference of sorted sets and sets. A member of a set has the score 1. */
-import type { HashSeed } from '../../../data/keyspace/store/key-hash.js';
+import { hashBytes, type HashSeed } from '../../../data/keyspace/store/key-hash.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
 import { NO_BYTES } from '../../../base/resp/byte-ranges.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { MemberSet } from '../../../data/value-types/set/member-set.js';
 import { SET } from '../../../data/value-types/set/type.js';
+import { SLOTS } from '../../../data/value-types/sorted-set/ranked-tree.js';
+import type { ScoredMembers } from '../../../data/value-types/sorted-set/scored-members.js';
 import { SortedSet } from '../../../data/value-types/sorted-set/sorted-set.js';
 import { SORTED_SET } from '../../../data/value-types/sorted-set/type.js';
 import { asType } from '../lookups.js';
@@ -43,6 +45,10 @@ class Operand {
   constructor(private readonly set: SortedSet | MemberSet) {
     this.size = set.rewind().size;
     this.isSet = !(set instanceof SortedSet);
+  }
+
+  get largeSortedSet(): ScoredMembers | null {
+    return this.set instanceof SortedSet ? this.set.large : null;
   }
 
   next(): boolean {
@@ -100,6 +106,12 @@ export function unite({ operands, aggregate, hashSeed, mayList }: Combination, r
   for (const operand of bySize(operands)) {
     if (!mayList(result.size + operand.size)) return false;
     result.reserveSlots(result.size + operand.size);
+    const large = operand.largeSortedSet;
+    if (large !== null) {
+      for (let rank = 0; rank < operand.size;)
+        rank += uniteLeaf(large, rank, operand.weight, aggregate, hashSeed, result);
+      continue;
+    }
     while (operand.next()) {
       const score = orZero(operand.weighted(aggregate));
       const item = result.findOrAdd(operand, score, hashSeed);
@@ -107,6 +119,42 @@ export function unite({ operands, aggregate, hashSeed, mayList }: Combination, r
     }
   }
   return true;
+}
+
+const leafAddresses = new Int32Array(SLOTS);
+const leafScores = new Float64Array(SLOTS);
+const leafHashes = new Int32Array(SLOTS);
+
+/** Returns the number of members. All are hashed first, so that the cache misses of their lookups overlap. */
+function uniteLeaf(
+  { order, dictionary: { entries } }: ScoredMembers,
+  rank: number,
+  weight: number,
+  aggregate: Aggregate,
+  hashSeed: HashSeed,
+  result: ScoredList,
+): number {
+  const count = order.readLeaf(rank, leafAddresses, leafScores);
+  for (let i = 0; i < count; i++) {
+    const address = leafAddresses[i];
+    leafHashes[i] = hashBytes(
+      entries.bytesOf(address),
+      entries.keyStart(address),
+      entries.valueStart(address),
+      hashSeed,
+    );
+  }
+  for (let i = 0; i < count; i++) {
+    const address = leafAddresses[i];
+    const bytes = entries.bytesOf(address);
+    const start = entries.keyStart(address);
+    const end = start + entries.keyLength(address);
+    const score = orZero(aggregate === 'count' ? weight : leafScores[i] * weight);
+    const item = result.findOrClaim(bytes, start, end, leafHashes[i]);
+    if (item === -1) result.add(bytes, start, end, score);
+    else result.scores[item] = combine(aggregate, result.scores[item], score);
+  }
+  return count;
 }
 
 export function intersect(combination: Combination, result: ScoredList): boolean {
@@ -170,7 +218,7 @@ export function subtract(combination: Combination, result: ScoredList): boolean 
   return true;
 }
 
-function countMembers(operands: readonly Operand[]): number {
+export function countMembers(operands: readonly Operand[]): number {
   let count = 0;
   for (const { size } of operands) count += size;
   return count;

@@ -7,10 +7,11 @@ import { doubleAt, integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { ELEMENT_OVERHEAD_BYTES, mayTake } from '../memory-room.js';
-import { storeResult } from '../storing.js';
+import { isCheaperAsEffect, storeResult } from '../storing.js';
 import {
   AGGREGATES,
   countCommon,
+  countMembers,
   intersect,
   operandAt,
   subtract,
@@ -83,7 +84,16 @@ function storing(operation: Operation, name: string): CommandHandler {
     if (!operation(combination, collected.clear())) return void collected.clear();
     const result = collect(client, collected.sort(), 0, collected.size, collected.longestBytes);
     collected.clear();
-    if (result !== null) storeResult(client, request, 1, result, event, 1, combination.aggregate === 'count');
+    if (result === null) return;
+    const { operands, aggregate } = combination;
+    // An intersection has put its smallest operand first. Like a difference, it looks up only the members of that one.
+    const readMembers = Math.min(
+      countMembers(operands),
+      operation === unite ? Infinity : operands[0].size * operands.length,
+    );
+    // Not every replica knows COUNT.
+    const propagatesEffect = aggregate === 'count' || isCheaperAsEffect(client, readMembers, result);
+    storeResult(client, request, 1, result, event, 1, propagatesEffect);
   };
 }
 

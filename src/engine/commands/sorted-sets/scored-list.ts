@@ -102,9 +102,15 @@ export class ScoredList {
   findOrAdd({ bytes, start, end, isSet }: Member, score: number, seed: HashSeed): number {
     if (2 * this.size >= this.slotCount)
       this.reserveSlots(this.size < KEPT_ITEMS / 2 ? 4 * this.size : 2 * this.size);
+    const item = this.findOrClaim(bytes, start, end, hashBytes(bytes, start, end, seed));
+    if (item === -1) this.add(bytes, start, end, score, isSet);
+    return item;
+  }
+
+  /** As {@link findOrAdd}, but the caller has reserved the slots, and must {@link add} the member after -1. */
+  findOrClaim(bytes: Buffer, start: number, end: number, hash: number): number {
     const { ranges, slots } = this;
     const mask = this.slotCount - 1;
-    const hash = hashBytes(bytes, start, end, seed);
     let slot = hash & mask;
     for (; slots[2 * slot + 1] !== 0; slot = (slot + 1) & mask) {
       const item = slots[2 * slot + 1] - 1;
@@ -112,9 +118,8 @@ export class ScoredList {
       if (equalBytes(this.sources[ranges[3 * item]], ranges[3 * item + 1], bytes, start, end - start))
         return item;
     }
-    this.add(bytes, start, end, score, isSet);
     slots[2 * slot] = hash;
-    slots[2 * slot + 1] = this.size;
+    slots[2 * slot + 1] = this.size + 1;
     return -1;
   }
 
