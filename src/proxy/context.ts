@@ -3,6 +3,7 @@ import type { Credentials } from '../client/credentials.js';
 import type { Logger } from '../base/log/logger.js';
 import type { Knobs } from '../base/platform/knobs.js';
 import type { Platform } from '../base/platform/platform.js';
+import type { OversizedCommands } from './cluster/oversized-commands.js';
 import type { ProxyCounters } from './counters.js';
 import type { MemoryAccount } from './framing/byte-queue.js';
 import type { Pacer } from './links/pacer.js';
@@ -14,7 +15,10 @@ import type { CompleteSettings } from './settings.js';
 import type { TrackingPeer } from './state/tracking.js';
 import type { WaitHistogram } from './waits.js';
 
-export type ProxyPlatform = Pick<Platform, 'clock' | 'timers' | 'random' | 'network' | 'hash' | 'knobs'>;
+export type ProxyPlatform = Pick<
+  Platform,
+  'clock' | 'timers' | 'random' | 'network' | 'hash' | 'knobs' | 'memory'
+>;
 
 export interface ProxyContext {
   /** Its network makes the connections to servers, with TLS if they need it. */
@@ -27,6 +31,7 @@ export interface ProxyContext {
   readonly counters: ProxyCounters;
   readonly waits: WaitHistogram;
   readonly memory: MemoryAccount;
+  readonly oversized: OversizedCommands;
   readonly scripts: ScriptStore;
   readonly links: LinkPool;
   /** Shared links have their own time in each turn, because one of them carries the replies of many clients. */

@@ -7,6 +7,7 @@ import { knobsOf } from '../base/platform/knobs.js';
 import type { Connection, Network, Timer } from '../base/platform/platform.js';
 import type { AcceptedClient } from './clients/accepted-client.js';
 import { ProxyClient } from './clients/proxy-client.js';
+import { largestCommandBytes, OversizedCommands } from './cluster/oversized-commands.js';
 import { ClusterClient } from './cluster/cluster-client.js';
 import { ShardMap } from './cluster/map/shard-map.js';
 import { VisibleIds } from './cluster/visible-ids.js';
@@ -77,6 +78,11 @@ export class Proxy {
       counters: this.counters,
       waits: this.waits,
       memory: { usedBytes: 0, plentyBytes: complete.maxTotalBytes / 16 },
+      oversized: new OversizedCommands(
+        platform,
+        settings.maxClientBytes ??
+          Math.max(complete.maxClientBytes, largestCommandBytes(platform.memory.limitBytes())),
+      ),
       scripts: new ScriptStore(),
       links: new LinkPool(),
       clientInputs: new InputQueue(platform),

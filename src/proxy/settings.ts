@@ -33,7 +33,7 @@ export interface ProxyBasics {
   readonly maxReplicaLagMs?: number;
   /** How long commands wait for a master. Default: 60 000. */
   readonly maxWaitMs?: number;
-  /** The bytes of commands that are kept for one client. Default: 32 MiB. */
+  /** The bytes of commands that are kept for one client. Default: 32 MiB. If it is set, the proxy of a cluster refuses larger commands. */
   readonly maxClientBytes?: number;
   /** The memory for the commands and replies of all clients together. Default: 512 MiB. */
   readonly maxTotalBytes?: number;

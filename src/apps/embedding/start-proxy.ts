@@ -185,9 +185,9 @@ function settingsOf(platform: Platform, options: AnyProxyOptions): ProxySettings
 export async function startProxyOn(platform: Platform, options: AnyProxyOptions): Promise<StartedProxy> {
   const { tls: serverTls, sentinelTls, log } = options;
   const settings = settingsOf(platform, options);
-  const { clock, timers, random, hash } = platform;
+  const { clock, timers, random, hash, memory } = platform;
   const proxy = new Proxy(
-    { clock, timers, random, hash, network: withTls(platform, serverTls).network },
+    { clock, timers, random, hash, memory, network: withTls(platform, serverTls).network },
     settings,
     loggerFor(platform, log),
     withTls(platform, sentinelTls ?? serverTls).network,

@@ -27,10 +27,10 @@ export async function startTopologyProxy(
   servers: Pick<ProxySettings, 'sentinels' | 'name' | 'cluster'>,
   port: number,
 ): Promise<TopologyProxy> {
-  const { clock, timers, random, hash } = platform;
+  const { clock, timers, random, hash, memory } = platform;
   const { password, tls } = group;
   const proxy = new Proxy(
-    { clock, timers, random, hash, network: group.forClients().network },
+    { clock, timers, random, hash, memory, network: group.forClients().network },
     {
       ...servers,
       host: HOST,

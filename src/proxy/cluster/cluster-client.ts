@@ -37,6 +37,8 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
   private hasNews = false;
   /** Since when the client may not send, and has taken no reply. */
   private stuckSinceMs: number | null = null;
+  /** The command after whose reply the client no longer counts among the {@link OversizedCommands}; null if it does not. */
+  private oversizedNumber: number | null = null;
 
   constructor(
     context: ProxyContext,
@@ -108,15 +110,9 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     const { queue } = this;
     this.replies.flush();
     this.waits.noteReplies();
-    // A command is kept until its reply, because it may be redirected.
-    if (
-      queue.isEmpty &&
-      queue.neededBytes >
-        Math.max(this.context.knobs.proxyGuaranteedBytes, this.context.settings.maxClientBytes)
-    )
-      queue.protocolError = 'too big request for the proxy';
+    const mustWait = !this.admitsInput();
     if (this.hasEnded || this.isStopping || queue.protocolError !== null) this.closeIfDone();
-    if (!this.isClosed) this.applyBackPressure();
+    if (!this.isClosed) this.applyBackPressure(mustWait);
   }
 
   tick(): void {
@@ -136,6 +132,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.router.tick();
     this.advance();
     this.closeIfStuck();
+    this.endOverdueUpload();
   }
 
   noteStall(server: HostAndPort, stall: StalledCommand): void {
@@ -208,7 +205,34 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     return false;
   }
 
-  private applyBackPressure(): void {
+  /** Returns false while an oversized command or transaction waits for that of another client. */
+  private admitsInput(): boolean {
+    const { queue, context, oversizedNumber } = this;
+    const usualBytes = Math.max(context.knobs.proxyGuaranteedBytes, context.settings.maxClientBytes);
+    const commandBytes = queue.isEmpty ? queue.neededBytes : 0;
+    const transactionBytes = this.router.transactions.sizeBytes;
+    if (oversizedNumber !== null && queue.head > oversizedNumber && transactionBytes <= usualBytes)
+      this.releaseOversized();
+    if (Math.max(commandBytes, transactionBytes) <= usualBytes) return true;
+    if (commandBytes > context.oversized.limitBytes) queue.protocolError = 'too big request for the proxy';
+    this.oversizedNumber = queue.tail;
+    return context.oversized.admit(this);
+  }
+
+  private releaseOversized(): void {
+    this.oversizedNumber = null;
+    this.context.oversized.release(this);
+  }
+
+  private endOverdueUpload(): void {
+    const { oversized, settings } = this.context;
+    if (oversized.delayCausedMs(this) <= settings.maxWaitMs) return;
+    // A command in flight may block for ever, and must get its reply.
+    if (this.queue.isEmpty) this.abandon('other clients wait for the end of its large command');
+    else this.releaseOversized();
+  }
+
+  private applyBackPressure(mustWait: boolean): void {
     const { connection, context, queue, replies } = this;
     const unreadBytes = connection.bufferedBytes;
     if (unreadBytes !== this.unreadBytes) this.countUnread(unreadBytes);
@@ -216,7 +240,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     const hasTooMuch = unreadBytes > 0 && exceedsLimits(context, unreadBytes);
     if (unreadBytes > 0 || replies.heldBytes > this.context.knobs.proxyGuaranteedBytes || this.hasPausedLanes)
       this.pauseLanes(isFull);
-    this.setPaused(isFull || (hasTooMuch && queue.isEmpty));
+    this.setPaused(mustWait || isFull || (hasTooMuch && queue.isEmpty));
   }
 
   private pauseLanes(isFull: boolean): void {
@@ -264,6 +288,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
   }
 
   protected releaseRoute(): void {
+    this.releaseOversized();
     this.ids.delete(this.id);
     this.lanes.release();
     this.dispatcher.close();

@@ -151,7 +151,7 @@ function optionGroups(): Record<string, Option[]> {
       ).argParser(millisecondsFrom(1)),
       new Option(
         '--max-client-bytes <size>',
-        "the proxy's buffer for one client; with --cluster also the largest command or transaction (default: 32mb)",
+        "the proxy's buffer for one client (default: 32mb); if set with --cluster, also the largest command or transaction",
       ).argParser(memorySize),
       new Option(
         '--refuse-when-cut-off',

@@ -50,6 +50,10 @@ export class Transactions {
     return this.open !== null;
   }
 
+  get sizeBytes(): number {
+    return this.open?.sizeBytes ?? 0;
+  }
+
   get isWatching(): boolean {
     return this.watch !== null;
   }
@@ -85,13 +89,13 @@ export class Transactions {
 
   add(number: number, command: PartCommand, slot: number): void {
     const { open, routing } = this;
-    const { memory, settings } = routing.context;
+    const { memory, oversized } = routing.context;
     if (open === null) return;
     if (slot !== NO_SLOT && open.slot !== NO_SLOT && slot !== open.slot)
       return this.refuse(number, CROSS_SLOT);
     if (open.hasFailed) return routing.replies.reply(number, QUEUED);
     const sizeBytes = command.bytes.length + OVERHEAD_BYTES;
-    if (open.sizeBytes + sizeBytes > settings.maxClientBytes) return this.refuse(number, TOO_LARGE);
+    if (open.sizeBytes + sizeBytes > oversized.limitBytes) return this.refuse(number, TOO_LARGE);
     if (slot !== NO_SLOT) open.slot = slot;
     open.sizeBytes += sizeBytes;
     memory.usedBytes += sizeBytes;
@@ -181,7 +185,7 @@ export class Transactions {
 
   /** Forgets the open transaction. */
   free(): void {
-    this.routing.context.memory.usedBytes -= this.open?.sizeBytes ?? 0;
+    this.routing.context.memory.usedBytes -= this.sizeBytes;
     this.open = null;
   }
 
