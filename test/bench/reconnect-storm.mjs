@@ -2,8 +2,9 @@
  * Many clients connect to the master's member of `vedette serve` at the same moment, log in, and write once a second. A client that
  * has no reply within its timeout closes its connection and connects again immediately. It needs Linux.
  *
- *   node test/bench/reconnect-storm.mjs [--clients 3000] [--timeout 1000] [--limit 60] [--tls] [--program another/bin/vedette]
+ *   node test/bench/reconnect-storm.mjs [--clients 3000] [--timeout 1000] [--limit 60] [--tls] [--info] [--program another/bin/vedette]
  *
+ * With `--info` each client sends INFO before its first write, like the ready check of ioredis.
  * A further connection measures how long the member's event loop and its server leave a PING unanswered.
  */
 import { fork } from 'node:child_process';
@@ -19,7 +20,14 @@ import { ServedMembers } from '../support/served-members.mjs';
 import { encode } from './support/connection.mjs';
 import { cpuNs, printTable, readOptions, until, using } from './support/harness.mjs';
 
-const options = readOptions({ clients: 3000, timeout: 1000, limit: 60, tls: false, program: '' });
+const options = readOptions({
+  clients: 3000,
+  timeout: 1000,
+  limit: 60,
+  tls: false,
+  info: false,
+  program: '',
+});
 const PORT = 7379;
 const MEMBERS = [1, 2, 3];
 const WRITE_INTERVAL_MS = 1000;
@@ -52,14 +60,26 @@ function storm(target) {
     const expire = () => setTimeout(() => socket.destroy(), options.timeout);
     let timer = expire();
     let replies = 0;
+    let needsInfo = options.info;
+    let missingBytes = 0;
     const write = () => {
-      socket.write(encode(['INCR', 'counter']));
+      socket.write(encode(needsInfo ? ['INFO'] : ['INCR', 'counter']));
       timer = expire();
     };
     counts.attempts++;
     socket.on('data', (reply) => {
+      if (missingBytes === 0) {
+        const [header] = /^.*\r\n/.exec(reply.latin1Slice());
+        if (header.startsWith('-')) counts['error replies']++;
+        missingBytes = header.length + (header.startsWith('$') ? Number(header.slice(1)) + 2 : 0);
+      }
+      missingBytes -= reply.length;
+      if (missingBytes > 0) return;
       clearTimeout(timer);
-      if (reply.toString().startsWith('-')) counts['error replies']++;
+      if (needsInfo && replies === 1) {
+        needsInfo = false;
+        return write();
+      }
       if (++replies === 1) return write();
       if (replies === 2 && ++counts.served === options.clients) report();
       timer = setTimeout(write, WRITE_INTERVAL_MS);

@@ -29,6 +29,7 @@ export const enum Decoded {
   TooLong,
 }
 
+const LONGEST_NAME_BYTES = 32;
 const INLINE_LIMIT_BYTES = 64 * 1024;
 /** A line of short words grows to more than three times its size. An idle client must not hold that. */
 const LARGEST_KEPT_INLINE_BYTES = 4096;
@@ -38,6 +39,8 @@ const LONGEST_BULK_UNAUTHENTICATED_BYTES = 16384;
 const CHUNK_BYTES = 64 * 1024;
 /** The first limit for the buffer of a large command, so that an announced length takes no memory before its bytes arrive. */
 const FIRST_RESERVE_BYTES = 2 * 1024 * 1024;
+/** Each step copies the command into new pages. Reserved pages cost nothing until they are written. */
+const RESERVE_FACTOR = 8;
 /** The free memory is checked while an argument of this size arrives. */
 const LARGE_BULK_BYTES = 1024 * 1024;
 const LONGEST_COMMAND_BYTES = LONGEST_BUFFER_BYTES - 16 * CHUNK_BYTES;
@@ -115,6 +118,14 @@ export class RequestDecoder {
     return this.owner === 'decoder' ? this.buffer.length - this.end : 0;
   }
 
+  /** The name of the command that has arrived in part; empty if there is none, or if its name is incomplete. */
+  get partialCommandName(): string {
+    if (this.remaining === 0 || this.remaining === this.argumentCount) return '';
+    const start = this.lineEnd(this.lineEnd(this.position) + 2) + 2;
+    const end = this.find(CR, start, Math.min(this.end, start + LONGEST_NAME_BYTES));
+    return end < 0 ? '' : sliceBytes(this.buffer, start, end - start);
+  }
+
   /** Adds the bytes just received. The caller may reuse the chunk after {@link retain}. */
   feed(chunk: Buffer): void {
     if (this.position === this.end) {
@@ -140,7 +151,10 @@ export class RequestDecoder {
 
   /** Frees the memory reserved for bytes that have not arrived. It is allocated again when they do. */
   releaseSpare(): void {
-    if (this.spareBytes > 0) this.moveTo(this.memory.allocate(this.end - this.position), 'decoder');
+    const usedBytes = this.end - this.position;
+    // A large block is rounded up, so its copy would have spare bytes again.
+    const toleratedBytes = usedBytes < LARGE_BULK_BYTES ? 0 : usedBytes / 4;
+    if (this.spareBytes > toleratedBytes) this.moveTo(this.memory.allocate(usedBytes), 'decoder');
   }
 
   /** Decodes the next command into a request. */
@@ -205,14 +219,14 @@ export class RequestDecoder {
   }
 
   /**
-   * The next size on the way to the announced length. The steps double, and the last one fits the command and one more read.
+   * The next size on the way to the announced length. The last step fits the command and one more read.
    * So equal commands take equal memory, however their bytes arrive.
    */
   private reserveFor(neededBytes: number): number {
     const { announcedBytes } = this;
     let sizeBytes = announcedBytes > JOIN_BYTES ? announcedBytes + CHUNK_BYTES : announcedBytes;
-    while (sizeBytes > FIRST_RESERVE_BYTES && sizeBytes >= 2 * neededBytes)
-      sizeBytes = Math.ceil(sizeBytes / 2);
+    while (sizeBytes > FIRST_RESERVE_BYTES && sizeBytes >= RESERVE_FACTOR * neededBytes)
+      sizeBytes = Math.ceil(sizeBytes / RESERVE_FACTOR);
     return sizeBytes;
   }
 

@@ -57,12 +57,24 @@ export const INFO_ORDER = {
 
 export class Info {
   private sections: { readonly order: number; readonly section: InfoSection }[] = [];
+  private shared = { turn: -1, names: '', text: '' };
 
   /** Adds a section at the position `order`. A section of the same name is replaced. */
   add(order: number, section: InfoSection): void {
     this.sections = this.sections.filter((other) => other.section.name !== section.name);
     this.sections.push({ order, section });
     this.sections.sort((a, b) => a.order - b.order);
+  }
+
+  /**
+   * As {@link render}, for a request that was waiting when this turn of the run queue began. Such requests share one text, which is newer
+   * than each of them. Many libraries send INFO when they connect, and rendering it costs more than the rest of the connection.
+   */
+  renderShared(names: readonly string[], turn: number): string {
+    const key = JSON.stringify(names);
+    if (this.shared.turn !== turn || this.shared.names !== key)
+      this.shared = { turn, names: key, text: this.render(names) };
+    return this.shared.text;
   }
 
   /** The text of the named sections (lower case), or of the default ones if `names` is empty. */

@@ -377,9 +377,9 @@ export class Server {
       return;
     }
     this.propagation.endSharedUnit();
-    this.stalls.endSlice();
+    this.stalls.endSlice(this.runQueue.sliceBeganMs, this.dispatcher.timing.lastTimeMs);
     this.beforeReplies.run();
-    this.stalls.resumeSlice();
+    this.stalls.setExecuting(true);
     client.flush();
     client.flushScheduled = false;
     this.clients.checkOutputLimit(client);

@@ -6,7 +6,7 @@ export function linkStateOf(clients: Clients, id: number): string {
   if (reason !== undefined) return `dismissed ${reason}`;
   const client = clients.find(id);
   if (client === undefined) return 'gone';
-  if (client.lane !== null) return 'waiting queued';
+  if (client.waitList !== null) return 'waiting queued';
   const holdsReplies = client.heldBytes > 0 || (client.reply.pendingBytes > 0 && !client.isStalled);
   const isWaiting = client.blocked !== null || client.postponed !== null || holdsReplies;
   return isWaiting ? 'waiting' : `open ${client.totalBytesIn}`;

@@ -2,6 +2,7 @@
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
 import type { Connection, ConnectionHandler, Timer } from '../../base/platform/platform.js';
+import { SHORTEST_CLIENT_TIMEOUT_MS } from '../../base/resp/client-timeout.js';
 import { Kind } from '../commands/kinds.js';
 import type { ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
@@ -17,9 +18,18 @@ const LINGER_MS = 10_000;
 const SLOWEST_BYTES_PER_MS = 100;
 /** At a stop a client may send further commands before it has read its last replies and the end. */
 const STOP_GRACE_MS = 500;
-/** A client that still wants its replies closes its side right after its last command. One that does so after this wait has timed out. */
-const GIVE_UP_MS = 500;
-const READS: ReadonlySet<Kind> = new Set([Kind.Read, Kind.Scan, Kind.ReadOnlyEval]);
+/** The effect of these commands, if any, ends with their connection. */
+const SKIPPABLE: ReadonlySet<Kind> = new Set([
+  Kind.Read,
+  Kind.Scan,
+  Kind.ReadOnlyEval,
+  Kind.Login,
+  Kind.Select,
+  Kind.Setting,
+  Kind.ClientId,
+  Kind.Quit,
+  Kind.Empty,
+]);
 const HIGHEST_PORT = 65_535;
 /** Limits the memory for the errors to a pipeline, which may have millions of commands. */
 const MAX_MISMATCH_ERRORS = 100_000;
@@ -91,7 +101,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   onEnd(): void {
     this.input.flush();
     this.hasEnded = true;
-    this.hasGivenUp = this.waits.newestWaitMs >= GIVE_UP_MS;
+    this.hasGivenUp = this.waits.newestWaitMs >= SHORTEST_CLIENT_TIMEOUT_MS;
     this.advance();
   }
 
@@ -151,7 +161,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     const { queue } = this;
     if (!this.hasGivenUp) return false;
     for (let number = queue.head; number < queue.tail; number++)
-      if (!READS.has(queue.kindOf(number))) return false;
+      if (!SKIPPABLE.has(queue.kindOf(number))) return false;
     return true;
   }
 

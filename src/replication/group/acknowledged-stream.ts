@@ -87,6 +87,8 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   private leadingSinceMs = Infinity;
   private leaseAgeMs = Infinity;
   private progressedAtMs = -Infinity;
+  /** The most that a replica had received of an incomplete write when the timeout was last checked. */
+  private receivedOffset = 0;
   private isRequested = false;
   private requestedMs = -Infinity;
   private timer: Timer | null = null;
@@ -264,10 +266,21 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     const { platform, heldReplies } = this.server;
     this.server.beginTurn();
     const nowMs = platform.clock.monotonicMs();
+    this.noteTransfer(nowMs);
     if (this.waitingSinceMs <= nowMs - this.timeoutMs) heldReplies.drop(UNCONFIRMED, nowMs - this.timeoutMs);
     if (heldReplies.isEmpty) return;
     const remainingMs = this.waitingSinceMs + this.timeoutMs - nowMs;
     this.timer = platform.timers.after(Math.max(1, remainingMs), () => this.dropLate());
+  }
+
+  /** The transfer of one large write may take longer than the timeout, so it counts as progress. */
+  private noteTransfer(nowMs: number): void {
+    for (const { memberId, ackOffset, receivedOffset } of this.replicas.list) {
+      const isAwaited = memberId !== null && ackOffset <= this.reachedOffset;
+      if (!isAwaited || receivedOffset <= Math.max(this.receivedOffset, this.reachedOffset)) continue;
+      this.receivedOffset = receivedOffset;
+      this.progressedAtMs = nowMs;
+    }
   }
 
   /** With a busy timeout, the oldest reply does not age while the replicas are busy or work through a backlog. */
@@ -322,6 +335,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     this.leadingSinceMs = Infinity;
     this.isStillMaster = false;
     this.reachedOffset = 0;
+    this.receivedOffset = 0;
     this.knownOffset = 0;
     this.replicas.chooseSpares(-1);
     this.lease.end();

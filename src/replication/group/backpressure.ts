@@ -11,6 +11,7 @@ import type { Server } from '../../engine/server/server.js';
 import type { Replicas } from '../master/replicas.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
 import type { AcknowledgedStream } from './acknowledged-stream.js';
+import { MemberOffsets } from './member-offsets.js';
 import { SLOW_WRITE_SAMPLE_MS, SLOW_WRITE_WINDOW_MS } from './times.js';
 
 /** A voter outside the quorum may be so many of the largest writes behind it, because one write can exceed any limit. */
@@ -25,6 +26,8 @@ interface Sample {
 export class Backpressure {
   /** Those that the quorum has not applied yet. */
   private readonly samples = new Deque<Sample>();
+  /** Unlike a confirmation, this waits for no disk. */
+  private readonly applied = new MemberOffsets(({ ackOffset }) => ackOffset);
   private sampledMs = 0;
   private knownOffset = 0;
   /** The most that one turn has appended since the replicas last had no pending output. */
@@ -46,6 +49,8 @@ export class Backpressure {
   update(): void {
     const { server, samples } = this;
     const { offset } = this.stream;
+    // Only a write can start the throttling.
+    if (offset === this.knownOffset && !server.runQueue.isThrottled) return;
     const slowWriteMs = server.dispatcher.timing.dearWriteMs;
     const isMaster = server.role === 'master' && server.heldReplies.sparesPlainReplies;
     if (isMaster) this.largestAppendBytes = Math.max(this.largestAppendBytes, offset - this.knownOffset);
@@ -76,16 +81,9 @@ export class Backpressure {
   }
 
   private get quorumOffset(): number {
-    let least = Infinity;
-    for (const { replicas, needed } of this.acknowledged.group.requirements) {
-      if (needed === 0) continue;
-      const offsets = replicas
-        .flatMap((id) => this.replicas.list.findLast(({ memberId }) => memberId === id)?.ackOffset ?? [])
-        .sort((a, b) => b - a);
-      if (offsets.length < needed) return Infinity;
-      least = Math.min(least, offsets[needed - 1]);
-    }
-    return least;
+    const { applied } = this;
+    applied.measure(this.acknowledged.group, this.replicas.list, false);
+    return applied.canConfirmWrites ? applied.reachedOffset : Infinity;
   }
 
   private exemptBytesOf(client: Client): number {

@@ -39,6 +39,9 @@ export class MemberOffsets {
   private servesAlone = false;
   private memberships: readonly CountedMembership[] = [];
 
+  /** @param offsetOf up to which offset a replica counts; -1 if it does not */
+  constructor(private readonly offsetOf = confirmedOffsetOf) {}
+
   /** @param onDisk a replica counts by the offset of its log on disk */
   measure(group: MeasuredGroup, sessions: readonly ReplicaSession[], onDisk: boolean): void {
     const { record, requirements, servesAlone } = group;
@@ -67,7 +70,7 @@ export class MemberOffsets {
       const session = sessions[i];
       if (session.memberId === null || !replicas.has(session.memberId)) continue;
       if (hasLaterSession(sessions, i)) continue;
-      const offset = session.confirmedOffset(onDisk);
+      const offset = this.offsetOf(session, onDisk);
       if (offset < 0) continue;
       connected++;
       insert(greatest, offset);
@@ -76,6 +79,10 @@ export class MemberOffsets {
     if (connected < needed) this.canConfirmReads = false;
     if (needed > 0) this.reachedOffset = Math.min(this.reachedOffset, greatest[needed - 1]);
   }
+}
+
+function confirmedOffsetOf(session: ReplicaSession, onDisk: boolean): number {
+  return session.confirmedOffset(onDisk);
 }
 
 function counted(

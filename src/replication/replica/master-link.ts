@@ -513,12 +513,13 @@ export class MasterLink {
   /** The master does not count as silent while this replica leaves its bytes unread. */
   private pacerOf(state: LinkState & { kind: 'connected' }): StreamPacer {
     return {
-      mayYield: () => state.draining === null && this.isUp && this.owner.member.hasDurableMaster,
+      mayYield: () => this.isUp && this.owner.member.hasDurableMaster,
       onYield: () => {
         this.lastIoMs = this.server.steadyClock.nowMs();
-        state.connection.pause();
+        // A spool takes the stream meanwhile, and has its own limit.
+        if (state.draining === null) state.connection.pause();
       },
-      onCaughtUp: () => state.connection.resume(),
+      onCaughtUp: () => (state.draining === null ? state.connection.resume() : state.draining.spool.wake()),
     };
   }
 

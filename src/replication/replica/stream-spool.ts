@@ -63,6 +63,7 @@ export class StreamSpool {
   private mostBytes = Infinity;
   private keptBytes = 0;
   private timer: Timer | null = null;
+  private busyReader: SpoolReader | null = null;
   private isClosed = false;
   private readonly knobs: Knobs;
 
@@ -91,6 +92,14 @@ export class StreamSpool {
     if (this.isClosed) return reader.onEmpty();
     this.mostBytes = 2 * this.sizeBytes + this.knobs.spoolGrowthBytes;
     this.readOn(reader);
+  }
+
+  /** The reader may no longer be busy. */
+  wake(): void {
+    const reader = this.busyReader;
+    this.busyReader = null;
+    this.timer?.cancel();
+    if (reader !== null) this.readOn(reader);
   }
 
   /** Drops all bytes. Nothing is called back afterwards. */
@@ -127,7 +136,8 @@ export class StreamSpool {
     const piece = this.pieces.at(0);
     if (piece === undefined) return this.finish(reader);
     if (reader.isBusy()) {
-      this.timer = timers.after(BUSY_WAIT_MS, () => this.readOn(reader));
+      this.busyReader = reader;
+      this.timer = timers.after(BUSY_WAIT_MS, () => this.wake());
     } else if (piece instanceof SpoolFile) {
       this.readFile(piece, reader);
     } else {

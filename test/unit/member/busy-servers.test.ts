@@ -112,6 +112,24 @@ test('each of several slow commands of one client has the whole busy timeout', (
   expect([replies.map((reply) => reply()), world.masters]).toEqual([[[], [], []], ['a']]);
 });
 
+test('a write within the busy timeout keeps its master if the replicas need longer for it', () => {
+  const world = formed(GROUP);
+  // The load charges each server once more, so the replicas take twice as long.
+  for (const host of ['b', 'c']) chargeCosts(world.serverOf(host)!.server);
+  const load = new FiniteLoad(world, 'b', 'slow write', 28_000);
+  world.until(() => load.isOver, 2 * LIMIT_MS);
+  expect(load.harm).toBeNull();
+});
+
+test('a write is confirmed although its transfer to the replicas outlasts the timeout for confirmations', () => {
+  const world = formed(GROUP);
+  const { ask } = connect(world, 'a', addressOf(parseMemberName('a'), 'server').port);
+  world.virtualWorld.network.socketBufferBytes = 8192;
+  world.virtualWorld.network.setLatency(['a'], ['b', 'c'], 40);
+  const write = (): void => expect(ask('SET', 'key', 'x'.repeat(3_000_000))).toBe('OK');
+  expect(durationMs(world, write)).toBeGreaterThan(10_000);
+});
+
 test('a single member completes a command beyond the busy timeout, also a second time', () => {
   const { ask } = connect(charged({ ...GROUP, members: ['a'], busyTimeoutMs: 4000 }), 'a');
   expect([1, 2].map(() => ask('LRANGE', costlyKey(LOAD_TAG, 6000), '0', '0'))).toEqual([[], []]);

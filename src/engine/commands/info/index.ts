@@ -23,6 +23,9 @@ import {
 } from './statistics-sections.js';
 import { tlsSection } from './tls-section.js';
 
+/** The arguments are kept with a shared text. */
+const LONGEST_SHARED_REQUEST_BYTES = 256;
+
 export const infoCommand: CommandSpec = {
   name: 'info',
   syntax: '[section...]',
@@ -37,7 +40,11 @@ export const infoCommand: CommandSpec = {
   tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
   handler: (client, request) => {
     client.infoRequests++;
-    client.reply.verbatim('txt', client.server.info.render(request.texts(1).map(toLowerAscii)));
+    const { info, runQueue } = client.server;
+    const names = request.texts(1).map(toLowerAscii);
+    const mayShare =
+      runQueue.hasWaitedForTurn(client) && request.argumentBytes <= LONGEST_SHARED_REQUEST_BYTES;
+    client.reply.verbatim('txt', mayShare ? info.renderShared(names, runQueue.turns) : info.render(names));
   },
 };
 

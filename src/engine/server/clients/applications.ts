@@ -15,6 +15,7 @@ export class Applications {
   private pastOwnCommands = 0;
   /** Left out of `total_commands_processed` by CONFIG RESETSTAT, or because they were hidden. */
   private forgottenCommands = 0;
+  private parsed = { text: '', users: NO_USERS };
 
   constructor(private readonly server: Server) {}
 
@@ -55,7 +56,8 @@ export class Applications {
 
   private get ownUsers(): readonly string[] {
     const text = this.server.config.values['maxclients-exempt-users'];
-    return text === '' ? NO_USERS : (splitWords(text) ?? NO_USERS);
+    if (text !== this.parsed.text) this.parsed = { text, users: splitWords(text) ?? NO_USERS };
+    return this.parsed.users;
   }
 }
 

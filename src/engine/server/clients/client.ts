@@ -16,8 +16,9 @@ import type { BlockedState } from '../keys/blocking.js';
 import type { Command } from '../dispatch/command.js';
 import { Pipeline } from '../dispatch/pipeline.js';
 import type { ReplayWatch } from '../dispatch/replay-watch.js';
-import type { ClientLane } from '../dispatch/run-queue.js';
-import { endOfNeededInput } from './abandoned-input.js';
+import type { ClientWaitList } from '../dispatch/run-queue.js';
+import { LARGE_REQUEST_BYTES } from './large-requests.js';
+import { QueuedInput } from './queued-input.js';
 import type { Statistics } from '../statistics/statistics.js';
 import type { ClientSession } from './client-session.js';
 import type { Listener } from '../kept-messages.js';
@@ -41,13 +42,6 @@ export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skipping';
 
 /** Stands for a secret argument in MONITOR and in the logs of commands. */
 export const REDACTED = '(redacted)';
-
-/**
- * A client that still wants its replies closes its side right after its last command. One that does so after this wait in the run queue
- * has timed out. The turns show that the server has not merely noticed the end late.
- */
-const GIVE_UP_MS = 500;
-const GIVE_UP_TURNS = 4;
 
 const BLOCKS = { allocate: allocateBlock, free: freeBlock };
 
@@ -94,7 +88,9 @@ export class Client implements ConnectionHandler {
   /** A command that waits for the end of a pause, for a held key, or for a long argument to be read. */
   postponed: Request | null = null;
   /** Set while the client waits in the run queue. */
-  lane: ClientLane | null = null;
+  waitList: ClientWaitList | null = null;
+  /** Set once the client has had to wait there. */
+  queued: QueuedInput | null = null;
   /** The postponed command must run as soon as the client is resumed. */
   skipsRunQueue = false;
   /** The postponed command waits, or has waited, for {@link LongArguments}. */
@@ -188,10 +184,6 @@ export class Client implements ConnectionHandler {
   private readingStopped = false;
   /** The peer closed its side while a command was postponed or queued. The end of input is handled after that command. */
   private hasInputEnded = false;
-  /** Set if the peer has disconnected while the client was queued; see {@link endOfNeededInput}. */
-  private neededInputBytes: number | null = null;
-  /** The run queue's count of turns when the client's last slice ended, or its last input arrived. */
-  private queuedAtTurn = 0;
 
   constructor(
     readonly server: Server,
@@ -291,7 +283,7 @@ export class Client implements ConnectionHandler {
     this.statistics.totalNetInputBytes += chunk.length;
     this.statistics.totalReadsProcessed++;
     this.decoder.maxBulkBytes = this.server.maxBulkBytes;
-    this.server.stalls.noteBytes(this.decoder.unreturnedBytes);
+    if (this.decoder.unreturnedBytes >= LARGE_REQUEST_BYTES) this.server.clients.largeRequests.onData(this);
     this.decoder.feed(chunk);
     this.server.beginTurn();
     this.lastInteractionMs = this.server.steadyNowMs;
@@ -304,10 +296,14 @@ export class Client implements ConnectionHandler {
       if (this.decoder.unreturnedBytes > 0) this.server.clients.evictSurplus();
       if (this.closed) return;
     }
+    if (this.decoder.unreturnedBytes > 0 || this.transaction !== null) this.limitInput();
+  }
+
+  private limitInput(): void {
     // Queued commands of a transaction count as unexecuted input.
     const unexecutedBytes = this.decoder.unreturnedBytes + (this.transaction?.queuedBytes ?? 0);
     if (
-      this.lane !== null &&
+      this.waitList !== null &&
       this.decoder.unreturnedBytes > this.server.knobs.clientQueuedReadAheadBytes &&
       this.transaction === null
     ) {
@@ -347,9 +343,9 @@ export class Client implements ConnectionHandler {
   }
 
   onEnd(): void {
-    if (this.lane !== null) {
+    if (this.waitList !== null) {
       this.hasInputEnded = true;
-      if (this.hasGivenUp) this.abandon();
+      this.queued?.onEnd();
       return;
     }
     // The command was complete when the input ended, so it is executed before the end of input is handled.
@@ -366,33 +362,8 @@ export class Client implements ConnectionHandler {
   onClose(): void {
     // A proxy whose link has broken decides itself which commands run again.
     const isBrokenLink = (this.proxiedAddress !== null || this.session !== null) && !this.hasInputEnded;
-    if (this.lane === null || isBrokenLink) this.close();
-    else this.abandon();
-  }
-
-  private get hasGivenUp(): boolean {
-    const { runQueue, steadyClock } = this.server;
-    return (
-      runQueue.turns - this.queuedAtTurn >= GIVE_UP_TURNS &&
-      steadyClock.nowMs() - this.lastInteractionMs >= GIVE_UP_MS
-    );
-  }
-
-  /** Nobody reads the replies any more. The client stays until its queued writes have run. */
-  private abandon(): void {
-    if (this.neededInputBytes !== null) return;
-    this.neededInputBytes = endOfNeededInput(this);
-    this.connection?.destroy();
-    if (this.neededInputBytes === this.decoder.consumedBytes) this.server.runQueue.reconsider(this);
-  }
-
-  private isUnneeded(command: Command | undefined): boolean {
-    const { neededInputBytes } = this;
-    return (
-      neededInputBytes !== null &&
-      this.decoder.consumedBytes > neededInputBytes &&
-      command?.isReadOnly === true
-    );
+    if (this.waitList === null || isBrokenLink) this.close();
+    else this.queued?.abandon();
   }
 
   /** Executes received commands until the client has to wait or the input is exhausted. */
@@ -400,23 +371,24 @@ export class Client implements ConnectionHandler {
     if (this.processing) return;
     this.processing = true;
     const { decoder, server } = this;
-    const { dispatcher, runQueue } = server;
+    const { dispatcher, runQueue, stalls } = server;
+    const { clientEarlyFlushBytes } = server.knobs;
     const { timing } = dispatcher;
     runQueue.beginSlice(this);
-    server.stalls.beginSlice();
+    stalls.setExecuting(true);
     if (isResuming) this.processPostponed();
     const pipeline = Pipeline.take();
     while (this.mayProceed()) {
       const decoded = pipeline.next(this);
       if (decoded === Decoded.Command) {
         const { request, command } = pipeline;
-        if (this.isUnneeded(command)) continue;
+        if (this.queued !== null && this.queued.skips(request, command)) continue;
         if (timing.lastTimeMs >= runQueue.sliceEndMs && runQueue.defers(this, request, command)) {
           decoder.putBack(request);
           break;
         }
         dispatcher.process(this, request, command);
-        if (this.reply.pendingBytes > server.knobs.clientEarlyFlushBytes) server.flushEarly(this);
+        if (this.reply.pendingBytes > clientEarlyFlushBytes) server.flushEarly(this);
       } else if (decoded === Decoded.TooLong) {
         dispatcher.refuse(this, pipeline.request, decoder.errorText);
       } else if (decoded !== Decoded.Empty) {
@@ -426,9 +398,9 @@ export class Client implements ConnectionHandler {
     }
     this.endInput();
     pipeline.release();
-    server.stalls.endSlice();
+    stalls.endSlice(runQueue.sliceBeganMs, timing.lastTimeMs);
     runQueue.endSlice(this);
-    if (this.lane !== null) this.queuedAtTurn = runQueue.turns;
+    if (this.waitList !== null) (this.queued ??= new QueuedInput(this)).onQueued();
     this.processing = false;
   }
 
@@ -456,7 +428,7 @@ export class Client implements ConnectionHandler {
 
   /** Continues with the received input after a wait. */
   resume(): void {
-    if (this.closed || this.processing || this.lane !== null) return;
+    if (this.closed || this.processing || this.waitList !== null) return;
     if (this.onResume !== null) {
       this.onResume();
       return;
@@ -465,8 +437,8 @@ export class Client implements ConnectionHandler {
     this.lastInteractionMs = this.server.steadyNowMs;
     this.processInput(true);
     this.decoder.retain();
-    if (this.lane !== null) return;
-    if (this.neededInputBytes !== null && !(this.awaitsLongArgument && this.postponed !== null))
+    if (this.waitList !== null) return;
+    if (this.queued?.isAbandoned === true && !(this.awaitsLongArgument && this.postponed !== null))
       return this.close();
     if (this.readingStopped && this.needsInput()) {
       this.readingStopped = false;
@@ -600,7 +572,7 @@ export class Client implements ConnectionHandler {
       !this.closeAfterReply &&
       this.blocked === null &&
       this.postponed === null &&
-      this.lane === null
+      this.waitList === null
     );
   }
 }

@@ -10,6 +10,7 @@ import { Client, type ClientKind } from './client.js';
 import { memoryOfClient } from './client-memory.js';
 import { ClientTotals } from './client-totals.js';
 import type { Server } from '../server.js';
+import { LargeRequests } from './large-requests.js';
 import { OwnTraffic } from './own-traffic.js';
 
 /** As in Redis. With a lower limit no client could connect to raise it again. */
@@ -47,6 +48,7 @@ export class Clients {
   readonly admission: Admission;
   readonly applications: Applications;
   readonly sources: ClientSources;
+  readonly largeRequests: LargeRequests;
   readonly ownTraffic: OwnTraffic;
   readonly totals: ClientTotals;
   private nextId = 1;
@@ -59,6 +61,7 @@ export class Clients {
     this.admission = new Admission(server);
     this.applications = new Applications(server);
     this.sources = new ClientSources(server, (client) => addressOf(client.connection, 'remote'));
+    this.largeRequests = new LargeRequests(server);
     this.ownTraffic = new OwnTraffic(server);
     this.totals = new ClientTotals(server);
   }
@@ -296,7 +299,7 @@ export class Clients {
     const timeoutMs = this.server.config.values.timeout * 1000;
     if (timeoutMs === 0) return;
     for (const client of this.byId.values()) {
-      const waits = client.blocked !== null || client.postponed !== null || client.lane !== null;
+      const waits = client.blocked !== null || client.postponed !== null || client.waitList !== null;
       const exempt = client.kind !== 'normal' || waits || client.isMonitor;
       if (!exempt && nowMs - client.lastInteractionMs > timeoutMs) {
         this.server.log.verbose('Closing idle client');

@@ -2,6 +2,7 @@
  * Identifies a call by its user, database and arguments, equally on all servers. A stuck server cannot compute anything, so the digest
  * is taken before each command that may be slow. To keep that cheap, it covers only the length and both ends of a long request.
  */
+import { viewOf } from '../../../base/resp/byte-ranges.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from './command.js';
@@ -15,6 +16,18 @@ export function isEval(name: string): boolean {
   return name === 'evalsha' || name === 'eval' || name === 'evalsha_ro' || name === 'eval_ro';
 }
 
+/** Decided once for each command, so that a call compares no names. */
+export const enum DigestKind {
+  Plain,
+  Eval,
+  FunctionCall,
+}
+
+export function digestKindOf(name: string): DigestKind {
+  if (isEval(name)) return DigestKind.Eval;
+  return name === 'fcall' || name === 'fcall_ro' ? DigestKind.FunctionCall : DigestKind.Plain;
+}
+
 export function textDigest(text: string): number {
   return mixText(0, text, text.length);
 }
@@ -23,21 +36,25 @@ export function textDigest(text: string): number {
  * Identifies a family of calls: those of one user to one script, function or command, with any arguments.
  * @param userDigest the {@link textDigest} of the user's name
  */
-export function familyDigest(userDigest: number, { name, nameDigest }: Command, request: Request): number {
-  if (isEval(name)) return userDigest;
-  if (name !== 'fcall' && name !== 'fcall_ro') return mix(userDigest, nameDigest);
+export function familyDigest(
+  userDigest: number,
+  { digestKind, nameDigest }: Command,
+  request: Request,
+): number {
+  if (digestKind === DigestKind.Eval) return userDigest;
+  if (digestKind === DigestKind.Plain) return mix(userDigest, nameDigest);
   return mixBytes(userDigest, request.buffer, request.endOf(0), request.endOf(1));
 }
 
 export function commandDigest(
   userDigest: number,
   { database, transaction }: Client,
-  { name }: Command,
+  { name, digestKind }: Command,
   request: Request,
 ): number {
   const seed = mix(userDigest, database.index);
   if (transaction !== null && name === 'exec') return transaction.digest(seed);
-  return mixBytes(seed, request.buffer, request.endOf(isEval(name) ? 1 : 0), request.end);
+  return mixBytes(seed, request.buffer, request.endOf(digestKind === DigestKind.Eval ? 1 : 0), request.end);
 }
 
 /** @param sha the script's SHA-1 in lower case */
@@ -47,16 +64,16 @@ export function withScript(digest: number, sha: string): number {
 
 export function mixBytes(digest: number, bytes: Buffer, start: number, end: number): number {
   const headEnd = Math.min(end, start + END_BYTES);
-  const head = mixRange(mix(digest, end - start), bytes, start, headEnd);
-  return mixRange(head, bytes, Math.max(headEnd, end - END_BYTES), end);
+  const view = viewOf(bytes);
+  const head = mixRange(mix(digest, end - start), view, start, headEnd);
+  return headEnd === end ? head : mixRange(head, view, Math.max(headEnd, end - END_BYTES), end);
 }
 
-function mixRange(seed: number, bytes: Buffer, start: number, end: number): number {
+function mixRange(seed: number, view: DataView, start: number, end: number): number {
   let digest = seed;
   let at = start;
-  for (; at + 4 <= end; at += 4)
-    digest = mix(digest, bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16) | (bytes[at + 3] << 24));
-  for (; at < end; at++) digest = mix(digest, bytes[at]);
+  for (; at + 4 <= end; at += 4) digest = mix(digest, view.getInt32(at, true));
+  for (; at < end; at++) digest = mix(digest, view.getUint8(at));
   return digest;
 }
 

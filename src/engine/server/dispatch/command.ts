@@ -5,7 +5,7 @@
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import { LatencyHistogram } from '../statistics/latency-histogram.js';
-import { textDigest } from './command-digest.js';
+import { digestKindOf, textDigest, type DigestKind } from './command-digest.js';
 import { KeyFinder } from './key-finding.js';
 import type { LongArgument } from './long-arguments.js';
 
@@ -178,6 +178,7 @@ export class Command {
   /** `config|get` for a subcommand, the name otherwise. */
   readonly fullName: string;
   readonly nameDigest: number;
+  readonly digestKind: DigestKind;
   readonly parent: Command | null;
   readonly arity: number;
   readonly handler: CommandHandler | null;
@@ -243,6 +244,7 @@ export class Command {
     this.name = spec.name;
     this.fullName = parent === null ? spec.name : `${parent.name}|${spec.name}`;
     this.nameDigest = textDigest(this.fullName);
+    this.digestKind = digestKindOf(spec.name);
     this.arity = spec.arity;
     this.handler = spec.handler ?? null;
     this.keys = new KeyFinder(spec, false);

@@ -7,9 +7,10 @@
  *
  * Sinks only append to their buffers here. The order in which the buffers are written is that of before-replies.ts.
  */
-import { withView } from '../../../base/resp/byte-ranges.js';
+import { NO_BYTES, withView } from '../../../base/resp/byte-ranges.js';
 import { CommandWriter, encodeCommands } from '../../../base/resp/command-writer.js';
 import { Request } from '../../../base/resp/request.js';
+import { LARGEST_CLASS_BYTES } from '../../../data/keyspace/store/block-sizes.js';
 
 /** The two destinations of propagated commands. */
 export type Destination = 'log' | 'replicas';
@@ -55,6 +56,9 @@ export class Propagation {
   private audiences: Audience[] = [];
   /** Replicas must get the unit whole or not at all. */
   private isBound = false;
+  /** A command that stays in the buffer of its request, and its index in the unit. */
+  private borrowed = NO_BYTES;
+  private borrowedIndex = -1;
 
   addSink(sink: PropagationSink): void {
     this.sinks = [...this.sinks, sink];
@@ -79,7 +83,7 @@ export class Propagation {
   }
 
   get sizeBytes(): number {
-    return this.writer.length;
+    return this.borrowedIndex < 0 ? this.writer.length : this.writer.length + this.borrowed.length;
   }
 
   /** True if no command was added since the last unit ended. */
@@ -103,6 +107,20 @@ export class Propagation {
   /** As {@link begin}, for a command that is propagated as it was sent. */
   addRequest(databaseIndex: number, { buffer, start, end }: Request, widest: Audience = 'all'): void {
     if (this.next(databaseIndex, widest)) this.writer.raw(buffer, start, end);
+  }
+
+  /**
+   * As {@link addRequest}, for a request in a client's input or transaction. The first huge one of a unit is not copied, because neither
+   * reuses a buffer of that size.
+   */
+  addInput(databaseIndex: number, { buffer, start, end }: Request): void {
+    if (!this.next(databaseIndex)) return;
+    if (end - start <= LARGEST_CLASS_BYTES || this.borrowedIndex >= 0) {
+      this.writer.raw(buffer, start, end);
+    } else {
+      this.borrowed = withView(buffer.subarray(start, end));
+      this.borrowedIndex = this.count - 1;
+    }
   }
 
   /** Adds an encoded record, whatever the audience is. The replicas get it inseparably from the other commands of the unit. */
@@ -137,12 +155,17 @@ export class Propagation {
     if (length >= this.count) return;
     this.writer.length = this.starts[length];
     this.count = length;
+    if (this.borrowedIndex >= length) this.dropBorrowed();
   }
 
   /** Takes back the last command if an exception has kept its writer from completing it. */
   dropIncomplete(): void {
     const { count, writer } = this;
-    if (count > 0 && !new Request().locate(writer.buffer, this.starts[count - 1], writer.length))
+    if (
+      count > 0 &&
+      count - 1 !== this.borrowedIndex &&
+      !new Request().locate(writer.buffer, this.starts[count - 1], writer.length)
+    )
       this.truncate(count - 1);
   }
 
@@ -156,6 +179,12 @@ export class Propagation {
     this.count = 0;
     this.isBound = false;
     this.writer.clear();
+    if (this.borrowedIndex >= 0) this.dropBorrowed();
+  }
+
+  private dropBorrowed(): void {
+    this.borrowed = NO_BYTES;
+    this.borrowedIndex = -1;
   }
 
   private next(databaseIndex: number, widest: Audience = 'all'): boolean {
@@ -176,8 +205,10 @@ export class Propagation {
     const isWrapped = sent > 1 && (!separate || (this.isBound && sink.destination === 'replicas'));
     if (isWrapped) sink.append(NO_DATABASE, MULTI, 0, MULTI.length);
     for (let i = 0; i < count; i++) {
-      if (includes(audiences[i], sink))
-        sink.append(this.databaseIndexes[i], this.writer.buffer, starts[i], starts[i + 1]);
+      if (!includes(audiences[i], sink)) continue;
+      if (i === this.borrowedIndex)
+        sink.append(this.databaseIndexes[i], this.borrowed, 0, this.borrowed.length);
+      else sink.append(this.databaseIndexes[i], this.writer.buffer, starts[i], starts[i + 1]);
     }
     if (isWrapped) sink.append(NO_DATABASE, EXEC, 0, EXEC.length);
   }

@@ -6,13 +6,14 @@
  * input, until the queue is empty again. Durations come from command-timing.ts, so the usual path reads no further clock.
  */
 import type { Timer } from '../../../base/platform/platform.js';
+import { OBSERVER_NAME } from '../../../base/resp/observers.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import { tellsOfData } from '../clients/plain-replies.js';
 import type { Server } from '../server.js';
 import type { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';
-import { FairLanes, type Lane } from './fair-lanes.js';
+import { FairQueue, type WaitList } from './fair-queue.js';
 import { OverloadMeter, type Overload } from './overload.js';
 
 /** No further data command begins in a turn after this time. Control commands and a master's stream each have as much again. */
@@ -27,32 +28,34 @@ const REST_SHARE = 1 / 20;
 const SHORTEST_REST_MS = 1;
 const LONGEST_REST_MS = 50;
 
-/** Unknown commands have no key. */
-export type ClientLane = Lane<Command | undefined, Client>;
-type ClientLanes = FairLanes<Command | undefined, Client>;
+/** Members and monitoring tools share one list, so that their INFO does not wait behind that of applications. Unknown commands have no key. */
+type ListKey = Command | 'monitoring' | undefined;
+export type ClientWaitList = WaitList<ListKey, Client>;
+type ClientQueue = FairQueue<ListKey, Client>;
 
 export class RunQueue {
+  sliceBeganMs = 0;
   /** From this monotonic time on the running client must ask {@link defers} before each command. */
   sliceEndMs = 0;
   /** The time that a master's stream may still take in this turn. */
   streamBudgetMs = TURN_MS;
   /** Counts the turns in which the queue was served. */
   turns = 0;
+  /** Changed by {@link setThrottled}. */
+  isThrottled = false;
+  readonly meter = new OverloadMeter();
 
-  private readonly control: ClientLanes = new FairLanes();
-  private readonly data: ClientLanes = new FairLanes();
-  private readonly meter = new OverloadMeter();
+  private readonly control: ClientQueue = new FairQueue();
+  private readonly data: ClientQueue = new FairQueue();
   /** Commands do not run as they arrive. */
   private isActive = false;
-  private isThrottled = false;
   private isScheduled = false;
   private isClosed = false;
   private rest: Timer | null = null;
   private spentMs = 0;
-  private sliceBeganMs = 0;
-  /** The client that was taken from the queue, and its lane if that is one of control commands. */
+  /** The client that was taken from the queue, and its list if that is one of control commands. */
   private served: Client | null = null;
-  private controlLane: ClientLane | null = null;
+  private controlList: ClientWaitList | null = null;
 
   /** @param flush does the work of the end of a turn, and writes the output */
   constructor(
@@ -77,14 +80,14 @@ export class RunQueue {
   beginSlice(client: Client): void {
     const nowMs = (this.sliceBeganMs = this.timing.lastTimeMs);
     if (!this.isActive) this.sliceEndMs = nowMs + TURN_MS - this.spentMs;
-    else this.sliceEndMs = client === this.served && this.controlLane === null ? nowMs + SLICE_MS : -Infinity;
+    else this.sliceEndMs = client === this.served && this.controlList === null ? nowMs + SLICE_MS : -Infinity;
   }
 
   endSlice(client: Client): void {
     const elapsedMs = this.timing.lastTimeMs - this.sliceBeganMs;
     this.spentMs += elapsedMs;
     if (!this.isActive && this.spentMs >= TURN_MS) this.schedule();
-    if (this.isActive) this.meter.noteSlice(client, elapsedMs);
+    if (this.isActive && !client.isHidden) this.meter.noteSlice(client, elapsedMs);
   }
 
   /**
@@ -97,14 +100,22 @@ export class RunQueue {
     const command = named?.calledBy(request);
     if (!isControl(client, command, request)) {
       this.meter.noteBacklog(this.server.steadyNowMs);
-      client.lane = this.data.add(command, client);
+      client.waitList = this.data.add(command, client);
       if (this.mayServeData) this.schedule();
       return true;
     }
-    const hasTurn = client === this.served && this.controlLane !== null && this.controlLane.key === command;
+    const key = isMonitoring(client, command, request) ? 'monitoring' : command;
+    const hasTurn = client === this.served && this.controlList !== null && this.controlList.key === key;
     if (hasTurn && this.timing.lastTimeMs - this.sliceBeganMs < SLICE_MS) return false;
-    this.addControl(client, command);
+    if (key !== 'monitoring') this.meter.noteBacklog(this.server.steadyNowMs);
+    this.addControl(client, key);
     return true;
+  }
+
+  /** Whether the client's running control command was already waiting when this turn of the queue began. */
+  hasWaitedForTurn(client: Client): boolean {
+    const isServed = client === this.served && this.controlList?.key === client.command;
+    return isServed && client.queued !== null && client.queued.sinceTurn < this.turns;
   }
 
   /** Looks at the input of a queued client again in this turn, because its next command may not be needed any more. */
@@ -114,8 +125,8 @@ export class RunQueue {
   }
 
   remove(client: Client): void {
-    client.lane?.waiting.delete(client);
-    client.lane = null;
+    client.waitList?.waiting.delete(client);
+    client.waitList = null;
   }
 
   /** Called when the output of a turn has been written. */
@@ -133,8 +144,8 @@ export class RunQueue {
     return !this.isThrottled && this.rest === null;
   }
 
-  private addControl(client: Client, command: Command | undefined): void {
-    client.lane = this.control.add(command, client);
+  private addControl(client: Client, key: ListKey): void {
+    client.waitList = this.control.add(key, client);
     this.schedule();
   }
 
@@ -171,20 +182,20 @@ export class RunQueue {
     if (!this.isClosed) this.flush();
   }
 
-  private serve(lanes: ClientLanes): void {
-    for (let lane; this.spentMs < TURN_MS && (lane = lanes.next()) !== null;) {
+  private serve(queue: ClientQueue): void {
+    for (let list; this.spentMs < TURN_MS && (list = queue.next()) !== null;) {
       const beforeMs = this.spentMs;
-      this.controlLane = lanes === this.control ? lane : null;
-      for (const client of lane.waiting) {
+      this.controlList = queue === this.control ? list : null;
+      for (const client of list.waiting) {
         this.remove(client);
         this.served = client;
         this.server.beginTurn();
         client.resume();
         if (this.spentMs - beforeMs >= SLICE_MS) break;
       }
-      lane.servedMs += this.spentMs - beforeMs;
+      list.servedMs += this.spentMs - beforeMs;
     }
-    this.served = this.controlLane = null;
+    this.served = this.controlList = null;
   }
 
   private planNextTurn(): void {
@@ -193,8 +204,9 @@ export class RunQueue {
     // The readers of a replica get no more time than the stream, for which the master's clients wait.
     this.streamBudgetMs = Math.max(this.streamBudgetMs, spentMs);
     const restMs = Math.min(spentMs * REST_SHARE, LONGEST_REST_MS);
-    if (data.size === 0) this.meter.noteIdle(server.steadyClock.nowMs());
-    else if (restMs >= SHORTEST_REST_MS) this.rest ??= server.platform.timers.after(restMs, this.endRest);
+    if (data.size + control.size === 0) this.meter.noteIdle(server.steadyClock.nowMs());
+    if (data.size > 0 && restMs >= SHORTEST_REST_MS)
+      this.rest ??= server.platform.timers.after(restMs, this.endRest);
     if (control.size > 0 || (data.size > 0 && this.mayServeData)) return this.schedule();
     if (!this.mayServeData) return;
     this.isActive = false;
@@ -213,4 +225,13 @@ function isControl(client: Client, command: Command | undefined, request: Reques
   if ((client.isHidden && !client.isImportingSlots) || command === undefined || command.allowedWhenBusy)
     return true;
   return command.parent?.name === 'session' || !tellsOfData(client, command, request);
+}
+
+/** A monitoring tool names itself at the end of its HELLO. */
+function isMonitoring({ isHidden, name }: Client, command: Command | undefined, request: Request): boolean {
+  return (
+    isHidden ||
+    name === OBSERVER_NAME ||
+    (command?.name === 'hello' && request.is(request.count - 1, OBSERVER_NAME))
+  );
 }

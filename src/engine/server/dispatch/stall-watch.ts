@@ -14,7 +14,7 @@ import { BeforeRepliesRank } from '../before-replies.js';
 import type { Client } from '../clients/client.js';
 import { addressOf, socketAddressOf } from '../clients/clients.js';
 import type { Server } from '../server.js';
-import { commandDigest, familyDigest, isEval, textDigest, withScript } from './command-digest.js';
+import { commandDigest, DigestKind, familyDigest, textDigest, withScript } from './command-digest.js';
 import type { Command } from './command.js';
 
 const SLOW_MS = 250;
@@ -38,8 +38,8 @@ export class StallWatch {
   private beganMs = 0;
   /** Since when this turn has moved large data; null if it has not. */
   private bulkSinceMs: number | null = null;
-  private sliceBeganMs = 0;
-  private userDigest = 0;
+  private userName = '';
+  private userDigest = textDigest('');
   private digest = 0;
   private family = 0;
   /** The running command, which may be part of a transaction, is EVAL or one of its variants. */
@@ -92,22 +92,16 @@ export class StallWatch {
   }
 
   /**
-   * A client's input is about to be executed. Even a constant-time command may copy a huge value. Watching each of them would cost too
-   * much, so the slice counts as one piece of work.
+   * Even a constant-time command may copy a huge value. Watching each of them would cost too much, so a client's slice counts as one piece
+   * of work. Writing the log within a slice is left out, because a blocked disk must not look like work.
    */
-  beginSlice(): void {
-    this.sliceBeganMs = this.server.dispatcher.timing.lastTimeMs;
-    this.resumeSlice();
+  setExecuting(isExecuting: boolean): void {
+    if (this.watchdog !== null && this.bulkSinceMs === null) this.watchdog.setPulsing(isExecuting);
   }
 
-  resumeSlice(): void {
-    if (this.bulkSinceMs === null) this.watchdog?.setPulsing(true);
-  }
-
-  /** Also called before the log is written within a slice, because a blocked disk must not look like work. */
-  endSlice(): void {
-    if (this.bulkSinceMs === null) this.watchdog?.setPulsing(false);
-    if (this.server.dispatcher.timing.lastTimeMs > this.lastSlow.endMs) this.noteDuration(this.sliceBeganMs);
+  endSlice(beganMs: number, endMs: number): void {
+    this.setExecuting(false);
+    if (endMs - beganMs >= SLOW_MS && endMs > this.lastSlow.endMs) this.noteDuration(beganMs, endMs);
   }
 
   /** So many bytes are about to be copied or written outside a command. If they are many, the rest of this turn counts as slow work. */
@@ -140,7 +134,8 @@ export class StallWatch {
     this.beganMs = this.server.dispatcher.timing.lastTimeMs;
     watchdog?.enter(command.fullName, (client.label ??= `${client.id} ${describeOrigin(client)}`));
     if (watchdog !== null) {
-      this.userDigest = textDigest(client.user.name);
+      if (client.user.name !== this.userName)
+        this.userDigest = textDigest((this.userName = client.user.name));
       this.digest = commandDigest(this.userDigest, client, command, request);
       this.noteFamily(client, command, request);
     }
@@ -155,7 +150,7 @@ export class StallWatch {
   /** A transaction belongs to the family of the command that it is running. */
   noteFamily(client: Client, command: Command, request: Request): void {
     if (this.watchdog === null || client !== this.client) return;
-    this.runsEval = isEval(command.name);
+    this.runsEval = command.digestKind === DigestKind.Eval;
     this.family = familyDigest(this.userDigest, command, request);
     this.watchdog.setDigests(this.digest, this.family);
   }

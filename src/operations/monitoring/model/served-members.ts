@@ -86,7 +86,10 @@ export class ServedMembers {
       const sentinel = own.find(({ role }) => role === 'sentinel');
       const { answer = null } = member.parts.find((part) => this.kindOf(part) === 'server') ?? {};
       const hasFault = member.state === 'disk fails' || member.state === 'load fails';
-      const isOverloaded = member.state === 'ready' && overloads?.has(server?.address ?? '') === true;
+      // An overloaded master may answer its own member late. A replica that is not ready has a greater problem than its load.
+      const isServing =
+        member.state === 'ready' || (member.state === 'not ready' && server?.role === 'master');
+      const isOverloaded = isServing && overloads?.has(server?.address ?? '') === true;
       const differ =
         !hasFault &&
         !isOverloaded &&

@@ -1,5 +1,6 @@
 /** An overloaded server, with clients on sockets and on a proxy's shared link. */
 import { beforeEach, describe, expect, test } from 'vitest';
+import { OBSERVER_NAME } from '../../../../src/base/resp/observers.js';
 import type { Client } from '../../../../src/engine/server/clients/client.js';
 import { ProxiedCluster, type VirtualClient } from '../../../support/proxied-cluster.js';
 import { MASTER, ProxiedGroup } from '../../../support/proxied-group.js';
@@ -74,8 +75,15 @@ describe.each([MASTER, 'proxy'])('at %s', (target) => {
     expect(group.world.call(MASTER, 'GET', 'count')).toBe('20');
   });
 
-  test('the reads of clients that have timed out are skipped', () => {
-    const clients = burst(target, 300);
+  test.each([
+    ['keys', [SLOW]],
+    ['client|list', ['CLIENT LIST']],
+    ['keys', [SLOW, 'INFO', 'CLIENT SETNAME late', 'SELECT 1']],
+  ])('%s is skipped for clients that have timed out after %j', (name, commands) => {
+    if (name !== 'keys') callers = makeSlow(name, SLOW_MS);
+    const clients = connect(target, 300);
+    for (const client of clients) client.send(...commands);
+    group.world.advance(100);
     group.world.advance(900);
     for (const client of clients) client.connection.end();
     group.world.advance(10_000);
@@ -114,6 +122,41 @@ test('a burst of administrative commands does not delay health checks', () => {
   expect(latencyMs(checker, 'PING')).toBeLessThan(4 * SLOW_MS);
 });
 
+test('a storm of INFO is an overload, and does not delay the INFO of monitoring tools', () => {
+  makeSlow('info', SLOW_MS);
+  const [observer] = connect(MASTER, 1);
+  observer.call(`CLIENT SETNAME ${OBSERVER_NAME}`);
+  burst(MASTER, 100, 'INFO');
+  group.world.advance(1200);
+  expect(latencyMs(observer, 'INFO')).toBeLessThan(4 * SLOW_MS);
+  expect(master().runQueue.overload?.command).toBe('info');
+});
+
+test('queued INFO requests share a text, but never one from before their own earlier commands', () => {
+  const [blocker, setter, ...others] = connect(MASTER, 22);
+  blocker.send(SLOW, SLOW, SLOW);
+  group.world.advance(5);
+  for (const client of others) client.send('INFO');
+  setter.send('INFO', 'CONFIG SET maxclients 777', 'INFO');
+  expect(new Set(others.map((client) => client.take(1)[0])).size).toBe(1);
+  expect(setter.take(3)[2]).toContain('maxclients:777');
+});
+
+test('many large uploads are an overload, and a single one is not', () => {
+  const overloadOf = (count: number): string | undefined => {
+    const clients = connect(MASTER, count);
+    const piece = Buffer.alloc(Math.ceil(master().knobs.streamWindowBytes / count / 4));
+    for (const { connection } of clients)
+      connection.write(Buffer.from('*3\r\n$6\r\nAPPEND\r\n$1\r\nk\r\n$99000000\r\n'));
+    for (let step = 0; step < 8; step++) {
+      for (const { connection } of clients) connection.write(piece);
+      group.world.advance(500);
+    }
+    return master().runQueue.overload?.command;
+  };
+  expect([overloadOf(1), overloadOf(10)]).toEqual([undefined, 'append']);
+});
+
 test('the commands that a pause has held do not all run in one turn', () => {
   const [checker, ...clients] = connect(MASTER, 51);
   checker.call('CLIENT PAUSE 100');
@@ -138,7 +181,7 @@ test('an overload names its command and client while it lasts, and the queue is 
   other.call('GET key');
   expect(runQueue.overload?.command).toBe('keys');
   expect(runQueue.overload?.client.id).toBe(callers[0].id);
-  group.world.advance(1500);
+  group.world.advance(2000);
   const { turns } = runQueue;
   other.call('GET key');
   expect([runQueue.overload, runQueue.turns]).toEqual([null, turns]);

@@ -103,3 +103,64 @@ test('a deposed master drops its queued work', () => {
   expect(reader.isClosed).toBe(true);
   expect(callers.length).toBeLessThan(50);
 });
+
+test('a large write that waits for the replicas is an overload', () => {
+  const group = new BareGroup();
+  const { runQueue } = group.service('a').server;
+  makeSlow('set', ({ kind }) => (kind === 'master' ? 400 : 0));
+  const writer = connect(group, 'writer');
+  writer.send(...times(8, ['SET', 'key', 'x'.repeat(MIB)]));
+  group.advance(2000);
+  expect(runQueue.overload?.command).toBe('set');
+  writer.take(8);
+  group.advance(2000);
+  expect(runQueue.overload).toBeNull();
+});
+
+test('replicas get the result of an expensive union, and repeat a cheap one', () => {
+  const group = new BareGroup();
+  const callers = makeSlow('zunionstore', 0);
+  const writer = connect(group, 'writer');
+  writer.call(['ZADD', 'day', ...times(1000, 0).flatMap((_, index) => [`${index / 7}`, `member:${index}`])]);
+  for (const [count, runs] of [
+    [2, 3],
+    [300, 1],
+  ]) {
+    writer.call('SET sum old EX 100');
+    expect(writer.call(['ZUNIONSTORE', 'sum', `${count}`, ...times(count, 'day')])).toBe(1000);
+    group.advance(100);
+    const [master, replica] = ['a', 'c'].map((name) => [
+      group.call(name, 'ZRANGE', 'sum', 0, -1, 'WITHSCORES'),
+      group.call(name, 'TTL', 'sum'),
+    ]);
+    expect([replica, callers.splice(0).length]).toEqual([master, runs]);
+  }
+});
+
+test('a replica answers while it replays the writes that arrived during its full resynchronization', () => {
+  const group = new BareGroup({ directives: ['key-load-delay 20000'] });
+  connect(group, 'filler').pipeline(...times(50, 0).map((_, index) => `SET filler:${index} x`));
+  group.join();
+  const name = group.names.at(-1)!;
+  const { server } = group.service(name);
+  const callers = makeSlow('sunionstore', (client) => (client.server === server ? 20 : 0));
+  const replayed = (): number => callers.filter((client) => client.server === server).length;
+  group.untilHolds(() => server.persistenceStatus.loading !== null && server.role !== 'master');
+  sendUnions(group, 100).take(100);
+  expect(replayed()).toBe(0);
+  group.untilHolds(() => replayed() > 0);
+  expect(connect(group, 'checker', name).call('PING')).toBe('PONG');
+  expect(replayed()).toBeLessThan(30);
+  group.untilHolds(() => replayed() === 100);
+});
+
+test('huge writes reach the replicas in order, alone and in a transaction', () => {
+  const group = new BareGroup({ shape: 'witness' });
+  const [first, second] = ['x', 'y'].map((letter) => ['APPEND', 'key', letter.repeat(17 * MIB)]);
+  connect(group, 'writer').pipeline(first, 'MULTI', 'APPEND key 1', second, 'APPEND key 2', 'EXEC');
+  const ranges = [
+    [17 * MIB - 1, 17 * MIB + 1],
+    [34 * MIB, -1],
+  ];
+  expect(ranges.map(([from, to]) => group.call('b', 'GETRANGE', 'key', from, to))).toEqual(['x1y', 'y2']);
+});

@@ -1,0 +1,49 @@
+/**
+ * Reports a burst of large writes as overload. Their time goes into transfers, from the clients and to the replicas, so the run queue may
+ * be empty while clients wait for seconds.
+ */
+import { toLowerAscii } from '../../../base/resp/ascii.js';
+import type { Server } from '../server.js';
+import type { Client } from './client.js';
+
+export const LARGE_REQUEST_BYTES = 128 * 1024;
+/** An upload without progress for this long waits for its client, not for the server. */
+const IDLE_UPLOAD_MS = 1000;
+const SLOW_CONFIRMATION_MS = 250;
+
+export class LargeRequests {
+  /** The clients with a large request that is arriving or unanswered, and the name of its command. */
+  private readonly commands = new Map<Client, string>();
+
+  constructor(private readonly server: Server) {
+    server.cronTasks.push(() => this.sample());
+  }
+
+  /** More input arrives for a client that has much unexecuted input already. */
+  onData(client: Client): void {
+    const { decoder } = client;
+    this.server.stalls.noteBytes(decoder.unreturnedBytes);
+    const command = this.server.commands.find(toLowerAscii(decoder.partialCommandName));
+    if (command !== undefined) this.commands.set(client, command.name);
+  }
+
+  private sample(): void {
+    if (this.commands.size === 0) return;
+    const { steadyNowMs, heldReplies, platform, knobs, runQueue } = this.server;
+    const isConfirmationSlow = platform.clock.monotonicMs() - heldReplies.oldestMs >= SLOW_CONFIRMATION_MS;
+    let uploadedBytes = 0;
+    for (const [client, command] of this.commands) {
+      const { unreturnedBytes } = client.decoder;
+      if (client.closed || (client.heldBytes === 0 && unreturnedBytes < LARGE_REQUEST_BYTES)) {
+        this.commands.delete(client);
+      } else if (client.heldBytes > 0) {
+        if (isConfirmationSlow) runQueue.meter.noteTransfer(steadyNowMs, command, client);
+      } else if (steadyNowMs - client.lastInteractionMs < IDLE_UPLOAD_MS) {
+        // Only the other uploads count, because a single one delays nobody.
+        if (uploadedBytes > knobs.streamWindowBytes)
+          runQueue.meter.noteTransfer(steadyNowMs, command, client);
+        uploadedBytes += unreturnedBytes;
+      }
+    }
+  }
+}
