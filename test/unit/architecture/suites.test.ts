@@ -52,7 +52,7 @@ describe('after all parts have passed', () => {
     write('docs/operating.md', 'first');
     write('test/integration/windows.test.ts', "export * from '../support/own.js';");
     write('test/support/own.ts', "export * from './inner.js'; export * from './common.js';");
-    write('test/unit/base/resp/some.test.ts', "export * from '../../support/common.js';");
+    write('test/unit/base/resp/some.test.ts', "export * from '../../../support/common.js';");
     for (const name of ['inner', 'common']) write(`test/support/${name}.ts`, 'first');
     execFileSync('git', ['add', '.'], { cwd: root });
     expect(changedParts(root)).toEqual(RECORDED_PARTS);
