@@ -1,9 +1,7 @@
 /** Logs what happens to the group: members that go and return, and changes of the master. It warns only where somebody should act. */
 import type { Logger } from '../base/log/logger.js';
 import type { Clock } from '../base/platform/platform.js';
-import { shardOf } from './decisions/layout.js';
 import type { GroupView } from './decisions/group-view.js';
-import { longestHistory } from './decisions/server-start.js';
 import type { MemberName } from './model/member-list.js';
 import { reasonIn } from './model/note-kinds.js';
 import { FAILOVER_MARGIN_MS, PROCEDURE_MS, ROUND_MS } from './times.js';
@@ -18,7 +16,7 @@ interface Fellow {
 export class GroupLog {
   private readonly fellows = new Map<MemberName, Fellow>();
   private master: MemberName | null = null;
-  private masterSeenMs: number | null = null;
+  private outageSinceMs: number | null = null;
   private hasWarnedOfOutage = false;
   private pausedMs = 0;
 
@@ -70,23 +68,21 @@ export class GroupLog {
   }
 
   private followMaster(groupView: GroupView): void {
-    const { all, own, group, list } = groupView;
-    const mates = list.isCluster ? shardOf(group.layout, own.name)?.members : all.map(({ name }) => name);
-    if (mates === undefined) return;
+    const { own, shard, list } = groupView;
+    if (shard.members.length === 0) return;
     const subject = list.isCluster ? 'this shard' : 'the group';
     const nowMs = this.clock.monotonicMs();
-    const leading = all.filter(({ name, server }) => mates.includes(name) && server?.isLeading);
-    const master = longestHistory(leading.filter(({ server }) => server?.counts))?.name ?? null;
+    const master = shard.isWritable ? (shard.leader?.name ?? null) : null;
     if (master !== null) {
       if (master !== this.master || this.hasWarnedOfOutage) {
         const former = this.master === null || this.master === master ? '' : `, in place of ${this.master}`;
         this.log.notice(`The master of ${subject} is ${master}${former}.`);
       }
-      [this.master, this.masterSeenMs, this.hasWarnedOfOutage] = [master, nowMs, false];
+      [this.master, this.outageSinceMs, this.hasWarnedOfOutage] = [master, null, false];
       return;
     }
     const limitMs = this.master === null ? PROCEDURE_MS : this.downAfterMs + FAILOVER_MARGIN_MS;
-    if (this.hasWarnedOfOutage || nowMs - (this.masterSeenMs ??= nowMs) < limitMs) return;
+    if (this.hasWarnedOfOutage || nowMs - (this.outageSinceMs ??= nowMs) < limitMs) return;
     this.hasWarnedOfOutage = true;
     const sentences = [
       `This member finds no master of ${subject} that takes writes.`,

@@ -223,7 +223,6 @@ export class Member {
       isLeaving: this.isLeaving,
       notes: this.notes.texts,
       typedNotes: this.notes.all,
-      knowsWitnesses: true,
       access: this.accessReport,
       changedSettings: this.ledger.changedSettings,
       hasObserverUser: true,
@@ -274,9 +273,8 @@ export class Member {
     return this.controller?.proxy ?? null;
   }
 
-  /** Null while the member takes no part in a group, because it may lack the secret, and beside members of 0.3.0. */
+  /** Null while the member takes no part in a group, because it may lack the secret. */
   get observerLogin(): Credentials | null {
-    if (!this.otherReports.every(({ hasObserverUser }) => hasObserverUser)) return null;
     return this.controller && this.users.loginOf('observer');
   }
 

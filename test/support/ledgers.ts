@@ -69,7 +69,7 @@ export class Ledgers {
     return {
       platform,
       ledger,
-      exchange: new LedgerExchange(platform, ledger),
+      exchange: new LedgerExchange(ledger),
       files: new ConfigFiles(platform.hash, self, ledger, log),
     };
   }

@@ -116,8 +116,6 @@ export function formatAnswer(answer: GroupAnswer): string {
   return JSON.stringify({
     ...fields,
     promised: formatTerm(promised),
-    // 0.3.0 accepts no answer without this field.
-    formerId: answer.formerIds.at(0) ?? null,
     ...writtenPlace(history, record),
     record: record === null ? null : formatRecord(record),
     local: local === undefined ? undefined : formatAddress(local),

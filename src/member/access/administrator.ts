@@ -24,9 +24,7 @@ import {
   hasOpenMaster,
   hasTried,
   heardIn,
-  leaderOf,
   ownQuorum,
-  quorumsOf,
   type Quorum,
 } from './quorums.js';
 import { ServerLink } from './server-link.js';
@@ -73,7 +71,7 @@ export class Administrator {
     const { platform, self, ledger, log } = context;
     this.conditions = new ConditionTimer(platform.clock);
     this.queue = new ChangeQueue(platform.clock);
-    this.ledgerExchange = new LedgerExchange(platform, ledger);
+    this.ledgerExchange = new LedgerExchange(ledger);
     this.files = new ConfigFiles(platform.hash, self, ledger, log);
   }
 
@@ -196,8 +194,7 @@ export class Administrator {
   }
 
   private takeLostLines(groupView: GroupView): void {
-    const leader = leaderOf(groupView, quorumsOf(groupView)[0]);
-    if (leader === this.context.self && this.isLedgerShared(groupView))
+    if (groupView.shards[0].master === groupView.own && this.isLedgerShared(groupView))
       this.files.deleteUsersOfLostLines(groupView);
   }
 
@@ -240,7 +237,7 @@ export class Administrator {
       const silent = quorum.filter((name) => !heard.some((report) => report.name === name));
       return { reason: `too few members answer; missing are ${silent.join(', ')}`, isFinal: false };
     }
-    const leader = orderingMember(groupView, this.ledgerExchange.olderMembers);
+    const leader = orderingMember(groupView);
     if (leader === undefined) return { reason: 'no member with a master answers', isFinal: false };
     return this.hasTurnFrom(leader, groupView, round)
       ? null

@@ -6,21 +6,10 @@ import type { Clock } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
 import { NEWS_MS } from '../times.js';
-import { leaderOf, quorumsOf } from './quorums.js';
 
-/**
- * The member that orders the changes. In a cluster that is the leader of the first shard whose leader answers.
- * @param olderMembers those of 0.3.0. They ask the first name that answers, so all do while one of them runs.
- */
-export function orderingMember(
-  groupView: GroupView,
-  olderMembers: ReadonlySet<MemberName>,
-): MemberName | undefined {
-  if (groupView.others.some(({ name }) => olderMembers.has(name)))
-    return groupView.list.names.toSorted().find((name) => groupView.reportOf(name) !== undefined);
-  // While the list of a group changes, its leader may be missing in it.
-  const quorums = groupView.list.isCluster ? quorumsOf(groupView) : [groupView.all.map(({ name }) => name)];
-  return quorums.map((names) => leaderOf(groupView, names)).find((name) => name !== undefined);
+/** The member that orders the changes. In a cluster that is the master of the first shard whose master answers. */
+export function orderingMember({ shards }: GroupView): MemberName | undefined {
+  return shards.find(({ master }) => master !== null)?.master?.name;
 }
 
 /** The members that want to make a change. Each member keeps this queue, so a new leader has it already. */

@@ -1,13 +1,14 @@
 /**
- * Waits until the group has a change. The change spreads as all news does: the others hear that the ledger differs, and fetch it.
+ * Waits until the group has a change. The change is pushed to the other members like any update.
  *
  * A shard has the change when all its members have stored and applied it. If one is missing, most must have, and then one of them must
  * prove that it is the master. A later master is promoted after that one's lease. It then asks most members, and so finds the change.
  */
 import type { GroupView } from '../decisions/group-view.js';
+import type { ShardView } from '../decisions/leadership.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS } from '../times.js';
-import { leaderOf, quorumsOf, type Quorum } from './quorums.js';
+import type { Quorum } from './quorums.js';
 
 export class Commit {
   /** The digests of this member's ledger since the change. A member that reports one of them has the change. */
@@ -29,7 +30,7 @@ export class Commit {
     // A member that answers is left behind if its disk or its server is too slow. A silent one is not awaited at all.
     const isAwaited = groupView.all.some(({ name }) => !this.holders.has(name));
     if (isAwaited && nowMs - this.beganMs < PEER_TIMEOUT_MS) return null;
-    const lacking = quorumsOf(groupView).filter((quorum) => !this.hasChange(groupView, quorum));
+    const lacking = groupView.shards.filter((shard) => !this.hasChange(shard)).map(({ members }) => members);
     const isHopeless = (quorum: Quorum): boolean =>
       groupView.hasAskedAll &&
       quorum.filter((name) => this.holders.has(name) || groupView.reportOf(name) !== undefined).length <
@@ -37,13 +38,14 @@ export class Commit {
     return lacking.every(isHopeless) || nowMs - this.beganMs >= CHANGE_TIMEOUT_MS ? lacking : null;
   }
 
-  private hasChange(groupView: GroupView, quorum: Quorum): boolean {
+  private hasChange(shard: ShardView): boolean {
+    const quorum = shard.members;
     const holders = quorum.filter((name) => this.holders.has(name));
     if (holders.length === quorum.length) return true;
     if (holders.length < majorityOf(quorum.length)) return false;
     const { proofs } = this;
     if (holders.some((name) => proofs.get(name) === 'given')) return true;
-    const master = leaderOf(groupView, holders);
+    const master = holders.find((name) => name === shard.master?.name);
     if (master !== undefined && !proofs.has(master)) {
       proofs.set(master, 'asked');
       this.askLeads(master, (leads) => (leads ? proofs.set(master, 'given') : proofs.delete(master)));

@@ -1,37 +1,26 @@
 /**
  * The ledger's share in the requests and answers of members. A request has the sender's digest, and its cursor in the receiver's ledger.
  * If the digests differ, the answer has the changes after that cursor. So a member that has got an answer has all changes of the other one.
- *
- * A member of 0.3.0 tells no position. It gives and gets whole ledgers, and knows them by another digest, which is translated here.
  */
 import type { Position } from '../../instance/administration/changes.js';
-import type { Platform } from '../../base/platform/platform.js';
 import type { MemberName } from '../model/member-list.js';
 import type { AccessReport, Report } from '../model/report.js';
 import type { PeerAnswer, PeerRequest } from '../peers/protocol.js';
 import { recordedFile } from './config-files.js';
-import { digestOf, rowOf, type Ledger } from './ledger.js';
+import type { Ledger } from './ledger.js';
 
 type Question = Pick<PeerRequest, 'ledger' | 'position' | 'cursor'>;
 type Answer = Pick<PeerAnswer, 'report' | 'ledger' | 'position'>;
 
 export class LedgerExchange {
-  /** The members whose last answer was that of 0.3.0. */
-  readonly olderMembers = new Set<MemberName>();
-  private translation = { digest: '', olderDigest: '' };
-
-  constructor(
-    private readonly platform: Pick<Platform, 'hash'>,
-    private readonly ledger: Ledger,
-  ) {}
+  constructor(private readonly ledger: Ledger) {}
 
   /** @param receiver undefined if the answer will not come to {@link take} */
   request(receiver: MemberName | undefined): Question {
     const { ledger } = this;
     const { position } = ledger;
     if (receiver === undefined) return { position };
-    const digest = this.olderMembers.has(receiver) ? this.olderDigest : ledger.digest;
-    return { position, ledger: digest, cursor: ledger.cursorAt(receiver) };
+    return { position, ledger: ledger.digest, cursor: ledger.cursorAt(receiver) };
   }
 
   /** @param fellow the sender, if it may get the ledger */
@@ -40,8 +29,8 @@ export class LedgerExchange {
     const { position, passwords } = ledger;
     // The ledger has the fingerprints of the file, so that members need not repeat them in each report.
     const report = question.position === undefined ? own : withAccess(own, { files: null });
-    if (fellow === undefined || question.ledger === undefined) return { report, position: null };
-    if (question.position === undefined) return this.answerOlder(question.ledger, report);
+    if (fellow === undefined || question.ledger === undefined || question.position === undefined)
+      return { report, position: null };
     if (question.ledger === ledger.digest) return { report, position };
     // Each has merged all of the other, and yet they differ. A change from before a horizon, or a file that was edited, can cause that.
     const haveDiverged = isAt(question.cursor, position) && isAt(ledger.cursorAt(fellow), question.position);
@@ -50,43 +39,12 @@ export class LedgerExchange {
   }
 
   /** Merges the answer of a member of this group. Returns its report as this member uses it. */
-  take({ report, ledger: news, position }: Answer): Report {
+  take({ report, ledger: news, position = null }: Answer): Report {
     const { ledger } = this;
-    const { name, access } = report;
+    const { name } = report;
     if (news !== undefined) ledger.merge(news);
-    if (position === undefined) {
-      this.olderMembers.add(name);
-      return access?.appliedLedger === this.olderDigest
-        ? withAccess(report, { appliedLedger: ledger.digest })
-        : report;
-    }
-    this.olderMembers.delete(name);
     if (position !== null) ledger.moveCursor(name, position);
     return withAccess(report, { files: recordedFile(ledger, name) });
-  }
-
-  private answerOlder(digest: string, report: Report): Answer {
-    const {
-      olderDigest,
-      ledger: { changes, passwords },
-    } = this;
-    return {
-      report: withAccess(report, {
-        ledger: olderDigest,
-        appliedLedger: report.access?.appliedLedger && olderDigest,
-      }),
-      ledger: digest === olderDigest ? undefined : { changes: changes.all(), passwords },
-    };
-  }
-
-  private get olderDigest(): string {
-    const { digest, changes, passwords } = this.ledger;
-    if (this.translation.digest !== digest) {
-      const { horizon, list } = changes.all();
-      const rows = list.toSorted((a, b) => (a.subject < b.subject ? -1 : 1)).map(rowOf);
-      this.translation = { digest, olderDigest: digestOf(this.platform, [horizon, rows, passwords]) };
-    }
-    return this.translation.olderDigest;
   }
 }
 

@@ -9,23 +9,9 @@ import type { Report } from '../model/report.js';
 
 export type Quorum = readonly MemberName[];
 
-export function quorumsOf({ group, list }: GroupView): Quorum[] {
-  return group.layout?.shards.map(({ members }) => members) ?? [list.names];
-}
-
 /** A spare of a cluster has no shard, and asks the first one. */
-export function ownQuorum(groupView: GroupView): Quorum {
-  const quorums = quorumsOf(groupView);
-  return quorums.find((names) => names.includes(groupView.own.name)) ?? quorums[0];
-}
-
-/** The one of these members that answers and whose server leads. A former leader may not know of its successor yet. */
-export function leaderOf(groupView: GroupView, names: Quorum): MemberName | undefined {
-  const termOf = (name: MemberName): number => groupView.reportOf(name)?.server?.term ?? 0;
-  return names
-    .filter((name) => groupView.reportOf(name)?.server?.isLeading === true)
-    .sort((a, b) => termOf(b) - termOf(a))
-    .at(0);
+export function ownQuorum({ shard, shards }: GroupView): Quorum {
+  return shard.members.length > 0 ? shard.members : shards[0].members;
 }
 
 /** The members that have answered in this round or a later one, and this member. */

@@ -79,7 +79,6 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
     wait: waitIn(info, kind),
     isRecovering: count('durable_recovering') === 1,
     acknowledgements,
-    voters: count('durable_members') + count('durable_witnesses') + count('durable_members_changing'),
     recorded: record?.members.map(({ name }) => name).filter(isMemberName),
     committed: list && voters && { list, voters },
     term: term?.number ?? 0,

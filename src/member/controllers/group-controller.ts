@@ -11,7 +11,7 @@ import { chosenValue } from '../access/config-files.js';
 import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
 import { outageNotes } from '../decisions/outage.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { decideServerStart, leaderOf } from '../decisions/server-start.js';
+import { decideServerStart } from '../decisions/server-start.js';
 import { savedMaster } from '../directory/saved-configuration.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { addressOf, dataMembers, isMemberName } from '../model/member-list.js';
@@ -115,7 +115,7 @@ export class GroupController implements Controller {
 
   reconcile(groupView: GroupView): Condition {
     const { own } = groupView;
-    const leader = leaderOf(groupView);
+    const leader = groupView.shard.master;
     const notes = [
       ...this.startServer(groupView),
       ...this.keepServer(groupView, leader),
@@ -136,8 +136,8 @@ export class GroupController implements Controller {
     const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
     const works = serves && groupView.hasMajority;
     const isAcknowledged =
-      leader?.server?.counts === true &&
-      own.sentinel?.master === leader.name &&
+      groupView.shard.isWritable &&
+      own.sentinel?.master === leader?.name &&
       !isRaisingAcknowledgements(groupView);
 
     return { works, isAcknowledged, hasLogins, notes };

@@ -1,8 +1,9 @@
 /** The copy with which a group or a shard can go on after `accept-loss`, and the reasons against that order. Pure. */
+import { compareHistories } from '../../failover/durable/history.js';
 import type { Report } from '../model/report.js';
 import { shardOf } from './layout.js';
 import { masterReachedBy } from './group-view.js';
-import { longestHistory } from './server-start.js';
+import { historyOf } from './leadership.js';
 
 /** The copy to go on with. A replica can seem to be ahead of its master, because their reports are from different moments. */
 export function bestCopy(holders: readonly Report[]): Report | null {
@@ -35,4 +36,13 @@ export function objectionToLoss(own: Report, others: readonly Report[]): string 
     return `${starting.name} is starting, and may have more of the data; wait for it, or stop it`;
   const best = bestCopy(holders) ?? own;
   return best === own ? null : `${best.name} has more of the data; name that member`;
+}
+
+/** Null if none of these members has a running server. */
+function longestHistory(reports: readonly Report[]): Report | null {
+  const servers = reports.flatMap((report) =>
+    report.server === null ? [] : [{ report, history: historyOf(report.server) }],
+  );
+  servers.sort((a, b) => compareHistories(b.history, a.history) || (a.report.name < b.report.name ? -1 : 1));
+  return servers.at(0)?.report ?? null;
 }

@@ -34,8 +34,8 @@ export function decideDeparture(groupView: GroupView, successors: readonly Repor
 export function mayHaveVote(groupView: GroupView, list: MemberList, name: MemberName): boolean {
   const { layout, size } = groupView.group;
   if (size.acknowledgements === 0 || sizeOf(list).acknowledgements === 0) return false;
-  return (layout?.shards ?? [{ members: list.names }]).some(({ members }) => {
-    const records = members.flatMap((each) => groupView.reportOf(each)?.server?.committed ?? []);
-    return records.length === 0 || records.some(({ voters }) => voters.includes(name));
+  return groupView.shards.some(({ master, voters }) => {
+    const isOfList = layout !== null || (master !== null && list.names.includes(master.name));
+    return !isOfList || voters === null || voters.includes(name);
   });
 }

@@ -1,7 +1,10 @@
-/** A member's picture of its group at one moment: its own report, and those of the group's other members. Pure. */
+/** The group view: leader, term, voters and health, as a pure function of the members' latest reports. All other decisions read it. */
+import { invariant } from '../../failover/durable/invariant.js';
 import type { Contacts } from '../model/contact.js';
 import { describeList, majorityOf, type MemberList, type MemberName } from '../model/member-list.js';
 import type { Group, Report } from '../model/report.js';
+import { announcementsIn, newestOf } from './announcement.js';
+import { shardViewOf, type ShardView } from './leadership.js';
 
 /** The master that a replica follows, or that a witness hears; undefined if there is none. */
 export function masterReachedBy({ name, list, server, sentinel }: Report): MemberName | undefined {
@@ -9,12 +12,24 @@ export function masterReachedBy({ name, list, server, sentinel }: Report): Membe
   return server?.counts === true ? (server.master ?? undefined) : undefined;
 }
 
+/** `healthy`: every shard is writable, and all listed members agree on the list and are ready. `unavailable`: a shard is not writable. */
+export type Health = 'healthy' | 'degraded' | 'unavailable';
+
+const NO_SHARD = shardViewOf([], [], null);
+
 export class GroupView {
   /** The members of this group that answer and take part, without this one. They may be missing in this member's list. */
   readonly others: readonly Report[];
   readonly list: MemberList;
   /** Whether each listed member has been asked at least once. */
   readonly hasAskedAll: boolean;
+  readonly all: readonly Report[];
+  /** The master of the newest announcement to Sentinel clients. It has no meaning in a cluster. */
+  readonly announcedMaster: MemberName;
+  readonly shards: readonly ShardView[];
+  /** The group, or this member's shard. That of a cluster's spare has no members. */
+  readonly shard: ShardView;
+  readonly health: Health;
 
   constructor(
     readonly own: Report,
@@ -29,10 +44,27 @@ export class GroupView {
     this.hasAskedAll = own.list.names.every(
       (name) => name === own.name || (contacts.get(name)?.kind ?? 'untried') !== 'untried',
     );
-  }
-
-  get all(): readonly Report[] {
-    return [this.own, ...this.others];
+    const all = (this.all = [own, ...this.others]);
+    const announcement = own.sentinel ?? { master: group.founder, epoch: 0 };
+    this.announcedMaster = newestOf(announcement, announcementsIn(this.others)).master;
+    if (group.layout === null) {
+      // While the list changes, the leader may be missing in it.
+      this.shard = shardViewOf(this.list.names, all, this.announcedMaster);
+      this.shards = [this.shard];
+    } else {
+      this.shards = group.layout.shards.map(({ members }) =>
+        shardViewOf(
+          members,
+          all.filter(({ name }) => members.includes(name)),
+          null,
+        ),
+      );
+      this.shard = this.shards.find(({ members }) => members.includes(own.name)) ?? NO_SHARD;
+    }
+    const isWhole = this.agreementOn(this.list)?.every(({ isReady }) => isReady) === true;
+    const isWritable = this.shards.every((shard) => shard.isWritable);
+    this.health = isWritable ? (isWhole ? 'healthy' : 'degraded') : 'unavailable';
+    checkInvariants(this);
   }
 
   reportOf(name: MemberName): Report | undefined {
@@ -93,4 +125,21 @@ export class GroupView {
     const count = names.filter((name) => this.contacts.get(name)?.kind === 'other-group').length;
     return count >= majorityOf(names.length);
   }
+}
+
+/** These hold for any reports, so a peer cannot break them. */
+function checkInvariants(view: GroupView): void {
+  const { all, shards, group } = view;
+  invariant(new Set(all.map(({ name }) => name)).size === all.length, 'a view has one report of a member');
+  for (const { members, leader, master, voters, isWritable } of shards) {
+    invariant(
+      master !== null || (voters === null && !isWritable),
+      'only a master has voters or takes writes',
+    );
+    if (master === null) continue;
+    invariant(master.server?.isLeading === true, 'a master confirms its role');
+    invariant(master.name === leader?.name && master.server.term === leader.term, 'the master is the leader');
+    invariant(group.layout === null || members.includes(master.name), 'a master belongs to its shard');
+  }
+  invariant(view.health !== 'healthy' || view.hasMajority, 'a healthy group has a majority');
 }

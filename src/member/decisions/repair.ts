@@ -3,7 +3,6 @@ import { dataMembers, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import { shardOf } from './layout.js';
 import type { GroupView } from './group-view.js';
-import { leaderOf, longestHistory } from './server-start.js';
 
 export interface DamagedCopy {
   /** The last term that this member's server has promised; null if that is lost too. */
@@ -24,9 +23,7 @@ export function isCopySpare(
   const holders = names
     .flatMap((name) => groupView.reportOf(name) ?? [])
     .filter(({ hasData, server }) => hasData && server !== null);
-  const master = list.isCluster
-    ? longestHistory(holders.filter(({ server }) => server?.isLeading === true))
-    : leaderOf(groupView);
+  const { master } = groupView.shard;
   if (master?.hasData === true && master.server !== null) {
     // A master that is cut off may have a successor, whose writes only this member has.
     const { term, counts, acknowledgements } = master.server;

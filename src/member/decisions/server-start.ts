@@ -4,13 +4,9 @@
  * The elections of the servers decide who leads. These rules only keep a server without the group's data from
  * ever being a master, and keep too many such servers from standing in for the members that they replace.
  */
-import { compareHistories, type HistoryPosition } from '../../failover/durable/history.js';
-import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
 import { dataMembers, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
-import type { Report, ServerView } from '../model/report.js';
 import { ELECTION_MS, NEWS_MS } from '../times.js';
-import { announcementsOfOthers, newestOf } from './announcement.js';
 import type { GroupView } from './group-view.js';
 
 export type ServerStart =
@@ -31,7 +27,7 @@ export interface StartFacts {
 
 export function decideServerStart(groupView: GroupView, facts: StartFacts): ServerStart {
   const { own, group, list } = groupView;
-  const leader = leaderOf(groupView);
+  const leader = groupView.shard.master;
   if (leader !== null && leader.name !== own.name) return { kind: 'start', master: leader.name };
   if (facts.isFounding || (dataMembers(list).length === 1 && group.size.acknowledgements === 0))
     return { kind: 'start', master: null };
@@ -67,7 +63,7 @@ function emptyStart(groupView: GroupView, { hasFiles, waitedMs }: StartFacts): S
  */
 function plainStart(groupView: GroupView, { hasFiles }: StartFacts): ServerStart {
   const { own } = groupView;
-  const named = namedMaster(groupView);
+  const named = groupView.announcedMaster;
   if (named !== own.name && hasFiles) return { kind: 'start', master: named };
   if (!hasFiles) return { kind: 'wait', note: waiting(`${own.name} has no data, and waits for a master.`) };
   const isConfirmed = groupView.hasMajority && groupView.others.every(({ sentinel }) => sentinel !== null);
@@ -76,31 +72,4 @@ function plainStart(groupView: GroupView, { hasFiles }: StartFacts): ServerStart
     kind: 'wait',
     note: waiting(`${own.name} was the master, and waits for most members to confirm that.`),
   };
-}
-
-/** The member whose server is the group's master, as far as the reports show. */
-export function leaderOf(groupView: GroupView): Report | null {
-  const leading = groupView.all.filter(({ server }) => server?.isLeading === true);
-  const durable = leading.filter(({ server }) => server?.acknowledgements !== 0);
-  if (durable.length > 0) return longestHistory(durable);
-  const named = namedMaster(groupView);
-  return leading.find(({ name }) => name === named) ?? null;
-}
-
-function namedMaster(groupView: GroupView): MemberName {
-  const own = groupView.own.sentinel ?? { master: groupView.group.founder, epoch: 0 };
-  return newestOf(own, announcementsOfOthers(groupView)).master;
-}
-
-/** Null if none of these members has a running server. */
-export function longestHistory(reports: readonly Report[]): Report | null {
-  const servers = reports.flatMap((report) =>
-    report.server === null ? [] : [{ report, history: historyOf(report.server) }],
-  );
-  servers.sort((a, b) => compareHistories(b.history, a.history) || (a.report.name < b.report.name ? -1 : 1));
-  return servers.at(0)?.report ?? null;
-}
-
-function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView): HistoryPosition {
-  return { term: { number: term, owner: termOwner as MemberId }, offset };
 }

@@ -14,7 +14,7 @@ import { noteShape, type Note } from './note-kinds.js';
 export interface GroupSize {
   /** `min-replicas-to-acknowledge` */
   readonly acknowledgements: number;
-  /** The majority of the list. Only the sentinels of 0.3.0 use it. */
+  /** The majority of the list. 0.4.0 accepts no report without it. */
   readonly quorum: number;
 }
 
@@ -61,8 +61,6 @@ export interface ServerView {
   /** It may lack writes that it has acknowledged, as after a power failure. */
   readonly isRecovering?: boolean;
   readonly acknowledgements: number;
-  /** The number of voters in its record, and one more during a change of members. Only 0.3.0 reads it. */
-  readonly voters?: number;
   /** The members that its latest record names, whether or not that is committed. */
   readonly recorded?: readonly MemberName[];
   /** From a leader whose committed record has a list: that list, and the members with a vote. */
@@ -211,13 +209,11 @@ export interface Report {
   readonly notes: readonly string[];
   /** The same with kinds and fields. Absent in 0.2.0. */
   readonly typedNotes?: readonly Note[];
-  /** Members of 0.3.0 need it to give the witness a vote. */
-  readonly knowsWitnesses?: boolean;
   /** Absent in releases whose members keep no users and settings for the group. */
   readonly access?: AccessReport;
   /** The directives that have a value for the whole group. */
   readonly changedSettings?: readonly string[];
-  /** Its server has the user for the pages of members. Absent in 0.3.0. */
+  /** Always true from 0.4.0 on, whose dashboard and backup wait for it. */
   readonly hasObserverUser?: boolean;
   /** For how long it lets its master's machine be silent. Absent with `--down-after` and in 0.3.0; such a member is not watched. */
   readonly silenceLimitMs?: number;
@@ -345,7 +341,6 @@ export const reportShape: Shape<Report> = v.object({
       // A later release may have more reasons.
       wait: v.fallback(v.optional(waitShape), undefined),
       isRecovering: v.optional(v.boolean()),
-      voters: v.optional(count),
       recorded: v.optional(names),
       committed: v.optional(v.object({ list: names, voters: names })),
       acknowledgements: count,
@@ -380,7 +375,6 @@ export const reportShape: Shape<Report> = v.object({
   ),
   notes: v.array(v.string()),
   typedNotes: v.optional(v.array(noteShape)),
-  knowsWitnesses: v.optional(v.boolean()),
   access: v.optional(accessShape),
   changedSettings: v.optional(v.array(v.string())),
   hasObserverUser: v.optional(v.boolean()),

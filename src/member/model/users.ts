@@ -27,8 +27,6 @@ const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>>
   server: {
     observer: `${OBSERVING} ${MEASURING} ${FOLLOWING}`,
     replica: '+ping +psync +replconf +member',
-    // For the sentinels that members of 0.3.0 run during an upgrade.
-    sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
     proxy: '+ping +role +info +script|load +client|unblock +client|list',
     member:
       '+info +config|set +acl|setuser +replicaof +failover +script|kill +function|kill +member +dbsize +role',

@@ -32,7 +32,7 @@ export type Entry =
 export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   const { keyring, hasSecret, hasParts } = facts;
   // Tools and proxies name no sender, and all their releases are served.
-  if (request.sender !== null && request.keyring === undefined)
+  if (request.sender !== null && request.position === undefined)
     return { refusal: `OLDRELEASE ${request.sender.name} ${OLD_RELEASE}` };
   const getsSecret = request.wantsSecret && !hasSecret && hasParts;
   if (facts.groupId === null || request.groupToken === null) {

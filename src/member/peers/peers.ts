@@ -191,7 +191,7 @@ class PeerLink {
       // A name may be outdated, or a second name of a listed machine.
       if (report.name !== this.name)
         return { kind: 'absent', reason: `it leads to the member ${report.name}`, found: report };
-      if (report.access === undefined && this.owner.request(this.name).sender !== null)
+      if (report.hasObserverUser !== true && this.owner.request(this.name).sender !== null)
         return { kind: 'old-release', reason: `it ${OLD_RELEASE}` };
       const { report: kept, secret, keyring, grantsTurn } = this.owner.take?.(answer) ?? answer;
       return { kind: 'answered', report: kept, secret, keyring, grantsTurn };

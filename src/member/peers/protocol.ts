@@ -4,7 +4,7 @@
  * - `WRONGPASS`: the sender knows neither the group's secret nor a password.
  * - `OTHERGROUP`: the sender has the secret of another group.
  * - `REMOVED`: the sender has a former secret of this group, and does not get the present one.
- * - `OLDRELEASE`: the sender is a member of 0.2.0 or earlier.
+ * - `OLDRELEASE`: the sender is a member of 0.3.0 or earlier.
  * - `REFUSED`: the order cannot be carried out.
  */
 import * as v from 'valibot';

@@ -4,9 +4,8 @@ import { parseTerm } from '../../failover/durable/term.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import {
   announcementAbove,
-  announcementsOfOthers,
+  announcementsIn,
   isSameAnnouncement,
-  latestLeader,
   newestOf,
   nextAnnouncement,
 } from '../decisions/announcement.js';
@@ -45,7 +44,7 @@ export class Announcer {
   ) {
     const first = { master: groupView.group.founder, epoch: 0, term: 0 };
     const { master, epoch, term } =
-      savedAnnouncement(lines) ?? newestOf(first, announcementsOfOthers(groupView));
+      savedAnnouncement(lines) ?? newestOf(first, announcementsIn(groupView.others));
     this.current = { master, epoch, term };
     this.id = lines.find(([, option]) => option === 'myid')?.[2] ?? groupView.own.id;
     this.externalReplicas = savedExternalReplicas(lines);
@@ -61,13 +60,13 @@ export class Announcer {
   follow(groupView: GroupView): void {
     const own = this.proven === null ? this.current : newestOf(this.proven, [this.current]);
     this.proven = null;
-    const others = announcementsOfOthers(groupView);
-    const leader = latestLeader(groupView, own);
+    const others = announcementsIn(groupView.others);
+    const { leader } = groupView.shard;
     const next = nextAnnouncement(own, others, leader);
     if (!isSameAnnouncement(next, this.current)) this.current = next;
     const known = [next, ...others];
     if (leader !== null && !isSameAnnouncement(announcementAbove(known, leader), next))
-      this.prove(leader.master, known);
+      this.prove(leader.name, known);
     // Clients do not wait for the disk, because the servers and the other members tell the same after a restart.
     if (!this.isSaved && this.nextWrite === null) this.write([]);
   }
@@ -96,7 +95,7 @@ export class Announcer {
     askLeads(connection, (leads) => {
       connection.close();
       this.isProving = false;
-      const proven = announcementAbove(known, { master, term });
+      const proven = announcementAbove(known, { name: master, term });
       if (!leads || this.current !== current || isSameAnnouncement(proven, current)) return;
       this.proven = proven;
       this.context.onChange();

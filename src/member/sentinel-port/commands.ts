@@ -6,7 +6,6 @@ import { answerWithChecks } from '../../engine/commands/failover-checks.js';
 import { writeHistory } from '../../engine/commands/failover-history.js';
 import type { ServerConfig } from '../../base/config/server-config.js';
 import { NO_EPOCH, parseEpoch } from '../../failover/epoch.js';
-import { toNodeId } from '../../failover/identity.js';
 import { matchesGlob } from '../../base/resp/glob.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
 import { writePeriods } from '../../sentinel/commands/debugging.js';
@@ -24,7 +23,6 @@ import {
 } from '../../sentinel/commands/subcommand.js';
 import { applySettings } from '../../sentinel/configuration/master-settings.js';
 import type { SentinelEventPublisher } from '../../sentinel/event-publisher.js';
-import { NO_CANDIDATE } from '../../sentinel/failover/down-queries.js';
 import { defaultPeriods } from '../../sentinel/periods.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandHandler, CommandSpec } from '../../engine/server/dispatch/command.js';
@@ -35,7 +33,6 @@ import type { PortContext } from './context.js';
 import { fieldsOf, rankingOf, safetyOf } from './descriptions.js';
 import type { ExternalReplicas } from './external-replicas.js';
 import type { MasterQueries } from './master-queries.js';
-import type { OlderSentinels } from './older-sentinels.js';
 import { OWN_SENTINEL, wayForSettings } from './refusals.js';
 import { ServerRequests } from './server-requests.js';
 import type { ShownGroup, ShownInstance } from './shown-group.js';
@@ -46,7 +43,6 @@ interface CommandParts {
   readonly group: ShownGroup;
   readonly events: SentinelEventPublisher;
   readonly announcer: Announcer;
-  readonly olderSentinels: OlderSentinels;
   readonly external: ExternalReplicas;
   readonly masterQueries: MasterQueries;
 }
@@ -54,7 +50,7 @@ interface CommandParts {
 type Handlers = Record<SubcommandName, CommandHandler>;
 
 export function portCommands(parts: CommandParts): CommandSpec[] {
-  const { context, group, olderSentinels } = parts;
+  const { context, group } = parts;
   const requests = new ServerRequests(context, group, parts.external);
   const handlers: Handlers = {
     ...inspections(parts),
@@ -70,7 +66,7 @@ export function portCommands(parts: CommandParts): CommandSpec[] {
   return commandsAround(
     Object.entries(handlers).map(([name, handler]) => subcommand(name as SubcommandName, handler)),
     () => [MASTER_NAME],
-    (hello) => olderSentinels.takeHello(hello, group.groupView),
+    () => undefined,
   );
 }
 
@@ -182,19 +178,15 @@ function changes({ context, config, group, events, announcer, external }: Comman
 }
 
 function answerWhetherDown(
-  { group: { master }, olderSentinels }: CommandParts,
+  { group: { master } }: CommandParts,
   client: Client,
-  [host, portText, epochText, sender]: readonly string[],
+  [host, portText, epochText]: readonly string[],
 ): void {
   const [port, epoch] = [parseSafeInteger(portText), parseEpoch(epochText)];
   if (Number.isNaN(port) || epoch === null) return client.reply.error(NOT_AN_INTEGER);
   const isMaster = nameAt({ host, port }, 'server') === master.name;
-  const vote =
-    isMaster && sender !== NO_CANDIDATE
-      ? olderSentinels.vote(toNodeId(sender), epoch)
-      : { leader: null, epoch: NO_EPOCH };
-  // With this member's agreement an older member's sentinel would begin a second failover beside that of the servers.
-  writeAnswer(client, { down: isMaster && master.downSinceMs !== null && !isOwnPart(client), ...vote });
+  // The servers elect, so the port votes for no sentinel.
+  writeAnswer(client, { down: isMaster && master.downSinceMs !== null, leader: null, epoch: NO_EPOCH });
 }
 
 /** The handler gets the words after the master's name. */

@@ -33,7 +33,6 @@ import { infoSectionOf } from './descriptions.js';
 import { DiscoveryUsers } from './discovery-users.js';
 import { ExternalReplicas } from './external-replicas.js';
 import { MasterQueries } from './master-queries.js';
-import { OlderSentinels } from './older-sentinels.js';
 import { Repointer } from './repointer.js';
 import { ShownGroup, type Instance, type Vote } from './shown-group.js';
 
@@ -46,7 +45,6 @@ export class SentinelPort {
   isClosed = false;
   private readonly server: Server;
   private readonly group: ShownGroup;
-  private readonly olderSentinels: OlderSentinels;
   private readonly external: ExternalReplicas;
   private readonly repointer: Repointer;
   private readonly masterQueries: MasterQueries;
@@ -74,7 +72,6 @@ export class SentinelPort {
     config.assign('maxclients', (context.settings.limits ?? UNLIMITED_PROCESS).sentinelClients);
     const server = (this.server = createSentinelCore({ platform, config, log: context.log }));
     const events = this.createEvents();
-    const olderSentinels = (this.olderSentinels = new OlderSentinels(context, announcer));
     const external = (this.external = new ExternalReplicas(context, announcer.externalReplicas));
     const parts = {
       clock: platform.clock,
@@ -90,7 +87,7 @@ export class SentinelPort {
     this.repointer = new Repointer(context, external, group);
     const masterQueries = (this.masterQueries = new MasterQueries(platform.timers, group));
     server.commands.register(
-      portCommands({ context, config, group, events, announcer, olderSentinels, external, masterQueries }),
+      portCommands({ context, config, group, events, announcer, external, masterQueries }),
     );
     server.info.add(INFO_ORDER.sentinel, infoSectionOf(group));
     server.acl.loadAtStart(users);
@@ -134,7 +131,6 @@ export class SentinelPort {
     this.group.update(groupView, announcer.current, vote);
     this.masterQueries.update();
     this.repointer.update();
-    this.olderSentinels.inform(groupView);
     // A server without keys needs no other periodic work.
     server.statistics.sample(server.nowMs);
     server.clients.cron();
@@ -174,7 +170,6 @@ export class SentinelPort {
   private idOf(name: MemberName): string {
     return (
       this.group.groupView.reportOf(name)?.sentinel?.id ??
-      this.olderSentinels.ids.get(name) ??
       this.context.machine.platform.hash.sha256Hex(name).slice(0, ID_LENGTH)
     );
   }
