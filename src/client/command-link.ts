@@ -23,6 +23,8 @@ export interface CommandLinkOwner {
   onClose(error: Error | null): void;
   /** In pub/sub mode: a message, the confirmation of SUBSCRIBE, or the error that refuses it. */
   onMessage?(reply: Reply): void;
+  /** Sees each reply first, and returns true if it answers no command. */
+  readonly takesPush?: (reply: Reply) => boolean;
 }
 
 export interface CommandLinkOptions {
@@ -160,6 +162,7 @@ export class CommandLink {
   }
 
   private deliver(reply: Reply): void {
+    if (this.owner.takesPush?.(reply) === true) return;
     const callback = this.pending.shift();
     if (callback !== undefined) {
       callback?.(reply);

@@ -34,6 +34,8 @@ export interface ConnectionOptions extends Credentials {
   readonly callTimeoutMs?: number;
   /** @internal While this holds, the timeout of a reply starts again instead of closing the connection. */
   readonly isServerBusy?: () => boolean;
+  /** @internal Sees each reply first, and returns true if it answers no command. */
+  readonly takesPush?: (reply: Reply) => boolean;
   readonly sourceAddress?: string;
 }
 
@@ -82,6 +84,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
       },
       onClose: (error) => this.close(error),
       onMessage: (reply) => this.emit('message', reply),
+      takesPush: options.takesPush,
     });
     this.connectDeadline = this.deadline(connectTimeoutMs, () => this.onConnectTimeout(connectTimeoutMs));
     if (options.formerPassword === undefined) this.sendSetup(first);

@@ -1,12 +1,12 @@
 /** `--refuse-when-cut-off`: a member that cannot serve its clients sends them away, so that they try another address. */
 import type { Logger } from '../base/log/logger.js';
-import type { Clock } from '../base/platform/platform.js';
 import type { Proxy } from '../proxy/proxy.js';
 import type { GroupView } from './decisions/group-view.js';
 import { ConditionTimer } from './model/condition-timer.js';
 import type { ServeError } from './model/errors.js';
 import { majorityOf } from './model/member-list.js';
 import { failuresTo } from './components/proxy.js';
+import type { Deadlines } from './model/schedule.js';
 import type { Peers } from './peers/peers.js';
 import { ELECTION_MS, HEARTBEAT_MS } from './times.js';
 
@@ -15,13 +15,13 @@ export class CutOff {
 
   /** @param onFailure called if the port cannot be opened again */
   constructor(
-    private readonly clock: Clock,
+    private readonly deadlines: Deadlines,
     private readonly peers: Pick<Peers, 'answeredAtMs'>,
     private readonly downAfterMs: number,
     private readonly log: Logger,
     private readonly onFailure: (error: ServeError) => void,
   ) {
-    this.conditions = new ConditionTimer(clock);
+    this.conditions = new ConditionTimer(deadlines);
   }
 
   /** A failover among members that hear each other ends no connection. */
@@ -52,7 +52,7 @@ export class CutOff {
 
   /** A heartbeat is overdue long before its member counts as absent. One of two members has no better one to send clients to. */
   private hearsMajority({ list: { names }, own }: GroupView): boolean {
-    const sinceMs = this.clock.monotonicMs() - HEARTBEAT_MS;
+    const sinceMs = this.deadlines.monotonicMs() - HEARTBEAT_MS;
     const heard = names.filter(
       (name) => name === own.name || (this.peers.answeredAtMs(name) ?? -Infinity) >= sinceMs,
     );

@@ -8,15 +8,19 @@ import { FileUsers } from './access/file-users.js';
 import type { Ledger } from './access/ledger.js';
 import type { Passwords } from './access/passwords.js';
 import { membersIn } from './access/secret-controller.js';
+import type { GroupView } from './decisions/group-view.js';
 import type { Folder } from './directory/folder.js';
 import { firstKeyring, stampOf } from './model/keyring.js';
 import { addressOf, type MemberName } from './model/member-list.js';
 import type { Report } from './model/report.js';
+import { routingOf } from './model/routing.js';
+import type { Schedule } from './model/schedule.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import { GroupSlowLog } from './model/slow-log.js';
 import type { Users } from './model/users.js';
-import { decideEntry } from './peers/entry.js';
-import { HeardWaits } from './peers/heard-waits.js';
+import { decideEntry, type Entry, type Grant } from './peers/entry.js';
+import type { RequestHandler, Subscription } from './peers/peer-port.js';
+import { ProxyLatencies } from './peers/proxy-latencies.js';
 import type { Peers } from './peers/peers.js';
 import {
   askMember,
@@ -24,8 +28,10 @@ import {
   type OrderDone,
   type PeerAnswer,
   type PeerRequest,
+  type Topic,
 } from './peers/protocol.js';
 import { Visitors } from './peers/visitors.js';
+import { Publisher } from './publisher.js';
 import { PEER_TIMEOUT_MS } from './times.js';
 
 interface ExchangeContext {
@@ -38,11 +44,14 @@ interface ExchangeContext {
   readonly ledger: Ledger;
   readonly administrator: Administrator;
   readonly peers: Peers;
+  readonly schedule: Schedule;
 }
 
 interface ExchangeOwner {
   report(): Report;
   hasParts(): boolean;
+  offset(): number | null;
+  push(topic: Topic): void;
   proxy(): Proxy | null;
   carryOut(order: Order, subject: string, done: OrderDone): void;
 }
@@ -51,45 +60,40 @@ export class Exchange {
   readonly visitors: Visitors;
   readonly slowLog: GroupSlowLog;
   readonly fileUsers: FileUsers;
-  private readonly waits: HeardWaits;
-  private revision = 0;
-  private announced = '';
+  private readonly waits: ProxyLatencies;
+  private readonly publisher: Publisher;
+  /** A merge moves a cursor, which can show that two ledgers have diverged. */
+  private ledgerMerges = 0;
 
   constructor(
     private readonly context: ExchangeContext,
     private readonly owner: ExchangeOwner,
   ) {
+    this.publisher = new Publisher(context.schedule, (topic) => owner.push(topic));
     this.visitors = new Visitors(context.machine.platform.clock);
     this.slowLog = new GroupSlowLog(context.settings.self, context.runId);
     this.fileUsers = new FileUsers(context.machine.platform, context.settings, context.ledger);
-    this.waits = new HeardWaits(context.machine.platform.clock, context.runId);
+    this.waits = new ProxyLatencies(context.machine.platform.clock, context.runId);
   }
 
-  /** Tells the others if the report has changed. All ask back then, so what changes often, or at all members together, waits for their next question. */
-  announce(): void {
+  /** Pushes what has changed, and returns whether the report has. @param groupView null before the member has a group */
+  publish(groupView: GroupView | null): boolean {
+    const { passwords, administrator, peers } = this.context;
     const report = this.owner.report();
-    const text = JSON.stringify({
-      ...report,
-      server: report.server && { ...report.server, offset: undefined },
-      backup: report.backup && { ...report.backup, newestMs: undefined },
-      access: { ...report.access, files: undefined },
-      notes: undefined,
-      typedNotes: undefined,
-      reachedRuns: undefined,
-      addresses: undefined,
-      fitness: undefined,
-      silenceLimitMs: undefined,
-    });
-    if (text === this.announced) return;
-    this.announced = text;
-    this.revision++;
-    this.context.peers.askAll();
+    const isRevised = this.publisher.update(
+      report,
+      routingOf(report, [report, ...(groupView?.others ?? [])], groupView?.hasMajority === true),
+      [report.access?.keyring, passwords.acceptedHashes, this.owner.hasParts()],
+      [report.reachedRuns, administrator.queue.first, this.ledgerMerges],
+    );
+    peers.refresh();
+    return isRevised;
   }
 
-  /** A member that starts waits until it is reached, so that is news for it alone. */
-  private stampFor(name: MemberName | undefined): string {
+  /** A member that starts waits until it is reached, so that is urgent for it alone. */
+  private stampFor(name: MemberName | undefined, topic: 'report' | 'routing' = 'report'): string {
     const { runId, peers } = this.context;
-    return `${runId} ${this.revision} ${name === undefined ? '' : peers.runOf(name)}`;
+    return `${runId} ${this.publisher.revisions[topic]} ${name === undefined ? '' : peers.runOf(name)}`;
   }
 
   /**
@@ -130,6 +134,7 @@ export class Exchange {
     if (group === null || answer.report.group?.id !== group.id) return answer;
     if (answer.slowLog !== undefined) this.slowLog.takeShared(answer.report.name, answer.slowLog);
     if (answer.fileLogins !== undefined) this.fileUsers.take(answer.report.name, answer.fileLogins);
+    if (answer.ledger !== undefined) this.ledgerMerges++;
     const report = this.context.administrator.ledgerExchange.take(answer);
     const keyring = answer.keyring ?? (secret === null ? null : firstKeyring(machine.platform.hash, secret));
     // Another secret of the same origin is an earlier or later one, and no sign of a separation.
@@ -153,13 +158,44 @@ export class Exchange {
     );
   }
 
-  answer(request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void): void {
-    const { machine, settings, folder, users, passwords, administrator, peers } = this.context;
+  readonly answer: RequestHandler = (request, reply) => {
+    const entry = this.entryFor(request);
+    if ('refusal' in entry) return reply(new ReplyError(entry.refusal));
+    const { sender, order } = request;
+    if (sender !== null) this.context.peers.onVisit(sender);
+    // The address of a new member is needed before the others list it.
+    if (sender !== null && this.context.peers.runOf(sender.name) === '') this.context.schedule.onEvent();
+    this.noteSender(request, entry);
+    if (order === null)
+      return reply(this.answerTo(request, entry), request.subscribes && this.subscription(request, entry));
+    this.owner.carryOut(order, request.subject ?? '', (refusal, results) =>
+      reply(
+        refusal === null
+          ? { ...this.answerTo(request, entry), outcome: 'OK', ...results }
+          : new ReplyError(`REFUSED ${refusal}`),
+      ),
+    );
+  };
+
+  private subscription(request: PeerRequest, grant: Grant): Subscription {
+    return {
+      current: () => {
+        const entry = this.entryFor(request);
+        return 'refusal' in entry ? new ReplyError(entry.refusal) : this.answerTo(request, (grant = entry));
+      },
+      onPing: () => {
+        this.noteSender(request, grant);
+        return { nowMs: this.context.machine.platform.clock.nowMs(), offset: this.owner.offset() };
+      },
+    };
+  }
+
+  private entryFor(request: PeerRequest): Entry {
+    const { settings, folder, users, passwords, peers } = this.context;
     const { group } = folder.state;
     const { keyring } = folder;
-    const { hash } = machine.platform;
-    const { groupToken, sender, order } = request;
-    const entry = decideEntry(request, {
+    const { groupToken } = request;
+    return decideEntry(request, {
       groupId: group?.id ?? null,
       keyring,
       names: group === null ? [] : [...membersIn({ list: settings.list, group }), ...keyring.names],
@@ -171,36 +207,42 @@ export class Exchange {
         return passwords.accepts(request.passwordTokens);
       },
     });
-    if ('refusal' in entry) return reply(new ReplyError(entry.refusal));
-    const { isFellow, getsKeyring, getsSecret } = entry;
-    const grantsTurn =
-      isFellow && sender !== null && administrator.queue.ask(sender.name, request.wantsTurn === true);
-    const answer: OrderDone = (refusal, results) =>
-      reply(
-        refusal !== null
-          ? new ReplyError(`REFUSED ${refusal}`)
-          : {
-              stamp: this.stampFor(sender?.name),
-              secret: getsSecret ? keyring.secret : null,
-              keyring: getsKeyring && request.keyring?.stamp !== stampOf(hash, keyring) ? keyring : undefined,
-              ...administrator.ledgerExchange.answer(
-                request,
-                isFellow ? sender?.name : undefined,
-                this.owner.report(),
-              ),
-              grantsTurn,
-              fileLogins: isFellow ? this.fileUsers.answer(request.fileLogins) : undefined,
-              slowLog: isFellow || sender === null ? this.slowLog.after(request.slowLogCursor) : undefined,
-              waits: request.wantsWaits === true ? this.waits.all(this.owner.proxy()) : undefined,
-              outcome: order === null ? null : 'OK',
-              ...results,
-            },
-      );
-    if (request.waits !== undefined) this.waits.take(request.waits);
-    if (sender !== null) peers.onVisit(sender);
-    if (sender !== null && isFellow && !request.wantsSecret) this.visitors.onVisit(sender.name);
-    if (sender !== null && group === null && groupToken !== null) this.visitors.onClaim(sender.name);
-    if (order === null) answer(null);
-    else this.owner.carryOut(order, request.subject ?? '', answer);
+  }
+
+  /** All of this expires unless a request or a heartbeat repeats it. */
+  private noteSender(
+    { sender, waits, wantsTurn, wantsSecret, groupToken }: PeerRequest,
+    { isFellow }: Grant,
+  ): void {
+    const { folder, administrator } = this.context;
+    if (waits !== undefined) this.waits.take(waits);
+    if (sender === null) return;
+    if (isFellow) administrator.queue.ask(sender.name, wantsTurn === true);
+    if (isFellow && !wantsSecret) this.visitors.onVisit(sender.name);
+    if (folder.state.group === null && groupToken !== null) this.visitors.onClaim(sender.name);
+  }
+
+  private answerTo(request: PeerRequest, { isFellow, getsKeyring, getsSecret }: Grant): PeerAnswer {
+    const { machine, folder, administrator } = this.context;
+    const { keyring } = folder;
+    const { sender, subscribes } = request;
+    const isProxy = subscribes === 'routing';
+    const report = (isProxy ? this.publisher.proxyReport : undefined) ?? this.owner.report();
+    const lacksKeyring =
+      getsKeyring &&
+      (request.keyring === undefined || request.keyring.stamp !== stampOf(machine.platform.hash, keyring));
+    return {
+      stamp: this.stampFor(sender?.name, isProxy ? 'routing' : 'report'),
+      streams: subscribes && true,
+      routing: isProxy ? this.publisher.routing : undefined,
+      secret: getsSecret ? keyring.secret : null,
+      keyring: lacksKeyring ? keyring : undefined,
+      grantsTurn: isFellow && sender !== null && administrator.queue.first === sender.name,
+      fileLogins: isFellow ? this.fileUsers.answer(request.fileLogins) : undefined,
+      slowLog: isFellow || sender === null ? this.slowLog.after(request.slowLogCursor) : undefined,
+      waits: request.wantsWaits === true ? this.waits.all(this.owner.proxy()) : undefined,
+      outcome: null,
+      ...administrator.ledgerExchange.answer(request, isFellow ? sender?.name : undefined, report),
+    };
   }
 }

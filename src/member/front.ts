@@ -1,28 +1,37 @@
 /**
  * `--proxy-only`: a proxy for a group whose member it is not. Its ports are open from the start, and commands wait until a member
- * has given it its login. It keeps only the members' addresses on disk.
+ * has given it its login. It subscribes to the routing of two members, and of all while these do not suffice. It keeps only the members' addresses on disk.
  */
 import type { Credentials } from '../client/credentials.js';
 import type { Timer } from '../base/platform/platform.js';
 import type { Proxy } from '../proxy/proxy.js';
+import type { ProxyWaits } from '../proxy/waits.js';
 import { Passwords } from './access/passwords.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
-import type { Contact } from './model/contact.js';
+import { newestOf } from './decisions/announcement.js';
+import { ConditionTimer } from './model/condition-timer.js';
+import type { Contact, Contacts } from './model/contact.js';
 import type { ServeError } from './model/errors.js';
 import { firstKeyring, isLater, type Keyring } from './model/keyring.js';
-import type { MemberName } from './model/member-list.js';
+import { addressOf, type MemberName } from './model/member-list.js';
 import { waiting, waitingFor, type Note } from './model/note-kinds.js';
 import type { Report } from './model/report.js';
+import type { Routing } from './model/routing.js';
+import { Schedule } from './model/schedule.js';
 import type { FrontSettings, ProxyMachine } from './model/settings.js';
 import { Users } from './model/users.js';
 import { Notes } from './notes.js';
-import { createGroupProxy, failuresTo, tellStalls } from './components/proxy.js';
-import { waitsOf } from './peers/heard-waits.js';
+import { createGroupProxy, failuresTo, tellSlowServers } from './components/proxy.js';
+import { waitsOf } from './peers/proxy-latencies.js';
 import { Peers } from './peers/peers.js';
-import { LOOK_MS } from './times.js';
+import { polledRouting } from './peers/polling-peers.js';
+import type { PeerRequest } from './peers/protocol.js';
+import { HEARTBEAT_MS, RESUBSCRIBE_DELAY_MS } from './times.js';
 
 /** No connection uses it, because the proxy asks no server before it has a keyring. */
 const NO_KEYRING = { secret: '', other: null };
+/** One of them survives the failure that causes a failover. */
+const SUBSCRIBED_MEMBERS = 2;
 
 /** @param refusal why a member has turned this proxy away, if none has accepted it */
 type FirstAnswersCallback = (refusal: string | null) => void;
@@ -39,6 +48,19 @@ export class Front {
   private readonly notes: Notes;
   private readonly peers: Peers;
   private readonly addresses: KnownAddresses | null;
+  private readonly schedule: Schedule;
+  private readonly conditions: ConditionTimer<'too few'>;
+  private readonly subscribers = new Set<() => void>();
+  /** The whole reports of all members, only while the dashboard needs them. */
+  private readonly reportStreams: Peers;
+  private wantsReports = false;
+  /** The configured members, and those that they have listed last. */
+  private members: readonly MemberName[];
+  private announcement: Routing['announcement'] = null;
+  private slowServers: Routing['slowServers'] = [];
+  private latencies: ProxyWaits | undefined;
+  private reportedLatencyMs = -1;
+  private readonly runId: string;
   private timer: Timer | null = null;
   private onFirstAnswers: FirstAnswersCallback | null = null;
   private hasFailedToSave = false;
@@ -58,20 +80,23 @@ export class Front {
         ? null
         : new KnownAddresses(platform, addressDirectory, null, (error) => this.onSaveFailure(error));
     this.passwords = new Passwords(platform, settings, null);
-    this.notes = new Notes(platform.clock, machine.logOf('member'));
-    const runId = platform.random.hex(16);
-    const request = { groupToken: null, wantsSecret: true, sender: null, order: null };
-    this.peers = new Peers(
-      { clock: platform.clock, timers: platform.timers, network },
-      {
-        request: () => ({
-          ...request,
-          passwordTokens: this.passwords.ownTokens,
-          waits: waitsOf(runId, this.proxy),
-        }),
-        onChange: () => this.reconcile(),
-      },
-    );
+    const schedule = (this.schedule = new Schedule(platform, () => this.reconcile()));
+    this.conditions = new ConditionTimer(schedule);
+    this.members = settings.list.names;
+    this.notes = new Notes(schedule, machine.logOf('member'));
+    this.runId = platform.random.hex(16);
+    const peersPlatform = { clock: platform.clock, timers: platform.timers, network };
+    const request = (wantsSecret: boolean, waits?: ProxyWaits): PeerRequest => {
+      const passwordTokens = this.passwords.ownTokens;
+      return { groupToken: null, sender: null, order: null, passwordTokens, wantsSecret, waits };
+    };
+    const onChange = schedule.onEvent;
+    this.peers = new Peers(peersPlatform, {
+      topic: 'routing',
+      request: () => request(true, this.latencies),
+      onChange,
+    });
+    this.reportStreams = new Peers(peersPlatform, { request: () => request(false), onChange });
     this.users = this.createUsers();
     this.proxy = createGroupProxy(machine, settings, self, this.users, 'front');
   }
@@ -81,7 +106,24 @@ export class Front {
   }
 
   get otherReports(): Report[] {
-    return this.peers.reports;
+    return this.reportStreams.reports;
+  }
+
+  /** Calls back after each reconciliation, until the returned function is called. */
+  subscribe(subscriber: () => void): () => void {
+    this.subscribers.add(subscriber);
+    return () => void this.subscribers.delete(subscriber);
+  }
+
+  /** Keeps {@link otherReports} current until the returned function is called. */
+  followReports(onFirstReports: () => void): () => void {
+    this.wantsReports = true;
+    this.reportStreams.watch(this.members);
+    this.reportStreams.afterRound(onFirstReports);
+    return () => {
+      this.wantsReports = false;
+      this.reportStreams.watch([]);
+    };
   }
 
   get acceptedPasswordHashes(): readonly string[] {
@@ -92,7 +134,7 @@ export class Front {
   start(onFirstAnswers: FirstAnswersCallback | null = null): void {
     this.onFirstAnswers = onFirstAnswers;
     this.peers.watch(this.settings.list.names);
-    this.timer = this.machine.platform.timers.every(LOOK_MS, () => this.reconcile());
+    this.timer = this.machine.platform.timers.every(HEARTBEAT_MS, () => this.heartbeat());
     this.listen();
   }
 
@@ -101,7 +143,9 @@ export class Front {
     this.isStopping = true;
     this.isReady = false;
     this.timer?.cancel();
+    this.schedule.close();
     this.peers.watch([]);
+    this.reportStreams.watch([]);
     this.proxy.stop(() => this.onEnd(error));
   }
 
@@ -117,21 +161,85 @@ export class Front {
 
   private listen(): void {
     const fail = failuresTo((error) => this.stop(error));
+    this.proxy.onRouteChange = this.schedule.onEvent;
     this.proxy.listen((error) => {
       if (error !== null) return fail(error);
       this.isListening = true;
-      this.reconcile();
+      this.schedule.onEvent();
     });
+  }
+
+  private heartbeat(): void {
+    const { proxy } = this;
+    if (proxy.waits.totalMs !== this.reportedLatencyMs) {
+      this.reportedLatencyMs = proxy.waits.totalMs;
+      this.latencies = waitsOf(this.runId, proxy);
+      this.peers.refresh();
+    }
+    this.peers.heartbeat(this.lacksMaster);
+    this.reportStreams.heartbeat();
+    tellSlowServers(proxy, this.slowServers);
+    this.schedule.sample([this.settings.passwords(), this.lacksMaster]);
+  }
+
+  private get lacksMaster(): boolean {
+    return !this.proxy.isReady || this.proxy.isSearching;
   }
 
   private reconcile(): void {
     if (!this.isListening) return;
-    const { contacts, reports } = this.peers;
-    this.addresses?.follow(contacts, [...new Set(reports.flatMap(({ list }) => list.names))]);
+    const { contacts } = this.peers;
     this.followKeyrings([...contacts.values()].flatMap((contact) => this.keyringIn(contact) ?? []));
-    tellStalls(this.proxy, reports);
-    this.users.notePasswords(reports.flatMap(({ passwordHashes }) => passwordHashes));
+    const sources = [...contacts.values()].flatMap((contact) =>
+      contact.kind === 'answered' &&
+      this.keyring !== null &&
+      this.keyringIn(contact)?.origin === this.keyring.origin
+        ? [{ report: contact.report, routing: contact.routing ?? polledRouting(contact.report) }]
+        : [],
+    );
+    if (sources.length > 0)
+      this.members = [
+        ...new Set([this.settings, ...sources.map(({ report }) => report)].flatMap(({ list }) => list.names)),
+      ];
+    this.addresses?.follow(contacts, this.members);
+    if (this.keyring !== null) this.followRoutings(sources.map(({ routing }) => routing));
     this.isReady ||= this.proxy.isReady;
+    this.chooseMembers(sources.filter(({ routing }) => routing.isReliable).map(({ report }) => report.name));
+    this.explainWait(contacts);
+    for (const subscriber of this.subscribers) subscriber();
+  }
+
+  private followRoutings(routings: readonly Routing[]): void {
+    const { proxy, announcement: former } = this;
+    this.users.notePasswords(routings.flatMap(({ passwordHashes }) => passwordHashes));
+    this.slowServers = routings.flatMap(({ slowServers }) => slowServers);
+    tellSlowServers(proxy, this.slowServers);
+    const announcements = routings.flatMap(({ announcement }) => announcement ?? []);
+    // Epochs begin again when a group is restored from old files.
+    const [first, ...others] = former !== null && proxy.isReady ? [former, ...announcements] : announcements;
+    const newest = first === undefined ? null : newestOf(first, others);
+    if (newest !== null && (newest.master !== former?.master || newest.epoch !== former.epoch)) {
+      this.announcement = newest;
+      proxy.tellMaster(addressOf(newest.master, 'server'));
+    }
+    proxy.setMasterPushed(routings.some(({ isReliable }) => isReliable));
+  }
+
+  private chooseMembers(reliable: readonly MemberName[]): void {
+    const { peers, members } = this;
+    const areTooFew = reliable.length < SUBSCRIBED_MEMBERS || this.lacksMaster;
+    if (this.conditions.hasHeld('too few', areTooFew, reliable.length === 0 ? 0 : RESUBSCRIBE_DELAY_MS)) {
+      peers.watch(members);
+    } else if (!areTooFew && peers.contacts.size > SUBSCRIBED_MEMBERS) {
+      const first = this.machine.platform.random.integer(reliable.length);
+      peers.watch([...reliable, ...reliable].slice(first, first + SUBSCRIBED_MEMBERS));
+    }
+    if (this.wantsReports) this.reportStreams.watch(members);
+    peers.refresh();
+    this.reportStreams.refresh();
+  }
+
+  private explainWait(contacts: Contacts): void {
     const awaited = this.keyring === null ? [...contacts] : [];
     this.notes.replace(awaited.flatMap(([name, contact]) => this.noteOn(name, contact) ?? []));
     if (this.keyring === null)
@@ -190,6 +298,7 @@ export class Front {
     const proxy = { ...settings.proxy, port: former.address?.port, replicaPort: former.replicaAddress?.port };
     former.stop(() => undefined);
     this.isListening = false;
+    this.announcement = null;
     this.users = this.createUsers();
     this.proxy = createGroupProxy(machine, { ...settings, proxy }, this.self, this.users, 'front');
     this.listen();

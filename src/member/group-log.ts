@@ -4,7 +4,7 @@ import type { Clock } from '../base/platform/platform.js';
 import type { GroupView } from './decisions/group-view.js';
 import type { MemberName } from './model/member-list.js';
 import { reasonIn } from './model/note-kinds.js';
-import { FAILOVER_MARGIN_MS, PROCEDURE_MS, ROUND_MS } from './times.js';
+import { FAILOVER_MARGIN_MS, WARNING_DELAY_MS, ROUND_MS } from './times.js';
 
 interface Fellow {
   /** Its state at its last answer. */
@@ -52,7 +52,7 @@ export class GroupLog {
     // A note tells of an old release.
     if (silentMs < ROUND_MS || fellow.logged === 'warning' || contact.kind === 'old-release') return;
     const isExpected = fellow.last !== 'running' && contact.kind === 'absent';
-    if (!isExpected || silentMs >= PROCEDURE_MS) {
+    if (!isExpected || silentMs >= WARNING_DELAY_MS) {
       const step =
         contact.kind === 'absent'
           ? 'Start it again, or check its machine and the network.'
@@ -81,7 +81,7 @@ export class GroupLog {
       [this.master, this.outageSinceMs, this.hasWarnedOfOutage] = [master, null, false];
       return;
     }
-    const limitMs = this.master === null ? PROCEDURE_MS : this.downAfterMs + FAILOVER_MARGIN_MS;
+    const limitMs = this.master === null ? WARNING_DELAY_MS : this.downAfterMs + FAILOVER_MARGIN_MS;
     if (this.hasWarnedOfOutage || nowMs - (this.outageSinceMs ??= nowMs) < limitMs) return;
     this.hasWarnedOfOutage = true;
     const sentences = [

@@ -20,6 +20,7 @@ import { membersIn, SecretController } from './access/secret-controller.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
 import { listeningOnAll } from './addresses/listening.js';
 import { Admitter } from './admission/admitter.js';
+import { tellSlowServers } from './components/proxy.js';
 import { CutOff } from './cut-off.js';
 import { disagreements } from './decisions/disagreements.js';
 import { promiseOf } from './decisions/group-size.js';
@@ -39,28 +40,31 @@ import { addressOf, type MemberName } from './model/member-list.js';
 import type { Note } from './model/note-kinds.js';
 import { UNLIMITED_PROCESS } from './model/process-limits.js';
 import { noteOf, type AccessReport, type Group, type Report, type Trouble } from './model/report.js';
+import { slowServersIn } from './model/routing.js';
+import { Schedule } from './model/schedule.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import { Users } from './model/users.js';
 import { MoveIn } from './move-in.js';
 import { Notes } from './notes.js';
 import { carryOut, type OrderContext } from './orders.js';
-import { tellStalls } from './components/proxy.js';
 import { ServerWatch } from './components/server-watch.js';
 import { queueOverloadIn } from './components/views.js';
 import { PeerPort } from './peers/peer-port.js';
-import { Peers, type PeersOwner } from './peers/peers.js';
+import type { PeersOwner } from './peers/peer-stream.js';
+import { Peers } from './peers/peers.js';
 import type { Order, OrderDone } from './peers/protocol.js';
 import { Readiness } from './readiness.js';
 import { Repair } from './repair/repair.js';
 import { BusyRelay } from './silence/busy-relay.js';
 import { MasterWatch } from './silence/master-watch.js';
-import { BUSY_CHECK_MS, HEARTBEAT_MS, LOOK_MS } from './times.js';
+import { BUSY_CHECK_MS, HEARTBEAT_MS, RECONCILE_RETRY_MS } from './times.js';
 
 export class Member {
   /** Set while the member waits for its turn to stop, for the report. */
   isLeaving = false;
   /** Set by the part that runs the backup, for the report. */
   backup: Report['backup'];
+  readonly schedule: Schedule;
   private readonly log: Logger;
   private readonly folder: Folder;
   private readonly runId: string;
@@ -86,18 +90,17 @@ export class Member {
   private readonly departure: Departure;
   private readonly fitness: FitnessController;
   private listener: Listener | null = null;
-  private timer: Timer | null = null;
-  private busyCheck: Timer | null = null;
+  private ticker: Timer | null = null;
+  private groupView: GroupView | null = null;
+  private readonly subscribers = new Set<() => void>();
   private phase: Report['phase'] = 'running';
   private controller: Controller | null = null;
   /** The keyring whose passwords the parts have. */
   private appliedKeyring: Keyring | null = null;
   /** Set if the last reconciliation has failed at a file. */
   private folderTrouble: Trouble | null = null;
-  private isReconcileScheduled = false;
-  /** At the last reconciliation all listed members were there and ready. */
+  /** At the last reconciliation the group was healthy. */
   private isSettled = false;
-  private hasEnded = false;
 
   /**
    * @param onEnd called once, when all parts have ended
@@ -110,23 +113,25 @@ export class Member {
   ) {
     const { platform, network } = machine;
     this.log = machine.logOf('member');
+    const schedule = (this.schedule = new Schedule(platform, () => this.reconcile()));
     this.folder = new Folder(platform, settings, this.log);
+    this.folder.onSaved = schedule.onEvent;
     this.addresses = new KnownAddresses(platform, join(settings.directory, MEMBER_DIRECTORY), settings);
     this.runId = platform.random.hex(40);
     this.users = new Users(platform.hash, () => this.folder.keyring);
-    this.ledger = new Ledger(platform, settings, this.log, () => this.reconcileSoon());
-    this.secretController = new SecretController(platform, this.folder, this.log);
-    this.passwords = new Passwords(platform, settings, this.ledger);
-    this.notes = new Notes(platform.clock, this.log);
+    this.ledger = new Ledger(platform, settings, this.log, this.schedule.onEvent);
+    this.secretController = new SecretController(platform, this.folder, this.log, schedule);
+    this.passwords = new Passwords(platform, settings, this.ledger, schedule);
+    this.notes = new Notes(schedule, this.log);
     this.groupLog = new GroupLog(platform.clock, this.log, settings.downAfterMs);
-    this.readiness = new Readiness(platform.clock, settings, this.log);
-    this.serverWatch = new ServerWatch(platform, settings, this.log);
+    this.readiness = new Readiness(schedule, settings, this.log);
+    this.serverWatch = new ServerWatch(platform, settings, this.log, schedule);
     this.busyRelay = new BusyRelay(settings);
-    const { portConnections } = settings.limits ?? UNLIMITED_PROCESS;
+    const { peerConnections } = settings.limits ?? UNLIMITED_PROCESS;
     this.port = new PeerPort(
       platform.timers,
       (request, reply) => this.exchange.answer(request, reply),
-      portConnections,
+      peerConnections,
       () => this.controller?.witness ?? null,
     );
     const owner = this.peersOwner();
@@ -144,28 +149,29 @@ export class Member {
       log: this.log,
       ledger: this.ledger,
       peers: this.peers,
+      schedule,
       flagLines: flagLinesOf(settings),
       askLeads: (name, callback) => this.exchange.askLeads(name, callback),
       onChange: owner.onChange,
     });
     const { runId, folder, users, passwords, ledger, administrator, peers } = this;
     this.exchange = new Exchange(
-      { machine, settings, runId, folder, users, passwords, ledger, administrator, peers },
+      { machine, settings, runId, folder, users, passwords, ledger, administrator, peers, schedule },
       {
         report: () => this.report,
         hasParts: () => this.controller !== null,
+        offset: () => this.controller?.server?.view?.shared.offset ?? null,
+        push: (topic) => this.port.push(topic),
         proxy: () => this.proxy,
         carryOut: (order, subject, done) => this.takeOrder(order, subject, done),
       },
     );
     const context = { machine, settings, folder, log: this.log, onChange: owner.onChange };
-    const watching = { users, peers, request: () => this.exchange.request(), ...context };
-    this.masterWatch = settings.watchesMachines === true ? new MasterWatch(watching) : null;
+    this.masterWatch =
+      settings.watchesMachines === true ? new MasterWatch({ users, peers, ...context }) : null;
     this.admitter = this.createAdmitter();
     this.repair = new Repair(context);
-    this.cutOff = new CutOff(platform.clock, peers, settings.downAfterMs, this.log, (error) =>
-      this.stop(error),
-    );
+    this.cutOff = new CutOff(schedule, peers, settings.downAfterMs, this.log, (error) => this.stop(error));
     this.departure = new Departure(this.folder, this.log);
     this.fitness = new FitnessController(this.controllerContext(), peers);
     this.forming = new Forming(
@@ -269,6 +275,12 @@ export class Member {
     this.peers.afterRound(callback);
   }
 
+  /** Calls back after each reconciliation, until the returned function is called. */
+  subscribe(subscriber: () => void): () => void {
+    this.subscribers.add(subscriber);
+    return () => void this.subscribers.delete(subscriber);
+  }
+
   get proxy(): Proxy | null {
     return this.controller?.proxy ?? null;
   }
@@ -305,8 +317,7 @@ export class Member {
           );
         if (this.phase === 'stopping') return listener.close();
         this.listener = listener;
-        if (this.settings.busyTimeoutMs !== undefined)
-          this.busyCheck = platform.timers.every(BUSY_CHECK_MS, () => this.checkBusy());
+        this.startTicker();
         this.reconcile();
       },
     );
@@ -316,18 +327,17 @@ export class Member {
     if (this.phase === 'stopping') return;
     this.phase = 'stopping';
     this.readiness.isReady = false;
-    this.timer?.cancel();
     this.forming.close();
     this.fitness.close();
-    this.exchange.announce();
+    this.publish();
     const finish = (): void => {
       this.listener?.close();
-      this.busyCheck?.cancel();
+      this.ticker?.cancel();
       this.port.close();
       this.masterWatch?.close();
       this.admitter.close();
       this.administrator.close();
-      this.hasEnded = true;
+      this.schedule.close();
       this.peers.watch([]);
       this.ledger.close(() => this.onEnd(error));
     };
@@ -337,48 +347,64 @@ export class Member {
   }
 
   private peersOwner(): PeersOwner {
-    return { request: (receiver) => this.exchange.request(receiver), onChange: () => this.reconcileSoon() };
+    return { request: (receiver) => this.exchange.request(receiver), onChange: this.schedule.onEvent };
   }
 
   private createAdmitter(): Admitter {
-    const { machine, settings, folder, log } = this;
+    const { machine, settings, folder, log, schedule } = this;
     const onSecretChange = (): void => {
       this.peers.watch([]);
-      this.reconcileSoon();
+      this.schedule.onEvent();
     };
     return new Admitter(
-      { machine, settings, folder, log },
+      { machine, settings, folder, log, schedule },
       { ...this.peersOwner(), onSecretChange, ownRunId: this.runId },
     );
   }
 
-  private reconcileSoon(): void {
-    if (this.isReconcileScheduled) return;
-    this.isReconcileScheduled = true;
-    this.machine.platform.timers.endOfTurn(() => {
-      this.isReconcileScheduled = false;
-      this.reconcile();
+  private reconcile(): void {
+    const { schedule, settings } = this;
+    if (this.listener === null) return;
+    this.isSettled = false;
+    settings.list = settings.presentList?.() ?? settings.list;
+    this.work();
+    this.publish();
+    if (!this.isSettled || this.serverWatch.isUnsettled || this.administrator.hasWork)
+      schedule.wakeAt(schedule.monotonicMs() + RECONCILE_RETRY_MS);
+  }
+
+  private publish(): void {
+    if (this.exchange.publish(this.groupView)) this.schedule.noteChange();
+    this.admitter.ownPlaces.refresh();
+    for (const subscriber of this.subscribers) subscriber();
+  }
+
+  /** One timer serves all periodic work, because waking up is most of an idle member's cost. */
+  private startTicker(): void {
+    // The proxies must learn the command of a stuck master before the failover.
+    const checkMs = Math.max(RECONCILE_RETRY_MS, Math.min(BUSY_CHECK_MS, this.settings.downAfterMs / 3));
+    const ticksPerHeartbeat = Math.ceil(HEARTBEAT_MS / checkMs);
+    let ticks = 0;
+    this.ticker = this.machine.platform.timers.every(Math.floor(HEARTBEAT_MS / ticksPerHeartbeat), () => {
+      if (this.serverWatch.readPulse()) this.schedule.onEvent();
+      if (++ticks % ticksPerHeartbeat === 0) this.heartbeat();
     });
   }
 
-  /** Events cause most reconciliations. The timer is for conditions that must last, and for the file of a stuck server. */
-  private reconcile(): void {
-    if (this.hasEnded) return;
-    this.isSettled = false;
-    this.settings.list = this.settings.presentList?.() ?? this.settings.list;
-    this.work();
-    this.timer?.cancel();
-    if (this.phase === 'stopping') return;
-    // The proxies must learn the command of a stuck master before the failover.
-    const settledMs = Math.max(LOOK_MS, Math.min(HEARTBEAT_MS, this.settings.downAfterMs / 3));
-    const mayRest = this.isSettled && !this.serverWatch.isWorking;
-    this.timer = this.machine.platform.timers.after(mayRest ? settledMs : LOOK_MS, () => this.reconcile());
+  private heartbeat(): void {
+    const { settings, controller } = this;
+    this.peers.heartbeat();
+    this.admitter.ownPlaces.heartbeat();
+    (controller ?? this.forming.moveIn?.server)?.heartbeat();
+    if (controller !== null && this.phase === 'running') this.repair.check.reconcile(false);
+    // Files and measurements change without an event.
+    this.schedule.sample([settings.passwords(), settings.presentList?.(), this.fitness.report]);
   }
 
   private work(): void {
     this.exchange.slowLog.takeOwn(this.controller?.server?.view?.slowLog ?? null);
     this.administer();
-    if (this.phase === 'stopping') return this.exchange.announce();
+    if (this.phase === 'stopping') return;
     this.watchServer();
     const { group } = this.folder.state;
     this.folderTrouble = null;
@@ -395,14 +421,13 @@ export class Member {
       this.tell([]);
     }
     this.addresses.follow(this.peers.contacts, this.exchange.visitors.names);
-    this.exchange.announce();
   }
 
   /** Clients wait for this work, so it goes on during a stop. */
   private administer(): void {
     const { group } = this.folder.state;
     this.administrator.attach(this.controller?.server ?? this.forming.moveIn?.server ?? null);
-    const groupView = group && new GroupView(this.report, group, this.peers.contacts);
+    const groupView = (this.groupView = group && new GroupView(this.report, group, this.peers.contacts));
     if (groupView !== null) this.masterWatch?.reconcile(groupView, this.controller);
     if (groupView !== null) this.controller?.followLeader?.(groupView);
     this.administrator.reconcile(groupView);
@@ -415,16 +440,12 @@ export class Member {
     const mates = fellows.filter(({ name }) => shard?.members.includes(name) ?? !report.list.isCluster);
     this.serverWatch.reconcile(report.server, mates);
     const all = [{ ...report, ...this.serverWatch.report }, ...fellows];
-    tellStalls(this.proxy, all);
+    tellSlowServers(this.proxy, slowServersIn(all));
     const server = this.controller?.server ?? null;
     if (server === null) return;
     this.busyRelay.relayHeartbeats(server, fellows);
     this.busyRelay.sendLimits(server, all, mates);
     this.busyRelay.interruptIf(this.serverWatch.isOverdue, server);
-  }
-
-  private checkBusy(): void {
-    if (this.serverWatch.readPulse()) this.reconcileSoon();
   }
 
   /** Does the checks of a start, which the damaged state has prevented. @throws ServeError */
@@ -434,7 +455,7 @@ export class Member {
     this.admitter = this.createAdmitter();
     checkFolder(this.folder, this.settings);
     this.peers.watch([]);
-    this.reconcileSoon();
+    this.schedule.onEvent();
   }
 
   private form(): void {
@@ -461,8 +482,7 @@ export class Member {
     const condition = controller.reconcile(groupView);
     if (condition.hasLogins) this.noteLogins(groupView);
     this.secretController.reconcile(groupView);
-    this.isSettled =
-      condition.works && groupView.agreementOn(settings.list)?.every(({ isReady }) => isReady) === true;
+    this.isSettled = condition.works && groupView.health === 'healthy';
     repair.reconcile(groupView, controller.server, controller.hasAllParts);
     this.tell([
       ...condition.notes,
@@ -523,8 +543,8 @@ export class Member {
     const isOutsider =
       !folder.state.wasListed && (folder.state.hasLeft === true || groupView.others.length === 1);
     if (size !== undefined && groupView.group.size.acknowledgements > 0 && isOutsider)
-      return folder.save({ group: { ...groupView.group, size } }, () => this.reconcileSoon());
-    if (folder.state.hasLeft === true) return folder.save({ hasLeft: false }, () => this.reconcileSoon());
+      return folder.save({ group: { ...groupView.group, size } }, this.schedule.onEvent);
+    if (folder.state.hasLeft === true) return folder.save({ hasLeft: false }, this.schedule.onEvent);
     this.passwords.learn(groupView);
     this.forming.moveIn = null;
     if (settings.source !== null && !folder.state.hasMovedIn)
@@ -532,7 +552,8 @@ export class Member {
     this.controller = settings.list.isCluster
       ? new ClusterController(this.controllerContext())
       : new GroupController(this.controllerContext());
-    this.reconcileSoon();
+    if (this.proxy !== null) this.proxy.onRouteChange = this.schedule.onEvent;
+    this.schedule.onEvent();
   }
 
   private get trouble(): Trouble | undefined {
@@ -572,6 +593,7 @@ export class Member {
       ledger,
       fileUsers: this.exchange.fileUsers,
       serverWatch: this.serverWatch,
+      schedule: this.schedule,
       // ACL LIST shows hashes, and that of the password is enough to join the group.
       configurationFacts: () => ({
         settings,
@@ -580,7 +602,7 @@ export class Member {
       }),
       answeredAtMs: (name) => this.peers.answeredAtMs(name),
       mayStart: () => this.controller === null || this.repair.mayStart(),
-      onChange: () => this.reconcileSoon(),
+      onChange: this.schedule.onEvent,
       onFailure: (error) => this.stop(error),
     };
   }

@@ -1,8 +1,8 @@
 /** Logs each sentence about a lasting condition once, when it has lasted long enough to matter. */
 import type { Logger } from '../base/log/logger.js';
-import type { Clock } from '../base/platform/platform.js';
 import { reasonIn, wordsOf, type Note, type NoteKind } from './model/note-kinds.js';
-import { FAILOVER_MARGIN_MS, PROCEDURE_MS, RESTART_MS, ROUND_MS } from './times.js';
+import { hasReached, type Deadlines } from './model/schedule.js';
+import { FAILOVER_MARGIN_MS, WARNING_DELAY_MS, RESTART_MS, ROUND_MS } from './times.js';
 
 /** The time after which a note is a notice, and that after which it is a warning. */
 const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: number]>> = {
@@ -13,12 +13,12 @@ const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: nu
   'lost-copies': [Infinity, FAILOVER_MARGIN_MS],
   repairable: [Infinity, RESTART_MS],
   problem: [Infinity, ROUND_MS],
-  'only-copy': [ROUND_MS, PROCEDURE_MS],
-  waiting: [ROUND_MS, PROCEDURE_MS],
-  'lists-differ': [ROUND_MS, PROCEDURE_MS],
-  'passwords-differ': [ROUND_MS, PROCEDURE_MS],
+  'only-copy': [ROUND_MS, WARNING_DELAY_MS],
+  waiting: [ROUND_MS, WARNING_DELAY_MS],
+  'lists-differ': [ROUND_MS, WARNING_DELAY_MS],
+  'passwords-differ': [ROUND_MS, WARNING_DELAY_MS],
   information: [ROUND_MS, Infinity],
-  weakness: [ROUND_MS, PROCEDURE_MS],
+  weakness: [ROUND_MS, WARNING_DELAY_MS],
 };
 
 interface Entry {
@@ -31,7 +31,7 @@ export class Notes {
   private readonly present = new Map<string, Entry>();
 
   constructor(
-    private readonly clock: Clock,
+    private readonly deadlines: Deadlines,
     private readonly log: Logger,
   ) {}
 
@@ -44,7 +44,7 @@ export class Notes {
   }
 
   replace(notes: readonly Note[]): void {
-    const nowMs = this.clock.monotonicMs();
+    const nowMs = this.deadlines.monotonicMs();
     const byKey = new Map(notes.map((note) => [keyOf(note), note]));
     for (const key of this.present.keys()) if (!byKey.has(key)) this.present.delete(key);
     for (const [key, note] of byKey) {
@@ -52,8 +52,8 @@ export class Notes {
       entry.note = note;
       this.present.set(key, entry);
       const [noticeMs, warningMs] = DELAYS_MS[note.kind];
-      const lastedMs = nowMs - entry.sinceMs;
-      const level = lastedMs >= warningMs ? 'warning' : lastedMs >= noticeMs ? 'notice' : 'nothing';
+      const hasLasted = (forMs: number): boolean => hasReached(this.deadlines, entry.sinceMs + forMs);
+      const level = hasLasted(warningMs) ? 'warning' : hasLasted(noticeMs) ? 'notice' : 'nothing';
       if (level === 'nothing' || level === entry.logged) continue;
       this.log[level](`${entry.logged === 'notice' ? 'For a minute now: ' : ''}${lineOf(note)}`);
       entry.logged = level;

@@ -1,9 +1,9 @@
 /** Whether a member is ready. It becomes ready only when all is well, and stays ready through a failover. */
 import type { Logger } from '../base/log/logger.js';
-import type { Clock } from '../base/platform/platform.js';
 import type { GroupView } from './decisions/group-view.js';
 import type { Condition } from './controllers/controller.js';
 import { ConditionTimer } from './model/condition-timer.js';
+import type { Deadlines } from './model/schedule.js';
 import type { MemberSettings } from './model/settings.js';
 import { ELECTION_MS, FAILOVER_MARGIN_MS, PEER_TIMEOUT_MS } from './times.js';
 
@@ -18,11 +18,11 @@ export class Readiness {
   private readonly conditions: ConditionTimer<'unready' | 'cut off' | 'apart'>;
 
   constructor(
-    clock: Clock,
+    deadlines: Deadlines,
     private readonly settings: MemberSettings,
     private readonly log: Logger,
   ) {
-    this.conditions = new ConditionTimer(clock);
+    this.conditions = new ConditionTimer(deadlines);
   }
 
   judge(

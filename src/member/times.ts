@@ -1,9 +1,12 @@
-/** All times of a member. Before adding one, look for an event that does the job, or for a time with the same reason. */
+/** The timeouts and intervals of a member. Each has one purpose. */
 
 // The member's own work
 
-/** A member checks this often how long its conditions have lasted. */
-export const LOOK_MS = 200;
+/** While the group is not healthy, a member retries its work this often. */
+export const RECONCILE_RETRY_MS = 200;
+/** The bounds of the interval between reconciliations without an event or a deadline (model/schedule.ts). */
+export const MIN_RESYNC_MS = 1000;
+export const MAX_RESYNC_MS = 10_000;
 /** It checks this often while a client or an operator waits. */
 export const URGENT_LOOK_MS = 20;
 /** A read, a write or an order that has failed is repeated after this time. */
@@ -13,12 +16,20 @@ export const LONGEST_RETRY_MS = 30_000;
 /** A read may fail only once. A file counts as damaged after the third try, which comes after this time. */
 export const READ_ERROR_MS = 3 * RETRY_MS;
 /** A server without clients does not notice a full or read-only disk, so the member tries a write this often. */
-export const DISK_CHECK_MS = 2000;
+export const DISK_CHECK_MS = 5000;
 
 // Other members
 
 /** Members hear of each other at least this often. */
 export const HEARTBEAT_MS = 1000;
+/** A proxy with a working master pings its members only this often, because there may be a thousand proxies. */
+export const PROXY_HEARTBEAT_MS = 5000;
+/** A proxy that has lost one of its members waits this long before it subscribes to all, so that it adds no load to a failover. */
+export const RESUBSCRIBE_DELAY_MS = 1000;
+/** Changes of a report that are not urgent are pushed at most this often. */
+export const REPORT_BATCH_MS = 1000;
+/** A connection to the peer port that sends nothing is closed after one to two of these periods. */
+export const PEER_IDLE_TIMEOUT_MS = 30_000;
 /** An absent member is asked this often. */
 export const RECONNECT_MS = 250;
 /** Members that run have reached each other after this time, also if they have started together. */
@@ -36,10 +47,12 @@ export const GONE_MS = NEWS_MS + PEER_TIMEOUT_MS;
 export const DEFAULT_DOWN_AFTER_MS = 3000;
 /** The default of `--busy-timeout`, which is that of Sentinel's `down-after-milliseconds`. */
 export const DEFAULT_BUSY_TIMEOUT_MS = 30_000;
-/** The master's member gives a sign of life this often. A container's quota can delay one by 100 ms, which does not make it late. */
-export const PULSE_MS = 125;
-/** The master's machine may be silent for this time at least. It covers a pulse whose packet is sent again after 200 ms. */
+/** The master's member sends a machine heartbeat this often. A container's quota can delay one by 100 ms, which does not make it late. */
+export const MACHINE_HEARTBEAT_MS = 125;
+/** The master's machine may be silent for this time at least. It covers a heartbeat whose packet is sent again after 200 ms. */
 export const LEAST_SILENCE_MS = 400;
+/** A silence limit that has been raised halves in this time. */
+export const SILENCE_HALF_LIFE_MS = 60_000;
 /** An election or a hand-over usually takes less than this time. */
 export const ELECTION_MS = 1000;
 /** A failover has ended this long after the timeout, also on a busy machine. */
@@ -61,7 +74,14 @@ export const LOAD_CYCLE_MS = 25 * 3_600_000;
 // The server
 
 /** A server that is starting or busy cannot tell its view, so its member tries this often. */
-export const START_LOOK_MS = 50;
+export const SERVER_RETRY_MS = 50;
+/** The unexplained crashes of a server are counted over this window, and each of them delays the restart by one step. */
+export const CRASH_WINDOW_MS = 60_000;
+export const CRASH_BACKOFF_MS = 200;
+/** The progress of a load or a full resynchronization is logged this often. */
+export const PROGRESS_LOG_MS = 5000;
+/** A command stays in quarantine for at least this time. */
+export const MIN_QUARANTINE_MS = 60_000;
 /** A server needs this time at most to hand over and to wait for its replicas. */
 export const STOP_LIMIT_MS = 25_000;
 /** The member's own server answers a command within this time. */
@@ -90,8 +110,10 @@ export const TOMBSTONE_MS = 3_600_000;
 
 /** A member restarts, or begins its repair, within this time. So a rollout has no longer gap. */
 export const RESTART_MS = 10_000;
-/** A start, a rollout or an order normally ends within this time. After it somebody should look. */
-export const PROCEDURE_MS = 60_000;
+/** A start, a rollout or an admin command normally ends within this time. After it the log warns. */
+export const WARNING_DELAY_MS = 60_000;
+/** A member that the others have removed waits this long for a rollout before it stops. */
+export const REMOVED_STOP_DELAY_MS = 60_000;
 /** A Kubernetes Secret reaches all pods within this time. */
 export const ROTATION_MS = 120_000;
 /** A stall is remembered for this time, because it may come again, and an operator needs time to look. */

@@ -39,6 +39,7 @@ export class Proxy {
   replicaAddress: HostAndPort | null = null;
   /** See {@link refuseClients}. */
   isRefusing = false;
+  onRouteChange: (() => void) | null = null;
 
   private readonly context: ProxyContext;
   private readonly failureLog: FailureLog;
@@ -170,6 +171,15 @@ export class Proxy {
     if (this.servers instanceof MasterRoute && this.phase !== 'stopped') this.servers.tell(master);
   }
 
+  /** While this is false, the proxy searches its `durableServers` even if it has a master. */
+  setMasterPushed(isPushed: boolean): void {
+    if (this.servers instanceof MasterRoute && this.phase !== 'stopped') this.servers.updateSearch(isPushed);
+  }
+
+  get isSearching(): boolean {
+    return this.servers instanceof MasterRoute && this.servers.isSearching;
+  }
+
   /** A server is stuck in a command. If the server is replaced, that command is not sent to its successor. */
   noteStall(server: HostAndPort, stall: StalledCommand): void {
     for (const client of this.clients) client.noteStall(server, stall);
@@ -256,12 +266,14 @@ export class Proxy {
 
   private tick(): void {
     this.context.links.tick();
+    if (this.servers instanceof MasterRoute) this.servers.updateSearch();
     for (const client of this.clients) client.tick();
     this.failureLog.flush();
   }
 
   private tellClients(): void {
     for (const client of this.clients) client.onRouteChange();
+    this.onRouteChange?.();
   }
 
   private finishIfEmpty(): void {

@@ -62,7 +62,7 @@ export interface ProxySettings extends ProxyBasics {
   readonly usesHostNames?: boolean;
   /** The proxy asks no sentinel, because its owner calls `tellMaster`. */
   readonly isToldMaster?: boolean;
-  /** The servers of a durable group that elects by itself. Their leader is used whatever the sentinels say. */
+  /** The servers of a durable group that elects by itself. The proxy asks them when its owner fails to tell the master. */
   readonly durableServers?: readonly HostAndPort[];
 }
 

@@ -17,6 +17,10 @@ export class CronTimer {
     private readonly mayRest: () => boolean,
   ) {}
 
+  get isResting(): boolean {
+    return this.unusedRuns >= RUNS_BEFORE_REST;
+  }
+
   start(intervalMs = CRON_MS): void {
     this.timer?.cancel();
     this.timer = this.timers.every(intervalMs, () => this.run());
@@ -24,7 +28,7 @@ export class CronTimer {
 
   /** A command has run, or the group has changed. */
   noteUse(): void {
-    if (this.unusedRuns >= RUNS_BEFORE_REST) this.start();
+    if (this.isResting) this.start();
     this.unusedRuns = 0;
   }
 

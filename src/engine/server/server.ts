@@ -291,7 +291,8 @@ export class Server {
       finish: (_options, done) => this.configWriter.whenIdle(() => done(true)),
     });
     this.clients = new Clients(this);
-    const mayRest = (): boolean => this.clients.ownTraffic.isAlone && this.persistenceStatus.loading === null;
+    const mayRest = (): boolean =>
+      this.clients.ownTraffic.isOfMember && this.persistenceStatus.loading === null;
     this.cronTimer = new CronTimer(this.platform.timers, () => this.cron(), mayRest);
     this.dispatcher = new Dispatcher(this);
     this.runQueue = new RunQueue(this, this.dispatcher.timing, () => this.finishTurn());

@@ -1,64 +1,69 @@
 /**
  * Tells the member of this server its role, its leader, its record and its reason for waiting when they change.
  *
- * `MEMBER VIEW ms` is postponed until the view differs from the last one on its connection, or for that time at most. The reply
- * has the number of changes so far, the fields in the form of INFO, the record, and news of the slow log. Commands behind it run in the same turn.
+ * The reply to `MEMBER READ` has the number of changes so far, the fields in the form of INFO, the record, and new entries of the slow log.
  */
 import { formatAddress } from '../../client/address.js';
 import { formatRecord } from '../../failover/durable/group-record.js';
-import type { Timer } from '../../base/platform/platform.js';
 import { writeGroupFields } from '../../replication/group/group-section.js';
 import type { Replication } from '../../replication/replication.js';
-import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { InfoWriter } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
 import { LoadFacts } from './load-facts.js';
+import type { MemberChannel } from './member-channel.js';
 import { SlowLogFeed } from './slow-log-feed.js';
 
 /** The offset moves with each write, so it only travels along. */
 const OFFSET = /^durable_history_offset:.*/m;
+const SHOWN_DIRECTIVES = [
+  'replica-announced',
+  'availability-zone',
+  'durable-preferred-zone',
+  'cluster-preferred-zone',
+  'cluster-replica-no-failover',
+] as const;
 
 export class MemberView {
   /** Set in cluster mode. The member asks for the nodes behind this command. */
   cluster: { readonly fingerprint: string } | null = null;
   private revision = 0;
+  private configChanges = 0;
   private readonly load: LoadFacts;
   private readonly slowLog: SlowLogFeed;
-  /** Null after a step of the group, or when time has passed. */
-  private knownGroupState: string | null = null;
   private told: { readonly client: Client; readonly server: string; readonly group: string } | null = null;
-  private waiting: { readonly client: Client; readonly timer: Timer; isOver: boolean } | null = null;
+  private isComparing = false;
 
   constructor(
     private readonly server: Server,
     private readonly replication: Replication,
+    private readonly channel: MemberChannel,
   ) {
     this.load = new LoadFacts(server);
     this.slowLog = new SlowLogFeed(server);
+    server.config.follow(SHOWN_DIRECTIVES, () => void this.configChanges++);
     replication.group.stepListeners.push(() => this.check());
     server.cronTasks.push(() => {
       this.slowLog.tick();
-      if (this.serverState !== this.told?.server) this.check();
+      if (this.serverState !== this.told?.server) channel.notify('view');
     });
-    server.closeListeners.push(() => this.waiting?.timer.cancel());
   }
 
-  /** Runs the postponed command again at the end of this turn, when the state is consistent. */
+  /** Compares at the end of this turn, when the state is consistent. */
   private check(): void {
-    this.knownGroupState = null;
-    if (this.waiting !== null) this.server.resumeLater(this.waiting.client);
+    if (this.isComparing || !this.channel.isWatched('view')) return;
+    this.isComparing = true;
+    this.server.platform.timers.endOfTurn(() => {
+      this.isComparing = false;
+      if (this.serverState !== this.told?.server || this.groupState !== this.told.group)
+        this.channel.notify('view');
+    });
   }
 
-  answer(client: Client, request: Request): void {
-    const { told, waiting, serverState } = this;
-    const groupState = (this.knownGroupState ??= this.groupState);
+  answer(client: Client): void {
+    const { told, serverState, groupState } = this;
     const hasChanged = told?.client !== client || told.server !== serverState || told.group !== groupState;
-    if (!hasChanged && waiting?.isOver !== true) return this.postpone(client, request);
-    // A question on another connection ends the wait.
-    if (waiting?.client !== client) this.check();
-    waiting?.timer.cancel();
-    this.waiting = null;
+    this.channel.noteRead('view');
     this.told = { client, server: serverState, group: groupState };
     if (hasChanged) {
       this.revision++;
@@ -72,21 +77,11 @@ export class MemberView {
     reply.bulk(hasChanged ? this.slowLog.takeNews(told?.client !== client) : '');
   }
 
-  private postpone(client: Client, request: Request): void {
-    client.postponed = request.keep();
-    if (this.waiting !== null) return;
-    const timer = this.server.platform.timers.after(Math.max(0, request.safeInteger(2) || 0), () => {
-      waiting.isOver = true;
-      this.check();
-    });
-    const waiting = { client, timer, isOver: false };
-    this.waiting = waiting;
-  }
-
   private get fields(): string {
     const status = this.server.persistenceStatus;
     const info = new InfoWriter();
     info.field('run_id', this.server.runId);
+    info.field('idle', this.server.cronTimer.isResting);
     for (const [name, value] of Object.entries(this.discoveryFacts)) info.field(name, value);
     info.field('loading', status.loading?.isAsync === false);
     if (status.loading !== null) {
@@ -112,7 +107,7 @@ export class MemberView {
     return { promised_to: group.promised.owner, replicas_of_members: ofMembers.join() };
   }
 
-  /** INFO does not have these. They only travel along, and end no wait. */
+  /** INFO does not have these. They cause no notice. */
   private get fitnessFacts(): Record<string, boolean | number> {
     const { config, logStall, steadyNowMs } = this.server;
     const { values } = config;
@@ -151,6 +146,7 @@ export class MemberView {
       replicas.count,
       priority,
       group.hasStarted,
+      this.configChanges,
       this.cluster?.fingerprint,
       this.slowLog.revision,
       this.server.runQueue.overload === null,

@@ -1,9 +1,12 @@
 /**
  * The command with which a member talks to its own server.
  *
+ * - `MEMBER READ ""` replies with the view (member-view.ts). From then on the server pushes a {@link changeNotice} on this connection when its
+ *   view or its status differs from the last one that was read.
+ * - `MEMBER PING ""` is the heartbeat while the server is idle, and replies {@link SERVER_IDLE} if it still is.
  * - `MEMBER TELL json` carries an {@link Instruction}, and the reply is a {@link ServerStatus}. An instruction may be repeated.
  * - `MEMBER ANNOUNCED masters` says that the ports for Sentinel clients name other masters than before.
- * - `MEMBER WAIT revision` replies when the status has another revision, at the next TELL on its connection, or after `LONGEST_WAIT_MS`.
+ * - `MEMBER VIEW ms` and `MEMBER WAIT revision` are the polls of a member of 0.4.0, which restarts its server from an upgraded package.
  * - `MEMBER SILENT address` says that the machine of the master or only replica at this address is silent. An empty address takes that back.
  * - `MEMBER BUSY json` carries a {@link BusyNotice}, and `MEMBER LIMITS json` the {@link CommandLimits}.
  * - `MEMBER CHANGES ALL` comes from a master whose gate stays closed. The reply is the server's {@link Changes}, or an error on a new disk.
@@ -20,6 +23,15 @@ import {
 } from './changes.js';
 
 export const MEMBER_COMMAND = 'member';
+export const SERVER_IDLE = 1;
+export const SERVER_TOPICS = ['view', 'status'] as const;
+export type ServerTopic = (typeof SERVER_TOPICS)[number];
+
+/** Pushed as a status reply. */
+export function changeNotice(topic: ServerTopic): string {
+  return `CHANGED ${topic}`;
+}
+
 export { OWN_USER_PREFIX } from '../../base/resp/observers.js';
 
 export interface Instruction {
@@ -43,12 +55,13 @@ export interface Instruction {
 
 export interface ServerStatus {
   readonly runId: string;
+  /** Always 0. A member of 0.4.0 accepts no status without it. */
   readonly revision: number;
   /** The digest of the last ledger. */
   readonly digest: string;
   /** The server has the member's changes up to here. */
   readonly position?: Position;
-  /** `AccessGate.closing`, under the name that a member of 0.3.0 reads. */
+  /** `AccessGate.closing`, under the name that released members read. */
   readonly doubt: number;
   readonly isMaster: boolean;
   /** The number of the next batch, if commands wait for it. */

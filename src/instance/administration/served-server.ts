@@ -24,6 +24,7 @@ import { CHANGES_FILE, changesLineFields, parseChangesFile } from './changes-fil
 import { subjectOf, type Assignment, type Position } from './changes.js';
 import { GroupValues } from './group-values.js';
 import { isOfGroup, isHiddenFrom, isOwnPart, refusalOf, shareOfGroup } from './guards.js';
+import { MemberChannel } from './member-channel.js';
 import { MemberView } from './member-view.js';
 import {
   busyNoticeShape,
@@ -31,13 +32,14 @@ import {
   instructionShape,
   MEMBER_COMMAND,
   OWN_USER_PREFIX,
+  SERVER_IDLE,
   type Instruction,
   type QuarantinedCall,
   type ServerStatus,
 } from './protocol.js';
 import { quarantineRefusal } from './quarantine.js';
 import { ReplicaInquiry } from './replica-inquiry.js';
-import { LONGEST_WAIT_MS, REACTION_MS, STANDSTILL_MS } from './times.js';
+import { MEMBER_TIMEOUT_MS, POLL_DELAY_MS, STANDSTILL_MS } from './times.js';
 
 const lineShape = v.object(changesLineFields);
 
@@ -61,11 +63,8 @@ export class ServedServer implements Administration {
   private quarantine: readonly QuarantinedCall[] = [];
   private digest = '';
   private position: Position | undefined;
-  private revision = 0;
-  private waitingClient: Client | null = null;
-  private endWait: (() => void) | null = null;
-  private waitEndMs = 0;
-  private toldAtMs = -Infinity;
+  private readonly channel = new MemberChannel();
+  private heardAtMs = -Infinity;
   private tickedAtMs = Infinity;
   private fileVersion: string | null = null;
 
@@ -73,10 +72,7 @@ export class ServedServer implements Administration {
     private readonly server: Server,
     private readonly replication: Replication,
   ) {
-    const onChange = (): void => {
-      this.revision++;
-      this.endWait?.();
-    };
+    const onChange = (): void => this.channel.notify('status');
     this.gate = new AccessGate(server, onChange);
     this.batches = new Batches(server, onChange);
     this.inquiry = new ReplicaInquiry(server, replication, this.gate, (changes) =>
@@ -84,7 +80,7 @@ export class ServedServer implements Administration {
     );
     this.gate.close('start');
     server.administration = this;
-    this.view = new MemberView(server, replication);
+    this.view = new MemberView(server, replication, this.channel);
     server.commands.registerUnlisted({
       name: MEMBER_COMMAND,
       summary: 'Exchanges users and settings with the member of this server.',
@@ -164,20 +160,27 @@ export class ServedServer implements Administration {
     const { reply } = client;
     client.noEvict = true;
     client.hideArgument(2);
-    if (request.isWord(1, 'view')) return this.view.answer(client, request);
+    if (request.isWord(1, 'changes')) return this.tellChanges(client);
+    this.heardAtMs = this.server.steadyNowMs;
+    if (request.isWord(1, 'ping')) return reply.integer(this.server.cronTimer.isResting ? SERVER_IDLE : 0);
+    if (request.isWord(1, 'read')) {
+      this.channel.attach(client);
+      return this.view.answer(client);
+    }
+    if (request.isWord(1, 'view') || request.isWord(1, 'wait')) {
+      this.delayPoll(client);
+      return request.isWord(1, 'view') ? this.view.answer(client) : reply.ok();
+    }
     if (request.isWord(1, 'announced')) {
       this.replication.misdirectedClients.onSentinelSwitched();
       return reply.ok();
     }
-    if (request.isWord(1, 'wait')) return this.wait(client, request.safeInteger(2));
-    if (request.isWord(1, 'changes')) return this.tellChanges(client);
     if (request.isWord(1, 'busy')) return this.takeBusyNotice(client, request.text(2));
     if (request.isWord(1, 'limits')) return this.takeLimits(client, request.text(2));
     if (request.isWord(1, 'silent')) {
       this.replication.group.silence.noteReport(request.text(2));
       return reply.ok();
     }
-    if (client === this.waitingClient) this.endWait?.();
     const instruction = parseJson(textFromBytes(request.text(2)), instructionShape);
     if (instruction === null) reply.error('ERR Invalid instruction');
     else if (this.values === null) reply.error('LOADING The server is starting');
@@ -206,26 +209,14 @@ export class ServedServer implements Administration {
     else reply.bulk(bytesFromText(JSON.stringify(values.changes.all())));
   }
 
-  /** The reply is held, because a blocked client would show in INFO. */
-  private wait(client: Client, revision: number): void {
-    this.endWait?.();
-    if (revision === this.revision) {
-      const release = client.holdReplies();
-      this.waitingClient = client;
-      this.waitEndMs = this.server.steadyNowMs + LONGEST_WAIT_MS;
-      this.endWait = () => {
-        this.endWait = this.waitingClient = null;
-        release();
-      };
-    }
-    client.reply.ok();
+  private delayPoll(client: Client): void {
+    this.server.platform.timers.after(POLL_DELAY_MS, client.holdReplies());
   }
 
   private follow(instruction: Instruction, values: GroupValues): ServerStatus {
     const { server, gate, batches } = this;
     const { ledger, confirms, isCutOff, trial, keptReplicas } = instruction;
     const isKnown = instruction.runId === server.runId;
-    this.toldAtMs = server.steadyNowMs;
     if (isKnown && ledger !== undefined) {
       values.take(ledger.changes);
       this.digest = ledger.digest;
@@ -235,9 +226,10 @@ export class ServedServer implements Administration {
     if (isCutOff === true && server.role !== 'master') gate.close('absence');
     if (isKnown) batches.follow(instruction);
     if (keptReplicas !== undefined) this.dismissReplicas(keptReplicas);
+    this.channel.noteRead('status');
     return {
       runId: server.runId,
-      revision: this.revision,
+      revision: 0,
       digest: this.digest,
       position: this.position,
       doubt: gate.closing,
@@ -259,13 +251,12 @@ export class ServedServer implements Administration {
   private tick(): void {
     const { server, values } = this;
     if (server.role !== 'master') this.noticeStandstill();
-    const isMemberSilent = server.steadyNowMs - this.toldAtMs > LONGEST_WAIT_MS + REACTION_MS;
+    const isMemberSilent = server.steadyNowMs - this.heardAtMs > MEMBER_TIMEOUT_MS;
     // A member that hangs brings no change, and the others go on without it.
     if (server.role !== 'master' && isMemberSilent) this.gate.close('absence');
     this.isInformed ||= this.gate.closing === 0;
     this.inquiry.tick(this.isInformed);
     this.tickedAtMs = server.steadyNowMs;
-    if (server.steadyNowMs >= this.waitEndMs) this.endWait?.();
     // A setting can cut the member's connection, and the file may take that setting back.
     if (values !== null && isMemberSilent) this.readFile(values);
   }

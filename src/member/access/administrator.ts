@@ -5,14 +5,15 @@
 import type { Assignment, Subject } from '../../instance/administration/changes.js';
 import type { Instruction, ServerStatus } from '../../instance/administration/protocol.js';
 import type { Logger } from '../../base/log/logger.js';
-import type { Platform, Timer } from '../../base/platform/platform.js';
+import type { Platform } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { AccessReport } from '../model/report.js';
 import type { ServerProcess } from '../components/server-process.js';
+import type { Schedule } from '../model/schedule.js';
 import type { Peers } from '../peers/peers.js';
-import { CHANGE_TIMEOUT_MS, LOOK_MS, NEWS_MS, TOMBSTONE_MS, URGENT_LOOK_MS } from '../times.js';
+import { CHANGE_TIMEOUT_MS, NEWS_MS, TOMBSTONE_MS } from '../times.js';
 import { ChangeQueue, orderingMember } from './change-queue.js';
 import { Commit } from './commit.js';
 import { ConfigFiles } from './config-files.js';
@@ -35,6 +36,7 @@ export interface AdministratorContext {
   readonly log: Logger;
   readonly ledger: Ledger;
   readonly peers: Peers;
+  readonly schedule: Schedule;
   readonly flagLines: readonly Assignment[];
   /** Asks another member whether its server is the master at this moment. */
   askLeads(name: MemberName, callback: (leads: boolean) => void): void;
@@ -64,15 +66,18 @@ export class Administrator {
   /** The round of questions that began after a closing of the gate. Before the first one a member asks in order to be informed. */
   private inquiry: { readonly closing: number; readonly round: number } | null = null;
   private keptReplicas: readonly string[] | undefined;
-  private nextLook: Timer | null = null;
-  private nextQuestion: Timer | null = null;
 
   constructor(private readonly context: AdministratorContext) {
     const { platform, self, ledger, log } = context;
-    this.conditions = new ConditionTimer(platform.clock);
-    this.queue = new ChangeQueue(platform.clock);
+    this.conditions = new ConditionTimer(context.schedule);
+    this.queue = new ChangeQueue(platform.clock, () => context.onChange());
     this.ledgerExchange = new LedgerExchange(ledger);
     this.files = new ConfigFiles(platform.hash, self, ledger, log);
+  }
+
+  /** A change or a closed gate waits for requests that may have to be retried. */
+  get hasWork(): boolean {
+    return this.work !== null || this.commits.size > 0 || this.isGateClosed;
   }
 
   get isGateClosed(): boolean {
@@ -116,7 +121,7 @@ export class Administrator {
     this.queue.ask(context.self, this.wantsTurn);
     if (status !== null) this.advance(groupView, status);
     if (groupView !== null) {
-      this.lookAtCommits(groupView);
+      this.checkCommits(groupView);
       this.forgetOld(groupView);
       if (status?.doubt === 0) this.takeLostLines(groupView);
     }
@@ -141,7 +146,6 @@ export class Administrator {
       if (this.keptReplicas === keptReplicas) this.keptReplicas = undefined;
       if (this.work === work && (work?.kind === 'deciding' || work?.kind === 'done')) this.work = null;
     });
-    if (this.work?.kind === 'asking' || this.commits.size > 0) this.lookAgainSoon();
   }
 
   /** Disconnects the replicas that have logged in as members and are at other addresses. */
@@ -161,8 +165,6 @@ export class Administrator {
 
   close(): void {
     this.attach(null);
-    this.nextLook?.cancel();
-    this.nextQuestion?.cancel();
   }
 
   /** Returns the closing of the gate that can end now. */
@@ -247,24 +249,15 @@ export class Administrator {
   private hasTurnFrom(leader: MemberName, { contacts }: GroupView, round: number): boolean {
     const { context } = this;
     const contact = contacts.get(leader);
-    const isGranted =
-      leader === context.self
-        ? this.queue.ask(leader, true)
-        : contact?.kind === 'answered' && contact.round >= round && contact.grantsTurn === true;
-    if (!isGranted)
-      this.nextQuestion ??= context.platform.timers.after(URGENT_LOOK_MS, () => {
-        this.nextQuestion = null;
-        context.peers.ask(leader);
-        context.onChange();
-      });
-    return isGranted;
+    return leader === context.self
+      ? this.queue.ask(leader, true)
+      : contact?.kind === 'answered' && contact.round >= round && contact.grantsTurn === true;
   }
 
   private releaseTurn(): void {
     if (!this.wantsTurn) return;
     this.wantsTurn = false;
     this.queue.ask(this.context.self, false);
-    this.context.peers.askAll();
   }
 
   private commitBatch(groupView: GroupView | null, batch: number, assignments: readonly Assignment[]): void {
@@ -292,7 +285,7 @@ export class Administrator {
     context.onChange();
   }
 
-  private lookAtCommits(groupView: GroupView): void {
+  private checkCommits(groupView: GroupView): void {
     const { ledger, platform } = this.context;
     for (const [commit, done] of this.commits) {
       const lacking = commit.reconcile(groupView, ledger.digest, platform.clock.monotonicMs());
@@ -311,14 +304,6 @@ export class Administrator {
       Math.floor(platform.clock.nowMs() - TOMBSTONE_MS),
       (subject) => linesAbout(subject).length > 0,
     );
-  }
-
-  /** Events bring a change forward. This reconciliation is for its timeouts. */
-  private lookAgainSoon(): void {
-    this.nextLook ??= this.context.platform.timers.after(LOOK_MS, () => {
-      this.nextLook = null;
-      this.context.onChange();
-    });
   }
 }
 

@@ -16,15 +16,24 @@ export function orderingMember({ shards }: GroupView): MemberName | undefined {
 export class ChangeQueue {
   private readonly askedAtMs = new Map<MemberName, number>();
 
-  constructor(private readonly clock: Clock) {}
+  /** @param onChange the turn has passed to another member */
+  constructor(
+    private readonly clock: Clock,
+    private readonly onChange: () => void,
+  ) {}
+
+  get first(): MemberName | undefined {
+    return this.askedAtMs.keys().next().value;
+  }
 
   /** Notes whether a member still wants its place, and returns whether it is the first. A silent member loses its place. */
   ask(name: MemberName, wantsTurn: boolean): boolean {
-    const { askedAtMs } = this;
+    const { askedAtMs, first } = this;
     const nowMs = this.clock.monotonicMs();
     if (wantsTurn) askedAtMs.set(name, nowMs);
     else askedAtMs.delete(name);
     for (const [other, atMs] of askedAtMs) if (nowMs - atMs > NEWS_MS) askedAtMs.delete(other);
-    return askedAtMs.keys().next().value === name;
+    if (this.first !== first) this.onChange();
+    return this.first === name;
   }
 }

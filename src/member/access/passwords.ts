@@ -10,6 +10,7 @@ import type { GroupView } from '../decisions/group-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
+import { hasReached, type Deadlines } from '../model/schedule.js';
 import type { AccessSettings } from '../model/settings.js';
 import type { PasswordRecord } from '../model/shared-ledger.js';
 import { passwordHash, passwordToken } from '../model/users.js';
@@ -25,7 +26,7 @@ export class Passwords {
   private readonly conditions: ConditionTimer<'disputed'>;
   private readonly others = new Map<
     MemberName,
-    { readonly hashes: readonly string[]; readonly heardAtMs: number }
+    { readonly hashes: readonly string[]; silentSinceMs?: number }
   >();
   private hashByPassword: ReadonlyMap<string, string> = new Map();
   private formerOwnHashes: readonly string[];
@@ -39,9 +40,10 @@ export class Passwords {
     private readonly platform: Pick<Platform, 'hash' | 'clock'>,
     private readonly settings: Pick<AccessSettings, 'passwords'>,
     private readonly ledger: Ledger | null,
+    private readonly deadlines: Deadlines = platform.clock,
   ) {
     this.formerOwnHashes = this.ownHashes;
-    this.conditions = new ConditionTimer(platform.clock);
+    this.conditions = new ConditionTimer(deadlines);
   }
 
   /** A member needs them several times at each reconciliation, so they are computed only for new passwords. */
@@ -80,10 +82,12 @@ export class Passwords {
   learn(groupView: GroupView): void {
     const nowMs = this.platform.clock.monotonicMs();
     for (const { name, passwordHashes } of groupView.others)
-      this.others.set(name, { hashes: passwordHashes, heardAtMs: nowMs });
-    for (const [name, { heardAtMs }] of this.others)
+      this.others.set(name, { hashes: passwordHashes });
+    for (const [name, other] of this.others) {
+      if (groupView.reportOf(name) !== undefined) continue;
       // The passwords of a silent member stay during its restart, unless the others have removed them.
-      if (nowMs - heardAtMs > RESTART_MS) this.others.delete(name);
+      if (hasReached(this.deadlines, (other.silentSinceMs ??= nowMs) + RESTART_MS)) this.others.delete(name);
+    }
     this.ledger?.notePasswords(this.newRecords(groupView, nowMs));
     const { all } = groupView;
     const inUse = all.flatMap(({ passwordHashes }) => passwordHashes).filter((hash) => !this.isGivenUp(hash));
@@ -117,7 +121,7 @@ export class Passwords {
       }
       if (!this.missedSinceMs.has(key)) this.missedSinceMs.set(key, nowMs);
       // The news of a new or returned password can arrive before the report of the member that has it.
-      return wasOwn || nowMs - (this.missedSinceMs.get(key) ?? nowMs) >= NEWS_MS;
+      return wasOwn || hasReached(this.deadlines, (this.missedSinceMs.get(key) ?? nowMs) + NEWS_MS);
     };
     return [
       ...ownHashes

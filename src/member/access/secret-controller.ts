@@ -8,6 +8,7 @@ import { ConditionTimer } from '../model/condition-timer.js';
 import type { Contacts } from '../model/contact.js';
 import { isLater, nextStep, renewed, stampOf, type Keyring } from '../model/keyring.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { Deadlines } from '../model/schedule.js';
 import { NEWS_MS, RESTART_MS } from '../times.js';
 
 export class SecretController {
@@ -17,8 +18,9 @@ export class SecretController {
     private readonly platform: Platform,
     private readonly folder: Folder,
     private readonly log: Logger,
+    deadlines: Deadlines,
   ) {
-    this.conditions = new ConditionTimer(platform.clock);
+    this.conditions = new ConditionTimer(deadlines);
   }
 
   /** Adopts the latest keyring of the others. Returns true if this member's own one is out of date. */

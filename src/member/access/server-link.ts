@@ -1,4 +1,4 @@
-/** A member's link to its own server, for users and settings (instance/administration/protocol.ts). It has one instruction under way at a time. */
+/** Exchanges users and settings with the member's server (instance/administration/protocol.ts). It has one instruction under way at a time. */
 import type { Assignment } from '../../instance/administration/changes.js';
 import {
   MEMBER_COMMAND,
@@ -6,23 +6,20 @@ import {
   type Instruction,
   type ServerStatus,
 } from '../../instance/administration/protocol.js';
-import { LONGEST_WAIT_MS } from '../../instance/administration/times.js';
-import type { KeptConnection } from '../../client/kept-connection.js';
 import { parseJson } from '../../base/platform/json-shapes.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { askLeads } from '../components/lead-proof.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { COMMAND_TIMEOUT_MS } from '../times.js';
 
 export class ServerLink {
   /** Null until the running process has answered. */
   status: ServerStatus | null = null;
   /** The users and directives of `--config`, as the latest process has read them. */
   files: readonly Assignment[] | null = null;
-  private readonly connection: KeptConnection;
   private run = 0;
   /** `telling-again`: a further instruction has come meanwhile. */
-  private state: 'idle' | 'waiting' | 'telling' | 'telling-again' = 'idle';
+  private state: 'idle' | 'telling' | 'telling-again' = 'idle';
+  private isOutdated = true;
   private hasFailed = false;
 
   constructor(
@@ -30,7 +27,10 @@ export class ServerLink {
     private readonly flagLines: readonly Assignment[],
     private readonly onChange: () => void,
   ) {
-    this.connection = server.connect();
+    server.channel.listeners.status = () => {
+      this.isOutdated = true;
+      onChange();
+    };
   }
 
   /** Forgets the status of a process that has ended. */
@@ -38,15 +38,17 @@ export class ServerLink {
     if (this.run === this.server.run) return;
     this.run = this.server.run;
     this.status = null;
+    this.isOutdated = true;
   }
 
   /** Sends an instruction if it has any content, or the status may be outdated. While another one is under way, the owner is called after that. */
   tell(instruction: Omit<Instruction, 'runId'>, onTold: () => void): void {
     const { run, status, state } = this;
     const hasContent = Object.values(instruction).some((value) => value !== undefined);
-    if (run === 0 || (state !== 'idle' && !hasContent)) return;
-    this.state = state === 'idle' || state === 'waiting' ? 'telling' : 'telling-again';
+    if (run === 0 || (!this.isOutdated && !hasContent)) return;
+    this.state = state === 'idle' ? 'telling' : 'telling-again';
     if (this.state === 'telling-again') return;
+    this.isOutdated = false;
     this.send({ runId: status?.runId ?? '', ...instruction }, (answer) => {
       if (answer === null || run !== this.server.run || run !== this.run) return this.fail();
       const isNews =
@@ -54,7 +56,7 @@ export class ServerLink {
       this.hasFailed = false;
       this.status = answer;
       if (answer.files !== undefined) this.files = [...answer.files, ...this.flagLines];
-      this.wait(answer.revision);
+      this.state = 'idle';
       onTold();
       if (isNews) this.onChange();
     });
@@ -66,46 +68,30 @@ export class ServerLink {
   }
 
   askLeads(callback: (leads: boolean) => void): void {
-    const kept = this.server.connect();
-    askLeads(kept.open(), (leads) => {
-      kept.close();
+    const connection = this.server.connect();
+    askLeads(connection, (leads) => {
+      connection.close();
       callback(leads);
     });
   }
 
   close(): void {
     this.run = 0;
-    this.connection.close();
+    this.server.channel.listeners.status = undefined;
   }
 
   private send(instruction: Instruction, callback: (status: ServerStatus | null) => void): void {
-    this.connection
-      .open()
-      .ask(
-        [MEMBER_COMMAND, 'TELL', bytesFromText(JSON.stringify(instruction))],
-        (_error, reply) =>
-          callback(typeof reply === 'string' ? parseJson(textFromBytes(reply), statusShape) : null),
-        COMMAND_TIMEOUT_MS,
-      );
-  }
-
-  private wait(revision: number): void {
-    this.state = 'waiting';
-    this.connection.open().ask(
-      [MEMBER_COMMAND, 'WAIT', String(revision)],
-      (_error, reply) => {
-        if (this.state !== 'waiting') return;
-        if (reply !== 'OK') return this.fail();
-        this.state = 'idle';
-        this.tell({}, () => undefined);
-      },
-      LONGEST_WAIT_MS + COMMAND_TIMEOUT_MS,
+    this.server.channel.ask(
+      [MEMBER_COMMAND, 'TELL', bytesFromText(JSON.stringify(instruction))],
+      (_error, reply) =>
+        callback(typeof reply === 'string' ? parseJson(textFromBytes(reply), statusShape) : null),
     );
   }
 
   /** The first try after a failure comes at once, and further ones with the member's reconciliations. The part logs why its server does not answer. */
   private fail(): void {
     this.state = 'idle';
+    this.isOutdated = true;
     if (!this.hasFailed) this.onChange();
     this.hasFailed = true;
   }

@@ -16,8 +16,10 @@ import type { Folder } from '../directory/folder.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { addressOf, describeList, isMemberName, nameAt, type MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
+import type { Deadlines } from '../model/schedule.js';
 import type { Machine, MemberSettings } from '../model/settings.js';
-import { Peers, type PeersOwner } from '../peers/peers.js';
+import type { PeersOwner } from '../peers/peer-stream.js';
+import { Peers } from '../peers/peers.js';
 import { GONE_MS } from '../times.js';
 import { forgetOriginal, renamedGroup, renamingIn } from './separation.js';
 
@@ -26,13 +28,15 @@ export interface AdmitterContext {
   readonly settings: MemberSettings;
   readonly folder: Folder;
   readonly log: Logger;
+  readonly schedule: Deadlines;
 }
 
 export class Admitter {
   /** The reason why the parts do not run. */
   objection: Objection | null = null;
   notes: readonly Note[] = [];
-  private readonly ownPlaces: Peers;
+  /** The member's own name and its former addresses. */
+  readonly ownPlaces: Peers;
   private readonly conditions: ConditionTimer<'clone'>;
   private formerPlaces: readonly MemberName[];
   /** The names of a folder whose release has not saved them. */
@@ -49,10 +53,10 @@ export class Admitter {
     const { timers, clock } = machine.platform;
     const request: PeersOwner['request'] = (name) => ({ ...owner.request(name), sender: null });
     this.ownPlaces = new Peers(
-      { clock: machine.platform.clock, timers, network: machine.network },
+      { clock, timers, network: machine.network },
       { onChange: () => owner.onChange(), request, ownRunId: owner.ownRunId },
     );
-    this.conditions = new ConditionTimer(clock);
+    this.conditions = new ConditionTimer(context.schedule);
     const { port } = addressOf(folder.state.name, 'clients');
     const lost = folder.state.machineAddresses?.filter(
       (each) => settings.machineAddresses?.includes(each) === false,

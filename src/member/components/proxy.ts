@@ -7,7 +7,7 @@ import { listeningOnAll } from '../addresses/listening.js';
 import { ServeError } from '../model/errors.js';
 import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
 import { UNLIMITED_PROCESS } from '../model/process-limits.js';
-import type { Report } from '../model/report.js';
+import type { Routing } from '../model/routing.js';
 import type { AccessSettings, MemberSettings, ProxyMachine } from '../model/settings.js';
 import type { Users } from '../model/users.js';
 import { COMMAND_TIMEOUT_MS } from '../times.js';
@@ -33,7 +33,7 @@ export function failuresTo(onFailure: (error: ServeError) => void): (error: Prox
 
 /**
  * @param self gives the port; it is asked first if it is a member
- * @param owner a member of a group tells its proxy the master, and any other proxy has to search
+ * @param owner a proxy without a member of its own searches the servers while no member pushes the master
  */
 export function createGroupProxy(
   machine: ProxyMachine,
@@ -50,7 +50,7 @@ export function createGroupProxy(
     { ...machine.platform, network: listeningOnAll(machine.network, { bindHost, otherBindHosts }) },
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
-      isToldMaster: owner === 'member',
+      isToldMaster: true,
       durableServers: owner === 'front' && servers.length > 1 ? servers : [],
       name: MASTER_NAME,
       cluster: list.isCluster ? names.map((name) => addressOf(name, 'clients')) : undefined,
@@ -79,12 +79,11 @@ export function createGroupProxy(
 }
 
 /** A server that is stuck cannot tell the proxies which command it is running, so its member does. */
-export function tellStalls(proxy: Proxy | null, reports: readonly Report[]): void {
-  for (const { name, stall, busyHeartbeat, list, server } of reports) {
-    if (stall?.outcome !== 'running' && busyHeartbeat === undefined) continue;
-    const address = list.isCluster ? proxy?.addressOfNode(server?.node?.id ?? '') : addressOf(name, 'server');
+export function tellSlowServers(proxy: Proxy | null, servers: Routing['slowServers']): void {
+  for (const { name, nodeId, stall, isBusy } of servers) {
+    const address = nodeId === undefined ? addressOf(name, 'server') : proxy?.addressOfNode(nodeId);
     if (address === undefined) continue;
-    if (stall?.outcome === 'running') proxy?.noteStall(address, stall);
-    if (busyHeartbeat !== undefined) proxy?.noteBusy(address);
+    if (stall !== undefined) proxy?.noteStall(address, stall);
+    if (isBusy) proxy?.noteBusy(address);
   }
 }

@@ -1,9 +1,9 @@
 /** The calls that have stalled this member's server for too long. Its report carries them to all servers until they expire. */
 import type { QuarantinedCall } from '../../instance/administration/protocol.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
-import type { Clock } from '../../base/platform/platform.js';
+import { hasReached, type Deadlines } from '../model/schedule.js';
 import type { MemberSettings } from '../model/settings.js';
-import { PROCEDURE_MS } from '../times.js';
+import { MIN_QUARANTINE_MS } from '../times.js';
 
 /** A client that retries for ever blocks the group for at most one part in so many. */
 const DURATION_FACTOR = 10;
@@ -12,14 +12,13 @@ export class QuarantineList {
   private entries: { readonly call: QuarantinedCall; readonly untilMs: number }[] = [];
 
   constructor(
-    private readonly clock: Clock,
+    private readonly deadlines: Deadlines,
     private readonly settings: Pick<MemberSettings, 'busyTimeoutMs' | 'downAfterMs'>,
   ) {}
 
   /** @param suspect a running command whose master may be replaced at any moment */
   calls(suspect: StalledCommand | undefined): QuarantinedCall[] {
-    const nowMs = this.clock.monotonicMs();
-    this.entries = this.entries.filter(({ untilMs }) => untilMs > nowMs);
+    this.entries = this.entries.filter(({ untilMs }) => !hasReached(this.deadlines, untilMs));
     const tentative = suspect && this.callOf(suspect, true);
     return this.entries.map(({ call }) => call).concat(tentative ?? []);
   }
@@ -31,13 +30,13 @@ export class QuarantineList {
       this.entries.some((entry) => entry.call.digest === call.digest && entry.call.command === call.command)
     )
       return;
-    this.entries.push({ call, untilMs: this.clock.monotonicMs() + 1000 * call.durationSeconds });
+    this.entries.push({ call, untilMs: this.deadlines.monotonicMs() + 1000 * call.durationSeconds });
   }
 
   private callOf({ command, digest, family }: StalledCommand, isTentative: boolean): QuarantinedCall | null {
     if (digest === undefined || family === undefined) return null;
     const { busyTimeoutMs, downAfterMs } = this.settings;
-    const durationMs = Math.max(PROCEDURE_MS, DURATION_FACTOR * (busyTimeoutMs ?? downAfterMs));
+    const durationMs = Math.max(MIN_QUARANTINE_MS, DURATION_FACTOR * (busyTimeoutMs ?? downAfterMs));
     const setting = busyTimeoutMs === undefined ? '--down-after' : '--busy-timeout';
     return { command, digest, family, setting, durationSeconds: Math.ceil(durationMs / 1000), isTentative };
   }

@@ -1,8 +1,8 @@
-/** The server of a member: starts it from a file, gives it orders, waits for its views, and notices its end. */
-import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+/** The server of a member: starts it from a file, sends it commands, reads its view when that changes, and notices its end. */
+import { ClientConnection, type ConnectionOptions } from '../../client/connection.js';
+import { MEMBER_COMMAND, SERVER_IDLE } from '../../instance/administration/protocol.js';
 import type { Credentials } from '../../client/credentials.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
-import { KeptConnection } from '../../client/kept-connection.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Logger } from '../../base/log/logger.js';
 import { progressIn } from '../../operations/monitoring/model/progress.js';
@@ -12,20 +12,21 @@ import { localHostOf } from '../addresses/listening.js';
 import type { Folder } from '../directory/folder.js';
 import { ServeError } from '../model/errors.js';
 import { addressOf } from '../model/member-list.js';
+import type { Deadlines } from '../model/schedule.js';
 import type { Machine, MemberSettings, RunningProcess } from '../model/settings.js';
 import type { Users } from '../model/users.js';
 import {
   COMMAND_TIMEOUT_MS,
-  HEARTBEAT_MS,
-  LOOK_MS,
-  PROCEDURE_MS,
-  RESTART_MS,
+  CRASH_BACKOFF_MS,
+  CRASH_WINDOW_MS,
+  PROGRESS_LOG_MS,
   RETRY_MS,
-  START_LOOK_MS,
+  SERVER_RETRY_MS,
   STOP_LIMIT_MS,
 } from '../times.js';
+import { ServerChannel } from './server-channel.js';
 import type { ServerWatch } from './server-watch.js';
-import { readServer, viewFields, viewQuestions, type OwnServer } from './views.js';
+import { readServer, viewCommands, viewFields, type OwnServer } from './views.js';
 
 /** A process that has not answered for so many timeouts in a row is killed, unless it is working. See also server-watch.ts. */
 const MOST_TIMEOUTS = 15;
@@ -43,6 +44,7 @@ export interface PartContext {
   readonly folder: Folder;
   readonly log: Logger;
   readonly serverWatch: ServerWatch;
+  readonly schedule: Deadlines;
   /** False while the server's files are damaged or its disk fails. */
   mayStart(): boolean;
   onChange(): void;
@@ -67,12 +69,13 @@ export class ServerProcess {
   isBusy = false;
   /** Counts the starts. It is 0 while no process exists. */
   run = 0;
+  readonly channel = new ServerChannel((takesPush) => this.connect(takesPush));
   private starts = 0;
   private readonly credentials: Credentials;
   private state: State;
-  private readonly connection: KeptConnection;
-  /** The question for the view blocks the other connection. This one is open only while it is needed. */
-  private readonly orders: KeptConnection;
+  /** For the commands that may wait for a disk or a peer. It is open only while one is in flight. */
+  private commands: ClientConnection | null = null;
+  private reading: 'no' | 'yes' | 'again' = 'no';
   private retry: Timer | null = null;
   private timeouts = 0;
   private shutOutAtMs = Infinity;
@@ -86,8 +89,7 @@ export class ServerProcess {
 
   constructor(private readonly context: PartContext) {
     this.credentials = context.users.loginOf('member');
-    this.connection = this.connect();
-    this.orders = this.connect();
+    this.channel.listeners.view = () => this.renewView();
     this.state = { kind: 'stopped', sinceMs: this.nowMs, notBeforeMs: 0, hasCrashed: false };
   }
 
@@ -109,23 +111,25 @@ export class ServerProcess {
   }
 
   /** Makes a further connection to the process. */
-  connect(): KeptConnection {
+  connect(takesPush?: ConnectionOptions['takesPush']): ClientConnection {
     const { platform, network } = this.context.machine;
-    const { settings } = this.context;
+    const { settings, serverWatch } = this.context;
     const { port } = addressOf(settings.self, settings.list.isCluster ? 'clients' : 'server');
     const address = { host: localHostOf(settings), port };
-    const { credentials } = this;
-    const accepted = (): string | undefined => this.acceptedPassword;
-    const login: Credentials = {
-      username: credentials.username,
-      get password() {
-        return credentials.password;
+    const { username, password } = this.credentials;
+    return new ClientConnection(
+      { timers: platform.timers, network },
+      {
+        address,
+        username,
+        password,
+        formerPassword: this.acceptedPassword === password ? undefined : this.acceptedPassword,
+        connectTimeoutMs: COMMAND_TIMEOUT_MS,
+        callTimeoutMs: COMMAND_TIMEOUT_MS,
+        isServerBusy: () => serverWatch.wasBusy,
+        takesPush,
       },
-      get formerPassword() {
-        return accepted() === credentials.password ? undefined : accepted();
-      },
-    };
-    return new KeptConnection({ timers: platform.timers, network }, address, login, COMMAND_TIMEOUT_MS);
+    );
   }
 
   /** The process has the present passwords, or starts with them. */
@@ -147,7 +151,7 @@ export class ServerProcess {
       this.state = { kind: 'running', process };
       this.run = ++this.starts;
       this.context.serverWatch.onStarted(process);
-      this.askAgain();
+      this.readLater();
     });
   }
 
@@ -189,49 +193,68 @@ export class ServerProcess {
   /** Sends a command. A refusal is logged once. */
   order(command: readonly string[], callback: (problem: string | null) => void = () => undefined): void {
     if (!this.isRunning) return callback('the server does not run');
-    const connection = this.orders.open();
     const answer = (error: Error | null, reply: Reply): void => {
       if (reply instanceof ReplyError && !TEMPORARY.has(reply.code))
         this.complain(`The server refuses ${command.slice(0, 2).join(' ')}: ${reply.message}`);
       callback(error === null ? (reply instanceof ReplyError ? reply.message : null) : reasonOf(error));
-      if (!connection.hasQuestions) connection.close();
+      if (this.commands?.hasQuestions === false) this.commands.close();
     };
-    connection.ask(command, answer, COMMAND_TIMEOUT_MS);
+    if (command[0] === MEMBER_COMMAND) return this.channel.ask(command, answer);
+    if (this.commands?.isClosed !== false) this.commands = this.connect();
+    this.commands.ask(command, answer);
   }
 
-  /** Makes the server tell its view now, although only its offset may have changed. */
-  renewView(): void {
-    this.order([MEMBER_COMMAND, 'VIEW', '0']);
-  }
-
-  private askAgain(): void {
-    if (this.view !== null) this.ask();
-    else this.retry = this.context.machine.platform.timers.after(START_LOOK_MS, () => this.ask());
-  }
-
-  private ask(mayRepeat = this.view !== null): void {
+  /** Called every `HEARTBEAT_MS`. A server in use replies with its view, because its offset and its load change without a notice. */
+  heartbeat(): void {
+    if (this.view === null || this.reading !== 'no') return;
+    if (!this.view.isIdle) return this.read();
     const { state } = this;
-    const questions = viewQuestions(this.context.settings.list.isCluster);
-    const connection = this.connection.open();
+    this.reading = 'yes';
+    this.channel.ask([MEMBER_COMMAND, 'PING', ''], (error, reply) => {
+      if (this.state !== state) return;
+      if (error !== null) this.takeView(error, [], true);
+      else if (reply === SERVER_IDLE && this.reading === 'yes') this.reading = 'no';
+      else this.read();
+    });
+  }
+
+  /** Reads the view now, or after the read in flight. A server without a view is read anyway. */
+  renewView(): void {
+    if (this.reading !== 'no') this.reading = 'again';
+    else if (this.view !== null) this.read();
+  }
+
+  private readLater(): void {
+    this.retry = this.context.machine.platform.timers.after(SERVER_RETRY_MS, () => this.read());
+  }
+
+  private read(mayRepeat = this.view !== null): void {
+    const { state } = this;
+    const commands = viewCommands(this.context.settings.list.isCluster);
     const replies: Reply[] = [];
-    for (const question of questions) {
-      const take = (error: Error | null, reply: Reply): void => {
-        if (replies.push(reply) < questions.length || this.state !== state) return;
-        // A change of the role disconnects all clients. That is no fault of the server.
-        if (error !== null && mayRepeat && !isTimeout(error)) return this.ask(false);
-        // A busy server keeps its role, and its member stays ready.
-        if (isTimeout(error) && this.view !== null && this.context.serverWatch.isBusy) return this.ask();
-        const before = this.view?.revision;
-        this.view = error === null ? readServer(replies) : null;
-        this.isBusy = reply instanceof ReplyError && reply.code === 'BUSY';
-        this.noteOutcome(error);
-        if (error === null) this.logProgress(replies);
-        this.askAgain();
-        this.restartIfShutOut([error, ...replies]);
-        if (before === undefined || before !== this.view?.revision) this.context.onChange();
-      };
-      connection.ask(question, take, HEARTBEAT_MS + COMMAND_TIMEOUT_MS);
-    }
+    this.reading = 'yes';
+    for (const command of commands)
+      this.channel.ask(command, (error, reply) => {
+        if (replies.push(reply) === commands.length && this.state === state)
+          this.takeView(error, replies, mayRepeat);
+      });
+  }
+
+  private takeView(error: Error | null, replies: readonly Reply[], mayRepeat: boolean): void {
+    // A change of the role disconnects all clients. That is no fault of the server.
+    if (error !== null && mayRepeat && !isTimeout(error)) return this.read(false);
+    // A busy server keeps its role, and its member stays ready.
+    if (isTimeout(error) && this.view !== null && this.context.serverWatch.wasBusy) return this.read();
+    const { view: former, reading } = this;
+    this.reading = 'no';
+    this.view = error === null ? readServer(replies) : null;
+    this.isBusy = replies.some((reply) => reply instanceof ReplyError && reply.code === 'BUSY');
+    this.noteOutcome(error);
+    if (error === null) this.logProgress(replies);
+    if (this.view === null) this.readLater();
+    else if (reading === 'again') this.read();
+    this.restartIfShutOut([error, ...replies]);
+    if (former?.revision !== this.view?.revision) this.context.onChange();
   }
 
   /** Tells of a load or a copy every few seconds, and so not of a short one. */
@@ -239,7 +262,7 @@ export class ServerProcess {
     const { nowMs, view } = this;
     const progress = progressIn(view?.info ?? viewFields(replies));
     this.progressDueAtMs =
-      progress === null ? Infinity : Math.min(this.progressDueAtMs, nowMs + RESTART_MS / 2);
+      progress === null ? Infinity : Math.min(this.progressDueAtMs, nowMs + PROGRESS_LOG_MS);
     if (nowMs < this.progressDueAtMs) return;
     this.progressDueAtMs = Infinity;
     this.context.log.notice(`The server has ${progress}.`);
@@ -294,10 +317,10 @@ export class ServerProcess {
     // Nor must damaged files, which are tried again until they are repaired or can be spared.
     const isUnexplained = hasCrashed && !isClientsFault && this.context.mayStart();
     this.exitsAtMs = [
-      ...this.exitsAtMs.filter((atMs) => atMs > nowMs - PROCEDURE_MS),
+      ...this.exitsAtMs.filter((atMs) => atMs > nowMs - CRASH_WINDOW_MS),
       ...(isUnexplained ? [nowMs] : []),
     ];
-    const notBeforeMs = hasCrashed ? nowMs + LOOK_MS * this.exitsAtMs.length : nowMs;
+    const notBeforeMs = hasCrashed ? nowMs + CRASH_BACKOFF_MS * this.exitsAtMs.length : nowMs;
     this.state = { kind: 'stopped', sinceMs: nowMs, notBeforeMs, hasCrashed };
     this.forget();
     if (hasCrashed) this.context.log.warning(`The server has ended: ${how}.`);
@@ -314,8 +337,9 @@ export class ServerProcess {
     this.timeouts = 0;
     this.shutOutAtMs = Infinity;
     this.retry?.cancel();
-    this.connection.close();
-    this.orders.close();
+    this.reading = 'no';
+    this.channel.close();
+    this.commands?.close();
     this.applied.clear();
   }
 

@@ -14,6 +14,7 @@ import { describeStall, type StallReport } from '../../operations/monitoring/mod
 import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { Report, ServerView } from '../model/report.js';
+import type { Deadlines } from '../model/schedule.js';
 import type { MemberSettings, RunningProcess } from '../model/settings.js';
 import {
   HEARTBEAT_MS,
@@ -34,6 +35,7 @@ export class ServerWatch {
   /** Null unless the server is in the middle of slow work. */
   private pulse: WorkPulse | null = null;
   private pulsedAtMs = -Infinity;
+  private busyAtMs = -Infinity;
   private pulseCount = 0;
   /** On the wall clock. */
   private workSinceMs = 0;
@@ -49,10 +51,11 @@ export class ServerWatch {
     private readonly platform: Pick<Platform, 'clock' | 'disk'>,
     private readonly settings: MemberSettings,
     private readonly log: Logger,
+    deadlines: Deadlines,
   ) {
     this.path = join(settings.directory, STALL_FILE);
     this.pulsePath = join(settings.directory, PULSE_FILE);
-    this.quarantine = new QuarantineList(platform.clock, settings);
+    this.quarantine = new QuarantineList(deadlines, settings);
   }
 
   /** The server runs a slow command or replays slow writes, and is not frozen. */
@@ -61,9 +64,19 @@ export class ServerWatch {
   }
 
   /** The server is working within the busy timeout, or is about to be interrupted. */
-  get isBusy(): boolean {
+  private get isBusy(): boolean {
     const { busyTimeoutMs } = this.settings;
     return busyTimeoutMs !== undefined && this.isWorking && this.elapsedMs < busyTimeoutMs + KILL_GRACE_MS;
+  }
+
+  /** The server is busy, or was so recently that it may not have answered yet. */
+  get wasBusy(): boolean {
+    return this.platform.clock.monotonicMs() - this.busyAtMs < HEARTBEAT_MS;
+  }
+
+  /** Its stall or its slow work has yet to end. */
+  get isUnsettled(): boolean {
+    return this.pulse !== null || this.running !== undefined;
   }
 
   /** A client's command has exceeded the busy timeout. */
@@ -115,6 +128,7 @@ export class ServerWatch {
     if (pulse === null || (pulse.work === former?.work && pulse.elapsedMs === former.elapsedMs)) return false;
     this.pulsedAtMs = platform.clock.monotonicMs();
     this.pulseCount++;
+    if (this.isBusy) this.busyAtMs = this.pulsedAtMs;
     if (pulse.work !== former?.work) this.workSinceMs = Math.floor(platform.clock.nowMs()) - pulse.elapsedMs;
     return true;
   }

@@ -1,4 +1,4 @@
-/** The questions that a member asks its own server, and the meaning of the replies. */
+/** The commands with which a member reads the view of its server, and the meaning of the replies. */
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { slowLogNewsShape, type SlowLogNews } from '../../instance/administration/slow-log-feed.js';
 import { parseAddress, type HostAndPort } from '../../client/address.js';
@@ -13,13 +13,14 @@ import type { OverloadReport } from '../../operations/monitoring/model/overload.
 import { parseJson } from '../../base/platform/json-shapes.js';
 import { isMemberName, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
 import type { ServerView, ServerWait } from '../model/report.js';
-import { HEARTBEAT_MS } from '../times.js';
 
 /** A server's part of the report, and the facts that only its own member needs. */
 export interface OwnServer {
   readonly shared: ServerView;
   /** Stays the same while only offsets change. */
   readonly revision: number;
+  /** No application has used the server for some seconds. */
+  readonly isIdle: boolean;
   /** The fields of INFO replication and CLUSTER INFO, and the state of the AOF. */
   readonly info: InfoFields;
   readonly record: GroupRecord | null;
@@ -30,9 +31,8 @@ export interface OwnServer {
   readonly slowLog: SlowLogNews | null;
 }
 
-/** The server holds the first question until its view changes (instance/administration/member-view.ts). */
-export function viewQuestions(isCluster: boolean): string[][] {
-  const view = [MEMBER_COMMAND, 'VIEW', String(HEARTBEAT_MS)];
+export function viewCommands(isCluster: boolean): string[][] {
+  const view = [MEMBER_COMMAND, 'READ', ''];
   return isCluster ? [view, ['CLUSTER', 'NODES'], ['CLUSTER', 'INFO']] : [view];
 }
 
@@ -96,7 +96,16 @@ export function readServer([viewReply, nodesReply, clusterInfo]: readonly Reply[
     refusal: info.get('durable_refusal') || undefined,
   };
   const slowLog = typeof news === 'string' && news !== '' ? parseJson(news, slowLogNewsShape) : null;
-  return { shared, revision: Number(revision), info, record, replicas, nodes, slowLog };
+  return {
+    shared,
+    revision: Number(revision),
+    isIdle: count('idle') === 1,
+    info,
+    record,
+    replicas,
+    nodes,
+    slowLog,
+  };
 }
 
 export function queueOverloadIn(info: InfoFields): OverloadReport | undefined {

@@ -33,7 +33,7 @@ export class ClusterController implements Controller {
     // Clients of Redis Cluster do not need the proxy, so a port that is taken does not stop the member.
     const onFailure = ({ message }: Error): void => log.warning(`This member has no proxy. ${message}`);
     this.proxy = startGroupProxy(machine, settings, users, onFailure);
-    this.conditions = new ConditionTimer(context.machine.platform.clock);
+    this.conditions = new ConditionTimer(context.schedule);
   }
 
   get hasAllParts(): boolean {
@@ -44,6 +44,10 @@ export class ClusterController implements Controller {
     const server = this.server.view?.shared ?? null;
     this.hasData ||= server?.counts === true;
     return { hasData: this.hasData, server, sentinel: null };
+  }
+
+  heartbeat(): void {
+    this.server.heartbeat();
   }
 
   reconcile(groupView: GroupView): Condition {

@@ -37,6 +37,8 @@ export interface Controller {
   describe(): Pick<Report, 'hasData' | 'onlyJob' | 'server' | 'sentinel'>;
   /** Whether all processes run and answer. */
   readonly hasAllParts: boolean;
+  /** Called every `HEARTBEAT_MS`. */
+  heartbeat(): void;
   /** Tells the proxy and Sentinel clients who leads. In a cluster they ask the nodes. */
   followLeader?(groupView: GroupView): void;
   /** Starts the parts that do not run, and corrects their settings. */

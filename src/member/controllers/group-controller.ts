@@ -64,7 +64,7 @@ export class GroupController implements Controller {
     this.onlyJob = hasFormerVote ? undefined : isWitness ? 'witness' : 'copy';
     this.formerCopy = isWitness ? new ServerProcess(context) : null;
     this.proxy = isWitness ? null : startGroupProxy(machine, settings, users, context.onFailure);
-    this.conditions = new ConditionTimer(machine.platform.clock);
+    this.conditions = new ConditionTimer(context.schedule);
   }
 
   get hasAllParts(): boolean {
@@ -92,6 +92,10 @@ export class GroupController implements Controller {
       },
       sentinel,
     };
+  }
+
+  heartbeat(): void {
+    (this.server ?? this.formerCopy)?.heartbeat();
   }
 
   followLeader(groupView: GroupView): void {

@@ -6,7 +6,7 @@
  */
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
-import { HEARTBEAT_MS, LONGEST_PAUSE_MS, PROCEDURE_MS, RESTART_MS } from '../times.js';
+import { HEARTBEAT_MS, LONGEST_PAUSE_MS, REMOVED_STOP_DELAY_MS, RESTART_MS } from '../times.js';
 import { isOwner } from './shard.js';
 
 export type StopTurn =
@@ -79,7 +79,10 @@ function turnAmongMates(own: Report, others: readonly Report[]): StopTurn {
   // A removed member counts for those with the former list. It retires when all have the new one.
   const isRemoved = running.some(({ list }) => !list.names.includes(own.name));
   // In a group that can shrink, the other requests of this rollout may still come.
-  return { kind: 'stop', afterMs: isRemoved ? PROCEDURE_MS : names.length > 3 ? RESTART_MS : HEARTBEAT_MS };
+  return {
+    kind: 'stop',
+    afterMs: isRemoved ? REMOVED_STOP_DELAY_MS : names.length > 3 ? RESTART_MS : HEARTBEAT_MS,
+  };
 }
 
 /** A member stays ready for some seconds after its server has lost the master. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import { DISK_CHECK_MS, LOOK_MS } from '../times.js';
+import { DISK_CHECK_MS, RECONCILE_RETRY_MS } from '../times.js';
 
 /** More than the files that the parts need for their start. */
 const BYTES = Buffer.alloc(16 * 1024, 'x');
@@ -44,7 +44,7 @@ export class DiskCheck {
   /** @param isUrgent a part has ended or reports an error */
   reconcile(isUrgent: boolean): void {
     const { disk, clock } = this.platform;
-    const intervalMs = isUrgent ? LOOK_MS : DISK_CHECK_MS;
+    const intervalMs = isUrgent ? RECONCILE_RETRY_MS : DISK_CHECK_MS;
     if (this.endedAtMs === null || clock.monotonicMs() - this.endedAtMs < intervalMs) return;
     this.endedAtMs = null;
     disk.open(this.path, 'write', (openError, file) => {

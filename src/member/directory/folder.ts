@@ -69,6 +69,7 @@ const stateShape: Shape<MemberState> = v.object({
 });
 
 export class Folder {
+  onSaved: (() => void) | null = null;
   /** The state that is on disk. */
   state: MemberState;
   /** The state that is being written; null if there is none. */
@@ -116,6 +117,7 @@ export class Folder {
           this.state = next;
           this.pending = null;
           this.stateProblem = null;
+          this.onSaved?.();
           return then();
         }
         if (isFirst)

@@ -46,7 +46,7 @@ export class FitnessController {
     peers: Pick<Peers, 'roundTripMs'>,
   ) {
     const { platform } = context.machine;
-    this.conditions = new ConditionTimer(platform.clock);
+    this.conditions = new ConditionTimer(context.schedule);
     this.meter = new DelayMeter(platform, {
       mates: () => this.mates,
       roundTripMs: (name) => peers.roundTripMs(name),

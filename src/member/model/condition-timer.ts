@@ -1,10 +1,10 @@
-/** Measures how long conditions have held, so that a member acts only on those that the group does not mend by itself. */
-import type { Clock } from '../../base/platform/platform.js';
+/** Measures how long conditions have held, so that a member acts only on those that the group does not fix by itself. */
+import { hasReached, type Deadlines } from './schedule.js';
 
 export class ConditionTimer<Subject extends string> {
   private readonly sinceMs = new Map<Subject, number>();
 
-  constructor(private readonly clock: Clock) {}
+  constructor(private readonly deadlines: Deadlines) {}
 
   /** Whether the condition has held at every call for this time. */
   hasHeld(subject: Subject, holds: boolean, forMs: number): boolean {
@@ -12,10 +12,9 @@ export class ConditionTimer<Subject extends string> {
       this.sinceMs.delete(subject);
       return false;
     }
-    const nowMs = this.clock.monotonicMs();
-    const sinceMs = this.sinceMs.get(subject) ?? nowMs;
+    const sinceMs = this.sinceMs.get(subject) ?? this.deadlines.monotonicMs();
     this.sinceMs.set(subject, sinceMs);
-    return nowMs - sinceMs >= forMs;
+    return hasReached(this.deadlines, sinceMs + forMs);
   }
 
   /** As {@link hasHeld}, but the time begins again after each true. */

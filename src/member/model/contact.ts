@@ -2,6 +2,7 @@
 import type { Keyring } from './keyring.js';
 import type { MemberName } from './member-list.js';
 import type { Report } from './report.js';
+import type { Routing } from './routing.js';
 
 export type Contact = News & {
   /** The round in which the question was sent (`Peers.beginRound`). */
@@ -16,6 +17,7 @@ export type News =
       readonly secret: string | null;
       readonly keyring?: Keyring;
       readonly grantsTurn?: boolean;
+      readonly routing?: Routing;
     }
   | {
       readonly kind: 'absent' | 'wrong-password' | 'other-group' | 'removed' | 'old-release';

@@ -5,7 +5,9 @@ export interface ProcessLimits {
   readonly proxyClients: number;
   /** The commands and replies that the proxy keeps. */
   readonly proxyBytes: number;
-  /** For the port of the peers, and as many for HTTP. */
+  /** For the port of the peers, where each proxy of an application may have one. */
+  readonly peerConnections: number;
+  /** For HTTP. */
   readonly portConnections: number;
   readonly sentinelClients: number;
   /** A TLS handshake of a client gets no descriptor from this number on. */
@@ -29,10 +31,14 @@ const CLIENT_BYTES = 8 * 1024;
 
 /** @param descriptors `ulimit -n` @param memoryBytes the memory of the machine or container */
 export function processLimits(descriptors: number, memoryBytes: number): ProcessLimits {
-  const portConnections = Math.min(MOST_PORT_CONNECTIONS, Math.ceil(descriptors * PORT_SHARE));
+  const peerConnections = Math.min(USUAL_CLIENTS, Math.ceil(descriptors * PORT_SHARE));
+  const portConnections = Math.min(MOST_PORT_CONNECTIONS, peerConnections);
   const sentinelClients = Math.min(USUAL_CLIENTS, Math.ceil(descriptors * SENTINEL_SHARE));
   const forSentinelPort = Math.max(0, sentinelClients - CLUSTER_DESCRIPTORS);
-  const forProxy = Math.max(2, descriptors - OWN_DESCRIPTORS - 2 * portConnections - forSentinelPort);
+  const forProxy = Math.max(
+    2,
+    descriptors - OWN_DESCRIPTORS - peerConnections - portConnections - forSentinelPort,
+  );
   const proxyBytes = Math.max(
     LEAST_PROXY_BYTES,
     Math.min(MOST_PROXY_BYTES, Math.floor(memoryBytes * PROXY_SHARE)),
@@ -40,6 +46,7 @@ export function processLimits(descriptors: number, memoryBytes: number): Process
   return {
     proxyClients: Math.floor(Math.min(forProxy / 2, Math.max(USUAL_CLIENTS, proxyBytes / CLIENT_BYTES))),
     proxyBytes,
+    peerConnections,
     portConnections,
     sentinelClients,
     firstReservedDescriptor: forProxy + forSentinelPort + OWN_DESCRIPTORS / 2,

@@ -264,7 +264,7 @@ const backupShape: Shape<BackupReport> = v.object({
   problem: v.nullable(v.string()),
 });
 
-const stallShape: Shape<StallReport> = v.object({
+export const stallShape: Shape<StallReport> = v.object({
   command: v.string(),
   clientId: count,
   client: v.string(),

@@ -19,15 +19,15 @@ export interface EntryFacts {
   readonly hasPassword: boolean;
 }
 
-export type Entry =
-  | { readonly refusal: string }
-  | {
-      /** The sender gets the ledger, and may ask for a turn. */
-      readonly isFellow: boolean;
-      readonly getsKeyring: boolean;
-      /** The sender joins, or separates. */
-      readonly getsSecret: boolean;
-    };
+export interface Grant {
+  /** The sender gets the ledger, and may ask for a turn. */
+  readonly isFellow: boolean;
+  readonly getsKeyring: boolean;
+  /** The sender joins, or separates. */
+  readonly getsSecret: boolean;
+}
+
+export type Entry = Grant | { readonly refusal: string };
 
 export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   const { keyring, hasSecret, hasParts } = facts;

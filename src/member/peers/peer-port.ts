@@ -1,21 +1,29 @@
-/** Serves the requests of other members and of the operator's commands (protocol.ts). A witness also votes at this port. */
+/** Serves the streams of members and proxies, and admin commands (protocol.ts). A witness also votes at this port. */
 import { ReplyError } from '../../client/reply.js';
 import { parseJson } from '../../base/platform/json-shapes.js';
 import type { Connection, ConnectionHandler, Timer, Timers } from '../../base/platform/platform.js';
 import { bytesFromText, textFromBytes, withoutLineBreaks } from '../../base/resp/ascii.js';
 import { ReplyReader, type WireReply } from '../../base/resp/reply-reader.js';
-import { PROCEDURE_MS } from '../times.js';
+import type { Report } from '../model/report.js';
+import { PEER_IDLE_TIMEOUT_MS } from '../times.js';
+import { isHeartbeatOnly } from './polling-peers.js';
 import {
   COMMAND,
+  formatPong,
+  PING,
   requestShape,
   withOffset,
   type PeerAnswer,
   type PeerRequest,
+  type Pong,
   type SentAnswer,
+  type Topic,
 } from './protocol.js';
-import { Pulse } from './pulse.js';
+import { MachineHeartbeat } from './machine-heartbeat.js';
 
 const LONGEST_REQUEST_BYTES = 16 * 1024;
+/** A few commands may cross large updates on their way. A peer that sends more does not read its replies. */
+const MAX_CROSSING_COMMANDS = 4;
 
 /** The connection of a server. */
 export interface Caller {
@@ -24,7 +32,17 @@ export interface Caller {
   reply(line: string): void;
 }
 
-export type RequestHandler = (request: PeerRequest, reply: (answer: PeerAnswer | ReplyError) => void) => void;
+/** An admitted request, for as long as it is the last one of its stream. */
+export interface Subscription {
+  /** The answer that the request would get now. Its login is checked again. */
+  current(): PeerAnswer | ReplyError;
+  onPing(): Pong;
+}
+
+export type RequestHandler = (
+  request: PeerRequest,
+  reply: (answer: PeerAnswer | ReplyError, subscription?: Subscription) => void,
+) => void;
 
 /** Answers the servers that log in at this port. */
 interface Witness {
@@ -34,7 +52,8 @@ interface Witness {
 
 export class PeerPort {
   private readonly visitors = new Set<Visitor>();
-  private readonly pulse: Pulse;
+  private readonly heartbeat: MachineHeartbeat;
+  private sweep: Timer | null = null;
 
   constructor(
     private readonly timers: Timers,
@@ -42,48 +61,61 @@ export class PeerPort {
     private readonly mostConnections: number,
     private readonly witness: () => Witness | null,
   ) {
-    this.pulse = new Pulse(timers);
+    this.heartbeat = new MachineHeartbeat(timers);
   }
 
   accept(connection: Connection): void {
     const { visitors } = this;
-    const visitor = new Visitor(connection, this.timers, this.handler, this.witness, this.pulse, () =>
+    const visitor = new Visitor(connection, this.handler, this.witness, this.heartbeat, () =>
       visitors.delete(visitor),
     );
     connection.handler = visitor;
     visitors.add(visitor);
+    this.sweep ??= this.timers.every(PEER_IDLE_TIMEOUT_MS, () => {
+      for (const each of visitors) each.closeIfIdle();
+    });
     if (visitors.size <= this.mostConnections) return;
-    // The oldest stranger goes, or else the oldest connection, because a member makes a new one at once.
+    // The oldest stranger goes, or else the oldest proxy, which can subscribe at another member.
     const all = [...visitors];
-    (all.find((other) => other !== visitor && !other.hasLoggedIn) ?? all[0]).onEnd();
+    (
+      all.find((other) => other !== visitor && !other.hasLoggedIn) ??
+      all.find(({ topic }) => topic === 'routing') ??
+      all[0]
+    ).onEnd();
+  }
+
+  push(topic: Topic): void {
+    for (const visitor of this.visitors) if (visitor.topic === topic) visitor.push();
   }
 
   close(): void {
+    this.sweep?.cancel();
     for (const visitor of this.visitors) visitor.onEnd();
   }
 }
 
-/** One connection. A member has one request at a time. */
+/** One connection. Its peer has one command in flight at a time. */
 class Visitor implements ConnectionHandler {
   hasLoggedIn = false;
   isGone = false;
+  topic: Topic | undefined;
   private readonly reader = new ReplyReader();
   private unansweredBytes = 0;
-  private sentReport = '';
-  private idle: Timer;
+  private commandsWhileBackedUp = 0;
+  private subscription: Subscription | undefined;
+  private flow: 'open' | 'unacknowledged' | 'behind' = 'open';
+  private sent: { readonly report: Report; readonly reportText: string; readonly rest: string } | null = null;
+  private activity: 'recent' | 'none' | 'heartbeat-only' = 'recent';
   /** Set when a server has logged in. */
   private voter: Witness | null = null;
 
   constructor(
     private readonly connection: Connection,
-    private readonly timers: Timers,
     private readonly handler: RequestHandler,
     private readonly witness: () => Witness | null,
-    private readonly pulse: Pulse,
+    private readonly heartbeat: MachineHeartbeat,
     private readonly onGone: () => void,
-  ) {
-    this.idle = timers.after(PROCEDURE_MS, () => this.onEnd());
-  }
+  ) {}
 
   onConnect(): void {}
 
@@ -91,15 +123,19 @@ class Visitor implements ConnectionHandler {
 
   onData(chunk: Buffer): void {
     this.unansweredBytes += chunk.length;
-    if (this.unansweredBytes > LONGEST_REQUEST_BYTES || this.connection.bufferedBytes > 0)
-      return this.onEnd();
+    const isNotReading =
+      this.connection.bufferedBytes > 0 && ++this.commandsWhileBackedUp > MAX_CROSSING_COMMANDS;
+    if (this.connection.bufferedBytes === 0) this.commandsWhileBackedUp = 0;
+    if (this.unansweredBytes > LONGEST_REQUEST_BYTES || isNotReading) return this.onEnd();
     this.reader.feed(chunk);
     let command = this.reader.next();
     while (command !== null && this.takesFromServer(wordsOf(command))) command = this.reader.next();
     if (command === null && this.reader.problem === null) return;
-    const request = command === null || this.reader.next() !== null ? null : requestOf(command);
-    if (request === null) this.answer(new ReplyError('ERR This port is for the members of `vedette serve`.'));
-    else this.handler(request, (answer) => this.answer(answer, request));
+    const words = command === null || this.reader.next() !== null ? [] : wordsOf(command);
+    if (words[0] === PING && this.subscription !== undefined) return this.pong(this.subscription);
+    const request = requestOf(words);
+    if (request === null) this.refuse(new ReplyError('ERR This port is for the members of `vedette serve`.'));
+    else this.handler(request, (answer, subscription) => this.answer(request, answer, subscription));
   }
 
   onEnd(): void {
@@ -109,13 +145,26 @@ class Visitor implements ConnectionHandler {
 
   onClose(): void {
     this.isGone = true;
-    this.idle.cancel();
-    this.pulse.remove(this.connection);
+    this.heartbeat.remove(this.connection);
     this.onGone();
   }
 
   reply(line: string): void {
     this.write(`${line}\r\n`);
+  }
+
+  closeIfIdle(): void {
+    if (this.activity === 'none') this.onEnd();
+    else if (this.activity === 'recent') this.activity = 'none';
+  }
+
+  push(): void {
+    if (this.flow !== 'open') this.flow = 'behind';
+    const answer = this.flow === 'open' ? this.subscription?.current() : undefined;
+    if (answer instanceof ReplyError) return this.refuse(answer, '*1\r\n');
+    if (answer === undefined || withoutReport(answer) === this.sent?.rest) return;
+    this.flow = 'unacknowledged';
+    this.write(`*1\r\n${this.encode(answer, true)}`);
   }
 
   private takesFromServer(words: readonly string[]): boolean {
@@ -130,28 +179,44 @@ class Visitor implements ConnectionHandler {
     return true;
   }
 
-  private answer(answer: PeerAnswer | ReplyError, request?: PeerRequest): void {
-    if (answer instanceof ReplyError) {
-      this.connection.write(
-        Buffer.from(`-${bytesFromText(withoutLineBreaks(answer.message))}\r\n`, 'latin1'),
-      );
-      this.connection.end();
-      return;
-    }
-    if (request?.wantsPulse === true) return this.beginPulse();
-    const text = JSON.stringify(withOffset(answer.report, 0));
-    const isKnown = request?.hasReport === true && text === this.sentReport;
-    this.sentReport = text;
-    const sent: SentAnswer = isKnown ? { ...answer, report: answer.report.server?.offset ?? 0 } : answer;
-    const body = bytesFromText(JSON.stringify(sent));
-    this.write(`$${body.length}\r\n${body}\r\n`);
-  }
-
-  private beginPulse(): void {
+  private answer(request: PeerRequest, answer: PeerAnswer | ReplyError, subscription?: Subscription): void {
+    if (answer instanceof ReplyError) return this.refuse(answer);
     if (this.isGone) return;
     this.hasLoggedIn = true;
-    this.idle.cancel();
-    this.pulse.add(this.connection);
+    this.topic = request.subscribes;
+    this.subscription = subscription;
+    this.flow = 'open';
+    if (isHeartbeatOnly(request)) this.activity = 'heartbeat-only';
+    else this.write(this.encode(answer, request.hasReport === true));
+    if (request.wantsPulse === true) this.heartbeat.add(this.connection);
+    else this.heartbeat.remove(this.connection);
+  }
+
+  /** The update goes first, so that the offset never belongs to a later term than the subscriber's report. */
+  private pong(subscription: Subscription): void {
+    const isBehind = this.flow === 'behind';
+    this.flow = 'open';
+    if (isBehind) this.push();
+    this.write(formatPong(subscription.onPing()));
+  }
+
+  private refuse({ message }: ReplyError, prefix = ''): void {
+    this.subscription = undefined;
+    this.connection.write(
+      Buffer.from(`${prefix}-${bytesFromText(withoutLineBreaks(message))}\r\n`, 'latin1'),
+    );
+    this.connection.end();
+  }
+
+  private encode(answer: PeerAnswer, hasReport: boolean): string {
+    const { sent } = this;
+    const { report } = answer;
+    const reportText = report === sent?.report ? sent.reportText : JSON.stringify(withOffset(report, 0));
+    this.sent = { report, reportText, rest: withoutReport(answer) };
+    const isKnown = hasReport && reportText === sent?.reportText;
+    const message: SentAnswer = isKnown ? { ...answer, report: report.server?.offset ?? 0 } : answer;
+    const body = bytesFromText(JSON.stringify(message));
+    return `$${body.length}\r\n${body}\r\n`;
   }
 
   private write(text: string): void {
@@ -159,8 +224,7 @@ class Visitor implements ConnectionHandler {
     this.connection.write(Buffer.from(text, 'latin1'));
     this.hasLoggedIn = true;
     this.unansweredBytes = 0;
-    this.idle.cancel();
-    this.idle = this.timers.after(PROCEDURE_MS, () => this.onEnd());
+    this.activity = 'recent';
   }
 }
 
@@ -168,7 +232,11 @@ function wordsOf(command: WireReply): string[] {
   return command.type === 'array' ? command.items.map((item) => (item.type === 'bulk' ? item.text : '')) : [];
 }
 
-function requestOf(command: WireReply): PeerRequest | null {
-  const [name, body] = wordsOf(command);
+function requestOf([name, body]: readonly string[]): PeerRequest | null {
   return name === COMMAND && body !== undefined ? parseJson(textFromBytes(body), requestShape) : null;
+}
+
+/** The stamp stands for the report. */
+function withoutReport(answer: PeerAnswer): string {
+  return JSON.stringify({ ...answer, report: undefined });
 }

@@ -1,6 +1,10 @@
 /**
  * The protocol of a member's port for peers. A request is the RESP command `MEMBER json`, and the reply is JSON or an error.
  *
+ * With `subscribes` the connection becomes a stream. The member pushes a new answer, inside an array, whenever it would answer the last
+ * request differently. It pushes the next one only after another command, so a subscriber that falls behind gets the latest state and no queue.
+ * `PING` is the heartbeat. Its reply has the member's wall clock and its server's offset.
+ *
  * - `WRONGPASS`: the sender knows neither the group's secret nor a password.
  * - `OTHERGROUP`: the sender has the secret of another group.
  * - `REMOVED`: the sender has a former secret of this group, and does not get the present one.
@@ -16,17 +20,24 @@ import {
 } from '../../instance/administration/changes.js';
 import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
-import { ReplyError } from '../../client/reply.js';
+import { ReplyError, type Reply } from '../../client/reply.js';
 import { count, hex, parseJson, type Shape } from '../../base/platform/json-shapes.js';
 import { WAIT_LIMITS_MS, type ProxyWaits } from '../../proxy/waits.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { keyringShape, type Keyring } from '../model/keyring.js';
 import { memberName, type MemberName } from '../model/member-list.js';
 import { reportShape, type Report } from '../model/report.js';
+import { routingShape, type Routing } from '../model/routing.js';
 import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/shared-ledger.js';
 import { sharedSlowLogShape, type SharedSlowLog } from '../model/slow-log.js';
 
 export const COMMAND = 'MEMBER';
+export const PING = 'PING';
+/** Pushed as a status reply. */
+export const MACHINE_HEARTBEAT = '';
+
+const TOPICS = ['report', 'routing', 'nothing'] as const;
+export type Topic = (typeof TOPICS)[number];
 const ORDERS = [
   'take-over',
   'take-over-unfenced',
@@ -53,7 +64,7 @@ export interface PeerRequest {
   readonly groupId?: string;
   readonly passwordTokens: readonly string[];
   readonly wantsSecret: boolean;
-  /** The sending member, and a text that changes with its report. The receiver asks back if the text is new. */
+  /** The sending member, and a text that begins with its run id and changes with its report. */
   readonly sender: { readonly name: MemberName; readonly stamp: string } | null;
   readonly order: Order | null;
   /** The sender has the last report of this connection. While only the offset changes, the answer has that in its place. */
@@ -76,13 +87,17 @@ export interface PeerRequest {
   readonly wantsWaits?: boolean;
   /** From a `--proxy-only`, because the members cannot ask it. */
   readonly waits?: ProxyWaits;
-  /** In place of an answer the connection gets a line end every `PULSE_MS`. */
+  readonly subscribes?: Topic;
+  /** Asks for the machine heartbeat. */
   readonly wantsPulse?: boolean;
 }
 
 export interface PeerAnswer {
   readonly report: Report;
   readonly stamp: string;
+  /** Confirms `subscribes`. */
+  readonly streams?: boolean;
+  readonly routing?: Routing;
   readonly secret: string | null;
   /** The result of the order, as a sentence. */
   readonly outcome: string | null;
@@ -128,6 +143,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   fileLogins: v.optional(v.string()),
   wantsWaits: v.optional(v.boolean()),
   waits: v.optional(waitsShape),
+  subscribes: v.optional(v.picklist(TOPICS)),
   wantsPulse: v.optional(v.boolean()),
 });
 
@@ -137,6 +153,8 @@ export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: Report 
 const answerShape: Shape<SentAnswer> = v.object({
   report: v.union([count, reportShape]),
   stamp: v.string(),
+  streams: v.optional(v.boolean()),
+  routing: v.optional(routingShape),
   secret: v.nullable(hex),
   outcome: v.nullable(v.string()),
   keyring: v.optional(keyringShape),
@@ -160,28 +178,37 @@ export function commandOf(request: PeerRequest): string[] {
   return [COMMAND, bytesFromText(JSON.stringify(request))];
 }
 
+export interface Pong {
+  readonly nowMs: number;
+  /** Null while no server answers. */
+  readonly offset: number | null;
+}
+
+export function formatPong({ nowMs, offset }: Pong): string {
+  return `+PONG ${Math.round(nowMs)} ${offset ?? '-'}\r\n`;
+}
+
+export function parsePong(reply: Reply): Pong | null {
+  const match = typeof reply === 'string' ? /^PONG (-?\d{1,16}) (\d{1,16}|-)/.exec(reply) : null;
+  return match && { nowMs: Number(match[1]), offset: match[2] === '-' ? null : Number(match[2]) };
+}
+
 /** @param known the last report that this connection has brought, if any */
+export function answerIn(reply: Reply | undefined, known?: Report): PeerAnswer | Error {
+  if (reply instanceof ReplyError) return reply;
+  const answer = typeof reply === 'string' ? parseJson(textFromBytes(reply), answerShape) : null;
+  const sent = answer?.report;
+  const report = typeof sent === 'number' ? known && withOffset(known, sent) : sent;
+  return answer && report
+    ? { ...answer, report }
+    : new ClientError('BAD_ANSWER', 'Its answer is not that of a member');
+}
+
 export function askMember(
   connection: ClientConnection,
   request: PeerRequest,
   timeoutMs: number,
   callback: (answer: PeerAnswer | Error) => void,
-  known?: Report,
 ): void {
-  connection.ask(
-    commandOf({ hasReport: known && true, ...request }),
-    (error, reply) => {
-      if (error !== null) return callback(error);
-      if (reply instanceof ReplyError) return callback(reply);
-      const answer = typeof reply === 'string' ? parseJson(textFromBytes(reply), answerShape) : null;
-      const sent = answer?.report;
-      const report = typeof sent === 'number' ? known && withOffset(known, sent) : sent;
-      callback(
-        answer && report
-          ? { ...answer, report }
-          : new ClientError('BAD_ANSWER', 'Its answer is not that of a member'),
-      );
-    },
-    timeoutMs,
-  );
+  connection.ask(commandOf(request), (error, reply) => callback(error ?? answerIn(reply)), timeoutMs);
 }

@@ -8,7 +8,7 @@ import type { Clock } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
-import { GONE_MS, PROCEDURE_MS, ROUND_MS } from '../times.js';
+import { GONE_MS, WARNING_DELAY_MS, ROUND_MS } from '../times.js';
 
 export class Visitors {
   private listeningSinceMs: number | null = null;
@@ -49,7 +49,7 @@ export class Visitors {
       if (isListed || nowMs - lastMs > GONE_MS) this.visits.delete(name);
     }
     return [...this.visits]
-      .filter(([, { firstMs }]) => nowMs - firstMs >= PROCEDURE_MS)
+      .filter(([, { firstMs }]) => nowMs - firstMs >= WARNING_DELAY_MS)
       .map(([name]) => ({
         kind: 'problem',
         text: `${name} takes part in the group, but no other member lists it.`,

@@ -28,7 +28,7 @@ export interface RepairContext {
 export class Repair {
   isFsyncOverdue = false;
   private readonly files: DamagedFiles;
-  private readonly check: DiskCheck;
+  readonly check: DiskCheck;
   private damage: Damage | null = null;
   private damagedSinceMs: number;
   /** When a read has last shown the damage. */

@@ -8,7 +8,7 @@ import type { MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import type { MemberSettings } from '../model/settings.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { LOOK_MS } from '../times.js';
+import { RECONCILE_RETRY_MS } from '../times.js';
 
 /** A heartbeat is up to one reconciliation old. No more than this share of a short timeout is deducted for that. */
 const GREATEST_AGE_SHARE = 0.1;
@@ -35,7 +35,7 @@ export class BusyRelay {
       );
     this.heartbeats = new Map(others.map(({ name, busyHeartbeat }) => [name, busyHeartbeat]));
     if (peers.length === 0) return;
-    const ageMs = Math.min(LOOK_MS, Math.floor(GREATEST_AGE_SHARE * this.settings.downAfterMs));
+    const ageMs = Math.min(RECONCILE_RETRY_MS, Math.floor(GREATEST_AGE_SHARE * this.settings.downAfterMs));
     const notice: BusyNotice = { peers, ageMs };
     this.isSending = true;
     server.order([MEMBER_COMMAND, 'BUSY', JSON.stringify(notice)], () => (this.isSending = false));

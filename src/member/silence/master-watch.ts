@@ -10,14 +10,12 @@ import type { Controller } from '../controllers/controller.js';
 import { addressOf, type MemberName, type PortKind } from '../model/member-list.js';
 import type { MemberSettings } from '../model/settings.js';
 import type { Users } from '../model/users.js';
-import type { Peers } from '../peers/peers.js';
 import { MachineWatch, type MachineWatchContext } from './machine-watch.js';
 import { SilenceLimit } from './silence-limit.js';
 
-interface MasterWatchContext extends Pick<MachineWatchContext, 'machine' | 'request' | 'onChange'> {
+interface MasterWatchContext extends Pick<MachineWatchContext, 'machine' | 'peers' | 'onChange'> {
   readonly settings: MemberSettings;
   readonly users: Users;
-  readonly peers: Peers;
 }
 
 export class MasterWatch {

@@ -1,5 +1,5 @@
 /**
- * Finds the master of a durable group by asking its servers, so that clients need no sentinel. Only the leader is asked while it
+ * Finds the master of a durable group by asking its servers, while its members hang or do not push it. Only the leader is asked while it
  * works, and all servers otherwise.
  */
 import { sameAddress, type HostAndPort } from '../../client/address.js';
@@ -46,7 +46,7 @@ export class LeaderSearch {
 
   /**
    * @param onLeader called for each answer of the leader, with the time of the question
-   * @param lateForMs as in `WatchedServer`, which asks the master more often than this search does
+   * @param lateForMs as in `WatchedServer`
    */
   constructor(
     private readonly context: ProxyContext,
@@ -63,20 +63,25 @@ export class LeaderSearch {
     return leader !== null && !sameAddress(leader.address, address);
   }
 
+  get isRunning(): boolean {
+    return this.timer !== null;
+  }
+
   start(): void {
-    if (this.servers.length === 0) return;
+    if (this.servers.length === 0 || this.isRunning) return;
     this.schedule();
     this.askAll();
   }
 
   stop(): void {
-    this.timer?.cancel();
-    this.timer = null;
+    if (this.timer === null) return;
+    this.timer.cancel();
+    this.timer = this.leader = null;
     for (const { connection } of this.servers) connection?.close();
   }
 
   /** @param gone is asked no more often than in a usual search */
-  askAll(gone?: Asked): void {
+  private askAll(gone?: Asked): void {
     for (const server of this.servers)
       if (server !== gone || this.nowMs - server.askedAtMs >= SEARCH_POLL_MS) this.ask(server);
   }

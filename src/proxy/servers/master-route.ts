@@ -1,7 +1,7 @@
 /**
  * Knows the master that clients use.
  *
- * The sentinels name it, or the proxy's own member of `vedette serve`, or the servers of such a group (leader-search.ts), and it must confirm its role. There is one exception: after FAILOVER at the master, sentinels need
+ * The sentinels name it, or the members of `vedette serve`, or the servers of such a group (leader-search.ts), and it must confirm its role. There is one exception: after FAILOVER at the master, sentinels need
  * `down-after-milliseconds` and 20 seconds to notice. Meanwhile the route follows the named server to its new master, if that was one
  * of its replicas.
  *
@@ -33,6 +33,8 @@ const PROMOTION_MS = 200;
 const SUCCESSION_MS = 1000;
 /** A former master is watched this long, so that blocked commands can be interrupted there. So is a reported successor. */
 const ASIDE_MS = 2000;
+/** The members push the next master within this time, unless they hang. */
+const SEARCH_DELAY_MS = 500;
 /** Members that get a new address at each start must not fill the memory. */
 const MOST_MEMBERS = 64;
 
@@ -53,6 +55,8 @@ export class MasterRoute implements Route, ServerWatcher {
   /** Null if the proxy is told its master. */
   private readonly sentinels: Sentinels | null;
   private told: HostAndPort | null = null;
+  /** Null until the owner has the proxy's login. */
+  private isPushed: boolean | null = null;
   private readonly search: LeaderSearch;
   private readonly toReachable: (announced: HostAndPort) => HostAndPort;
   private server: WatchedServer | null = null;
@@ -112,9 +116,32 @@ export class MasterRoute implements Route, ServerWatcher {
     return this.sentinels === null && this.context.counters.clients === 0 && this.verified() !== null;
   }
 
+  /** The replica port needs the master's offset at each poll. */
+  get isSubscribed(): boolean {
+    return (
+      this.sentinels === null && this.context.settings.replicaPort === undefined && this.verified() !== null
+    );
+  }
+
+  get isSearching(): boolean {
+    return this.search.isRunning;
+  }
+
+  /** The search runs while the master is not pushed, or the pushed one does not work. */
+  updateSearch(isPushed = this.isPushed): void {
+    const { server, told } = this;
+    this.isPushed = isPushed;
+    if (isPushed === null) return;
+    const nowMs = this.context.platform.clock.monotonicMs();
+    const isToldOne = told !== null && this.master !== null && sameAddress(told, this.master);
+    const lateForMs = server === null || server.isBusy ? -Infinity : server.lateForMs;
+    const failingForMs = isToldOne ? lateForMs : nowMs - (this.pausedAtMs ?? this.usedAtMs);
+    if (!isPushed || failingForMs >= SEARCH_DELAY_MS) this.search.start();
+    else if (failingForMs < 0) this.search.stop();
+  }
+
   start(): void {
     this.sentinels?.discovery.start();
-    this.search.start();
     this.sentinels?.notices.update();
   }
 
@@ -196,10 +223,7 @@ export class MasterRoute implements Route, ServerWatcher {
         retryDelayMs: DISCOVERY_RETRY_MS,
       },
     );
-    discovery.on('master', ({ address }) => {
-      if (this.search.contradicts(address)) this.search.askAll();
-      else this.use(address, false);
-    });
+    discovery.on('master', ({ address }) => this.use(address, false));
     discovery.on('lost', ({ address }, reason) => this.onLost(address, reason));
     discovery.on('unresolved', (error) => {
       this.discoveryProblem = `${error.message}.`;
@@ -300,6 +324,7 @@ export class MasterRoute implements Route, ServerWatcher {
     const { server } = this;
     if (server === null) return;
     this.server = null;
+    server.noteReplaced();
     this.setAside(server);
     this.owner.onChange();
   }

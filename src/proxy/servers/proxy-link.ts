@@ -54,6 +54,7 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
     }
     this.waitedTurns = this.batchBytes = 0;
     this.link.flush();
+    this.server.noteOutput();
     this.addSubflows();
   };
 
@@ -150,6 +151,7 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
 
   onData(chunk: Buffer): void {
     this.silentTicks = 0;
+    this.server.noteInput();
     if (!this.hasFrames) return this.handshake?.read(chunk);
     if (chunk.length <= PIECE_BYTES) return this.input.push(chunk);
     for (let at = 0; at < chunk.length; at += PIECE_BYTES)

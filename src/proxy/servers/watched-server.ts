@@ -20,12 +20,16 @@ const REPLY_TIMEOUT_MS = 5000;
 const SILENCE_MS = 500;
 /** The answer of a durable master is late if it takes this much longer than the last one. A successor may come soon. */
 const LATE_MS = 200;
+/** The same for a master that has a successor. */
+const REPLACED_LATE_MS = 40;
 /** A connection by name that leads to an unexpected server is made again after this time. */
 const DOUBT_MS = 1000;
 /** A report that a server is busy holds until the next one is overdue. */
 const BUSY_REPORT_MS = 1500;
 /** The time between two questions while no client needs the answers. */
 export const RESTING_POLL_MS = 1000;
+/** A subscribed proxy without traffic asks only to find a dead connection. */
+const KEEP_ALIVE_MS = 5000;
 /** The errors of a server that will accept the command later. */
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY', 'NOTLEADING', 'NOREPLICAS', 'MASTERDOWN']);
 
@@ -37,6 +41,8 @@ export interface Term {
 
 export interface ServerWatcher {
   readonly isResting?: boolean;
+  /** Changes are pushed, so the role is verified only when the traffic of a shared link stops. */
+  readonly isSubscribed?: boolean;
   /** The server has reported its role. @param askedAtMs when the question was sent */
   onReport(server: WatchedServer, report: RoleReport, askedAtMs: number): void;
   /** Whether the server is not what the watcher was told. Its name may have led to another machine, which had that address before. */
@@ -73,6 +79,9 @@ export class WatchedServer {
   /** When the check in progress began; null if there is none. */
   private askedAtMs: number | null = null;
   private lastCheckMs = 0;
+  private isReplaced = false;
+  private silence: Timer | null = null;
+  private heardAtMs = 0;
   private waitingForThisCheck: (() => void)[] = [];
   private waitingForNextCheck: (() => void)[] = [];
   private readonly deniedCommands = new Set<string>();
@@ -107,7 +116,8 @@ export class WatchedServer {
   /** For how long the answer of this durable server has been late; negative if it is not. */
   get lateForMs(): number {
     if (this.askedAtMs === null || this.report === null || !this.isDurable) return -Infinity;
-    return this.context.platform.clock.monotonicMs() - this.askedAtMs - this.lastCheckMs - LATE_MS;
+    const lateMs = this.isReplaced ? REPLACED_LATE_MS : LATE_MS;
+    return this.context.platform.clock.monotonicMs() - this.askedAtMs - this.lastCheckMs - lateMs;
   }
 
   /** Whether no script has become known since this server got them. */
@@ -118,6 +128,25 @@ export class WatchedServer {
   /** Asks for the role. Calls back when a question that was sent after this call has been answered or has failed. */
   recheck(callback: () => void): void {
     this.waitingForNextCheck.push(callback);
+    this.check();
+  }
+
+  /** A shared link has sent commands. */
+  noteOutput(): void {
+    if (this.silence === null) this.noteInput();
+  }
+
+  noteInput(): void {
+    if (this.poll?.intervalMs !== KEEP_ALIVE_MS || this.isClosed) return;
+    const { clock, timers } = this.context.platform;
+    this.heardAtMs = clock.monotonicMs();
+    this.silence ??= timers.after(this.pollIntervalMs, this.checkSilence);
+  }
+
+  /** The clients that leave must know soon whether this server still answers. */
+  noteReplaced(): void {
+    if (this.poll?.intervalMs !== KEEP_ALIVE_MS) return;
+    this.isReplaced = true;
     this.check();
   }
 
@@ -153,9 +182,23 @@ export class WatchedServer {
     this.isClosed = true;
     this.report = null;
     this.poll?.timer.cancel();
+    this.silence?.cancel();
     this.connection?.close();
     this.endCheck();
     for (const callback of this.waitingForNextCheck.splice(0)) callback();
+  }
+
+  private readonly checkSilence = (): void => {
+    const { clock, timers } = this.context.platform;
+    const remainingMs = Math.floor(this.heardAtMs + this.pollIntervalMs - clock.monotonicMs());
+    this.silence = remainingMs > 0 ? timers.after(remainingMs, this.checkSilence) : null;
+    if (this.silence === null) this.check();
+  };
+
+  private get intervalMs(): number {
+    if (this.report === null || this.isReplaced) return this.pollIntervalMs;
+    if (this.sharesLinks && this.watcher.isSubscribed === true) return KEEP_ALIVE_MS;
+    return this.watcher.isResting === true ? RESTING_POLL_MS : this.pollIntervalMs;
   }
 
   private pollEvery(intervalMs: number): void {
@@ -288,9 +331,7 @@ export class WatchedServer {
     const callbacks = this.waitingForThisCheck;
     this.waitingForThisCheck = [];
     this.askedAtMs = null;
-    this.pollEvery(
-      this.report !== null && this.watcher.isResting === true ? RESTING_POLL_MS : this.pollIntervalMs,
-    );
+    this.pollEvery(this.intervalMs);
     for (const callback of callbacks) callback();
     if (this.waitingForNextCheck.length > 0) this.check();
   }

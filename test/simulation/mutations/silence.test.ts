@@ -2,7 +2,7 @@
 import { Lease } from '../../../src/replication/group/lease.js';
 import { MasterSilence } from '../../../src/replication/group/master-silence.js';
 import { Witness } from '../../../src/member/controllers/witness.js';
-import { Pulse } from '../../../src/member/peers/pulse.js';
+import { MachineHeartbeat } from '../../../src/member/peers/machine-heartbeat.js';
 import type { FaultDetail } from '../../../src/apps/simulator/faults/fault.js';
 import { withServedOperator } from '../../../src/apps/simulator/plan/families/index.js';
 import type { PlannedMembers, ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
@@ -45,8 +45,8 @@ testMutations([
     rules: ['ended-lease'],
   },
   {
-    name: 'a machine gives no sign of life while its server is busy',
-    apply: () => patch(Pulse, 'beat' as never, (() => () => undefined) as never),
+    name: 'a machine sends no heartbeat while its server is busy',
+    apply: () => patch(MachineHeartbeat, 'beat' as never, (() => () => undefined) as never),
     plan: planWith({ kind: 'part-pause', target: 'node-1', part: 'server' }),
     timings: 3,
     rules: ['working-master'],

@@ -135,8 +135,8 @@ test('the backlog follows the maxmemory in force, until the operator chooses its
 test.each([256, 1024, 4096, 65_535, 1_048_576])(
   'all visitors of a member fit into %i descriptors',
   (limit) => {
-    const { proxyClients, portConnections } = processLimits(limit, 2 ** 33);
-    expect(2 * proxyClients + 2 * portConnections + 96).toBeLessThanOrEqual(limit);
+    const { proxyClients, peerConnections, portConnections } = processLimits(limit, 2 ** 33);
+    expect(2 * proxyClients + peerConnections + portConnections + 96).toBeLessThanOrEqual(limit);
     expect(proxyClients).toBeGreaterThanOrEqual(Math.min(limit / 4, 10_000));
   },
 );

@@ -6,20 +6,19 @@ const SECONDS = 6;
 
 test('an idle group keeps few connections, and sends few and small messages', () => {
   const { virtualWorld } = formed();
-  virtualWorld.advance(SECONDS * 1000);
+  virtualWorld.advance(10_000);
   const write = vi.spyOn(ConnectionEnd.prototype, 'write');
   onTestFinished(() => write.mockRestore());
   virtualWorld.advance(SECONDS * 1000);
 
   const messages = write.mock.calls.map(([bytes]) => bytes.toString());
-  expect(virtualWorld.network.connectionCount(THREE.members, THREE.members)).toBeLessThanOrEqual(20);
-  expect(messages.length / SECONDS).toBeLessThan(55);
-  expect(messages.join('').length / SECONDS).toBeLessThan(18_000);
-  expect(messages.some((text) => /"report":\d/.test(text))).toBe(true);
-  expect(messages.filter((text) => text.includes('"report":{'))).toEqual([]);
+  expect(virtualWorld.network.connectionCount(THREE.members, THREE.members)).toBeLessThanOrEqual(17);
+  expect(messages.length / SECONDS).toBeLessThan(40);
+  expect(messages.join('').length / SECONDS).toBeLessThan(2000);
+  expect(messages.filter((text) => text.includes('"report"'))).toEqual([]);
 });
 
-test('a sign of life brings the offset of a member', () => {
+test('a heartbeat brings the offset of a member', () => {
   const world = formed();
   expect(call(world, 'a', 'SET', 'key', 'x'.repeat(100_000))).toBe('OK');
   world.virtualWorld.advance(3000);

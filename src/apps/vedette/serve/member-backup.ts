@@ -2,6 +2,8 @@
  * Runs `vedette backup --follow` while it is this member's turn. It is a process of its own, because the member's process
  * serves the clients of the proxy.
  */
+import { isDeepStrictEqual } from 'node:util';
+import { hasReached } from '../../../member/model/schedule.js';
 import { BackupError } from '../../../operations/backup/errors.js';
 import type { FollowerEvent, FollowerProgress } from '../../../operations/backup/following/notes.js';
 import { publicKeysIn } from '../../../operations/backup/keys.js';
@@ -22,7 +24,6 @@ import { MEMBER_LOGIN_VARIABLE } from '../backup/member-login.js';
 import type { LocalMachine } from './local-machine.js';
 import type { ServeFlags } from './serve-command.js';
 
-const LOOK_MS = 250;
 const FIRST_RESTART_DELAY_MS = 2000;
 const LONGEST_RESTART_DELAY_MS = 60_000;
 /** The follower stores its last segment before the servers stop. */
@@ -34,7 +35,7 @@ export class MemberBackup {
   private readonly conditions: ConditionTimer<'start' | 'relieve'>;
   private report: BackupReport;
   private process: RunningProcess | null = null;
-  private timer: Timer | null = null;
+  private unsubscribe: (() => void) | null = null;
   private killing: Timer | null = null;
   private givenPassword = '';
   private restartAtMs = -Infinity;
@@ -48,7 +49,7 @@ export class MemberBackup {
     place: string,
   ) {
     this.log = machine.logOf('backup');
-    this.conditions = new ConditionTimer(machine.platform.clock);
+    this.conditions = new ConditionTimer(member.schedule);
     this.report = member.backup = {
       place,
       runsSinceMs: null,
@@ -84,17 +85,17 @@ export class MemberBackup {
   }
 
   start(): void {
-    this.timer = this.machine.platform.timers.every(LOOK_MS, () => this.look());
+    this.unsubscribe = this.member.subscribe(() => this.reconcile());
   }
 
   stop(onStopped: () => void): void {
-    this.timer?.cancel();
+    this.unsubscribe?.();
     if (this.process === null) return onStopped();
     this.onStopped = onStopped;
     this.endProcess();
   }
 
-  private look(): void {
+  private reconcile(): void {
     const { member, conditions } = this;
     const password = member.observerLogin?.password ?? '';
     // After a change of the members' secret the follower starts again, with the new login.
@@ -110,11 +111,7 @@ export class MemberBackup {
     if (duty.kind === 'none') {
       this.endProcess();
       this.update({ problem: null });
-    } else if (
-      dues.includes(true) &&
-      member.isReady &&
-      this.machine.platform.clock.monotonicMs() >= this.restartAtMs
-    ) {
+    } else if (dues.includes(true) && member.isReady && hasReached(member.schedule, this.restartAtMs)) {
       this.startProcess();
     }
   }
@@ -194,6 +191,8 @@ export class MemberBackup {
   }
 
   private update(change: Partial<BackupReport>): void {
-    this.report = this.member.backup = { ...this.report, ...change };
+    const report = { ...this.report, ...change };
+    if (!isDeepStrictEqual(report, this.report)) this.member.schedule.onEvent();
+    this.report = this.member.backup = report;
   }
 }

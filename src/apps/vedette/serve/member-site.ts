@@ -18,6 +18,9 @@ export interface Service {
   readonly observerLogin: Credentials | null;
   readonly report?: Report;
   readonly otherReports: readonly Report[];
+  subscribe(subscriber: () => void): () => void;
+  /** A proxy that is no member has {@link otherReports} only until the returned function is called. */
+  followReports?(onFirstReports: () => void): () => void;
 }
 
 export async function openMemberSite(
@@ -93,7 +96,7 @@ async function watch(
   // The password of this site is the group's, which gives all data. A `--proxy-only` whose password was given up gets no reports.
   const showsKeys = (): boolean => reports().length > 0;
   const askForLoad = () => askMembersLoad({ ...platform, network }, access.passwords(), reports());
-  const monitor = new RequestedMonitor(platform, showsKeys, (chronicle) => {
+  const monitor = new RequestedMonitor(platform, service, showsKeys, (chronicle) => {
     const target = targetOfMembers(access.list, credentials, reports, { program: ['vedette'], options });
     const cli = ['vedette-cli', ...options];
     return new Monitor(

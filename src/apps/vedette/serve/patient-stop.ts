@@ -54,6 +54,7 @@ export function patientStop(
   return () => {
     if (member.isLeaving || stopWaitMs === 0) return stopOnce();
     member.isLeaving = true;
+    member.schedule.onEvent();
     // A member may have started since it was last asked.
     if (stopWaitMs === undefined) member.afterRound(look);
     else look();

@@ -5,24 +5,32 @@ import { FailoverCounters } from '../../../operations/monitoring/web/failover-co
 import { routesOf } from '../../../operations/monitoring/web/routes.js';
 import type { Route } from '../../../operations/monitoring/web/site.js';
 import type { Platform, Timer } from '../../../base/platform/platform.js';
+import type { Service } from './member-site.js';
 
 /** Longer than the usual intervals of scrapes and health checks, because a first reading waits for silent members. */
 const UNWATCHED_MS = 90_000;
 
+interface Running {
+  readonly monitor: Monitor;
+  readonly routes: Promise<Route>;
+  stop(): void;
+}
+
 export class RequestedMonitor {
   private readonly chronicle = new Chronicle();
   private readonly counters = new FailoverCounters();
-  private running: { readonly monitor: Monitor; readonly routes: Promise<Route> } | null = null;
+  private running: Promise<Running> | null = null;
   private timer: Timer | null = null;
 
   constructor(
     private readonly platform: Pick<Platform, 'disk' | 'clock' | 'timers'>,
+    private readonly service: Pick<Service, 'subscribe' | 'followReports' | 'otherReports' | 'report'>,
     private readonly showsKeys: () => boolean,
     private readonly create: (chronicle: Chronicle) => Monitor,
   ) {}
 
   readonly route: Route = async (url, method) => {
-    const { monitor, routes } = (this.running ??= this.start());
+    const { monitor, routes } = await (this.running ??= this.start());
     this.timer?.cancel();
     this.timer = this.platform.timers.every(UNWATCHED_MS, () => {
       // Each open page listens.
@@ -32,18 +40,39 @@ export class RequestedMonitor {
   };
 
   stop(): void {
-    this.timer?.cancel();
-    this.running?.monitor.stop();
+    void this.running?.then((running) => running.stop());
     this.running = null;
   }
 
-  private start(): NonNullable<RequestedMonitor['running']> {
+  private async start(): Promise<Running> {
+    const { service } = this;
+    let unfollow: (() => void) | undefined;
+    if (service.followReports !== undefined)
+      await new Promise<void>((resolve) => (unfollow = service.followReports?.(resolve)));
     const monitor = this.create(this.chronicle);
+    let shown = this.roles;
+    const unsubscribe = service.subscribe(() => {
+      const { roles } = this;
+      if (roles !== shown) monitor.readAllSoon();
+      shown = roles;
+    });
     return {
       monitor,
       routes: monitor
         .start()
         .then(() => routesOf(this.platform, monitor, null, this.showsKeys, this.counters)),
+      stop: () => {
+        this.timer?.cancel();
+        unsubscribe();
+        unfollow?.();
+        monitor.stop();
+      },
     };
+  }
+
+  /** A change of these is shown immediately, and rates at the monitor's next sample. */
+  private get roles(): string {
+    const { report, otherReports } = this.service;
+    return [report, ...otherReports].map((each) => [each?.name, each?.isReady, each?.server?.master]).join();
   }
 }

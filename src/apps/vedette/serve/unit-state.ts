@@ -1,41 +1,42 @@
 /** Tells a systemd unit of `Type=notify` when its member is ready, and how long the stop may take. */
 import { SystemdNotifier } from '../../../instance/launch/systemd-notifier.js';
 import type { Logger } from '../../../base/log/logger.js';
-import type { Platform, Timer } from '../../../base/platform/platform.js';
+import type { Platform } from '../../../base/platform/platform.js';
 import { withoutLineBreaks } from '../../../base/resp/ascii.js';
-import { LOOK_MS, PROCEDURE_MS } from '../../../member/times.js';
 import type { Service } from './member-site.js';
 
+/** The time for the stop itself, after the wait for the member's turn. */
+const STOP_TIMEOUT_MS = 60_000;
+
 export class UnitState {
-  private readonly timer: Timer;
+  private readonly unsubscribe: () => void;
 
   private constructor(
-    { timers }: Platform,
     private readonly notifier: SystemdNotifier,
     private readonly service: Service,
   ) {
-    this.timer = timers.every(LOOK_MS, () => this.look());
+    this.unsubscribe = service.subscribe(() => this.update());
   }
 
   /** Returns null unless systemd expects messages. */
   static follow(platform: Platform, service: Service, log: Logger): UnitState | null {
     if ((platform.processes.environment['NOTIFY_SOCKET'] ?? '') === '') return null;
     const notifier = SystemdNotifier.open(platform.processes, log);
-    return notifier && new UnitState(platform, notifier, service);
+    return notifier && new UnitState(notifier, service);
   }
 
   /** @param waitMs the longest time before the member begins to stop its parts */
   beginStop(waitMs: number): void {
     this.close();
     this.notifier.send('STOPPING=1');
-    this.notifier.send(`EXTEND_TIMEOUT_USEC=${Math.ceil(waitMs + PROCEDURE_MS) * 1000}`);
+    this.notifier.send(`EXTEND_TIMEOUT_USEC=${Math.ceil(waitMs + STOP_TIMEOUT_MS) * 1000}`);
   }
 
   close(): void {
-    this.timer.cancel();
+    this.unsubscribe();
   }
 
-  private look(): void {
+  private update(): void {
     const { service, notifier } = this;
     // An application that starts after its proxy must not wait for the group.
     if (!(service.isListening ?? service.isReady))

@@ -19,7 +19,9 @@ Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { par
   let seen = ${IDLE};
   let looks = 0;
   let pulseFile = null;
-  setInterval(() => {
+  // A blocking wait costs less than a turn of an event loop.
+  const sleeper = new Int32Array(new SharedArrayBuffer(4));
+  while (Atomics.wait(sleeper, 0, 0, lookMs) === 'timed-out') {
     const command = Atomics.load(state, 0);
     const work = command || Atomics.load(state, 3);
     const wasWritten = looks >= ${LOOKS_PER_PERIOD};
@@ -42,7 +44,7 @@ Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { par
     } catch (error) {
       if (looks <= ${LOOKS_PER_PERIOD}) parentPort.postMessage(error);
     }
-  }, lookMs);
+  }
 });
 `;
 

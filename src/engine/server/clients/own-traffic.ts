@@ -36,9 +36,9 @@ export class OwnTraffic {
       for (const each of [command, ...(command.subcommands?.values() ?? [])]) each.mayBeHidden = true;
   }
 
-  /** All connections of this server are the group's own. */
-  get isAlone(): boolean {
-    return this.unshown !== null && this.connections.size === this.server.clients.count;
+  /** This server belongs to a member. */
+  get isOfMember(): boolean {
+    return this.unshown !== null;
   }
 
   has(client: Client): boolean {

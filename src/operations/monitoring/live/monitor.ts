@@ -133,7 +133,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     });
   }
 
-  private readAllSoon(): void {
+  readAllSoon(): void {
     const { probes } = this.survey;
     this.plan('all', SETTLING_MS.status + 3 * probes.size, () =>
       probes.forEach((probe) => void this.survey.read(probe, true)),

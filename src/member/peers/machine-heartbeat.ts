@@ -1,19 +1,26 @@
-/** The sign of life of this member's machine. It comes from the member's process, so no work of the server delays it. */
+/** The heartbeat of this member's machine. It comes from the member's process, so no work of the server delays it. */
 import type { Connection, Timer, Timers } from '../../base/platform/platform.js';
-import { PULSE_MS } from '../times.js';
+import { MACHINE_HEARTBEAT_MS } from '../times.js';
+import { MACHINE_HEARTBEAT } from './protocol.js';
 
-const BEAT = Buffer.from('\n');
+const BEAT = Buffer.from(`+${MACHINE_HEARTBEAT}\r\n`);
 
-export class Pulse {
+export interface HeartbeatListener {
+  onHeartbeat(): void;
+  /** The member has closed the connection. */
+  close(): void;
+}
+
+export class MachineHeartbeat {
   private readonly listeners = new Set<Connection>();
-  /** There is one timer for all listeners, so that they miss the pulse at the same moment. */
+  /** There is one timer for all listeners, so that they miss a heartbeat at the same moment. */
   private timer: Timer | null = null;
 
   constructor(private readonly timers: Timers) {}
 
   add(listener: Connection): void {
     this.listeners.add(listener);
-    this.timer ??= this.timers.every(PULSE_MS, () => this.beat());
+    this.timer ??= this.timers.every(MACHINE_HEARTBEAT_MS, () => this.beat());
     listener.write(BEAT);
   }
 

@@ -1,16 +1,16 @@
-/** Keeps the counts of waits that each `--proxy-only` sends with its requests, for those who ask a member about the load. */
+/** Keeps the latency histogram that each `--proxy-only` sends with its requests, for those who ask a member about the load. */
 import type { Clock } from '../../base/platform/platform.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import type { ProxyWaits } from '../../proxy/waits.js';
-import { GONE_MS } from '../times.js';
+import { PEER_TIMEOUT_MS, PROXY_HEARTBEAT_MS } from '../times.js';
 
-const MOST_PROXIES = 1024;
+const MOST_PROXIES = 10_000;
 
 export function waitsOf(id: string, proxy: Proxy | null): ProxyWaits | undefined {
   return proxy === null ? undefined : { id, counts: [...proxy.waits.counts] };
 }
 
-export class HeardWaits {
+export class ProxyLatencies {
   /** The latest last. */
   private readonly heard = new Map<string, { readonly counts: readonly number[]; readonly atMs: number }>();
 
@@ -27,7 +27,7 @@ export class HeardWaits {
   }
 
   all(own: Proxy | null): ProxyWaits[] {
-    const sinceMs = this.clock.monotonicMs() - GONE_MS;
+    const sinceMs = this.clock.monotonicMs() - PROXY_HEARTBEAT_MS - PEER_TIMEOUT_MS;
     const others = [...this.heard].map(([id, { counts, atMs }]) =>
       atMs < sinceMs ? undefined : { id, counts },
     );

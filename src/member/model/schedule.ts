@@ -1,0 +1,80 @@
+/**
+ * Decides when a reconciliation runs: after an event, at a deadline, and as a resync whose interval grows while nothing happens.
+ * The resync retries failed work, so that work needs no timer of its own.
+ */
+import { Alarm } from '../../base/platform/alarm.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { MAX_RESYNC_MS, MIN_RESYNC_MS } from '../times.js';
+
+/** A plain clock will do for a caller that polls. */
+export interface Deadlines {
+  monotonicMs(): number;
+  /** Only the earliest deadline is kept, so each reconciliation sets its deadlines again. */
+  wakeAt?(dueMs: number): void;
+}
+
+/** Returns whether the time has come, and otherwise makes it a deadline. */
+export function hasReached(deadlines: Deadlines, dueMs: number): boolean {
+  if (deadlines.monotonicMs() >= dueMs) return true;
+  deadlines.wakeAt?.(dueMs);
+  return false;
+}
+
+export class Schedule implements Deadlines {
+  private readonly alarm: Alarm;
+  private eventAtMs = 0;
+  private lastSample = '';
+  private isRequested = false;
+  private isClosed = false;
+
+  constructor(
+    private readonly platform: Pick<Platform, 'clock' | 'timers'>,
+    private readonly reconcile: () => void,
+  ) {
+    this.alarm = new Alarm(platform.clock, platform.timers, () => this.run());
+  }
+
+  monotonicMs(): number {
+    return this.platform.clock.monotonicMs();
+  }
+
+  /** The events of one turn share a reconciliation. */
+  readonly onEvent = (): void => {
+    this.noteChange();
+    if (this.isRequested) return;
+    this.isRequested = true;
+    this.platform.timers.endOfTurn(() => {
+      this.isRequested = false;
+      this.run();
+    });
+  };
+
+  /** Restarts the backoff of the resync. */
+  noteChange(): void {
+    this.eventAtMs = this.monotonicMs();
+  }
+
+  /** Turns a difference from the last sample into an event. */
+  sample(inputs: unknown): void {
+    const text = JSON.stringify(inputs);
+    if (text !== this.lastSample) this.onEvent();
+    this.lastSample = text;
+  }
+
+  wakeAt(dueMs: number): void {
+    // A timer may round a shorter delay to none.
+    this.alarm.set(Math.max(dueMs, this.monotonicMs() + 1));
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.alarm.cancel();
+  }
+
+  private run(): void {
+    if (this.isClosed) return;
+    this.reconcile();
+    const nowMs = this.monotonicMs();
+    this.wakeAt(nowMs + Math.min(MAX_RESYNC_MS, Math.max(MIN_RESYNC_MS, nowMs - this.eventAtMs)));
+  }
+}

@@ -1,0 +1,266 @@
+/** The subscriber's end of the stream from one member (protocol.ts). It has one command in flight at a time. */
+import { OLD_RELEASE } from '../../base/config/version.js';
+import { isError } from '../../base/platform/is-error.js';
+import type { Platform, Timer } from '../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import { ClientConnection, type AnswerCallback, type ClientPlatform } from '../../client/connection.js';
+import { ClientError, reasonOf } from '../../client/errors.js';
+import { ReplyError, type Reply } from '../../client/reply.js';
+import type { Contact, News } from '../model/contact.js';
+import { addressOf, type MemberName } from '../model/member-list.js';
+import type { Report } from '../model/report.js';
+import { HEARTBEAT_MS, PEER_TIMEOUT_MS, PROXY_HEARTBEAT_MS, RECONNECT_MS, RETRY_MS } from '../times.js';
+import type { HeartbeatListener } from './machine-heartbeat.js';
+import { connectForHeartbeat } from './polling-peers.js';
+import {
+  answerIn,
+  commandOf,
+  MACHINE_HEARTBEAT,
+  parsePong,
+  PING,
+  withOffset,
+  type PeerAnswer,
+  type PeerRequest,
+  type Topic,
+} from './protocol.js';
+
+export interface PeersOwner {
+  /** A member also connects to its own name, to find a clone. It needs no updates from itself. */
+  readonly ownRunId?: string;
+  /** Default: `report`. */
+  readonly topic?: Topic;
+  request(receiver: MemberName): PeerRequest;
+  /** Sees each answer of the right member first, and returns the one to keep. */
+  take?(answer: PeerAnswer): PeerAnswer;
+  /** Not called for a heartbeat, or an answer without changes. */
+  onChange(): void;
+}
+
+export type PeersPlatform = ClientPlatform & Pick<Platform, 'clock'>;
+
+type Command = 'request' | 'ping';
+
+export class PeerStream {
+  contact: Contact = { kind: 'untried', round: 0 };
+  answeredAtMs: number | null = null;
+  roundTripMs = 0;
+  /** The member's wall clock minus this one. */
+  clockOffsetMs: number | null = null;
+  private connection: ClientConnection | null = null;
+  /** False before the first answer on a connection, and for a member that must be polled. */
+  private isStreaming = false;
+  /** The last answer came from a member of 0.4.0. */
+  private isPolled = false;
+  private stamp = '';
+  private visitStamp = '';
+  private sentRequest = '';
+  private sentRound = 0;
+  private inFlight: Command | null = null;
+  private next: Command | null = null;
+  private skippedHeartbeats = 0;
+  private listener: HeartbeatListener | null = null;
+  private retry: Timer;
+  private isClosed = false;
+
+  constructor(
+    private readonly platform: PeersPlatform,
+    private readonly name: MemberName,
+    private readonly owner: PeersOwner,
+    private readonly round: () => number,
+  ) {
+    this.retry = platform.timers.after(0, () => this.send('request'));
+  }
+
+  /** Empty unless the member answers. */
+  get runId(): string {
+    return this.report?.runId ?? '';
+  }
+
+  get report(): Report | undefined {
+    return this.contact.kind === 'answered' ? this.contact.report : undefined;
+  }
+
+  /** Called every `HEARTBEAT_MS`. */
+  heartbeat(isUrgent: boolean): void {
+    if (this.inFlight !== null || this.report === undefined) return;
+    const isSlow = this.isStreaming && !isUrgent && (this.owner.topic === 'routing' || this.isOwn);
+    if (isSlow && ++this.skippedHeartbeats < PROXY_HEARTBEAT_MS / HEARTBEAT_MS) return;
+    this.send(this.isStreaming ? 'ping' : 'request');
+  }
+
+  /** Sends the request again if it has changed. */
+  refresh(): void {
+    if (this.report !== undefined && this.textOf(this.request) !== this.sentRequest) this.send('request');
+  }
+
+  /** The member has sent a request to this one. It may have restarted, or may have no stream to push a change on. */
+  onVisit(stamp: string): void {
+    const isKnown = this.isStreaming ? stamp.startsWith(this.runId) : stamp === this.stamp;
+    if (!isKnown && stamp !== this.visitStamp) this.send('request');
+    this.visitStamp = stamp;
+  }
+
+  /** Returns the function that ends the machine heartbeat. */
+  listen(listener: HeartbeatListener): () => void {
+    if (this.isPolled) {
+      const connection = connectForHeartbeat(this.platform.network, this.name, this.request, listener);
+      return () => connection.destroy();
+    }
+    this.listener = listener;
+    this.refresh();
+    return () => {
+      this.listener = null;
+      this.owner.onChange();
+    };
+  }
+
+  send(command: Command): void {
+    if (this.isClosed) return;
+    if (this.inFlight !== null) {
+      if (this.next !== 'request') this.next = command;
+      return;
+    }
+    this.retry.cancel();
+    this.inFlight = command;
+    this.next = null;
+    this.skippedHeartbeats = 0;
+    const round = this.round();
+    const sentAtMs = this.platform.clock.monotonicMs();
+    const onReply: AnswerCallback = (error, reply) => {
+      if (error !== null) return;
+      this.roundTripMs = this.platform.clock.monotonicMs() - sentAtMs;
+      if (command === 'ping') this.takePong(reply);
+      else this.take(answerIn(reply, this.report), round);
+      this.inFlight = null;
+      if (this.connection === null) return;
+      if (this.next !== null) this.send(this.next);
+      else if (command === 'request') this.refresh();
+    };
+    this.sentRound = round;
+    (this.connection ??= this.connect()).ask(command === 'ping' ? [PING] : this.nextRequest(), onReply);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.retry.cancel();
+    this.disconnect();
+    this.listener?.close();
+  }
+
+  private get isOwn(): boolean {
+    return this.runId === this.owner.ownRunId;
+  }
+
+  private get request(): PeerRequest {
+    const { owner } = this;
+    return {
+      subscribes: this.isOwn ? 'nothing' : (owner.topic ?? 'report'),
+      wantsPulse: (this.isStreaming && this.listener !== null) || undefined,
+      ...owner.request(this.name),
+    };
+  }
+
+  private nextRequest(): string[] {
+    const { request } = this;
+    this.sentRequest = this.textOf(request);
+    return commandOf({ hasReport: this.report && true, ...request });
+  }
+
+  /** Only a member that polls needs the sender's stamp, as the sign of a change. */
+  private textOf(request: PeerRequest): string {
+    return JSON.stringify(this.isPolled ? request : { ...request, sender: null });
+  }
+
+  private connect(): ClientConnection {
+    const connection = new ClientConnection(this.platform, {
+      address: addressOf(this.name, 'peers'),
+      connectTimeoutMs: PEER_TIMEOUT_MS,
+      callTimeoutMs: PEER_TIMEOUT_MS,
+      takesPush: (reply) => this.takesPush(reply),
+    });
+    connection.once('close', (error) => this.onClose(error));
+    return connection;
+  }
+
+  private disconnect(): void {
+    this.connection?.removeAllListeners().close();
+    this.connection = this.inFlight = null;
+    this.isStreaming = false;
+  }
+
+  private onClose(error: Error | null): void {
+    const isTimeout = error instanceof ClientError && error.code === 'TIMEOUT';
+    const wasEstablished = this.isStreaming || this.inFlight === null;
+    this.disconnect();
+    if (!isTimeout) this.listener?.close();
+    // Only a new connection shows whether the member has gone with the former one.
+    if (wasEstablished && !isTimeout) this.send('request');
+    else this.take(error ?? new ClientError('CLOSED', 'It has closed the connection'), this.sentRound);
+  }
+
+  private takesPush(reply: Reply): boolean {
+    if (reply === MACHINE_HEARTBEAT) {
+      this.listener?.onHeartbeat();
+      return true;
+    }
+    if (!this.isStreaming || !Array.isArray(reply)) return false;
+    this.take(answerIn(reply[0], this.report), this.contact.round);
+    // Either command acknowledges the update.
+    if (this.connection !== null)
+      this.send(this.textOf(this.request) === this.sentRequest ? 'ping' : 'request');
+    return true;
+  }
+
+  private takePong(reply: Reply): void {
+    const { contact, platform } = this;
+    const pong = parsePong(reply);
+    if (pong === null || contact.kind !== 'answered') return this.connection?.close();
+    this.answeredAtMs = platform.clock.monotonicMs();
+    this.clockOffsetMs = pong.nowMs + this.roundTripMs / 2 - platform.clock.nowMs();
+    if (pong.offset !== null && pong.offset !== contact.report.server?.offset)
+      this.contact = { ...contact, report: withOffset(contact.report, pong.offset) };
+  }
+
+  private take(answer: PeerAnswer | Error, round: number): void {
+    const { contact: former, stamp } = this;
+    const contact = (this.contact = { round, ...this.outcomeOf(answer) });
+    if (contact.kind === 'answered' && !isError(answer)) {
+      this.stamp = answer.stamp;
+      this.isStreaming = answer.streams === true;
+      this.answeredAtMs = this.platform.clock.monotonicMs();
+      this.isPolled = !this.isStreaming;
+      if (this.isPolled) this.clockOffsetMs = null;
+    } else {
+      // A new connection looks the name up again.
+      this.disconnect();
+      const delayMs = this.next === 'request' ? 0 : contact.kind === 'absent' ? RECONNECT_MS : RETRY_MS;
+      this.retry = this.platform.timers.after(delayMs, () => this.send('request'));
+    }
+    if (this.stamp !== stamp || !isSameContact(former, contact)) this.owner.onChange();
+  }
+
+  private outcomeOf(answer: PeerAnswer | Error): News {
+    if (!isError(answer)) {
+      const { report } = answer;
+      // A name may be outdated, or a second name of a listed machine.
+      if (report.name !== this.name)
+        return { kind: 'absent', reason: `it leads to the member ${report.name}`, found: report };
+      if (report.hasObserverUser !== true && this.owner.request(this.name).sender !== null)
+        return { kind: 'old-release', reason: `it ${OLD_RELEASE}` };
+      const { report: kept, secret, keyring, grantsTurn, routing } = this.owner.take?.(answer) ?? answer;
+      return { kind: 'answered', report: kept, secret, keyring, grantsTurn, routing };
+    }
+    const code = answer instanceof ReplyError ? answer.code : '';
+    if (code === 'WRONGPASS') return { kind: 'wrong-password', reason: 'it has another password' };
+    if (code === 'REMOVED') return { kind: 'removed', reason: answer.message.replace(/^\w+ /, '') };
+    if (code === 'OTHERGROUP') return { kind: 'other-group', reason: 'it belongs to another group' };
+    return { kind: 'absent', reason: isSystemError(answer) ? systemErrorText(answer) : reasonOf(answer) };
+  }
+}
+
+/** Apart from the reports, which their stamps stand for. */
+function isSameContact(a: Contact, b: Contact): boolean {
+  if (a.round !== b.round || a.kind !== b.kind) return false;
+  if (a.kind !== 'answered' || b.kind !== 'answered') return true;
+  return a.secret === b.secret && a.grantsTurn === b.grantsTurn && b.keyring === undefined;
+}

@@ -1,0 +1,67 @@
+/** Decides when a member's subscribers get an update, and stamps each version of its report and its routing. */
+import type { Report } from './model/report.js';
+import type { Routing } from './model/routing.js';
+import { hasReached, type Deadlines } from './model/schedule.js';
+import type { Topic } from './peers/protocol.js';
+import { REPORT_BATCH_MS } from './times.js';
+
+export class Publisher {
+  routing: Routing | undefined;
+  /** Proxies get the report again only when a field changes that they read. */
+  proxyReport: Report | undefined;
+  readonly revisions = { report: 0, routing: 0 };
+  private readonly published = new Map<string, string>();
+  private reportAtMs = -Infinity;
+
+  constructor(
+    private readonly deadlines: Deadlines,
+    private readonly push: (topic: Topic) => void,
+  ) {}
+
+  /**
+   * Returns whether the report has a new revision.
+   * @param access all else that decides whether a subscriber is admitted, and which secrets it gets
+   * @param answerState all else that the answers to members depend on
+   */
+  update(report: Report, routing: Routing, access: unknown, answerState: unknown): boolean {
+    const { server, backup, notes, typedNotes, reachedRuns, addresses, fitness, silenceLimitMs, ...rest } =
+      report;
+    const urgent = [rest, server && { ...server, offset: 0 }, backup && { ...backup, newestMs: 0 }];
+    // These change often, or at all members together.
+    const batched = JSON.stringify([
+      backup,
+      notes,
+      typedNotes,
+      reachedRuns,
+      addresses,
+      fitness,
+      silenceLimitMs,
+    ]);
+    const isRevised =
+      this.hasChanged('urgent', urgent) ||
+      (batched !== this.published.get('batched') &&
+        hasReached(this.deadlines, this.reportAtMs + REPORT_BATCH_MS));
+    if (isRevised) {
+      this.published.set('batched', batched);
+      this.reportAtMs = this.deadlines.monotonicMs();
+      this.revisions.report++;
+    }
+    if (this.hasChanged('answers', [this.revisions.report, access, answerState])) this.push('report');
+
+    const forProxies = [report.list, report.group?.id, addresses];
+    if (this.hasChanged('proxy report', forProxies)) this.proxyReport = report;
+    if (this.hasChanged('routing', [routing, forProxies, access])) {
+      this.routing = routing;
+      this.revisions.routing++;
+      this.push('routing');
+    }
+    return isRevised;
+  }
+
+  private hasChanged(subject: string, value: unknown): boolean {
+    const text = JSON.stringify(value);
+    if (text === this.published.get(subject)) return false;
+    this.published.set(subject, text);
+    return true;
+  }
+}
