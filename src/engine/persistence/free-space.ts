@@ -2,16 +2,18 @@
 import type { Server } from '../server/server.js';
 
 const INTERVAL_MS = 2000;
+const IDLE_INTERVAL_MS = 10_000;
 
 export function followFreeSpace(server: Server, path: () => string): void {
   const { persistenceStatus: status, platform } = server;
-  let dueAtMs = 0;
+  let readAtMs = -Infinity;
   server.cronTasks.push(() => {
-    if (!status.aofEnabled || server.steadyNowMs < dueAtMs) return;
-    dueAtMs = Infinity;
+    const intervalMs = server.cronTimer.isResting ? IDLE_INTERVAL_MS : INTERVAL_MS;
+    if (!status.aofEnabled || server.steadyNowMs < readAtMs + intervalMs) return;
+    readAtMs = Infinity;
     platform.disk.freeBytes?.(path(), (bytes) => {
       status.aofDiskFreeBytes = bytes;
-      dueAtMs = server.steadyNowMs + INTERVAL_MS;
+      readAtMs = server.steadyNowMs;
     });
   });
 }

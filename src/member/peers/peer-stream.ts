@@ -44,8 +44,8 @@ export class PeerStream {
   contact: Contact = { kind: 'untried', round: 0 };
   answeredAtMs: number | null = null;
   roundTripMs = 0;
-  /** The member's wall clock minus this one. */
-  clockOffsetMs: number | null = null;
+  /** The member's wall clock minus this monotonic one, so that a step of this wall clock shows immediately. */
+  clockBaseMs: number | null = null;
   private connection: ClientConnection | null = null;
   /** False before the first answer on a connection, and for a member that must be polled. */
   private isStreaming = false;
@@ -90,7 +90,7 @@ export class PeerStream {
 
   /** Sends the request again if it has changed. */
   refresh(): void {
-    if (this.report !== undefined && this.textOf(this.request) !== this.sentRequest) this.send('request');
+    if (this.report !== undefined && this.hasNewRequest) this.send('request');
   }
 
   /** The member has sent a request to this one. It may have restarted, or may have no stream to push a change on. */
@@ -133,8 +133,8 @@ export class PeerStream {
       else this.take(answerIn(reply, this.report), round);
       this.inFlight = null;
       if (this.connection === null) return;
+      if (command === 'request' && this.hasNewRequest) this.next = 'request';
       if (this.next !== null) this.send(this.next);
-      else if (command === 'request') this.refresh();
     };
     this.sentRound = round;
     (this.connection ??= this.connect()).ask(command === 'ping' ? [PING] : this.nextRequest(), onReply);
@@ -158,6 +158,10 @@ export class PeerStream {
       wantsPulse: (this.isStreaming && this.listener !== null) || undefined,
       ...owner.request(this.name),
     };
+  }
+
+  private get hasNewRequest(): boolean {
+    return this.textOf(this.request) !== this.sentRequest;
   }
 
   private nextRequest(): string[] {
@@ -184,7 +188,7 @@ export class PeerStream {
 
   private disconnect(): void {
     this.connection?.removeAllListeners().close();
-    this.connection = this.inFlight = null;
+    this.connection = this.inFlight = this.clockBaseMs = null;
     this.isStreaming = false;
   }
 
@@ -206,8 +210,7 @@ export class PeerStream {
     if (!this.isStreaming || !Array.isArray(reply)) return false;
     this.take(answerIn(reply[0], this.report), this.contact.round);
     // Either command acknowledges the update.
-    if (this.connection !== null)
-      this.send(this.textOf(this.request) === this.sentRequest ? 'ping' : 'request');
+    if (this.connection !== null) this.send(this.hasNewRequest ? 'request' : 'ping');
     return true;
   }
 
@@ -216,7 +219,7 @@ export class PeerStream {
     const pong = parsePong(reply);
     if (pong === null || contact.kind !== 'answered') return this.connection?.close();
     this.answeredAtMs = platform.clock.monotonicMs();
-    this.clockOffsetMs = pong.nowMs + this.roundTripMs / 2 - platform.clock.nowMs();
+    this.clockBaseMs = pong.nowMs + this.roundTripMs / 2 - this.answeredAtMs;
     if (pong.offset !== null && pong.offset !== contact.report.server?.offset)
       this.contact = { ...contact, report: withOffset(contact.report, pong.offset) };
   }
@@ -229,7 +232,8 @@ export class PeerStream {
       this.isStreaming = answer.streams === true;
       this.answeredAtMs = this.platform.clock.monotonicMs();
       this.isPolled = !this.isStreaming;
-      if (this.isPolled) this.clockOffsetMs = null;
+      if (this.isStreaming && this.clockBaseMs === null && this.owner.topic === undefined)
+        this.next ??= 'ping';
     } else {
       // A new connection looks the name up again.
       this.disconnect();

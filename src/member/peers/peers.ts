@@ -43,7 +43,9 @@ export class Peers {
 
   /** That member's wall clock minus this one's, to within half of the round trip; null if it is unknown. */
   clockOffsetMs(name: MemberName): number | null {
-    return this.answering(name)?.clockOffsetMs ?? null;
+    const { clock } = this.platform;
+    const baseMs = this.answering(name)?.clockBaseMs ?? null;
+    return baseMs === null ? null : baseMs + clock.monotonicMs() - clock.nowMs();
   }
 
   /** Subscribes to exactly these members from now on. */
