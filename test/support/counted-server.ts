@@ -16,10 +16,10 @@ import { hasWeakHash } from '../../src/base/resp/bytes-map.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const ENTRY = `
-  export { ServerConfig } from './dist/config/server-config.js';
-  export { composeDataServer } from './dist/launch/data-server.js';
-  export { startService } from './dist/launch/start-service.js';
-  export { VirtualWorld } from './dist/platform/virtual/index.js';`;
+  export { ServerConfig } from './dist/base/config/server-config.js';
+  export { composeDataServer } from './dist/instance/launch/data-server.js';
+  export { startService } from './dist/instance/launch/start-service.js';
+  export { VirtualWorld } from './dist/base/platform/virtual/index.js';`;
 
 /** A built-in function handles this many bytes in the time of one unit. */
 const BYTES_PER_UNIT = 16;
