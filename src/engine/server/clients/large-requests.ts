@@ -8,7 +8,7 @@ import type { Client } from './client.js';
 
 export const LARGE_REQUEST_BYTES = 128 * 1024;
 /** An upload without progress for this long waits for its client, not for the server. */
-const IDLE_UPLOAD_MS = 1000;
+const IDLE_UPLOAD_MS = 3000;
 const SLOW_CONFIRMATION_MS = 250;
 
 export class LargeRequests {
@@ -32,6 +32,7 @@ export class LargeRequests {
     const { steadyNowMs, heldReplies, platform, knobs, runQueue } = this.server;
     const isConfirmationSlow = platform.clock.monotonicMs() - heldReplies.oldestMs >= SLOW_CONFIRMATION_MS;
     let uploadedBytes = 0;
+    runQueue.meter.noteTransfersEnded(steadyNowMs);
     for (const [client, command] of this.commands) {
       const { unreturnedBytes } = client.decoder;
       if (client.closed || (client.heldBytes === 0 && unreturnedBytes < LARGE_REQUEST_BYTES)) {

@@ -5,10 +5,10 @@ import type { Client } from '../clients/client.js';
 const OVERLOAD_MS = 1000;
 /** The queue may be empty for so long within one overload, for example between two reads of a pipeline. */
 const GAP_MS = 100;
-/** An overload ends only after this time without a backlog, because clients that time out and retry come in waves. */
+/** An overload is still reported for this long after its end, because clients that time out and retry come in waves. */
 const RECOVERY_MS = 1000;
-/** Transfers are sampled by the periodic work, so a sample stands for this long. */
-const TRANSFER_SAMPLE_MS = 250;
+/** A command with a greater lead is what holds up the transfers, so it keeps the blame. */
+const TRANSFER_LEAD_MS = 500;
 
 export interface Overload {
   /** On the steady clock. */
@@ -23,6 +23,8 @@ export interface Overload {
 export class OverloadMeter {
   private sinceMs = 0;
   private hasBacklog = false;
+  private hasTransfers = false;
+  private reportedUntilMs = -Infinity;
   /** The end of the last backlog or transfer. */
   private untilMs = -Infinity;
   private command = '';
@@ -31,27 +33,28 @@ export class OverloadMeter {
   private leadMs = 0;
 
   noteBacklog(nowMs: number): void {
-    if (this.hasEnded(nowMs)) {
-      this.sinceMs = nowMs;
-      this.leadMs = 0;
-    }
+    this.beginWait(nowMs);
     this.hasBacklog = true;
   }
 
   noteIdle(nowMs: number): void {
-    if (this.hasBacklog) this.untilMs = Math.max(this.untilMs, nowMs);
+    if (this.hasBacklog) this.endWait(nowMs);
     this.hasBacklog = false;
   }
 
-  /** Clients wait for the transfer of this client's large request. */
+  /** Until {@link noteTransfersEnded}, clients wait for the transfer of large requests such as this client's. */
   noteTransfer(nowMs: number, command: string, client: Client): void {
-    if (this.hasEnded(nowMs)) this.sinceMs = nowMs;
-    this.untilMs = nowMs + TRANSFER_SAMPLE_MS;
-    // While a slow command leads, it is what holds up the transfers.
-    if (this.hasBacklog && this.leadMs > TRANSFER_SAMPLE_MS) return;
-    this.leadMs = TRANSFER_SAMPLE_MS;
+    this.beginWait(nowMs);
+    this.hasTransfers = true;
+    if (this.hasBacklog && this.leadMs > TRANSFER_LEAD_MS) return;
+    this.leadMs = TRANSFER_LEAD_MS;
     this.command = command;
     this.client = client;
+  }
+
+  noteTransfersEnded(nowMs: number): void {
+    if (this.hasTransfers) this.endWait(nowMs);
+    this.hasTransfers = false;
   }
 
   /** A slice counts for its last command, because a slow command ends its slice. */
@@ -68,12 +71,23 @@ export class OverloadMeter {
 
   read(nowMs: number, queuedClients: number): Overload | null {
     const { sinceMs, command, client } = this;
-    if (client === null || this.hasEnded(nowMs) || nowMs - sinceMs < OVERLOAD_MS) return null;
+    const isLasting = this.isWaiting && nowMs - sinceMs >= OVERLOAD_MS;
+    if (client === null || !(isLasting || nowMs < this.reportedUntilMs)) return null;
     return { sinceMs, queuedClients, command, client };
   }
 
-  private hasEnded(nowMs: number): boolean {
-    const { hasBacklog, sinceMs, untilMs } = this;
-    return !hasBacklog && nowMs - untilMs > (untilMs - sinceMs >= OVERLOAD_MS ? RECOVERY_MS : GAP_MS);
+  private get isWaiting(): boolean {
+    return this.hasBacklog || this.hasTransfers;
+  }
+
+  private beginWait(nowMs: number): void {
+    if (this.isWaiting || nowMs - this.untilMs <= GAP_MS) return;
+    this.sinceMs = nowMs;
+    if (nowMs >= this.reportedUntilMs) this.leadMs = 0;
+  }
+
+  private endWait(nowMs: number): void {
+    this.untilMs = nowMs;
+    if (nowMs - this.sinceMs >= OVERLOAD_MS) this.reportedUntilMs = nowMs + RECOVERY_MS;
   }
 }

@@ -107,7 +107,6 @@ export class RunQueue {
     const key = isMonitoring(client, command, request) ? 'monitoring' : command;
     const hasTurn = client === this.served && this.controlList !== null && this.controlList.key === key;
     if (hasTurn && this.timing.lastTimeMs - this.sliceBeganMs < SLICE_MS) return false;
-    if (key !== 'monitoring') this.meter.noteBacklog(this.server.steadyNowMs);
     this.addControl(client, key);
     return true;
   }
@@ -204,7 +203,8 @@ export class RunQueue {
     // The readers of a replica get no more time than the stream, for which the master's clients wait.
     this.streamBudgetMs = Math.max(this.streamBudgetMs, spentMs);
     const restMs = Math.min(spentMs * REST_SHARE, LONGEST_REST_MS);
-    if (data.size + control.size === 0) this.meter.noteIdle(server.steadyClock.nowMs());
+    if (control.size > 0) this.meter.noteBacklog(server.steadyNowMs);
+    else if (data.size === 0) this.meter.noteIdle(server.steadyClock.nowMs());
     if (data.size > 0 && restMs >= SHORTEST_REST_MS)
       this.rest ??= server.platform.timers.after(restMs, this.endRest);
     if (control.size > 0 || (data.size > 0 && this.mayServeData)) return this.schedule();
