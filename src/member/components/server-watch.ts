@@ -26,6 +26,9 @@ import {
 } from '../times.js';
 import { QuarantineList } from './quarantine-list.js';
 
+/** A write that the master has finished just in time may take longer on a replica, and an election would only wait for it too. */
+const REPLAY_FACTOR = 2;
+
 export class ServerWatch {
   /** The last stall. */
   private stall: StallReport | undefined;
@@ -66,7 +69,9 @@ export class ServerWatch {
   /** The server is working within the busy timeout, or is about to be interrupted. */
   private get isBusy(): boolean {
     const { busyTimeoutMs } = this.settings;
-    return busyTimeoutMs !== undefined && this.isWorking && this.elapsedMs < busyTimeoutMs + KILL_GRACE_MS;
+    if (busyTimeoutMs === undefined || !this.isWorking) return false;
+    const isReplay = !this.wasMaster && this.running === undefined;
+    return this.elapsedMs < (isReplay ? REPLAY_FACTOR : 1) * busyTimeoutMs + KILL_GRACE_MS;
   }
 
   /** The server is busy, or was so recently that it may not have answered yet. */
