@@ -26,7 +26,12 @@ export class Publisher {
   update(report: Report, routing: Routing, access: unknown, answerState: unknown): boolean {
     const { server, backup, notes, typedNotes, reachedRuns, addresses, fitness, silenceLimitMs, ...rest } =
       report;
-    const urgent = [rest, server && { ...server, offset: 0 }, backup && { ...backup, newestMs: 0 }];
+    const urgent = [
+      // The ledger's digest covers the contents of the files, which can be long.
+      { ...rest, access: { ...rest.access, files: rest.access?.files?.length } },
+      server && { ...server, offset: 0 },
+      backup && { ...backup, newestMs: 0 },
+    ];
     // These change often, or at all members together.
     const batched = JSON.stringify([
       backup,

@@ -30,7 +30,7 @@ const LOWEST_PRIORITY = 19;
 
 async function startApplication({ members, password }) {
   const proxy = await startProxy({ members, password });
-  const client = new Redis({ ...proxy.address, password, enableReadyCheck: false });
+  const client = new Redis(proxy.url, { enableReadyCheck: false });
   await client.incr('counter');
   return { proxy, client };
 }

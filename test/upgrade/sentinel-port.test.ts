@@ -1,15 +1,20 @@
 /** A member's own port for Sentinel clients, compared with the sentinels that members of 0.3.0 run. */
 import { expect, test } from 'vitest';
 import { fieldsOf, type Reply } from '../../src/client/reply.js';
-import { ServedWorld } from '../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld } from '../../src/apps/simulator/serve/served-world.js';
 import { addExternalReplica, eventsAt, sentinelCall, untilFollowing } from '../support/served-discovery.js';
-import { formed, THREE, untilReady } from '../support/served-calls.js';
+import { connect, formed, THREE, untilReady } from '../support/served-calls.js';
 import { MixedGroup, worldOfRelease } from './mixed-group.js';
 
 const World030 = await worldOfRelease('6676e4c5');
 const PORT = 26379;
 const CHANGING =
   /^(last-|info-refresh|role-reported-time|link-pending|runid|slave-repl-offset|config-epoch|durable-history-term)/;
+
+function withoutIds(reply: Reply): Reply {
+  if (Array.isArray(reply)) return reply.map(withoutIds);
+  return typeof reply === 'string' ? reply.replaceAll(/[0-9a-f]{40}/g, 'id') : reply;
+}
 
 function withoutChanging(reply: Reply): Reply {
   if (!Array.isArray(reply)) return reply;
@@ -65,14 +70,31 @@ test('gives the replies of 0.3.0', () => {
     'PUBLISH a b',
     'CLIENT SETNAME x',
   );
+  const [before, after] = [World030, ServedWorld].map((World) => {
+    const world = formed(THREE, new World());
+    world.advance(11_000);
+    const ask = connect(world, 'b', PORT);
+    ask('AUTH', PASSWORD);
+    // The two groups have different random ids.
+    const textOf = (reply: Reply): string => JSON.stringify(withoutChanging(withoutIds(reply)));
+    return lines.map((line) => [line, textOf(ask(...line.split(' ')))]);
+  });
+  expect(after).toEqual(before);
+});
+
+test('a running group of 0.3.0 is refused, and keeps its data and its ids over a stop', () => {
   const group = new MixedGroup(THREE, World030);
-  const replies = () => {
-    group.current.advance(11_000);
-    return lines.map((line) => [line, withoutChanging(group.ask('b', PORT, ...line.split(' ')))]);
-  };
-  const before = replies();
-  group.restart('b');
-  expect(replies()).toEqual(before);
+  const id = group.ask('b', PORT, 'SENTINEL', 'MYID');
+  group.stop('b');
+  group.start('b', group.current);
+  group.until(() => group.current.notesOf('b').join().includes('runs Vedette 0.3.0 or earlier'));
+  group.untilWritten();
+  for (const host of 'bca') group.stop(host);
+  for (const host of 'abc') group.start(host, group.current);
+  group.untilReady();
+  expect(group.ask('b', PORT, 'SENTINEL', 'MYID')).toBe(id);
+  const numbers = group.ask('b', 6379, 'LLEN', 'numbers');
+  expect(numbers).toBeGreaterThanOrEqual(6);
 });
 
 test.each(['a', 'c'])('SENTINEL FAILOVER at %s hands over once while one member is not upgraded', (host) => {
