@@ -11,6 +11,8 @@ import type { ProxyContext } from '../context.js';
 /** The time between two questions to a working leader, and between two rounds without one. */
 const LEADER_POLL_MS = 500;
 const SEARCH_POLL_MS = 100;
+/** While members may still push the master, a thousand searching proxies must not add to the load of a slow one. */
+const BACKUP_POLL_MS = 1000;
 /** A leader whose connection breaks, or whose answer is late, may be gone. Its successor comes soon, so the rounds are quicker for a time. */
 const HURRIED_POLL_MS = 15;
 const HURRY_MS = 500;
@@ -42,6 +44,7 @@ export class LeaderSearch {
   private unlisted: Asked | null = null;
   private leader: Leader | null = null;
   private timer: Timer | null = null;
+  private isBackup = false;
   private hurriesUntilMs = -Infinity;
 
   /**
@@ -67,7 +70,9 @@ export class LeaderSearch {
     return this.timer !== null;
   }
 
-  start(): void {
+  /** @param isBackup members still seem to push the master */
+  start(isBackup: boolean): void {
+    this.isBackup = isBackup;
     if (this.servers.length === 0 || this.isRunning) return;
     this.schedule();
     this.askAll();
@@ -117,9 +122,8 @@ export class LeaderSearch {
 
   private schedule(): void {
     this.timer?.cancel();
-    this.timer = this.context.platform.timers.after(this.isHurried ? HURRIED_POLL_MS : SEARCH_POLL_MS, () =>
-      this.poll(),
-    );
+    const delayMs = this.isBackup ? BACKUP_POLL_MS : this.isHurried ? HURRIED_POLL_MS : SEARCH_POLL_MS;
+    this.timer = this.context.platform.timers.after(delayMs, () => this.poll());
   }
 
   private ask(server: Asked): void {

@@ -136,7 +136,7 @@ export class MasterRoute implements Route, ServerWatcher {
     const isToldOne = told !== null && this.master !== null && sameAddress(told, this.master);
     const lateForMs = server === null || server.isBusy ? -Infinity : server.lateForMs;
     const failingForMs = isToldOne ? lateForMs : nowMs - (this.pausedAtMs ?? this.usedAtMs);
-    if (!isPushed || failingForMs >= SEARCH_DELAY_MS) this.search.start();
+    if (!isPushed || failingForMs >= SEARCH_DELAY_MS) this.search.start(isPushed);
     else if (failingForMs < 0) this.search.stop();
   }
 
