@@ -237,7 +237,7 @@ export class Exchange {
       routing: isProxy ? this.publisher.routing : undefined,
       secret: getsSecret ? keyring.secret : null,
       keyring: lacksKeyring ? keyring : undefined,
-      grantsTurn: isFellow && sender !== null && administrator.queue.first === sender.name,
+      grantsTurn: isFellow && sender !== null && administrator.queue.hasTurn(sender.name),
       fileLogins: isFellow ? this.fileUsers.answer(request.fileLogins) : undefined,
       slowLog: isFellow || sender === null ? this.slowLog.after(request.slowLogCursor) : undefined,
       waits: request.wantsWaits === true ? this.waits.all(this.owner.proxy()) : undefined,

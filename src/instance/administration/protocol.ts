@@ -29,7 +29,7 @@ export type ServerTopic = (typeof SERVER_TOPICS)[number];
 
 /** Pushed as a status reply. */
 export function changeNotice(topic: ServerTopic): string {
-  return `CHANGED ${topic}`;
+  return `${topic} changed`;
 }
 
 export { OWN_USER_PREFIX } from '../../base/resp/observers.js';

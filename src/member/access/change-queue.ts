@@ -34,6 +34,10 @@ export class ChangeQueue {
     else askedAtMs.delete(name);
     for (const [other, atMs] of askedAtMs) if (nowMs - atMs > NEWS_MS) askedAtMs.delete(other);
     if (this.first !== first) this.onChange();
+    return this.hasTurn(name);
+  }
+
+  hasTurn(name: MemberName): boolean {
     return this.first === name;
   }
 }

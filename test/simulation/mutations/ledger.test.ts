@@ -48,7 +48,7 @@ testMutationsWith<Rule>(
   [
     {
       name: 'the leader lets all servers make changes at once',
-      apply: () => patch(ChangeQueue, 'ask', () => () => true),
+      apply: () => patch(ChangeQueue, 'hasTurn', () => () => true),
       ...breaking('order'),
     },
     {

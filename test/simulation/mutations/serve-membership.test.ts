@@ -31,7 +31,7 @@ function twoLostDisksAndAbsentCopy(seed: string): ServedPlan {
   return servedScenario(seed, [
     at(1000, 100, { kind: 'replacement', target: 'node-1' }),
     at(1000, 400, { kind: 'replacement', target: 'node-2' }),
-    at(1200, 5000, { kind: 'kill', target: 'node-3' }),
+    at(1200, 5000, { kind: 'pause', target: 'node-3' }),
   ]);
 }
 
@@ -142,7 +142,7 @@ testMutations([
         () => () => undefined,
       ),
     plan: (seed) => witnessChange(seed, 'three'),
-    timings: 4,
+    timings: 12,
     rules: ['majority-serves'],
   },
   {
