@@ -142,7 +142,8 @@ testMutations([
         () => () => undefined,
       ),
     plan: (seed) => witnessChange(seed, 'three'),
-    timings: 12,
+    // The seed also draws the new witness and the member that dies, and few draws need that vote.
+    timings: 24,
     rules: ['majority-serves'],
   },
   {
