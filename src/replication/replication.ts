@@ -53,6 +53,7 @@ import type { MisdirectedClients } from './misdirected-clients.js';
 import { PeriodicWork } from './periodic-work.js';
 import { TranslatedHistory } from './translated-history.js';
 import { TurnEndWork } from './turn-end-work.js';
+import type { AcknowledgedWrite } from '../engine/persistence/aof/watermark.js';
 
 /** The parts of the server that replication works with. */
 export interface ReplicationParts {
@@ -184,6 +185,7 @@ export class Replication {
     server.memberTrials = () => memberTrials(server, this.group);
     persistence.snapshots.streamPosition = () => this.streamPosition;
     persistence.snapshots.filePosition = () => this.streamPosition ?? this.ownRole.divergedPosition();
+    this.aof.watermark.readAcknowledged = () => this.lastAcknowledgedWrite;
     this.register();
     // The role must be known before the dataset is loaded, because a replica does not delete expired keys.
     if (server.config.values.replicaof !== null) this.ownRole.effects.beginReplica();
@@ -297,6 +299,12 @@ export class Replication {
     return this.role !== null && !this.role.link.isUp
       ? "NOMASTERLINK Can't SYNC while not connected with my master"
       : null;
+  }
+
+  private get lastAcknowledgedWrite(): AcknowledgedWrite | null {
+    const { term, stream } = this.history;
+    const offset = Math.min(this.acknowledged.reachedOffset, stream.lastWriteOffset);
+    return this.group.machine.leader === null || term === undefined || offset === 0 ? null : { term, offset };
   }
 
   private createGroup({ aof }: Persistence): DurableGroup {

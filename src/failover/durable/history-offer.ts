@@ -5,7 +5,7 @@
  * which may lie before the point where the histories part. The writes in between may have been acknowledged. The copy may drop them
  * only after the master has had them confirmed again, in its own term and so without this copy. Then the copy stays whole.
  */
-import { groupOfStoredTerm, parseStoredTerm, storedTerm, type HistoryPosition } from './history.js';
+import { compareHistories, groupOfStoredTerm, parseStoredTerm, storedTerm, type HistoryPosition } from './history.js';
 import { compareTerms, isForcedSince, type MemberId, type Term } from './term.js';
 
 /** The offsets of one replication id from which the master can continue the stream. */
@@ -92,7 +92,16 @@ export class HistoryOffer {
     return isForcedSince(this.placeOf(mark).term, this.fields.term);
   }
 
-  placeOf({ term, offset }: Mark): HistoryPosition {
+  /**
+   * @param write the first write of a log that the master lacks
+   * @param acknowledged the last write that the log's server has acknowledged as a master
+   */
+  lacksAcknowledged(write: Mark | null, acknowledged: Omit<Mark, 'replid'> | null): boolean {
+    if (write?.term === undefined || acknowledged === null) return false;
+    return compareHistories(this.placeOf(acknowledged), this.placeOf(write)) >= 0;
+  }
+
+  placeOf({ term, offset }: Omit<Mark, 'replid'>): HistoryPosition {
     return { term: parseStoredTerm(term, this.fields.group), offset };
   }
 }

@@ -43,6 +43,12 @@ export function formatState(state: PersistentState, origin?: string): string {
   return `${JSON.stringify(fields, null, 2)}\n`;
 }
 
+/** The text of a state whose server starts as a recovering one. */
+export function withoutClaim(text: string): string {
+  const fields = parseJsonObject(text);
+  return fields === null ? text : `${JSON.stringify({ ...fields, claim: undefined }, null, 2)}\n`;
+}
+
 /** Null for text that no release writes. */
 export function parseState(text: string): PersistentState | null {
   const fields = parseJsonObject(text);

@@ -28,6 +28,7 @@ import { Sessions } from '../sessions/sessions.js';
 import { removeLeftoversAtStart } from './leftovers.js';
 import { reportLoadFailure } from './member-files.js';
 import { READY, type ServiceParts, type Service } from './service.js';
+import { checkLogLength } from '../../replication/group/truncated-log.js';
 
 export interface DataService extends Service {
   /** Null outside cluster mode. */
@@ -96,6 +97,8 @@ export function composeDataServer(parts: ServiceParts): DataService {
         if (problem === null && cluster !== null) cluster.start(done);
         else done(problem);
       };
+      const loss = checkLogLength(server, persistence.aof);
+      if (loss !== null) return onLoaded(loss, null);
       replication.rewind.beforeLoad((loads) =>
         loads ? persistence.loadAtStart(onLoaded) : onLoaded(null, null),
       );

@@ -50,6 +50,8 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
     'maxmemory-clients 50%',
     'repl-diskless-sync-delay 0',
     'save ""',
+    'aof-checksum yes',
+    'consistency-check-interval 86400',
     ...stallLines(settings),
     // Replicas that are slow, but not slow enough for a failover, must be able to confirm.
     `min-replicas-acknowledge-timeout ${Math.max(settings.downAfterMs, ELECTION_MS) + ELECTION_MS}`,

@@ -1,11 +1,11 @@
 /**
  * vedette-check-aof: checks an append-only log, or one file of it, without a server. Reports the last valid byte of a
  * file and the reason of the error after it, and can truncate the last file there. The output is that of
- * redis-check-aof.
+ * redis-check-aof, which knows neither checksums nor the watermark.
  */
 import { dirname } from 'node:path';
 import { CommandReader } from '../../engine/persistence/aof/command-reader.js';
-import { filesToLoad, ManifestError, parseManifest } from '../../engine/persistence/aof/manifest.js';
+import { filesToLoad, ManifestError, parseManifest, type Manifest } from '../../engine/persistence/aof/manifest.js';
 import { describeWrongLength } from '../../engine/persistence/aof/wrong-length.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
@@ -14,6 +14,8 @@ import { isWord, textFromBytes } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
 import { RdbCheck } from './check-rdb.js';
 import { fileBlocks, truncateFile } from './file-blocks.js';
+import { checksumLine, FileChecksums } from '../../engine/persistence/aof/file-checksums.js';
+import { WatermarkFile } from '../../engine/persistence/aof/watermark.js';
 
 /** Ends the check after an error that has already been printed. */
 export class CheckFailed extends Error {
@@ -23,6 +25,8 @@ export class CheckFailed extends Error {
 export interface CheckOptions {
   /** Truncate a damaged file after its last valid byte. */
   readonly fix: boolean;
+  /** The log was edited on purpose: make its checksums and its watermark fit. */
+  readonly acceptsEdits?: boolean;
   /** Truncate the log before its first timestamp later than this, in Unix seconds. Null: keep all commands. */
   readonly toTimestamp: number | null;
 }
@@ -43,6 +47,8 @@ interface Findings {
   readonly line: number;
   /** The offset of the first annotation later than `toTimestamp`, or null. */
   readonly tooLateAt: number | null;
+  /** The checksum that accepts the edits of the file; null if none is needed or wanted. */
+  readonly newChecksum: number | null;
 }
 
 const OFFSET_WIDTH = 16;
@@ -88,10 +94,37 @@ export class LogCheck {
       const verdict = await this.checkFile(name, filePath, file === files.at(-1), hasSnapshot);
       this.report(verdict, name, isBase ? 'BASE AOF' : 'INCR AOF');
     }
+    await this.checkWatermark(path, manifest);
     this.print('All AOF files and manifest are valid');
   }
 
-  private readManifest(path: string): ReturnType<typeof parseManifest> {
+  private async checkWatermark(path: string, manifest: Manifest): Promise<void> {
+    const loss = new WatermarkFile(this.platform.disk, () => path).findLoss(manifest);
+    if (loss === null || loss.isAccepted) return;
+    this.print(textFromBytes(loss.text));
+    if (this.options.acceptsEdits !== true) {
+      if (loss.isGap) this.fail('Later files depend on these writes. Restore them, or use --accept-edits.');
+      if (!this.options.fix) this.fail('AOF is not valid. Use the --fix option to go on without these writes.');
+      if (!(await this.console.confirm('Continue? [y/N]: '))) this.fail('Aborting...');
+    }
+    this.acceptLength(path);
+  }
+
+  private async truncate(path: string, sizeBytes: number): Promise<void> {
+    await truncateFile(this.platform.disk, path, sizeBytes);
+    this.acceptLength(path.replace(/\.\d+\.incr\.aof$/, '.manifest'));
+  }
+
+  private acceptLength(manifestPath: string): void {
+    const watermark = new WatermarkFile(this.platform.disk, () => manifestPath);
+    try {
+      watermark.acceptLoss();
+    } catch (error) {
+      this.fail(`Cannot write ${watermark.path}: ${systemErrorText(error)}`);
+    }
+  }
+
+  private readManifest(path: string): Manifest {
     try {
       return parseManifest(this.platform.disk.readFileSync(path).latin1Slice());
     } catch (error) {
@@ -117,7 +150,7 @@ export class LogCheck {
     const { toTimestamp } = this.options;
     const size = this.platform.disk.statusSync(path)?.sizeBytes ?? 0;
     if (size === 0) return 'empty';
-    const { validBytes, line, tooLateAt } = await this.read(name, path, hasSnapshot);
+    const { validBytes, line, tooLateAt, newChecksum } = await this.read(name, path, hasSnapshot);
     if (tooLateAt !== null) {
       await this.cutToTimestamp(path, tooLateAt, isLast);
       return 'truncated to timestamp';
@@ -130,6 +163,10 @@ export class LogCheck {
     this.print(
       `AOF analyzed: filename=${name}, size=${size}, ok_up_to=${validBytes}, ok_up_to_line=${line}, diff=${surplus}`,
     );
+    if (surplus === 0 && newChecksum !== null) {
+      this.platform.disk.appendFileSync(path, checksumLine(newChecksum));
+      this.print(`Accepted the edits of AOF ${name}`);
+    }
     if (surplus === 0) return 'ok';
     if (!this.options.fix) this.fail(`AOF ${name} is not valid. Use the --fix option to try fixing it.`);
     if (!isLast) this.fail(`Failed to truncate AOF ${name} because it is not the last file`);
@@ -137,7 +174,7 @@ export class LogCheck {
       `This will shrink the AOF ${name} from ${size} bytes, with ${surplus} bytes, to ${validBytes} bytes`,
     );
     if (!(await this.console.confirm('Continue? [y/N]: '))) this.fail('Aborting...');
-    await truncateFile(this.platform.disk, path, validBytes);
+    await this.truncate(path, validBytes);
     return 'truncated';
   }
 
@@ -165,7 +202,11 @@ export class LogCheck {
       const { offset, reason } = scan.problem;
       this.print(`0x${offset.toString(16).padStart(OFFSET_WIDTH)}: ${reason}`);
     }
-    return { validBytes: scan.validBytes, line: scan.line, tooLateAt: scan.tooLateAt };
+    const { validBytes, line, tooLateAt, checksums } = scan;
+    if (checksums.mismatch === null) return { validBytes, line, tooLateAt, newChecksum: null };
+    if (this.options.acceptsEdits === true) return { validBytes, line, tooLateAt, newChecksum: scan.checksum };
+    this.print(`${checksums.mismatch} of AOF ${name}. If you have edited it on purpose, use --accept-edits.`);
+    return { validBytes: Math.min(validBytes, checksums.verifiedBytes), line: scan.verifiedLine, tooLateAt, newChecksum: null };
   }
 
   private async cutToTimestamp(path: string, offset: number, isLast: boolean): Promise<void> {
@@ -180,7 +221,7 @@ export class LogCheck {
           'corresponding records in manifest file manually. Then re-run vedette-check-aof.',
       );
     }
-    await truncateFile(this.platform.disk, path, offset);
+    await this.truncate(path, offset);
   }
 
   private report(verdict: Verdict, name: string, kind: string): void {
@@ -225,6 +266,9 @@ class CommandScan {
   /** The next bytes are neither a command nor an annotation. */
   hasFormatError = false;
   tooLateAt: number | null = null;
+  readonly checksums: FileChecksums;
+  /** The line after the last correct checksum. */
+  verifiedLine = 1;
   private readonly reader: CommandReader;
   private isInTransaction = false;
 
@@ -234,7 +278,12 @@ class CommandScan {
     private readonly toTimestamp: number | null,
   ) {
     this.reader = new CommandReader(startOffset);
+    this.checksums = new FileChecksums(startOffset);
     this.validBytes = startOffset;
+  }
+
+  get checksum(): number {
+    return this.reader.wholeChecksum;
   }
 
   get isOver(): boolean {
@@ -281,6 +330,9 @@ class CommandScan {
   }
 
   private annotation(text: string, start: number): void {
+    const { checksums, reader } = this;
+    checksums.take(text, reader.checksumAt(start), reader.wholeBytes);
+    if (checksums.verifiedBytes === reader.wholeBytes) this.verifiedLine = this.line;
     if (this.toTimestamp === null || !text.startsWith('#TS:')) return;
     const seconds = parseSafeInteger(text.slice(4));
     if (Number.isNaN(seconds)) this.problem = { offset: start, reason: 'Invalid timestamp annotation' };

@@ -11,7 +11,7 @@ import { fileBlocks } from './file-blocks.js';
 
 const RDB_USAGE = 'Usage: vedette-check-rdb <rdb-file-name>\n';
 const AOF_USAGE =
-  'Usage: vedette-check-aof [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n';
+  'Usage: vedette-check-aof [--fix|--accept-edits|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n';
 
 /** Checks the snapshot file that the command line names. Resolves to the exit status. */
 export async function runCheckRdb(
@@ -95,6 +95,9 @@ function readRequest(args: readonly string[]): { path: string; options: CheckOpt
   if (args.length === 1) return { path: first, options: { fix: false, toTimestamp: null } };
   if (args.length === 2 && first === '--fix') {
     return { path: second, options: { fix: true, toTimestamp: null } };
+  }
+  if (args.length === 2 && first === '--accept-edits') {
+    return { path: second, options: { fix: false, acceptsEdits: true, toTimestamp: null } };
   }
   if (args.length !== 3 || first !== '--truncate-to-timestamp') return AOF_USAGE;
   const seconds = parseSafeInteger(second);

@@ -140,7 +140,7 @@ export class Rewind {
         if (areFilesSame && this.isCalledFor(offer) && this.isReady) this.take(offer, way);
         else this.end();
       };
-      if (problem === null) findWayBack(server, aof.directory, offer, take);
+      if (problem === null) findWayBack(server, aof, offer, take);
       else take({ kind: 'barred', reason: problem });
     });
     return true;

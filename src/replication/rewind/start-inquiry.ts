@@ -123,7 +123,7 @@ export class StartInquiry {
   private takeOffer(saved: PersistentState, offer: HistoryOffer): void {
     const { server } = this;
     if (this.awaitsSettling && offer.fields.isSettling) return this.askAgain(saved);
-    findWayBack(server, this.directory, offer, (way) => {
+    findWayBack(server, this.persistence.aof, offer, (way) => {
       if (way.kind === 'cut') return this.cut(saved, offer, way);
       if (way.kind === 'wait') {
         // After its load this server would wait just as long.

@@ -1,11 +1,12 @@
 /** Finds out how a log relates to a master's history, and prepares its cut. A starting server and a running one share this. */
 import type { HistoryOffer } from '../../failover/durable/history-offer.js';
-import type { LogDirectory } from '../../engine/persistence/aof/log-directory.js';
+import type { Aof } from '../../engine/persistence/aof/aof.js';
 import { LogSearch, type LogPoint } from '../../engine/persistence/aof/log-search.js';
 import { LogTail } from '../../engine/persistence/aof/log-tail.js';
 import type { LogEnd } from '../../engine/persistence/aof/position-marks.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Server } from '../../engine/server/server.js';
+import { keepWrites } from './kept-writes.js';
 
 export interface Cut {
   readonly kind: 'cut';
@@ -29,10 +30,11 @@ export type WayBack =
 
 export function findWayBack(
   server: Server,
-  directory: LogDirectory,
+  aof: Aof,
   offer: HistoryOffer,
   done: (way: WayBack) => void,
 ): void {
+  const { directory } = aof;
   const search = new LogSearch(server, directory, {
     accepts: (position) => position.term !== undefined && offer.resumesFrom(position),
     endsAt: ({ term }) => term === offer.storedTerm,
@@ -47,22 +49,17 @@ export function findWayBack(
     if ((position === latest && !changesData) || !offer.supersedes(offer.placeOf(latest).term))
       return done({ kind: 'needless' });
     // The record of a later term may have committed earlier writes, so it counts like a write.
-    if ((changesData || position.term !== latest.term) && !offer.allowsCutAt(position))
-      return offer.fields.isSettling
-        ? done({ kind: 'wait' })
-        : bar('too few other copies have the writes after the last shared mark');
+    const isTooEarly = (changesData || position.term !== latest.term) && !offer.allowsCutAt(position);
+    if (isTooEarly && offer.fields.isSettling) return done({ kind: 'wait' });
     const tail = new LogTail(server, directory, point);
-    const cut: Cut = { kind: 'cut', point, tail, end: search.endAt(point), changesData, latest, isComplete };
-    if (!changesData || !offer.hasAcceptedLossSince(position)) return done(cut);
-    const name = `lost-writes-${offer.fields.term.number}-${position.offset}.aof`;
-    const path = directory.inDataDirectory(name);
-    tail.copyTo(path, (copyProblem) => {
-      if (copyProblem !== null) return bar(`its later writes cannot be kept aside in ${copyProblem}`);
-      server.log.warning(
-        `The group has accepted the loss of this server's last writes. They are kept in ${path}.`,
-      );
-      done(cut);
-    });
+    const finish = (copyProblem: string | null): void => {
+      if (copyProblem !== null) bar(`its later writes cannot be kept aside in ${copyProblem}`);
+      else if (isTooEarly) bar('too few other copies have the writes after the last shared mark');
+      else done({ kind: 'cut', point, tail, end: search.endAt(point), changesData, latest, isComplete });
+    };
+    // A full resynchronization would drop the same writes.
+    if (search.hasLaterWrites) keepWrites(server, aof, offer, { tail, after: position, first: search.firstLaterWrite }, finish);
+    else finish(null);
   });
 }
 

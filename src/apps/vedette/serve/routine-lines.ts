@@ -34,6 +34,7 @@ const PASSING = new RegExp(
       'Diskless rdb transfer, last replica dropped',
       'Cluster state changed',
     ],
+    'The rewind drops writes that are not known to be acknowledged. They are kept',
     // A client asks in plain text when its handshake is slow, as at a start. A client without TLS gets an error of its own.
     'Error accepting a client connection: the other side does not speak TLS',
     ...['This server does not lead its durable group', 'This master cannot acknowledge writes'],

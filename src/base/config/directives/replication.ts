@@ -47,6 +47,7 @@ export const replicationDirectives = {
   'durable-name': optionalText({ immutable: true, isLeftOutOfAll: true }),
   'durable-wish': optionalText({ isLeftOutOfAll: true }),
   'durable-wish-version': integer({ default: 0, min: 0, max: SAFE_MAX, isLeftOutOfAll: true }),
+  'consistency-check-interval': integer({ default: 0, min: 0, max: INT_MAX, isLeftOutOfAll: true }),
   'shutdown-hand-over': yesNo(true),
   'repl-timeout': integer({ default: 60, min: 1, max: INT_MAX }),
   'repl-ping-replica-period': integer({ default: 10, min: 1, max: INT_MAX, alias: 'repl-ping-slave-period' }),

@@ -25,6 +25,7 @@ import { namesPosition, needsConversion, type ReceivedSnapshot } from './receive
 import type { RewriteMode } from './rewrite.js';
 import { Rewrites, type RewrittenLog } from './rewrites.js';
 import { EMPTY_LOG, type LogEnd } from './position-marks.js';
+import { WatermarkRecorder } from './watermark-recorder.js';
 
 /** `starting`: the log was switched on, and its first base is not complete. */
 type State = 'off' | 'starting' | 'on';
@@ -40,6 +41,7 @@ export class Aof implements RewrittenLog {
   readonly openListeners: (() => void)[] = [];
   readonly rewrites: Rewrites;
   readonly directory: LogDirectory;
+  readonly watermark: WatermarkRecorder;
   /** Set by replication. */
   backlog: LogBacklog | null = null;
   baseBytes = 0;
@@ -83,6 +85,8 @@ export class Aof implements RewrittenLog {
     const { config, platform } = server;
     this.directory = new LogDirectory(config, platform.disk, temporaries);
     this.rewrites = new Rewrites(server, snapshots, this.directory, this);
+    this.watermark = new WatermarkRecorder(server, this.directory, () => this.rewrites.schedule());
+    this.durableListeners.push(() => this.updateWatermark());
     if (config.values.appendonly) server.persistenceStatus.aofEnabled = true;
     server.beforeReplies.add(BeforeRepliesRank.AppendOnlyLog, () => this.log?.beforeReplies());
     server.cronTasks.push(() => this.cron());
@@ -328,7 +332,7 @@ export class Aof implements RewrittenLog {
     if (mode === 'begin') this.attach(handle, 0, { ...EMPTY_LOG, isMarked });
     else if (this.log?.switchTo(handle, isMarked) !== true) return false;
     // The first increment of a log enters the manifest together with its base.
-    this.backlog?.onIncrement(this.directory.manifest.incrementSequence + (mode === 'begin' ? 1 : 0));
+    this.noteIncrement(this.directory.manifest.incrementSequence + (mode === 'begin' ? 1 : 0));
     this.measure();
     return true;
   }
@@ -431,6 +435,7 @@ export class Aof implements RewrittenLog {
     server.propagation.endUnit();
     server.propagation.removeSink(log);
     this.log = null;
+    this.watermark.onClosed();
     for (const listener of this.openListeners) listener();
     log.close((error) => {
       if (error !== null) server.log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}`);
@@ -471,7 +476,7 @@ export class Aof implements RewrittenLog {
     const { manifest } = directory;
     const current = manifest.increments.at(-1);
     this.attach(handle, current === undefined ? 0 : (directory.sizeOf(current.name) ?? 0), end);
-    this.backlog?.onIncrement(manifest.incrementSequence);
+    this.noteIncrement(manifest.incrementSequence);
     this.state = 'on';
     this.measure();
     this.baseBytes = manifest.base === null ? 0 : (directory.sizeOf(manifest.base.name) ?? 0);
@@ -479,8 +484,18 @@ export class Aof implements RewrittenLog {
     directory.deleteHistory(() => undefined);
   }
 
+  private noteIncrement(sequence: number): void {
+    this.backlog?.onIncrement(sequence);
+    this.watermark.onIncrement(sequence);
+  }
+
+  private updateWatermark(): void {
+    if (this.state === 'on' && this.log !== null) this.watermark.update(this.log);
+  }
+
   private cron(): void {
     this.log?.cron();
+    this.updateWatermark();
     this.report();
     this.rewrites.beginIfDue();
   }

@@ -11,7 +11,7 @@
  * Bytes that could not be written stay in memory, and writing is tried again. Under `always` the server exits instead,
  * because it could never reply again. A partial write is cut off before the next one.
  *
- * Each write ends with a mark of the position in the replication stream (position-marks.ts).
+ * Each write ends with a mark of the position in the replication stream (position-marks.ts), or with a checksum alone (file-checksums.ts).
  *
  * Positions of the log count its bytes since the server's start, over all files.
  */
@@ -63,6 +63,8 @@ export class AppendLog implements PropagationSink {
   /** The marks at these two positions. */
   private writtenMark: StreamPosition | null = null;
   syncedMark: StreamPosition | null = null;
+  /** Only annotations follow this position. */
+  lastCommandPosition = 0;
   private syncsRunning = 0;
   private lastSyncMs: number;
   private postponedSinceMs = -1;
@@ -120,6 +122,12 @@ export class AppendLog implements PropagationSink {
     return this.durable;
   }
 
+  /** The durable bytes of the current file; null unless all earlier files are durable too. */
+  get syncedFileBytes(): number | null {
+    if (this.earlierFiles.length > 0 || this.hasFailedToSync) return null;
+    return Math.max(0, this.fileBytes - (this.written - this.durable));
+  }
+
   /** The replication offset up to which everything is durable. */
   get syncedOffset(): number {
     return this.isSynced && !this.isMarkRequested ? this.server.replicationOffset : this.durableOffset;
@@ -161,6 +169,7 @@ export class AppendLog implements PropagationSink {
     if (server.config.values['aof-timestamp-enabled']) buffer.addTimestamp(Math.floor(server.nowMs / 1000));
     buffer.add(databaseIndex, bytes, start, end);
     server.logPosition += buffer.length - lengthBefore;
+    this.lastCommandPosition = server.logPosition;
     if (lengthBefore === 0) server.scheduleTurnEnd();
   }
 
@@ -281,6 +290,7 @@ export class AppendLog implements PropagationSink {
     if (buffer.length === 0) return true;
     server.stalls.noteBytes(buffer.length);
     this.mark();
+    if (server.config.values['aof-checksum']) this.seal();
     if (this.flushDelayMs > 0) server.platform.processes.blockingSleep(this.flushDelayMs);
     try {
       this.handle.writeSync(buffer.bytes, buffer.length);
@@ -321,6 +331,12 @@ export class AppendLog implements PropagationSink {
     }
     server.logPosition += buffer.length - lengthBefore;
     this.lastMarkMs = server.steadyNowMs;
+  }
+
+  private seal(): void {
+    const lengthBefore = this.buffer.length;
+    this.buffer.seal();
+    this.server.logPosition += this.buffer.length - lengthBefore;
   }
 
   private writeFailed(error: unknown): void {

@@ -16,6 +16,7 @@ import { timestampLine } from './command-buffer.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
 import { LONGEST_MARK_BYTES, termLine, writeMark } from './position-marks.js';
 import { typeOf } from '../../../data/value-types/index.js';
+import { checksumLine } from './file-checksums.js';
 
 /** Bytes that are written to the file at a time, and produced between two events. */
 const PIECE_BYTES = 64 * 1024;
@@ -35,6 +36,7 @@ export class CommandFrame implements FileFrame {
     private readonly timestamp: number | null,
     private readonly position: StreamPosition | null,
     private readonly commands: readonly (readonly string[])[] = [],
+    private readonly needsChecksum = false,
   ) {}
 
   header(): Buffer {
@@ -54,7 +56,7 @@ export class CommandFrame implements FileFrame {
 
   trailer(): Buffer {
     const { position } = this;
-    if (position === null) return NOTHING;
+    if (position === null) return this.needsChecksum ? checksumLine(this.checksum) : NOTHING;
     const term = termLine(position, null);
     const checksum = extendChecksum(this.checksum, Buffer.from(term, 'latin1'));
     const lines = Buffer.alloc(term.length + LONGEST_MARK_BYTES);

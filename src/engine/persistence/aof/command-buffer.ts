@@ -10,6 +10,7 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
 import type { LogSection } from './log-backlog.js';
 import { LONGEST_MARK_BYTES, termLine, writeMark, type LogEnd } from './position-marks.js';
+import { CHECKSUM_LINE_BYTES, writeChecksumLine } from './file-checksums.js';
 
 const INITIAL_BYTES = 64 * 1024;
 const LARGEST_KEPT_BYTES = 1024 * 1024;
@@ -28,6 +29,7 @@ export class CommandBuffer implements LogSection {
   /** The position of the last mark in the present file. */
   lastMark: StreamPosition | null = null;
   private endsWithMark = false;
+  private isSealed = true;
 
   /** Whether the log has a mark with a position that no `none` follows. */
   private namesPosition: boolean;
@@ -52,7 +54,7 @@ export class CommandBuffer implements LogSection {
   add(databaseIndex: number, bytes: Buffer, start = 0, end = bytes.length): void {
     if (databaseIndex >= 0 && databaseIndex !== this.selected) this.select(databaseIndex);
     this.addBytes(bytes, start, end);
-    this.endsWithMark = false;
+    this.endsWithMark = this.isSealed = false;
   }
 
   /** Adds a timestamp before the next command, at most one for each second. */
@@ -85,6 +87,16 @@ export class CommandBuffer implements LogSection {
     this.lastMark = position;
     this.namesPosition = position !== null;
     this.endsWithMark = true;
+    this.isSealed ||= position !== null;
+  }
+
+  /** Adds a checksum, unless one follows the last command already. */
+  seal(): void {
+    if (this.isSealed) return;
+    this.updateChecksum();
+    this.reserve(CHECKSUM_LINE_BYTES);
+    this.used = writeChecksumLine(this.bytes, this.used, this.checksum);
+    this.isSealed = true;
   }
 
   /**

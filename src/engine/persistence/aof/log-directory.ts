@@ -20,6 +20,7 @@ import {
   type LogFile,
   type Manifest,
 } from './manifest.js';
+import { WatermarkFile } from './watermark.js';
 
 type Done = (error: Error | null) => void;
 
@@ -29,6 +30,7 @@ export type ManifestChange = (manifest: Manifest) => Manifest | null;
 export class LogDirectory {
   /** The replaced increments that replicas may need. Replication sets this function. */
   chooseKept: () => readonly LogFile[] = () => [];
+  readonly watermark: WatermarkFile;
   private current: Manifest = EMPTY_MANIFEST;
   private isLoaded = false;
   /** The first change is under way, and the others wait. */
@@ -38,7 +40,9 @@ export class LogDirectory {
     private readonly config: ServerConfig,
     private readonly disk: Disk,
     readonly temporaries: TemporaryFiles,
-  ) {}
+  ) {
+    this.watermark = new WatermarkFile(disk, () => this.manifestPath);
+  }
 
   /** The manifest that the directory has. */
   get manifest(): Manifest {
@@ -178,6 +182,10 @@ export class LogDirectory {
 
   /** Cuts a file that is not open, durably. */
   truncate(path: string, sizeBytes: number, done: Done): void {
+    this.watermark.remove((error) => (error === null ? this.truncateFile(path, sizeBytes, done) : done(error)));
+  }
+
+  private truncateFile(path: string, sizeBytes: number, done: Done): void {
     this.disk.open(path, 'append', (openError, handle) => {
       if (handle === null) return done(openError);
       let problem: Error | null = null;

@@ -21,6 +21,7 @@ import type { Replay } from './replay.js';
 import { UnmarkedCommands, type LoggedCommand } from './unmarked-commands.js';
 import { describeWrongLength } from './wrong-length.js';
 import { EMPTY_CHECKSUM } from './checksum.js';
+import { FileChecksums } from './file-checksums.js';
 
 /** How a file ended. `checksum` is that of its valid part. */
 export type FileOutcome =
@@ -36,6 +37,7 @@ export type FileOutcome =
   | { readonly kind: 'unknown command'; readonly offset: number; readonly name: string }
   /** `offset` is the beginning of the command, or of its transaction. */
   | { readonly kind: 'failed command'; readonly offset: number; readonly error: ReplayError }
+  | { readonly kind: 'corrupt'; readonly reason: string }
   | { readonly kind: 'bad snapshot'; readonly reason: string }
   | { readonly kind: 'unreadable'; readonly reason: string };
 
@@ -65,6 +67,7 @@ export class LogFileLoad {
   private unitStart = 0;
   private unitChecksum = EMPTY_CHECKSUM;
   private readonly unmarked = new UnmarkedCommands();
+  private readonly checksums = new FileChecksums();
   /**
    * Set when only zeros have followed the last valid byte so far. After a power failure some file systems leave zeros in
    * the place of the last bytes, which were never durable. They begin with a page, so mostly inside a command. If the file
@@ -196,9 +199,12 @@ export class LogFileLoad {
           this.unlessZeros = outcome;
           return null;
         }
-        case 'annotation':
-          if (position.take(commands.annotation, commands.checksumAt(start))) unmarked.release();
+        case 'annotation': {
+          const checksum = commands.checksumAt(start);
+          this.checksums.take(commands.annotation, checksum, commands.wholeBytes);
+          if (position.take(commands.annotation, checksum)) unmarked.release();
           break;
+        }
         case 'command': {
           const { request } = commands;
           if (!replay.isKnown(request))
@@ -238,6 +244,8 @@ export class LogFileLoad {
       const outcome = this.takeCommands();
       if (outcome !== null) return outcome;
     }
+    const { mismatch } = this.checksums;
+    if (mismatch !== null && parts.server.config.values['aof-checksum']) return { kind: 'corrupt', reason: mismatch };
     const { unfinishedString, wholeBytes: offset } = this.commands;
     const reason = describeWrongLength(unfinishedString);
     if (reason !== null) return { kind: 'malformed', offset, reason };

@@ -13,6 +13,7 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM } from './checksum.js';
 import { LoadedPosition, type LogEdit, type LogEnd } from './position-marks.js';
 import { Replay } from './replay.js';
+import { usesWatermark } from './watermark-recorder.js';
 
 const NOT_LAST = 'Fatal error: the truncated file is not the last file';
 
@@ -104,7 +105,7 @@ export class LogLoad {
     const isBase = file === this.parts.manifest.base;
     // No snapshot is empty. Redis goes on, but the later files would give this copy a position whose data it lacks.
     const isEmptied = isBase && file.name.endsWith('.rdb') && directory.sizeOf(file.name) === 0;
-    if (isEmptied && server.config.values['min-replicas-to-acknowledge'] > 0)
+    if (isEmptied && usesWatermark(server))
       return this.fail(
         `The base file ${file.name} is empty, so the append only log lacks its earlier writes`,
       );
@@ -186,6 +187,8 @@ function failureText(
         `Bad file format reading the append only file ${name}: make a backup of your AOF file, then use ` +
         './redis-check-aof --fix <filename.manifest>'
       );
+    case 'corrupt':
+      return `${outcome.reason} of the append only file ${name}`;
     case 'unknown command':
       return `Unknown command '${outcome.name}' reading the append only file ${name}, at byte ${outcome.offset}`;
     case 'failed command':

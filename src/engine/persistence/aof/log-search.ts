@@ -9,6 +9,8 @@ import type { LogDirectory } from './log-directory.js';
 import { readBlocks, walkIncrements, type LogVisitor } from './log-walk.js';
 import { LoadedPosition, type LogEnd } from './position-marks.js';
 
+const WITHOUT_DATA = ['replconf', 'select', 'multi', 'exec'];
+
 /** The end of a mark, or the beginning of the first increment for the position of the base. */
 export interface LogPoint {
   readonly position: StreamPosition;
@@ -28,6 +30,10 @@ export class LogSearch implements LogVisitor {
   found: LogPoint | null = null;
   /** Otherwise only marks follow that point, so the dataset at the end of the log is the same. */
   hasLaterCommands = false;
+  /** Some of those commands change data, and are not only records. */
+  hasLaterWrites = false;
+  /** The mark after the first of these writes. */
+  firstLaterWrite: StreamPosition | null = null;
   private endsWithMark = true;
   private isTorn = false;
   private isEdited = false;
@@ -79,6 +85,7 @@ export class LogSearch implements LogVisitor {
     const { position } = this;
     if (kind === 'command') {
       this.hasLaterCommands = true;
+      this.hasLaterWrites ||= !WITHOUT_DATA.some((name) => reader.request.isWord(0, name));
       this.endsWithMark = false;
       position.leave();
       return true;
@@ -97,9 +104,11 @@ export class LogSearch implements LogVisitor {
   /** Returns false if the search ends here. */
   private consider(fileIndex: number, bytes: number, reader: CommandReader | null): boolean {
     const position = this.position.current;
+    if (this.hasLaterWrites) this.firstLaterWrite ??= position;
     if (position === null || !this.goal.accepts(position)) return true;
     this.found = { position, fileIndex, bytes, checksum: reader?.wholeChecksum ?? EMPTY_CHECKSUM };
-    this.hasLaterCommands = false;
+    this.hasLaterCommands = this.hasLaterWrites = false;
+    this.firstLaterWrite = null;
     return !this.goal.endsAt(position);
   }
 

@@ -2,9 +2,8 @@
  * Tells a file that ends inside a string from one in which a digit of the string's length is damaged. Both look the same
  * at first, but cutting off the second would delete all later writes.
  */
-import { formatChecksum } from './checksum.js';
 import { CommandReader, type UnfinishedString } from './command-reader.js';
-import { isMarkWith } from './position-marks.js';
+import { hasChecksum } from './file-checksums.js';
 
 const BLOCK_BYTES = 1024 * 1024;
 const CR = 13;
@@ -31,7 +30,7 @@ function trueLengthOf(unfinished: UnfinishedString): number | null {
   return null;
 }
 
-/** A value may itself hold commands. So the proof is the checksum of the next mark, or whole commands up to the very end. */
+/** A value may itself hold commands. So the proof is the next checksum, or whole commands up to the very end. */
 function isValidWith(length: number, { checksum, before, rest }: UnfinishedString): boolean {
   const reader = new CommandReader(0, checksum);
   reader.feed(Buffer.concat([before, Buffer.from(`$${length}\r\n`)]));
@@ -44,7 +43,7 @@ function isValidWith(length: number, { checksum, before, rest }: UnfinishedStrin
       if (found === 'more') break;
       if (found === 'malformed') return false;
       if (found === 'command') commands++;
-      else if (isMarkWith(reader.annotation, formatChecksum(reader.checksumAt(start)))) return true;
+      else if (hasChecksum(reader.annotation, reader.checksumAt(start))) return true;
     }
   }
   return commands > 1 && !reader.isInsideItem;

@@ -1,0 +1,53 @@
+/**
+ * Verifies the checksums in one file of an append-only log. They are in position marks, and with `aof-checksum` a write without
+ * a position ends with the annotation `#CRC:<checksum>`. Each covers all commands and annotations before it.
+ *
+ * The last one decides, because a deliberate edit is accepted by appending a correct checksum.
+ */
+import { writeLatin1 } from '../../../base/resp/byte-ranges.js';
+import { writeLineEnd } from '../../../base/resp/number-bytes.js';
+import { formatChecksum, writeChecksum } from './checksum.js';
+
+export const CHECKSUM_LINE_BYTES = 15;
+const PREFIX = '#CRC:';
+const WITH_CHECKSUM = /^#(?:CRC|REPL:(?:\+|\w{40}:)\d+:\d+):[0-9a-f]{8}$/;
+
+/** Returns the position after the line. */
+export function writeChecksumLine(target: Buffer, start: number, checksum: number): number {
+  return writeLineEnd(target, writeChecksum(target, writeLatin1(target, start, PREFIX), checksum));
+}
+
+export function checksumLine(checksum: number): Buffer {
+  const line = Buffer.alloc(CHECKSUM_LINE_BYTES);
+  writeChecksumLine(line, 0, checksum);
+  return line;
+}
+
+export function hasChecksum(annotation: string, checksum: number): boolean {
+  return annotation.endsWith(formatChecksum(checksum));
+}
+
+export class FileChecksums {
+  /** The end of the first wrong checksum after {@link verifiedBytes}. */
+  private mismatchEnd: number | null = null;
+
+  /** @param verifiedBytes the file is intact up to here */
+  constructor(public verifiedBytes = 0) {}
+
+  /** Describes the corruption; null if there is none. */
+  get mismatch(): string | null {
+    const { verifiedBytes, mismatchEnd } = this;
+    return mismatchEnd === null ? null : `Checksum mismatch in bytes ${verifiedBytes} to ${mismatchEnd}`;
+  }
+
+  /**
+   * @param checksum that of the file before the annotation
+   * @param end the length of the file after it
+   */
+  take(annotation: string, checksum: number, end: number): void {
+    if (hasChecksum(annotation, checksum)) {
+      this.verifiedBytes = end;
+      this.mismatchEnd = null;
+    } else if (WITH_CHECKSUM.test(annotation)) this.mismatchEnd ??= end;
+  }
+}

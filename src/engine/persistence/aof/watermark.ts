@@ -1,0 +1,119 @@
+/**
+ * The watermark of an append-only log: how many bytes of each increment were synced. A truncated log is still a valid one, so only
+ * this record shows that it has lost writes.
+ *
+ * The file is a lower bound. It is written after the log's fsync and needs none itself, but it must be durably removed before the
+ * log is truncated on purpose. It is overwritten in place, which also works on a full disk.
+ */
+import { dirname } from 'node:path';
+import * as v from 'valibot';
+import { count, parseJson, type Shaped } from '../../../base/platform/json-shapes.js';
+import type { Disk, FileHandle } from '../../../base/platform/platform.js';
+import { textFromBytes } from '../../../base/resp/ascii.js';
+import { EMPTY_CHECKSUM, extendChecksum, formatChecksum } from './checksum.js';
+import { isEmptyManifest, type Manifest } from './manifest.js';
+
+const watermarkShape = v.object({
+  /** The identity of the directory. In a copy of a running server's files the watermark may be newer than the log. */
+  directory: v.string(),
+  baseSequence: count,
+  increments: v.array(v.object({ sequence: count, syncedBytes: count })),
+  /** The last write that this server has acknowledged as the master of a durable group. */
+  acknowledged: v.nullable(v.object({ term: v.string(), offset: count })),
+  /** An operator has shortened the log, or has accepted that it is shorter. */
+  isLossAccepted: v.optional(v.boolean()),
+});
+
+export type Watermark = Shaped<typeof watermarkShape>;
+export type AcknowledgedWrite = NonNullable<Watermark['acknowledged']>;
+
+export interface LostWrites {
+  readonly text: string;
+  /** Later increments have writes, so the log is not even an earlier state of the dataset. */
+  readonly isGap: boolean;
+  readonly isAccepted: boolean;
+}
+
+export class WatermarkFile {
+  private open: { readonly handle: FileHandle; readonly directory: string } | null = null;
+
+  constructor(
+    private readonly disk: Disk,
+    private readonly manifestPath: () => string,
+  ) {}
+
+  get path(): string {
+    return `${this.manifestPath().replace(/\.manifest$/, '')}.watermark`;
+  }
+
+  /** Null if the file is missing, torn or copied. @throws the system's error */
+  read(): Watermark | null {
+    const { disk, path } = this;
+    if (disk.statusSync(path) === null) return null;
+    const [json, checksum] = disk.readFileSync(path).latin1Slice().split('\n');
+    const watermark = checksum === checksumOf(json) ? parseJson(json, watermarkShape) : null;
+    return watermark?.directory === this.directoryId ? watermark : null;
+  }
+
+  /** @throws the system's error */
+  write(watermark: Omit<Watermark, 'directory'>): void {
+    this.open ??= { directory: this.directoryId, handle: this.disk.openSync(this.path, 'write') };
+    const { handle, directory } = this.open;
+    const json = JSON.stringify({ directory, ...watermark });
+    handle.seek(0);
+    handle.writeSync(Buffer.from(`${json}\n${checksumOf(json)}\n`, 'latin1'));
+  }
+
+  /** Lets the next start load the log as it is. The lengths stay, because its group must still not rely on it. @throws the system's error */
+  acceptLoss(): void {
+    const watermark = this.read();
+    if (watermark !== null) this.write({ ...watermark, isLossAccepted: true });
+    this.close();
+  }
+
+  close(): void {
+    this.open?.handle.close(() => undefined);
+    this.open = null;
+  }
+
+  /** Removes the file durably. */
+  remove(done: (error: Error | null) => void): void {
+    const { disk, path } = this;
+    this.close();
+    if (disk.statusSync(path) === null) return done(null);
+    disk.unlink(path, (error) => (error === null ? disk.syncDirectory(dirname(path), done) : done(error)));
+  }
+
+  /** Compares the files with the watermark. A missing file is left to the loader. @throws the system's error */
+  findLoss(manifest: Manifest): LostWrites | null {
+    const watermark = this.read();
+    if (watermark === null || isEmptyManifest(manifest)) return null;
+    const files = manifest.increments.map(({ name, sequence }) => {
+      const sizeBytes = this.disk.statusSync(`${dirname(this.path)}/${textFromBytes(name)}`)?.sizeBytes;
+      return { name, sequence, sizeBytes: sizeBytes ?? Infinity };
+    });
+    const isRewritten = manifest.baseSequence > watermark.baseSequence;
+    for (const { sequence, syncedBytes } of watermark.increments) {
+      const file = files.find((each) => each.sequence === sequence);
+      if ((file?.sizeBytes ?? (isRewritten ? Infinity : 0)) >= syncedBytes) continue;
+      const detail =
+        file === undefined
+          ? `the manifest lacks increment ${sequence}`
+          : `${file.name} has ${file.sizeBytes} of at least ${syncedBytes} bytes`;
+      return {
+        text: `The AOF has lost synced writes: ${detail}`,
+        isGap: files.some((later) => later.sequence > sequence && later.sizeBytes > 0),
+        isAccepted: watermark.isLossAccepted === true,
+      };
+    }
+    return null;
+  }
+
+  private get directoryId(): string {
+    return this.disk.identitySync(dirname(this.path))?.id ?? '';
+  }
+}
+
+function checksumOf(json: string): string {
+  return formatChecksum(extendChecksum(EMPTY_CHECKSUM, Buffer.from(json, 'latin1')));
+}

@@ -1,0 +1,36 @@
+/**
+ * Compares the log with its watermark before a start loads it. A server of a durable group that has lost synced writes gives up its claim
+ * (failover/durable/log-claim.ts), and so starts as a recovering one. Any other master has the only copy, and does not start.
+ */
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import type { Aof } from '../../engine/persistence/aof/aof.js';
+import { ManifestError } from '../../engine/persistence/aof/manifest.js';
+import { usesWatermark } from '../../engine/persistence/aof/watermark-recorder.js';
+import type { Server } from '../../engine/server/server.js';
+import { withoutClaim } from '../../failover/durable/persistent-state.js';
+import { GroupFile } from './group-file.js';
+
+/** Returns the reason why the server must not start, or null. */
+export function checkLogLength(server: Server, { directory, watermark }: Aof): string | null {
+  if (!usesWatermark(server)) return null;
+  const { disk } = server.platform;
+  const { values } = server.config;
+  try {
+    directory.load();
+    watermark.acknowledged = directory.watermark.read()?.acknowledged ?? null;
+    const loss = directory.watermark.findLoss(directory.manifest);
+    if (loss === null) return null;
+    const isOnlyCopy = values['min-replicas-to-acknowledge'] === 0 && server.role === 'master';
+    if (isOnlyCopy ? !loss.isAccepted : loss.isGap) return loss.text;
+    // The watermark goes last, so that a crash in between does not erase the evidence.
+    new GroupFile(disk, disk.absolutePath(values['durable-group-file'])).editSync(withoutClaim);
+    disk.unlinkSync(directory.watermark.path);
+    const result = isOnlyCopy ? 'An operator has accepted that' : "This server's data count as incomplete until it has caught up";
+    server.log.warning(`${loss.text}. ${result}.`);
+    return null;
+  } catch (error) {
+    if (error instanceof ManifestError) return error.report.join('\n');
+    if (isSystemError(error)) return systemErrorText(error);
+    throw error;
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * Keeps the writes that a rewind cuts off in a file, because it may be their last copy.
+ *
+ * Most failovers under load leave unacknowledged writes, so those files have a bounded retention. A file with acknowledged writes is
+ * the result of an incident, and stays until the operator deletes it.
+ */
+import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import type { Aof } from '../../engine/persistence/aof/aof.js';
+import type { LogTail } from '../../engine/persistence/aof/log-tail.js';
+import type { Server } from '../../engine/server/server.js';
+import type { HistoryOffer, Mark } from '../../failover/durable/history-offer.js';
+
+const MOST_FILES = 10;
+const MOST_BYTES = 256 * 1024 * 1024;
+const ROUTINE_FILE = /^rewound-writes-(\d+)-\d+\.aof$/;
+
+export interface DroppedWrites {
+  readonly tail: LogTail;
+  /** The last position before them. */
+  readonly after: Mark;
+  /** The mark that follows the first of them; null if the log ends before it. */
+  readonly first: Mark | null;
+}
+
+/** @param done gets the reason why the log must not be cut, or null */
+export function keepWrites(
+  server: Server,
+  { directory, watermark }: Aof,
+  offer: HistoryOffer,
+  { tail, after, first }: DroppedWrites,
+  done: (problem: string | null) => void,
+): void {
+  const loss = offer.hasAcceptedLossSince(after)
+    ? "The group has accepted the loss of this server's last writes, which may have been acknowledged."
+    : offer.lacksAcknowledged(first, watermark.acknowledged)
+      ? 'The master lacks writes that this server had acknowledged to clients.'
+      : null;
+  const name = `${loss === null ? 'rewound' : 'lost'}-writes-${offer.fields.term.number}-${after.offset}.aof`;
+  const path = directory.inDataDirectory(name);
+  tail.copyTo(path, (problem) => {
+    const cause = loss ?? 'The rewind drops writes that are not known to be acknowledged.';
+    const fate = problem === null ? `They are kept in ${path}.` : `They cannot be kept in ${problem}.`;
+    server.log.warning(`${cause} ${fate}`);
+    if (problem === null) removeOldFiles(server, directory.inDataDirectory(''), name);
+    done(loss === null ? null : problem);
+  });
+}
+
+function removeOldFiles({ platform: { disk }, log }: Server, directory: string, newest: string): void {
+  const ageRank = (name: string): number => (name === newest ? -Infinity : -Number(ROUTINE_FILE.exec(name)?.[1]));
+  try {
+    const names = disk.listDirectorySync(directory).filter((name) => ROUTINE_FILE.test(name));
+    let totalBytes = 0;
+    for (const [index, name] of names.sort((a, b) => ageRank(a) - ageRank(b)).entries()) {
+      totalBytes += disk.statusSync(directory + name)?.sizeBytes ?? 0;
+      if (index > 0 && (index >= MOST_FILES || totalBytes > MOST_BYTES)) disk.unlinkSync(directory + name);
+    }
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    log.warning(`Cannot remove old rewound-writes files: ${systemErrorText(error)}`);
+  }
+}
