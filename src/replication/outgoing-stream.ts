@@ -140,6 +140,11 @@ export class OutgoingStream implements PropagationSink {
     this.appendControlCommand(encodeCommands([['REPLCONF', 'GROUP', text]]));
   }
 
+  /** Appends a record in the form of a capability, which every replica that does not know it ignores. */
+  appendRecord(text: string): void {
+    this.appendControlCommand(encodeCommands([['REPLCONF', 'CAPA', text]]));
+  }
+
   private countCommand(): void {
     this.offsetWithoutBacklog = advance(this.offsetWithoutBacklog, 1);
     this.lastWrite = this.offsetWithoutBacklog;

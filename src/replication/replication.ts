@@ -54,6 +54,7 @@ import { PeriodicWork } from './periodic-work.js';
 import { TranslatedHistory } from './translated-history.js';
 import { TurnEndWork } from './turn-end-work.js';
 import type { AcknowledgedWrite } from '../engine/persistence/aof/watermark.js';
+import { Consistency } from './consistency/consistency.js';
 
 /** The parts of the server that replication works with. */
 export interface ReplicationParts {
@@ -85,6 +86,7 @@ export class Replication {
   /** Replies of a durable group's master wait for it. */
   readonly acknowledged: AcknowledgedStream;
   readonly backpressure: Backpressure;
+  readonly consistency: Consistency;
   readonly origins: DatasetOrigins;
   /** As a replica this server may keep its data instead of copying those of an empty master. */
   readonly guard: MasterGuard;
@@ -182,6 +184,7 @@ export class Replication {
     });
     this.group = this.createGroup(persistence);
     this.acknowledged.group = this.group;
+    this.consistency = new Consistency(server, this, persistence.snapshots);
     server.memberTrials = () => memberTrials(server, this.group);
     persistence.snapshots.streamPosition = () => this.streamPosition;
     persistence.snapshots.filePosition = () => this.streamPosition ?? this.ownRole.divergedPosition();
@@ -222,6 +225,11 @@ export class Replication {
   /** `replica-priority`, or 0 with a defect. No sentinel promotes a replica with priority 0, those of Redis included. */
   get priority(): number {
     return this.datasetDefect === null ? this.server.config.values['replica-priority'] : 0;
+  }
+
+  /** During a switchover the offset must not change, because the new master has to reach it. */
+  get mayAppend(): boolean {
+    return !this.failover.isActive && !this.server.pause.purposes.includes('failover');
   }
 
   /** The age of a replica's dataset; see {@link ServerRole.dataAgeMs}. */
@@ -270,6 +278,7 @@ export class Replication {
     const known = this.ownRole.begin(facts) ?? lastLoadedPosition;
     this.group.start(known && datasetAt(known, loadedEnding ?? 'mark', isLoadedAhead));
     this.rewind.onStarted();
+    this.consistency.start();
   }
 
   /** Closes the link to the master and cancels all timers. The server closes the connections of the replicas. */
@@ -347,7 +356,7 @@ export class Replication {
         history.stream.appendGroupRecord(text);
         return history.offset;
       },
-      mayAppend: () => !this.failover.isActive && !server.pause.purposes.includes('failover'),
+      mayAppend: () => this.mayAppend,
       onMaster: () => this.acknowledged.update(),
       onReplaced: () => this.acknowledged.stop(),
       onChange: () => {

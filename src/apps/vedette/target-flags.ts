@@ -17,6 +17,7 @@ import { hasSentinel } from './sentinel-detection.js';
 import { targetOfMembers } from './serve/member-target.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { typedCommand } from './typed-command.js';
+import type { OrderWords } from './serve/roster.js';
 
 export interface TargetFlags extends LoginFlags, TlsFlags {
   readonly sentinel?: readonly HostAndPort[];
@@ -117,7 +118,7 @@ export async function accessToMembers(
   const { MemberAccess } = await import('./serve/member-access.js');
   const access = new MemberAccess(platform, flags);
   const { firstReports } = await import('./serve/first-reports.js');
-  const words = { program: typedWords(platform, 'vedette'), options: orderOptions(flags) };
+  const words = orderWords(platform, flags);
   const common = { timeoutMs: flags.timeout, logins: loginWords(flags) };
   let reports: Report[];
   try {
@@ -158,7 +159,12 @@ function loginWords(flags: LoginFlags): LoginWords {
   return { server, sentinel: sentinel.length === 0 ? server : sentinel };
 }
 
-function orderOptions(flags: TargetFlags): string[] {
+/** The words around a command of `vedette` that this operator can paste. */
+export function orderWords(platform: Platform, flags: LoginFlags & TlsFlags): OrderWords {
+  return { program: typedWords(platform, 'vedette'), options: orderOptions(flags) };
+}
+
+function orderOptions(flags: LoginFlags & TlsFlags): string[] {
   const { passwordFile } = flags;
   return [
     ...tlsOptions(flags, 'cert-key'),

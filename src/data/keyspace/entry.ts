@@ -83,6 +83,11 @@ export class Entry extends Value {
     return this.show(address);
   }
 
+  /** Points the entry at the record of another one, which must exist. */
+  locateSame(other: Entry): this {
+    return this.locateRecord(other.table, other.address);
+  }
+
   /** Lets go of the key and the value, so that a reused entry keeps nothing in memory. */
   clear(): void {
     this.table = this.database.table;

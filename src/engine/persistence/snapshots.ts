@@ -20,6 +20,8 @@ import {
   versionOfKey,
   type Reader,
 } from './snapshot/version-choice.js';
+import { FingerprintWalk } from './fingerprint/fingerprint-walk.js';
+import type { Fingerprint } from './fingerprint/fingerprint.js';
 
 export class Snapshots {
   /** The function libraries of a server that cannot run functions. Its snapshots still include them. */
@@ -38,6 +40,7 @@ export class Snapshots {
   readonly idleListeners: (() => void)[] = [];
 
   private walk: SnapshotWalk | null = null;
+  private fingerprintWalk: FingerprintWalk | null = null;
 
   constructor(private readonly server: Server) {
     server.cronTasks.push(() => this.reportProgress());
@@ -48,6 +51,10 @@ export class Snapshots {
 
   get isRunning(): boolean {
     return this.walk !== null;
+  }
+
+  get isFingerprinting(): boolean {
+    return this.fingerprintWalk?.state === 'running';
   }
 
   /** The sources of the function libraries, which are part of each snapshot. */
@@ -142,6 +149,7 @@ export class Snapshots {
     backLengths = configuredBackLengths(this.server.config),
   ): SnapshotWalk {
     const { keyspace, platform } = this.server;
+    this.fingerprintWalk?.abort();
     const walk = new SnapshotWalk(
       keyspace,
       platform.timers,
@@ -158,6 +166,17 @@ export class Snapshots {
     this.reportProgress();
     for (const listener of this.beginListeners) listener();
     return walk;
+  }
+
+  /** Begins to hash the current dataset, under the same conditions as {@link begin}. A snapshot that begins meanwhile aborts it. */
+  beginFingerprint(fingerprint: Fingerprint): FingerprintWalk {
+    const { keyspace, platform } = this.server;
+    return (this.fingerprintWalk = new FingerprintWalk(
+      keyspace,
+      platform.timers,
+      this.functions,
+      fingerprint,
+    ));
   }
 
   /** Aborts the running snapshot, if there is one. */

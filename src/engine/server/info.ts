@@ -43,6 +43,7 @@ export const INFO_ORDER = {
   persistence: 40,
   stats: 50,
   replication: 60,
+  consistency: 62,
   sessions: 65,
   cpu: 70,
   modules: 80,

@@ -5,7 +5,13 @@
  * which may lie before the point where the histories part. The writes in between may have been acknowledged. The copy may drop them
  * only after the master has had them confirmed again, in its own term and so without this copy. Then the copy stays whole.
  */
-import { compareHistories, groupOfStoredTerm, parseStoredTerm, storedTerm, type HistoryPosition } from './history.js';
+import {
+  compareHistories,
+  groupOfStoredTerm,
+  parseStoredTerm,
+  storedTerm,
+  type HistoryPosition,
+} from './history.js';
 import { compareTerms, isForcedSince, type MemberId, type Term } from './term.js';
 
 /** The offsets of one replication id from which the master can continue the stream. */

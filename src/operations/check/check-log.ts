@@ -5,7 +5,12 @@
  */
 import { dirname } from 'node:path';
 import { CommandReader } from '../../engine/persistence/aof/command-reader.js';
-import { filesToLoad, ManifestError, parseManifest, type Manifest } from '../../engine/persistence/aof/manifest.js';
+import {
+  filesToLoad,
+  ManifestError,
+  parseManifest,
+  type Manifest,
+} from '../../engine/persistence/aof/manifest.js';
 import { describeWrongLength } from '../../engine/persistence/aof/wrong-length.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
@@ -104,7 +109,8 @@ export class LogCheck {
     this.print(textFromBytes(loss.text));
     if (this.options.acceptsEdits !== true) {
       if (loss.isGap) this.fail('Later files depend on these writes. Restore them, or use --accept-edits.');
-      if (!this.options.fix) this.fail('AOF is not valid. Use the --fix option to go on without these writes.');
+      if (!this.options.fix)
+        this.fail('AOF is not valid. Use the --fix option to go on without these writes.');
       if (!(await this.console.confirm('Continue? [y/N]: '))) this.fail('Aborting...');
     }
     this.acceptLength(path);
@@ -204,9 +210,15 @@ export class LogCheck {
     }
     const { validBytes, line, tooLateAt, checksums } = scan;
     if (checksums.mismatch === null) return { validBytes, line, tooLateAt, newChecksum: null };
-    if (this.options.acceptsEdits === true) return { validBytes, line, tooLateAt, newChecksum: scan.checksum };
+    if (this.options.acceptsEdits === true)
+      return { validBytes, line, tooLateAt, newChecksum: scan.checksum };
     this.print(`${checksums.mismatch} of AOF ${name}. If you have edited it on purpose, use --accept-edits.`);
-    return { validBytes: Math.min(validBytes, checksums.verifiedBytes), line: scan.verifiedLine, tooLateAt, newChecksum: null };
+    return {
+      validBytes: Math.min(validBytes, checksums.verifiedBytes),
+      line: scan.verifiedLine,
+      tooLateAt,
+      newChecksum: null,
+    };
   }
 
   private async cutToTimestamp(path: string, offset: number, isLast: boolean): Promise<void> {

@@ -20,6 +20,7 @@ import {
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
 import { offerHistory } from '../rewind/master-offer.js';
+import { VERIFY_RECORD_PREFIX } from '../consistency/protocol.js';
 
 /** Begins a capability that is a record about a slot move. */
 export const SLOT_RECORD_PREFIX = 'slot-move ';
@@ -76,6 +77,8 @@ function doReplconf(replication: Replication, client: Client, request: Request):
     replication.onSessionRecord(request, client.kind === 'master');
   else if (client.kind === 'master' && isRecord(request, MESSAGE_RECORD_PREFIX))
     replication.onMessageRecord(request);
+  else if (client.kind === 'master' && isRecord(request, VERIFY_RECORD_PREFIX))
+    replication.consistency.onRecord(request.text(2).slice(VERIFY_RECORD_PREFIX.length));
   else if (request.count % 2 === 0) client.reply.error(SYNTAX_ERROR);
   else if (request.count > 1 && request.isWord(1, 'ack')) acknowledge(replication, client, request, 1);
   else takeOptions(replication, client, request);
@@ -108,6 +111,9 @@ function takeOptions(replication: Replication, client: Client, request: Request)
       offerHistory(replication, client, args[i + 1]);
       return;
     }
+    if (option === 'verify') return replication.consistency.answerOperator(client, args[i + 1]);
+    if (option === 'fingerprint')
+      return reply.bulk(JSON.stringify(replication.consistency.participation(args[i + 1])));
     if (option === 'dataset-origin') {
       // Before the end of the load this server does not know what it has.
       if (client.server.persistenceStatus.loading !== null) reply.error(LOADING);

@@ -25,7 +25,9 @@ export function checkLogLength(server: Server, { directory, watermark }: Aof): s
     // The watermark goes last, so that a crash in between does not erase the evidence.
     new GroupFile(disk, disk.absolutePath(values['durable-group-file'])).editSync(withoutClaim);
     disk.unlinkSync(directory.watermark.path);
-    const result = isOnlyCopy ? 'An operator has accepted that' : "This server's data count as incomplete until it has caught up";
+    const result = isOnlyCopy
+      ? 'An operator has accepted that'
+      : "This server's data count as incomplete until it has caught up";
     server.log.warning(`${loss.text}. ${result}.`);
     return null;
   } catch (error) {

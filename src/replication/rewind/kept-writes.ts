@@ -47,7 +47,8 @@ export function keepWrites(
 }
 
 function removeOldFiles({ platform: { disk }, log }: Server, directory: string, newest: string): void {
-  const ageRank = (name: string): number => (name === newest ? -Infinity : -Number(ROUTINE_FILE.exec(name)?.[1]));
+  const ageRank = (name: string): number =>
+    name === newest ? -Infinity : -Number(ROUTINE_FILE.exec(name)?.[1]);
   try {
     const names = disk.listDirectorySync(directory).filter((name) => ROUTINE_FILE.test(name));
     let totalBytes = 0;

@@ -58,7 +58,8 @@ export function findWayBack(
       else done({ kind: 'cut', point, tail, end: search.endAt(point), changesData, latest, isComplete });
     };
     // A full resynchronization would drop the same writes.
-    if (search.hasLaterWrites) keepWrites(server, aof, offer, { tail, after: position, first: search.firstLaterWrite }, finish);
+    if (search.hasLaterWrites)
+      keepWrites(server, aof, offer, { tail, after: position, first: search.firstLaterWrite }, finish);
     else finish(null);
   });
 }

@@ -1,4 +1,4 @@
-/** `vedette group`: the decisions that a group of `vedette serve` leaves to its operator. */
+/** `vedette verify`, and `vedette group`: the decisions that a group of `vedette serve` leaves to its operator. */
 import { Option, type Command } from 'commander';
 import type { LoginFlags } from '../../vedette-cli/logins.js';
 import type { Platform } from '../../../base/platform/platform.js';
@@ -11,9 +11,11 @@ import { Screen } from '../screen.js';
 import { addTlsOptions, type TlsFlags } from '../tls-flags.js';
 import type { MemberAccess } from './member-access.js';
 import type { Moment } from './rebalancing-plan.js';
+import { orderWords } from '../target-flags.js';
 
 interface GroupFlags extends LoginFlags, TlsFlags {
   readonly writersStopped?: true;
+  readonly json?: true;
   readonly dryRun?: true;
   readonly revert?: string;
   readonly revertUser?: string;
@@ -39,9 +41,10 @@ export function addGroupCommands(
     name: string,
     description: string,
     run: (connect: () => Promise<Recipient>, flags: GroupFlags, command: Command) => Promise<void>,
+    parent = group,
   ): Command =>
     addTlsOptions(
-      addLoginOptions(addAddressOptions(group.command(name).description(description), platform, 'member')),
+      addLoginOptions(addAddressOptions(parent.command(name).description(description), platform, 'member')),
     ).action(async (_member: unknown, flags: GroupFlags, command: Command) => {
       const names = membersOf(command);
       if (names.length === 0) command.error('error: a member or VEDETTE_MEMBERS must be given');
@@ -93,6 +96,37 @@ export function addGroupCommands(
       await acceptLoss(access, screen, member);
     },
   );
+
+  add(
+    'verify',
+    'compare the data of all members, and name the keys that differ',
+    async (connect, flags) => {
+      const { verify } = await import('../verify/verify.js');
+      const { access, member } = await connect();
+      onStatus(
+        await verify(
+          access,
+          new Screen(terminal, platform, flags.json ?? false),
+          member,
+          orderWords(platform, flags),
+        ),
+      );
+    },
+    program,
+  )
+    .option('--json', 'print one JSON object')
+    .addHelpText(
+      'after',
+      '\nExit status: 0 all members agree, 1 the data differ or the command failed, 2 not all members answered',
+    );
+
+  add('resync', "replace this member's data with those of the others", async (connect, flags, command) => {
+    if (membersOf(command).length > 1)
+      command.error('error: name the one member whose data are to be replaced');
+    const { resync } = await import('../verify/resync.js');
+    const { access, member } = await connect();
+    onStatus(await resync(access, screen, member, orderWords(platform, flags)));
+  });
 
   add('separate', 'make members with copied folders a group of their own', async (connect) => {
     const { separate } = await import('./orders.js');

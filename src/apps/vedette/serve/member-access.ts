@@ -22,6 +22,7 @@ import { namesKnownTo } from './roster.js';
 
 const TIMEOUT_MS = 2000;
 const REPORT_LIFE_MS = 5000;
+const SERVER_TIMEOUT_MS = 10_000;
 const ORDER_TIMEOUT_MS = 55_000;
 
 export class MemberAccess {
@@ -91,14 +92,18 @@ export class MemberAccess {
     return askMembersLoad(this.machine, [this.password() ?? []].flat(), reports);
   }
 
-  /** Whether a member's server is a working master. It can be one while the member's own process hangs. */
-  async leads(name: MemberName, { isCluster }: MemberList): Promise<boolean> {
-    const address = addressOf(name, isCluster ? 'clients' : 'server');
-    const connection = new ClientConnection(this.machine, {
-      address,
+  connectToServer(name: MemberName, { isCluster }: MemberList): ClientConnection {
+    return new ClientConnection(this.machine, {
+      address: addressOf(name, isCluster ? 'clients' : 'server'),
       connectTimeoutMs: this.timeoutMs,
+      callTimeoutMs: SERVER_TIMEOUT_MS,
       ...this.credentials,
     });
+  }
+
+  /** Whether a member's server is a working master. It can be one while the member's own process hangs. */
+  async leads(name: MemberName, list: MemberList): Promise<boolean> {
+    const connection = this.connectToServer(name, list);
     const leads = await new Promise<boolean>((resolve) => askLeads(connection, resolve));
     connection.close();
     return leads;

@@ -75,6 +75,7 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
     // A member with another list counts the wrong copies.
     losses: reports.filter((report) => !odd.includes(report)).flatMap((report) => lossesIn(report, words)),
     outages: reports.flatMap(outagesIn),
+    commandLine: (command) => orderLine(command, words),
     otherLists:
       odd.length === 0
         ? undefined

@@ -12,6 +12,7 @@ import type {
 import type { Screen } from '../screen.js';
 import { COLUMNS, wrap } from '../wrap.js';
 import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from './member-table.js';
+import { consistencyText } from '../../../operations/monitoring/model/consistency.js';
 
 const LABELS = { healthy: 'HEALTHY', 'at-risk': 'AT RISK', down: 'DOWN', advice: 'advice' } as const;
 /** With more groups, healthy ones are only counted. */
@@ -58,6 +59,8 @@ export function printStatus(screen: Screen, status: Status, utcOffsetMs: number,
     remarks.push(`A failover would work for ${counted(hidden, 'more master')}. --all shows them.`);
   if (status.backup !== undefined)
     remarks.push(`${screen.colors.bold('Backup:')} ${backupText(status.backup)}`);
+  const consistency = consistencyText(status);
+  if (consistency !== null) remarks.push(`${screen.colors.bold('Consistency:')} ${consistency}`);
   if (remarks.length > 0) screen.line();
   for (const remark of remarks) screen.line(wrap(remark, 2, 0));
   if (status.causes.length > 0) screen.line();

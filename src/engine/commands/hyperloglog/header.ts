@@ -16,7 +16,7 @@ export const DENSE_BYTES = (REGISTERS * 6) / 8;
 /** `HYLL` as a big-endian word. */
 const MAGIC = 0x48594c4c;
 const ENCODING_AT = 4;
-const CARDINALITY_AT = 8;
+export const CARDINALITY_AT = 8;
 const STALE_AT = 15;
 
 export const enum Encoding {

@@ -182,7 +182,9 @@ export class LogDirectory {
 
   /** Cuts a file that is not open, durably. */
   truncate(path: string, sizeBytes: number, done: Done): void {
-    this.watermark.remove((error) => (error === null ? this.truncateFile(path, sizeBytes, done) : done(error)));
+    this.watermark.remove((error) =>
+      error === null ? this.truncateFile(path, sizeBytes, done) : done(error),
+    );
   }
 
   private truncateFile(path: string, sizeBytes: number, done: Done): void {

@@ -245,7 +245,8 @@ export class LogFileLoad {
       if (outcome !== null) return outcome;
     }
     const { mismatch } = this.checksums;
-    if (mismatch !== null && parts.server.config.values['aof-checksum']) return { kind: 'corrupt', reason: mismatch };
+    if (mismatch !== null && parts.server.config.values['aof-checksum'])
+      return { kind: 'corrupt', reason: mismatch };
     const { unfinishedString, wholeBytes: offset } = this.commands;
     const reason = describeWrongLength(unfinishedString);
     if (reason !== null) return { kind: 'malformed', offset, reason };

@@ -197,7 +197,13 @@ export class Rewrite {
     const position = snapshots.filePosition();
     const frame = values['aof-use-rdb-preamble']
       ? snapshots.newBaseFrame(version, position)
-      : new CommandFrame(snapshots.functions, timestamp, position, snapshots.baseCommands(), values['aof-checksum']);
+      : new CommandFrame(
+          snapshots.functions,
+          timestamp,
+          position,
+          snapshots.baseCommands(),
+          values['aof-checksum'],
+        );
     const file = new SnapshotFile(
       server.platform,
       { createTemporary: () => directory.temporaries.create('base'), path: directory.pathOf(base.name) },

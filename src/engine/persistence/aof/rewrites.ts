@@ -133,6 +133,8 @@ export class Rewrites {
     const { rewriteMode, sizeBytes, baseBytes } = this.log;
     const { dueAtBytes } = this;
     if (rewriteMode !== 'continue' || dueAtBytes === 0) return;
+    // Under heavy writes, rewrites would otherwise abort every consistency check.
+    if (this.snapshots.isFingerprinting) return;
     const dearMs = this.server.dispatcher.timing.dearWriteMs - this.dearMsInBase;
     if (sizeBytes + dearMs * BYTES_PER_DEAR_MS < dueAtBytes || this.limit.holds(failures, nowMs)) return;
     const growth = Math.floor((sizeBytes * 100) / Math.max(1, baseBytes)) - 100;

@@ -16,6 +16,7 @@ import { withSilenceLimit } from './silence.js';
 import type { Finding, GroupStatus, Health, Status } from './status.js';
 import type { Topology } from './topology.js';
 import { judge } from './verdict.js';
+import { consistencyOf } from './consistency.js';
 
 /** @param cli the words that begin a command of vedette-cli for these members, with their options for TLS */
 export function assess(answers: Readings, cli: readonly string[]): Status {
@@ -40,6 +41,7 @@ export function assess(answers: Readings, cli: readonly string[]): Status {
     voters: votes,
     forecast: served?.named(verdict.text) ?? verdict.text,
     verdict,
+    consistency: consistencyOf({ master, replicas }, timeMs),
   }));
   const gravest = findings[0]?.severity ?? 'advice';
   const health = gravest === 'advice' ? 'healthy' : gravest;

@@ -114,6 +114,18 @@ export interface GroupStatus {
   /** The text of the verdict, with the names of members in place of the addresses of their parts. */
   readonly forecast: string;
   readonly verdict: Verdict;
+  /** Absent before the first consistency check. */
+  readonly consistency?: ConsistencyStatus;
+}
+
+export interface ConsistencyStatus {
+  /** `incomplete`: the members that have answered agree. */
+  readonly outcome: 'consistent' | 'incomplete' | 'inconsistent';
+  readonly ageMs: number;
+  /** The members whose data are not those of the majority, or without one those of the master. */
+  readonly differing: readonly string[];
+  readonly hasMajority: boolean;
+  readonly unanswered: readonly string[];
 }
 
 /** The predicted outcome if the master died now. */
@@ -148,6 +160,7 @@ export const FINDING_CODES = [
   'no-answer',
   'master-down',
   'uncovered-slots',
+  'data-differ',
   'copied-sentinel-file',
   'no-quorum',
   'no-replica',

@@ -186,6 +186,8 @@ export interface Roster {
   /** The name of the member that has its server, its sentinel or its port for clients at this address. */
   nameAt(address: string, part: 'server' | 'sentinel' | 'clients'): string;
   addressOf(name: string, part: 'server' | 'sentinel'): string;
+  /** Adds this operator's options to a command of `vedette` that ends with a member. */
+  commandLine(command: string): string;
 }
 
 export interface ListedMember {

@@ -8,6 +8,7 @@ import { FINDING_CODES, type ServedMemberStatus, type Status } from '../model/st
 import { listedReplicas, numberIn, partsOf } from '../reading/member-text.js';
 import type { Answer, Readings } from '../reading/reading.js';
 import { respond } from './site.js';
+import { CONSISTENCY_OUTCOMES } from '../model/consistency.js';
 
 /** Fields of INFO whose metric is `redis_` and their own name. */
 const SAME_NAMES = [
@@ -150,13 +151,23 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
     '0 healthy, 1 a failover would not work, 2 down.',
     ['healthy', 'at-risk', 'down'].indexOf(status.health),
   );
-  for (const { name, verdict, voters } of status.groups) {
+  for (const { name, verdict, voters, consistency } of status.groups) {
     scrape.add('vedette_master_up', 'The master takes writes.', verdict.outage === null, { name });
     scrape.add('vedette_survives_one_failure', 'A failover would work now.', verdict.health === 'healthy', {
       name,
     });
     scrape.add('vedette_voters_working', 'The votes that a failover would get.', voters.working, { name });
     scrape.add('vedette_voters_needed', 'The votes that a failover needs.', voters.needed, { name });
+    if (consistency === undefined) continue;
+    scrape.add(
+      'vedette_consistency',
+      'The last consistency check: 0 all members agree, 1 some did not answer, 2 the data differ.',
+      CONSISTENCY_OUTCOMES.indexOf(consistency.outcome),
+      { name },
+    );
+    scrape.add('vedette_consistency_age_seconds', 'The age of that check.', consistency.ageMs / 1000, {
+      name,
+    });
   }
   if (status.backup !== undefined) {
     const ageSeconds = (status.backup.ageMs ?? Infinity) / 1000;

@@ -44,6 +44,8 @@ function service({ groups, readings, served }: Scene, causes: readonly Cause[]):
   const serves = isCluster ? 'The cluster serves' : isOne ? 'The group serves' : 'All masters serve';
   const endangered = groups.filter(({ verdict }) => verdict.health !== 'healthy');
   if (endangered.length === 0) {
+    if (causes.some(({ codes }) => codes.includes('data-differ')))
+      return `${serves}, but a failover can change the data.`;
     if (served === null) return `${serves}, and a failover would work now.`;
     if (served.hanging.length > 1)
       return 'The servers work, but it could not be checked whether clients reach them.';

@@ -3,6 +3,7 @@ import { FINDING_CODES, SEVERITIES, type Finding } from '../status.js';
 import { BACKUP_RULES } from './backup-rules.js';
 import { CERTIFICATE_RULES } from './certificate-rules.js';
 import { CLIENT_RULES } from './client-rules.js';
+import { differentData } from './different-data.js';
 import { differentFiles } from './different-files.js';
 import { EVIDENCE_RULES } from './evidence-rules.js';
 import { FAILOVER_RULES } from './failover-rules.js';
@@ -26,6 +27,7 @@ const RULES = [
   ...MEMBER_RULES,
   ...CERTIFICATE_RULES,
   ...SETTING_RULES,
+  differentData,
   differentFiles,
   openClients,
   smallDisks,

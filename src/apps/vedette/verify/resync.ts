@@ -1,0 +1,110 @@
+/** `vedette group resync`: replaces the data of one member by a full resynchronization, and verifies the result. */
+import { delay } from '../../../base/platform/delay.js';
+import { isError } from '../../../base/platform/is-error.js';
+import { reasonOf } from '../../../client/errors.js';
+import { infoFields, type InfoFields } from '../../../client/info.js';
+import type { Reply } from '../../../client/reply.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { addressOf, type MemberName } from '../../../member/model/member-list.js';
+import type { Report } from '../../../member/model/report.js';
+import { namesIn } from '../../../replication/consistency/protocol.js';
+import type { Screen } from '../screen.js';
+import type { MemberAccess } from '../serve/member-access.js';
+import type { OrderWords } from '../serve/roster.js';
+import { POLL_MS, shardsOf, verificationOf, verifyShard } from './verification.js';
+import { printVerification, progressPrinter } from './verify.js';
+
+const SWITCHOVER_MS = 5000;
+const SWITCHOVER_LIMIT_MS = 30_000;
+const RESYNC_LIMIT_MS = 3_600_000;
+
+/** Resolves to the exit status of the verification. @throws ServeError */
+export async function resync(
+  access: MemberAccess,
+  screen: Screen,
+  member: MemberName,
+  words: OrderWords,
+): Promise<number> {
+  const own = await access.ask(member);
+  const { name } = own;
+  const names = shardsOf([own]).find((each) => each.includes(name)) ?? [];
+  if (names.length < 2) throw new ServeError('REFUSED', `no other member holds the data of ${name}`);
+  const before = await verifyShard(access, names, progressPrinter(screen));
+  const { master, members, hasMajority } = before;
+  const problem = members.find((each) => each.name === name)?.problem ?? null;
+  if (problem !== null) throw new ServeError('REFUSED', `${name} cannot resynchronize: ${problem}`);
+  const { differing, unanswered } = namesIn(before);
+  // Without a majority the operator's choice says which data are wrong.
+  const sources = names.filter(
+    (each) => each !== name && !unanswered.includes(each) && !(hasMajority && differing.includes(each)),
+  );
+  if (sources.length === 0) throw new ServeError('REFUSED', 'no other member is in sync');
+  if (!sources.some((each) => each === master)) {
+    if (master !== name)
+      throw new ServeError(
+        'REFUSED',
+        `the master ${master} differs from the majority, so resynchronize it first`,
+      );
+    screen.line(`${name} is the master. Switching over to ${sources[0]}.`);
+    await switchOver(access, own, sources[0]);
+  }
+  screen.line(`${name} is copying the data of the master.`);
+  await call(access, own, 'REPLCONF', 'VERIFY', 'RESYNC');
+  await untilInSync(access, own, RESYNC_LIMIT_MS);
+  const after = await verifyShard(access, names, progressPrinter(screen));
+  return printVerification(screen, verificationOf([after]), words);
+}
+
+async function switchOver(access: MemberAccess, master: Report, successor: MemberName): Promise<void> {
+  const { list } = master;
+  const { host, port } = addressOf(successor, 'server');
+  if (list.isCluster) await call(access, { name: successor, list }, 'CLUSTER', 'FAILOVER');
+  else await call(access, master, 'FAILOVER', 'TO', host, String(port), 'TIMEOUT', String(SWITCHOVER_MS));
+  await untilInSync(access, master, SWITCHOVER_LIMIT_MS);
+}
+
+/** Asks the server itself, because the report of its member may be older than the last command. @throws ServeError */
+async function untilInSync(access: MemberAccess, member: Report, limitMs: number): Promise<void> {
+  const { clock, timers } = access.machine;
+  let problem = 'it is not a replica that is in sync';
+  for (
+    const endMs = clock.monotonicMs() + limitMs;
+    clock.monotonicMs() < endMs;
+    await delay(timers, POLL_MS)
+  ) {
+    try {
+      if (isInSync(infoFields(await call(access, member, 'INFO', 'replication')))) return;
+    } catch (error) {
+      if (!(error instanceof ServeError)) throw error;
+      // A change of role closes connections. The wait ends only if the member is gone too.
+      problem = error.message;
+      await access.ask(member.name);
+    }
+  }
+  throw new ServeError('NO_ANSWER', `gave up on ${member.name} after ${limitMs / 1000} s: ${problem}`);
+}
+
+function isInSync(info: InfoFields): boolean {
+  return (
+    info.get('master_link_status') === 'up' &&
+    info.get('durable_counts') === '1' &&
+    info.get('master_failover_state') === 'no-failover'
+  );
+}
+
+/** @throws ServeError */
+async function call(
+  access: MemberAccess,
+  { name, list }: Pick<Report, 'name' | 'list'>,
+  ...args: readonly string[]
+): Promise<Reply> {
+  const connection = access.connectToServer(name, list);
+  try {
+    return await connection.call(...args);
+  } catch (error) {
+    if (!isError(error)) throw error;
+    throw new ServeError('REFUSED', `${args.join(' ')} failed at ${name}: ${reasonOf(error)}`);
+  } finally {
+    connection.close();
+  }
+}

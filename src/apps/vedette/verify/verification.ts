@@ -1,0 +1,168 @@
+/** Lets the master of a group, or of each shard, run a consistency check, and waits for the results. */
+import { delay } from '../../../base/platform/delay.js';
+import { isError } from '../../../base/platform/is-error.js';
+import { parseJson } from '../../../base/platform/json-shapes.js';
+import type { ClientConnection } from '../../../client/connection.js';
+import { ClientError, reasonOf } from '../../../client/errors.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { dataMembers, type MemberName } from '../../../member/model/member-list.js';
+import type { Report } from '../../../member/model/report.js';
+import {
+  checkStateShape,
+  namesIn,
+  outcomeOf,
+  UNSUPPORTED,
+  type CheckReport,
+  type CheckState,
+  type Outcome,
+  type Progress,
+} from '../../../replication/consistency/protocol.js';
+import type { MemberAccess } from '../serve/member-access.js';
+
+export const POLL_MS = 100;
+/** A failover interrupts a check, and the next master repeats it. */
+const MASTER_LIMIT_MS = 15_000;
+const MOST_ATTEMPTS = 10;
+const RETRY_MS = 500;
+
+export interface ShardResult extends CheckReport {
+  readonly master: MemberName | null;
+}
+
+export interface Verification {
+  readonly outcome: Outcome;
+  /** A group has one. */
+  readonly shards: readonly ShardResult[];
+  /** The witnesses and spare nodes that do not answer. */
+  readonly silentWithoutData: readonly MemberName[];
+}
+
+/** The sets of members that hold the same data. @throws ServeError */
+export function shardsOf(reports: readonly Report[]): (readonly MemberName[])[] {
+  const report = reports.find(({ group }) => group !== null);
+  if (report === undefined) throw new ServeError('REFUSED', 'the group is not formed yet');
+  return report.group?.layout?.shards.map(({ members }) => members) ?? [dataMembers(report.list)];
+}
+
+/** The reports of those that answer. */
+export async function reportsOf(access: MemberAccess, names: readonly MemberName[]): Promise<Report[]> {
+  const outcomes = await Promise.allSettled(names.map((name) => access.ask(name)));
+  return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+}
+
+export function masterAmong(reports: readonly Report[]): Report | undefined {
+  return reports
+    .filter(({ server }) => server?.isLeading === true)
+    .sort((a, b) => (b.server?.term ?? 0) - (a.server?.term ?? 0))
+    .at(0);
+}
+
+/** The shards take turns, because they may share machines. @throws ServeError */
+export async function verifyAll(
+  access: MemberAccess,
+  member: MemberName,
+  onProgress: (progress: Progress) => void,
+): Promise<Verification> {
+  const reports = await access.askAll(member);
+  const sets = shardsOf(reports);
+  const shards: ShardResult[] = [];
+  for (const names of sets) {
+    const prefix = sets.length === 1 ? '' : `shard ${shards.length + 1} of ${sets.length}, `;
+    shards.push(
+      await verifyShard(access, names, ({ stage, percent }) =>
+        onProgress({ stage: prefix + stage, percent }),
+      ),
+    );
+  }
+  const covered = new Set([...sets.flat(), ...reports.map(({ name }) => name)]);
+  return verificationOf(
+    shards,
+    reports[0].list.names.filter((name) => !covered.has(name)),
+  );
+}
+
+export function verificationOf(
+  shards: readonly ShardResult[],
+  silentWithoutData: readonly MemberName[] = [],
+): Verification {
+  const { differing, unanswered } = namesIn({ members: shards.flatMap(({ members }) => members) });
+  return {
+    outcome: outcomeOf({ differing, unanswered: [...unanswered, ...silentWithoutData] }),
+    shards,
+    silentWithoutData,
+  };
+}
+
+export async function verifyShard(
+  access: MemberAccess,
+  names: readonly MemberName[],
+  onProgress: (progress: Progress) => void,
+): Promise<ShardResult> {
+  const { clock, timers } = access.machine;
+  let problem = 'there is no master';
+  let endMs = clock.monotonicMs() + MASTER_LIMIT_MS;
+  for (
+    let attempts = 0;
+    attempts < MOST_ATTEMPTS && clock.monotonicMs() < endMs;
+    await delay(timers, RETRY_MS)
+  ) {
+    const master = masterAmong(await reportsOf(access, names));
+    if (master === undefined) {
+      onProgress({ stage: 'waiting for a master', percent: 0 });
+      continue;
+    }
+    const connection = access.connectToServer(master.name, master.list);
+    try {
+      const report = await runCheck(access, connection, onProgress);
+      const absent = names.filter((name) => !report.members.some((each) => each.name === name));
+      const members = [...report.members, ...unanswered(absent, 'it is not a replica of the master')];
+      return { master: master.name, ...report, members };
+    } catch (error) {
+      if (!isError(error)) throw error;
+      const isUnsupported = error.message.includes('Unrecognized REPLCONF');
+      problem = `the master ${master.name} cannot compare: ${isUnsupported ? UNSUPPORTED : reasonOf(error)}`;
+      if (isUnsupported) break;
+      attempts++;
+      endMs = clock.monotonicMs() + MASTER_LIMIT_MS;
+    } finally {
+      connection.close();
+    }
+  }
+  return {
+    master: null,
+    offset: 0,
+    members: unanswered(names, problem),
+    hasMajority: false,
+    differences: [],
+    hasMoreDifferences: false,
+  };
+}
+
+/** A check that is running already may have hashed older data, so only a later one counts. */
+async function runCheck(
+  { machine }: MemberAccess,
+  connection: ClientConnection,
+  onProgress: (progress: Progress) => void,
+): Promise<CheckReport> {
+  let state = await askState(connection, 'STATUS');
+  const earlierSerial = state.serial;
+  while (state.serial === earlierSerial || state.report === null) {
+    if (state.progress !== null) {
+      onProgress(state.progress);
+      await delay(machine.timers, POLL_MS);
+    }
+    state = await askState(connection, state.progress === null ? 'START' : 'STATUS');
+  }
+  return state.report;
+}
+
+async function askState(connection: ClientConnection, action: 'START' | 'STATUS'): Promise<CheckState> {
+  const reply = await connection.call('REPLCONF', 'VERIFY', action);
+  const state = typeof reply === 'string' ? parseJson(reply, checkStateShape) : null;
+  if (state === null) throw new ClientError('BAD_ANSWER', 'its reply is not the state of a check');
+  return state;
+}
+
+function unanswered(names: readonly MemberName[], problem: string): CheckReport['members'] {
+  return names.map((name) => ({ name, state: 'unanswered', keys: null, problem }));
+}

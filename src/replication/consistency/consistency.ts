@@ -1,0 +1,249 @@
+/**
+ * A server's share in the consistency checks of its durable group (protocol.ts). Each server hashes its dataset when the stream says so.
+ * The master also runs the checks, on request and every `consistency-check-interval`. Nothing is repaired without an operator.
+ */
+import { parseJson } from '../../base/platform/json-shapes.js';
+import type { Timer } from '../../base/platform/platform.js';
+import { isWord } from '../../base/resp/ascii.js';
+import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
+import type { FingerprintWalk } from '../../engine/persistence/fingerprint/fingerprint-walk.js';
+import { Fingerprint } from '../../engine/persistence/fingerprint/fingerprint.js';
+import type { Snapshots } from '../../engine/persistence/snapshots.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import { INFO_ORDER } from '../../engine/server/info.js';
+import type { Server } from '../../engine/server/server.js';
+import { bestAddress } from '../../failover/durable/addresses.js';
+import { formatAddress } from '../../failover/durable/group-record.js';
+import type { Replication } from '../replication.js';
+import { Check, type RoundStarter } from './check.js';
+import { LastResult } from './last-result.js';
+import { Participant, RemoteParticipant } from './participant.js';
+import {
+  FINGERPRINT_VERSION,
+  namesIn,
+  outcomeOf,
+  recordShape,
+  VERIFY_RECORD_PREFIX,
+  type CheckReport,
+  type CheckState,
+  type Participation,
+  type VerifyRecord,
+} from './protocol.js';
+
+const STEP_MS = 100;
+/** How often a server looks whether a check is due. A new group has its first one after this time. */
+const SCHEDULE_MS = 600_000;
+/** A check that has not passed is repeated after this time at the latest. */
+const REPEAT_MS = 3_600_000;
+
+export class Consistency {
+  readonly lastResult: LastResult;
+  /** Called at the master, at the end of each check. */
+  readonly listeners: ((report: CheckReport) => void)[] = [];
+  private round: { readonly id: string; readonly walk: FingerprintWalk } | null = null;
+  private running: { readonly check: Check; readonly timer: Timer } | null = null;
+  private report: CheckReport | null = null;
+  private serial = 0;
+  private schedule: Timer | null = null;
+
+  constructor(
+    private readonly server: Server,
+    private readonly replication: Replication,
+    private readonly snapshots: Snapshots,
+  ) {
+    this.lastResult = new LastResult(server, () => replication.group.record?.group ?? '');
+    server.info.add(INFO_ORDER.consistency, {
+      name: 'consistency',
+      title: 'Consistency',
+      isDefault: true,
+      inAll: true,
+      isPresent: () => this.lastResult.summary !== null,
+      write: (info) => this.lastResult.writeInfo(info),
+    });
+    replication.datasetListeners.push((event) => {
+      // The walk would keep the former dataset in memory.
+      if (event === 'given-up') this.cancel();
+    });
+    server.closeListeners.push(() => {
+      this.schedule?.cancel();
+      this.cancel();
+    });
+  }
+
+  start(): void {
+    const { config, platform } = this.server;
+    this.lastResult.load();
+    config.follow(['consistency-check-interval'], (values) => {
+      const intervalMs = values['consistency-check-interval'] * 1000;
+      const periodMs = Math.min(SCHEDULE_MS, intervalMs / 2);
+      this.schedule?.cancel();
+      this.schedule =
+        intervalMs === 0 ? null : platform.timers.every(periodMs, () => this.beginIfDue(intervalMs));
+    });
+  }
+
+  /** Takes a record of the master's stream, without its prefix. */
+  onRecord(json: string): void {
+    const record = parseJson(json, recordShape);
+    if (record !== null && this.replication.group.isEnabled) this.apply(record);
+  }
+
+  /** REPLCONF VERIFY */
+  answerOperator({ reply }: Client, action: string): void {
+    if (isWord(action, 'resync'))
+      return this.resynchronize()
+        ? reply.ok()
+        : reply.error('ERR This server is not a replica that is in sync');
+    if (!isWord(action, 'start') && !isWord(action, 'status')) return reply.error(SYNTAX_ERROR);
+    if (!this.isLeading) return reply.error('ERR This server is not the master');
+    if (isWord(action, 'start')) this.begin();
+    const state: CheckState = {
+      serial: this.serial,
+      progress: this.running?.check.progress ?? null,
+      report: this.report,
+    };
+    reply.bulk(JSON.stringify(state));
+  }
+
+  /** REPLCONF FINGERPRINT */
+  participation(roundId: string): Participation {
+    const { role, group, processedOffset: offset } = this.replication;
+    const common = { version: FINGERPRINT_VERSION, memberId: group.memberId, offset };
+    const walk = this.round?.id === roundId ? this.round.walk : null;
+    if (walk === null || walk.state === 'aborted') {
+      const isLinked = role?.link.isUp ?? this.isLeading;
+      const state = !isLinked ? 'unlinked' : this.snapshots.isRunning ? 'saving' : 'ready';
+      return { state, hashedKeys: 0, totalKeys: this.server.keyspace.size, ...common };
+    }
+    const { hashedKeys, totalKeys, fingerprint } = walk;
+    if (walk.state === 'running') return { state: 'hashing', hashedKeys, totalKeys, ...common };
+    const digest = { sums: fingerprint.sums.toString('base64'), listed: fingerprint.listed };
+    return { state: 'done', hashedKeys, totalKeys, digest, ...common };
+  }
+
+  private get isLeading(): boolean {
+    const { group } = this.replication;
+    return group.hasStarted && group.isLeading && !this.server.shutdown.isInProgress;
+  }
+
+  private beginIfDue(intervalMs: number): void {
+    if (!this.isLeading || !this.replication.group.needsPosition) return;
+    const { summary } = this.lastResult;
+    if (summary === null) return this.begin();
+    const waitMs = outcomeOf(summary) === 'consistent' ? intervalMs : Math.min(intervalMs, REPEAT_MS);
+    // A result from a master with a wrong clock must not postpone the checks for ever.
+    if (Math.abs(this.server.platform.clock.nowMs() - summary.atMs) >= waitMs) this.begin();
+  }
+
+  private begin(): void {
+    if (this.running !== null) return;
+    const { clock, timers } = this.server.platform;
+    const { replid } = this.replication.history.identity;
+    const check = new Check(this.participants(), this.beginRound, clock.monotonicMs());
+    this.serial++;
+    this.report = null;
+    this.running = { check, timer: timers.every(STEP_MS, () => this.step(check, replid)) };
+  }
+
+  private participants(): Participant[] {
+    const { server } = this;
+    const { record, memberId } = this.replication.group;
+    const own = record?.members.find(({ id }) => id === memberId);
+    const ownName =
+      server.config.values['durable-name'] || (own === undefined ? 'master' : formatAddress(own));
+    const replicas = record?.members
+      .filter(({ id }) => id !== memberId && !record.witnesses.includes(id))
+      .map(
+        (each) =>
+          new RemoteParticipant(server, each.name ?? formatAddress(each), each.id, bestAddress(record, each)),
+      );
+    return [new Participant(ownName, (roundId) => this.participation(roundId)), ...(replicas ?? [])];
+  }
+
+  private step(check: Check, replid: string): void {
+    const { server, replication } = this;
+    if (!this.isLeading || replication.history.identity.replid !== replid) return this.cancel();
+    // The writes of a suspended script are in the dataset, but not yet in the stream.
+    if (server.suspension.isActive || !replication.mayAppend) return;
+    server.beginTurn();
+    const report = check.step(server.platform.clock.monotonicMs());
+    if (report !== null) this.finish(report);
+  }
+
+  private readonly beginRound: RoundStarter = (scope) => {
+    const id = this.server.platform.random.hex(16);
+    this.publish({ round: { id, ...scope } });
+    return { id, offset: this.replication.history.offset };
+  };
+
+  private finish(report: CheckReport): void {
+    const { log, platform } = this.server;
+    const { group, history } = this.replication;
+    const { differing, unanswered } = namesIn(report);
+    const last = this.lastResult.summary;
+    // A member stays suspect until it has been compared with a majority again.
+    const unresolved = (last?.differing ?? []).filter(
+      (name) => unanswered.includes(name) || (!report.hasMajority && unanswered.length > 0),
+    );
+    const result = {
+      term: group.promised.number,
+      offset: history.offset,
+      atMs: Math.max(0, Math.floor(platform.clock.nowMs())),
+      differing: [...new Set([...differing, ...unresolved])],
+      hasMajority:
+        differing.length === 0 && unresolved.length > 0 ? last?.hasMajority === true : report.hasMajority,
+      unanswered,
+    };
+    this.cancel();
+    this.report = report;
+    this.publish({ result });
+    if (differing.length === 0)
+      log.notice(`Consistency check at offset ${report.offset}: ${outcomeOf(result)}.`);
+    else
+      log.warning(
+        `Consistency check at offset ${report.offset}: the data of ${differing.join(', ')} differ. \`vedette verify ${report.members[0].name}\` names the keys and the command for the repair.`,
+      );
+    for (const listener of this.listeners) listener(report);
+  }
+
+  private publish(record: VerifyRecord): void {
+    const { propagation } = this.server;
+    const { group, history } = this.replication;
+    // The stream must have every change of the dataset before the record.
+    propagation.endSharedUnit();
+    propagation.endUnit(true);
+    if (group.needsPosition) history.stream.appendRecord(VERIFY_RECORD_PREFIX + JSON.stringify(record));
+    this.apply(record);
+  }
+
+  private apply({ round, result }: VerifyRecord): void {
+    this.endRound();
+    if (result !== undefined) this.lastResult.set(result);
+    if (round === undefined || this.snapshots.isRunning) return;
+    const walk = this.snapshots.beginFingerprint(new Fingerprint(round.bucketCount, round.listedBuckets));
+    this.round = { id: round.id, walk };
+  }
+
+  /** Under an id that the master does not know, the replica gets a snapshot. Until then it keeps its data and its place in elections. */
+  private resynchronize(): boolean {
+    const { role, history, replicas } = this.replication;
+    if (role?.link.isUp !== true) return false;
+    this.server.log.warning('An operator has requested a full resynchronization.');
+    history.changeId();
+    replicas.disconnectAll();
+    role.link.reconnect();
+    return true;
+  }
+
+  private endRound(): void {
+    this.round?.walk.abort();
+    this.round = null;
+  }
+
+  private cancel(): void {
+    this.endRound();
+    this.running?.timer.cancel();
+    this.running?.check.close();
+    this.running = null;
+  }
+}

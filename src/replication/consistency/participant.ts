@@ -1,0 +1,69 @@
+/** One server in a check, as the master sees it. */
+import { parseJson } from '../../base/platform/json-shapes.js';
+import type { Address } from '../../base/platform/platform.js';
+import type { CommandLink } from '../../client/command-link.js';
+import { ReplyError, type Reply } from '../../client/reply.js';
+import type { Server } from '../../engine/server/server.js';
+import { openPeerLink } from '../peer-link.js';
+import { FINGERPRINT_VERSION, participationShape, UNSUPPORTED, type Participation } from './protocol.js';
+
+export class Participant {
+  /** Null while a request is pending. */
+  answer: Participation | null = null;
+  /** Why it takes no further part. */
+  problem: string | null = null;
+  /** The rounds that had to be repeated because of it. */
+  interruptions = 0;
+
+  /** @param read answers for this server itself */
+  constructor(
+    readonly name: string,
+    private readonly read: (roundId: string) => Participation | null,
+  ) {}
+
+  ask(roundId: string): void {
+    this.answer = this.read(roundId);
+  }
+
+  drop(problem: string): void {
+    this.problem ??= problem;
+    this.close();
+  }
+
+  close(): void {
+    // The master has no connection to itself.
+  }
+}
+
+export class RemoteParticipant extends Participant {
+  private readonly link: CommandLink;
+
+  constructor(
+    server: Server,
+    name: string,
+    private readonly memberId: string,
+    address: Address,
+  ) {
+    super(name, (roundId) => {
+      this.link.send(['REPLCONF', 'FINGERPRINT', roundId], (reply) => this.take(reply));
+      return null;
+    });
+    this.link = openPeerLink(server, address, () => this.drop('the master cannot reach its server'));
+  }
+
+  override close(): void {
+    this.link.close();
+  }
+
+  private take(reply: Reply): void {
+    if (reply instanceof ReplyError)
+      return this.drop(
+        reply.message.includes('Unrecognized REPLCONF') ? UNSUPPORTED : `it replies ${reply.message}`,
+      );
+    const answer = typeof reply === 'string' ? parseJson(reply, participationShape) : null;
+    if (answer?.version !== FINGERPRINT_VERSION) this.drop('it runs a release with another kind of check');
+    else if (answer.state !== 'unlinked' && answer.memberId !== this.memberId)
+      this.drop('another server answers at its address');
+    else this.answer = answer;
+  }
+}
