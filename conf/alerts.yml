@@ -75,6 +75,13 @@ groups:
           severity: warning
         annotations:
           summary: '{{ or $labels.addr "A replica" }} gets no writes from its master.'
+      - alert: VedetteDataDiffer
+        expr: max without (instance, pod, container, endpoint) (vedette_consistency) == 2
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The members of {{ $labels.name }} hold different data. vedette verify names the keys.'
       - alert: VedetteMemoryFull
         expr: >-
           max without (instance, pod, container, endpoint) (

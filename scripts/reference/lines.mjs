@@ -26,6 +26,10 @@ export const LINES = {
     'shutdown-hand-over': 'a durable master hands over before it shuts down',
     'replica-refuse-empty-master':
       'keep the data when [the master returns empty](../guards.md#a-master-that-comes-back-empty)',
+    'aof-checksum':
+      'each write has a [checksum](persistence.md#checksums-and-the-watermark), and a corrupt or truncated AOF is not served; on under `vedette serve`',
+    'consistency-check-interval':
+      'seconds between the [consistency checks](consistency.md) of a durable group; 0: none; a day under `vedette serve`',
     'repl-backlog-follows-maxmemory':
       '`repl-backlog-size` is a sixteenth of `maxmemory`, up to 64 MB; `CONFIG SET` of that size switches this off',
     'repl-backlog-disk-size':

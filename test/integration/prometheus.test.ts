@@ -82,6 +82,8 @@ const CASES: readonly [title: string, series: Record<string, string>, firing: st
     { 'vedette_findings{code="majority-on-one-machine"}': '1x60' },
     ['MembersShareMachine'],
   ],
+  ['different data', { 'vedette_consistency{name="m"}': '2x60' }, ['DataDiffer']],
+  ['an incomplete check', { 'vedette_consistency{name="m"}': '1x60' }, []],
   ['a lagging replica', { 'vedette_replica_lag_bytes{addr="b"}': '20000000x60' }, ['ReplicaLags']],
   ['full memory', { 'redis_memory_max_bytes{addr="a"}': '1000x60' }, ['MemoryFull']],
   [

@@ -22,8 +22,12 @@ test.skipIf(process.platform !== 'linux')(
     members.program = current;
     for (const number of THREE) {
       await expect.poll(verdict, PATIENTLY).toMatch(/^HEALTHY/);
+      expect(await outputOf('verify', members.nameOf(1))).toMatch(
+        /^INCOMPLETE.*a release without this check/s,
+      );
       await restartEach(members, [number], THREE);
     }
+    expect(await outputOf('verify', members.nameOf(1))).toMatch(/^CONSISTENT/);
 
     members.program = released;
     await expect.poll(verdict, PATIENTLY).toMatch(/^HEALTHY/);

@@ -2,6 +2,7 @@
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { backupText } from '../monitoring/model/backup.js';
+import { consistencyText } from '../monitoring/model/consistency.js';
 import { withNames, joinedSentences } from '../monitoring/format.js';
 import { headlineOf, titleOf } from '../monitoring/headline.js';
 import type { Failover } from '../monitoring/history/failovers.js';
@@ -74,6 +75,12 @@ function Page() {
             <>
               <h2>Backup</h2>
               <p>{backupText(status.backup)}</p>
+            </>
+          )}
+          {consistencyText(status) !== null && (
+            <>
+              <h2>Consistency</h2>
+              <p>{consistencyText(status)}</p>
             </>
           )}
           <h2>Findings</h2>

@@ -50,6 +50,7 @@ import { checkSplitReplies } from './split-replies.js';
 import { checkStandstill } from './standstill.js';
 import { checkSteadyMaster } from './steady-master.js';
 import { checkStreamPrefix } from './stream-prefix.js';
+import { checkTrueAlarms } from './true-alarms.js';
 import { checkWaitPromise } from './wait-promise.js';
 import { checkWholeSlots } from './whole-slots.js';
 import { checkWorkingMaster } from './working-master.js';
@@ -79,6 +80,7 @@ export function installCheckers(scene: Scene): void {
   checkEmptyMaster(scene);
   checkWritableSuccessor(scene);
   checkStreamPrefix(scene);
+  checkTrueAlarms(scene);
   checkWaitPromise(scene);
   checkMigratedKeys(scene);
   checkImportedSlots(scene);

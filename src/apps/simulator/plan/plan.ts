@@ -121,6 +121,8 @@ interface Conditions {
   readonly hasHostnames?: true;
   /** The proxy also has a publisher, and a subscriber that checks its messages. `stay`: no fault is a reason to close a subscriber. */
   readonly subscribers?: 'stay' | 'may be closed';
+  /** See families/integrity-checks.ts. */
+  readonly checksIntegrity?: boolean;
   /** The proxy also has a client that connects in bursts, uploads and reads slowly, and has values of mixed sizes. */
   readonly hasBurstClient?: boolean;
   /** The mean pause between two pipelines of a client of the proxy; absent: that of the workload. */
@@ -206,6 +208,10 @@ export function guardLines({ hasGuards }: Plan, name: string): string[] {
 /** The configuration lines for the keyspace events that subscribers expect. */
 export function eventLines({ subscribers }: AnyPlan): string[] {
   return subscribers === undefined ? [] : ['notify-keyspace-events Khx'];
+}
+
+export function integrityLines({ checksIntegrity }: AnyPlan): string[] {
+  return checksIntegrity === true ? ['aof-checksum yes', 'consistency-check-interval 1'] : [];
 }
 
 /** The configuration lines of a data server that acknowledges late. */

@@ -4,7 +4,14 @@ import type { Slot } from '../../../cluster/view/slots.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import type { LogLevel } from '../../../base/log/logger.js';
 import { knobLines, worldOptionsOf } from '../plan/knobs.js';
-import { durabilityLines, eventLines, guardLines, persistenceLines, type ClusterPlan } from '../plan/plan.js';
+import {
+  durabilityLines,
+  eventLines,
+  integrityLines,
+  guardLines,
+  persistenceLines,
+  type ClusterPlan,
+} from '../plan/plan.js';
 import type { RunClient } from '../workload/client.js';
 import { ClusterClient, TAGS } from '../workload/cluster-client.js';
 import { PROBER } from '../workload/key-prober.js';
@@ -70,6 +77,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       ...persistenceLines(this.plan),
       ...guardLines(this.plan, name),
       ...eventLines(this.plan),
+      ...integrityLines(this.plan),
       ...knobLines(this.plan),
       ...(this.isDurable(name) ? durabilityLines(this.plan, name) : []),
       // A replica that moves to another shard gives up its data, and its group may need them.

@@ -3,6 +3,7 @@ import { knobLines } from '../plan/knobs.js';
 import {
   durabilityLines,
   eventLines,
+  integrityLines,
   guardLines,
   persistenceLines,
   type ReplicationPlan,
@@ -44,6 +45,7 @@ function serverLines(plan: SentinelPlan | ReplicationPlan, name: string): string
     ...persistenceLines(plan),
     ...durabilityLines(plan, name),
     ...eventLines(plan),
+    ...integrityLines(plan),
     ...knobLines(plan),
     ...guardLines(plan, name),
   ];

@@ -17,7 +17,10 @@ export type DamagedFile = keyof typeof DAMAGED_FILES;
 /** `zeros` are those of a bad sector. `older`: the file gets the content that it had some time ago. */
 export const HARMS = ['zeros', 'cut', 'emptied', 'removed', 'older'] as const;
 
-export type Harm = (typeof HARMS)[number];
+/** `flipped`: one bit of an argument changes, so the file stays well-formed. */
+export const LOG_HARMS = ['zeros', 'cut', 'emptied', 'removed', 'flipped'] as const;
+
+export type Harm = (typeof HARMS)[number] | (typeof LOG_HARMS)[number];
 
 /** The texts by path. */
 export function readFiles(world: ServedWorld, host: string, pattern: RegExp): Map<string, string> {
@@ -40,10 +43,17 @@ export function damageFiles(
   for (const [path, text] of readFiles(world, host, pattern)) {
     const quarter = Math.ceil(text.length / 4);
     if (harm === 'removed') disk.unlink(path);
+    else if (harm === 'flipped') disk.put(path, withFlippedBit(text));
     else if (harm === 'zeros')
       disk.put(path, `${text.slice(0, quarter)}${'\0'.repeat(quarter)}${text.slice(2 * quarter)}`);
     else disk.put(path, harm === 'cut' ? text.slice(0, 2 * quarter) : '');
   }
+}
+
+/** Changes the first byte of the value in the first SET. */
+function withFlippedBit(text: string): string {
+  const firstValueByte = /(?<=\nSET\r\n\$\d+\r\n.+\r\n\$\d+\r\n)./;
+  return text.replace(firstValueByte, (byte) => String.fromCharCode(byte.charCodeAt(0) ^ 1));
 }
 
 /** Without those that were set aside. */

@@ -1,6 +1,6 @@
 /** The operator's list of members and password, and the command line that follows from them. */
 import { knobLines } from '../plan/knobs.js';
-import { eventLines, type ServedPlan } from '../plan/plan.js';
+import { eventLines, integrityLines, type ServedPlan } from '../plan/plan.js';
 import { machineName, machinesOf, SHARD_SIZE, witnessesOf } from '../plan/server-names.js';
 import { PASSWORD, type ServedOptions, type ServedWorld } from './served-world.js';
 
@@ -62,6 +62,7 @@ export class MemberRoster {
         ...(topology.persistence === 'aof-always' ? ['appendfsync always'] : []),
         ...(topology.directives ?? []),
         ...eventLines(this.plan),
+        ...integrityLines(this.plan),
         ...knobLines(this.plan),
       ],
     };

@@ -2,6 +2,7 @@
 import type { DiskOperation } from '../../../base/platform/virtual/index.js';
 import { DAMAGED_FILES, damageFiles, readFiles, writeFiles } from './damage.js';
 import type { ServedOptions, ServedWorld } from './served-world.js';
+import { divergeAndRepair } from './divergence.js';
 
 const STOP_MS = 30_000;
 
@@ -59,6 +60,10 @@ export const MISTAKES = {
   'damaged vote': damage(DAMAGED_FILES.vote),
   'damaged state': damage(DAMAGED_FILES.state),
   'damaged configuration': damage(DAMAGED_FILES.configuration),
+  'flipped bit in memory': (world, victim) => {
+    divergeAndRepair(world, victim);
+    return { trouble: null, outsiders: [], mend: () => undefined };
+  },
   'full disk': failDisk('ENOSPC', ['write']),
   'read-only disk': failDisk('EROFS', ['write', 'rename', 'unlink', 'mkdir']),
 } satisfies Record<string, Make>;

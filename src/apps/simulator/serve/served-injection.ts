@@ -163,11 +163,26 @@ export class ServedInjection extends Injection {
       };
       return file === 'configuration' ? this.keepDown(name, act) : this.takeDisk(machine, act);
     };
+    if (file === 'log' && (harm === 'cut' || harm === 'emptied') && !this.cutsSyncedWrite(machine, harm))
+      return null;
     if (harm !== 'older') return killAnd(() => damageFiles(world, name, pattern, harm));
     const texts = readFiles(world, name, pattern);
     // A disk that was replaced meanwhile has no file to put back.
     const hasFiles = (): boolean => readFiles(world, name, pattern).size > 0;
     return () => (hasFiles() ? killAnd(() => writeFiles(world, name, texts))?.() : undefined);
+  }
+
+  /** A server cannot notice that another process has cut off only its unsynced writes (docs/reference/durability.md). */
+  private cutsSyncedWrite(machine: WatchedMachine, harm: 'cut' | 'emptied'): boolean {
+    const texts = [...readFiles(this.world, machine.name, DAMAGED_FILES.log).values()];
+    const removed = texts.map((text) => text.slice(harm === 'cut' ? text.length / 2 : 0)).join('');
+    return (
+      machine.hasServer &&
+      this.scene.writes.all.some(
+        ({ key, acknowledgedMs }) =>
+          (acknowledgedMs ?? Infinity) < machine.syncedUntilMs && removed.includes(`\n${key}\r`),
+      )
+    );
   }
 
   /** One copy of the data always stays. */

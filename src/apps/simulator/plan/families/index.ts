@@ -8,6 +8,7 @@ import { durableDisks } from './durable-disks.js';
 import { failedLoads } from './failed-loads.js';
 import { emptyStarts } from './empty-starts.js';
 import type { Family } from './family.js';
+import { integrityChecks } from './integrity-checks.js';
 import { knobs } from './knobs.js';
 import { manyMasters } from './many-masters.js';
 import { nameOutages } from './names.js';
@@ -44,6 +45,7 @@ export const FAMILIES: readonly Family[] = [
   hangingDisks,
   absences,
   rewinds,
+  integrityChecks,
   knobs,
 ];
 
