@@ -34,6 +34,9 @@ const options = readOptions({ megabytes: [200], data: Object.keys(DATA), rounds:
 
 const info = async (client, field) => Number(new RegExp(`^${field}:(.*)`, 'm').exec(await client.info())[1]);
 
+const datasetBytes = async (master) =>
+  (await info(master, 'used_memory_dataset')) - (await info(master, 'mem_replication_backlog'));
+
 async function snapshot(master) {
   await master.bgsave();
   while ((await info(master, 'rdb_bgsave_in_progress')) === 1) await sleep(POLL_MS);
@@ -75,7 +78,7 @@ async function measure(client, master, megabytes, commandOf) {
     'consistency-check-interval',
     0,
   );
-  for (let n = 0; (await info(master, 'used_memory_dataset')) < megabytes * 1e6;)
+  for (let n = 0; (await datasetBytes(master)) < megabytes * 1e6;)
     await master.pipeline(times(200, () => [['call', ...commandOf(n++)]])).exec();
   const pid = await info(master, 'process_id');
   await latenciesDuring(client, sleep(3000));

@@ -18,6 +18,16 @@ export class CheckedGroup extends PartedGroup {
     return reports[0];
   }
 
+  /** `c` applies these commands before its walk has hashed any key, and the others apply them after their walks. */
+  verifyAround(commands: readonly Words[]): CheckReport {
+    return this.verify(() => {
+      this.pause('c');
+      this.until(() => !this.service('a').persistence.snapshots.isFingerprinting);
+      for (const command of commands) this.call('a', ...command);
+      this.resume('c');
+    });
+  }
+
   /** The servers that do not agree, each with its state. */
   dissenters({ members } = this.verify()): string[] {
     return members

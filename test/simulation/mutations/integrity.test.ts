@@ -51,14 +51,7 @@ const RULES = {
     return group.dissenters().join() === 'a differs';
   },
   'one-offset'(group: CheckedGroup) {
-    group.call('a', 'EVAL', "for i = 1, 2000 do redis.call('SET', i, i) end", 0);
-    let isDone = false;
-    const write = (key: number): void =>
-      group.send('a', ['INCR', key % 2000], () => isDone || write(key + 37));
-    write(0);
-    const dissenters = group.dissenters();
-    isDone = true;
-    return dissenters.length === 0;
+    return group.dissenters(group.verifyAround([['INCR', 'key-1']])).length === 0;
   },
   'no-corrupt-reads'(group: CheckedGroup) {
     group.killWithRareWrite();

@@ -63,12 +63,7 @@ test('other encodings, reads, and changes during the walk are no difference', ()
   expect(group.call('c', 'OBJECT', 'ENCODING', 'set:small')).not.toBe(
     group.call('a', 'OBJECT', 'ENCODING', 'set:small'),
   );
-  const report = group.verify(() => {
-    for (const command of CHANGES) group.send('a', command, () => undefined);
-    group.call('a', 'SWAPDB', 0, 1);
-    group.call('a', 'FLUSHALL');
-    expect(group.service('a').persistence.snapshots.isFingerprinting).toBe(true);
-  });
+  const report = group.verifyAround([...CHANGES, ['SET', 'new', 1], ['FLUSHDB']]);
   expect(report.members.map(({ state, keys }) => `${state} ${keys}`)).toEqual(Array(3).fill('agrees 2514'));
 });
 

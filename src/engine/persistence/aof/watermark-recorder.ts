@@ -7,6 +7,12 @@ import type { AcknowledgedWrite, Watermark } from './watermark.js';
 
 /** Bounds the cost under `appendfsync always`. */
 const SHORTEST_INTERVAL_MS = 50;
+const LF = 10;
+
+interface OpenIncrement {
+  readonly sequence: number;
+  isTruncated: boolean;
+}
 
 export function usesWatermark({ config: { values } }: Server): boolean {
   return values.appendonly && (values['aof-checksum'] || values['min-replicas-to-acknowledge'] > 0);
@@ -17,12 +23,11 @@ export class WatermarkRecorder {
   readAcknowledged: () => AcknowledgedWrite | null = () => null;
   acknowledged: AcknowledgedWrite | null = null;
   private increments: Watermark['increments'] = [];
-  /** That of the increment which is being appended to. */
-  private sequence = 0;
+  /** The increment that is being appended to. */
+  private current: OpenIncrement | null = null;
   private recordedPosition = 0;
   private recordedAtMs = -Infinity;
   private isOutdated = false;
-  private isTruncated = false;
   private isFailing = false;
 
   /** @param onTruncated another process has truncated the open file */
@@ -33,12 +38,12 @@ export class WatermarkRecorder {
   ) {}
 
   onIncrement(sequence: number): void {
-    this.sequence = sequence;
+    this.current = { sequence, isTruncated: false };
     this.isOutdated = true;
-    this.isTruncated = false;
   }
 
   onClosed(): void {
+    this.current = null;
     this.increments = [];
     this.directory.watermark.close();
   }
@@ -71,21 +76,35 @@ export class WatermarkRecorder {
 
   /** @throws the system's error */
   private record(syncedFileBytes: number): void {
-    const { directory, acknowledged } = this;
+    const { directory, acknowledged, current } = this;
     const { baseSequence, increments } = directory.manifest;
     this.increments = increments.map(({ name, sequence }) => {
       const sizeBytes = directory.sizeOf(name);
       const knownBytes = this.increments.find((each) => each.sequence === sequence)?.syncedBytes ?? 0;
-      const syncedBytes = sequence === this.sequence ? syncedFileBytes : Math.max(knownBytes, sizeBytes ?? 0);
-      if (sequence === this.sequence && (sizeBytes ?? Infinity) < syncedBytes) this.noteTruncated(name);
-      return { sequence, syncedBytes };
+      if (sequence !== current?.sequence)
+        return { sequence, syncedBytes: Math.max(knownBytes, sizeBytes ?? 0) };
+      if (sizeBytes !== null && sizeBytes < syncedFileBytes) this.noteTruncated(current, name);
+      else if (knownBytes > 0 && knownBytes < syncedFileBytes) this.probeForHole(current, name, knownBytes);
+      return { sequence, syncedBytes: syncedFileBytes };
     });
     directory.watermark.write({ baseSequence, increments: this.increments, acknowledged });
   }
 
-  private noteTruncated(name: string): void {
-    if (this.isTruncated) return;
-    this.isTruncated = true;
+  /** A write behind the end of a truncated file restores its size, and leaves zeros in the place of the earlier line end. */
+  private probeForHole(increment: OpenIncrement, name: string, earlierBytes: number): void {
+    // An unreadable file proves no truncation. The next load reports it.
+    this.server.platform.disk.open(this.directory.pathOf(name), 'read', (_error, handle) => {
+      handle?.seek(earlierBytes - 1);
+      handle?.read(1, (error, bytes) => {
+        handle.close(() => undefined);
+        if (error === null && bytes[0] !== LF) this.noteTruncated(increment, name);
+      });
+    });
+  }
+
+  private noteTruncated(increment: OpenIncrement, name: string): void {
+    if (increment !== this.current || increment.isTruncated) return;
+    increment.isTruncated = true;
     this.server.log.warning(`Another process has truncated ${name}. Rewriting the AOF from memory.`);
     this.onTruncated();
   }

@@ -47,7 +47,7 @@ test('a log whose earlier file is cut does not load at the second start either',
     group.restart('a');
     group.advance(500);
   }
-  const problem = expect.stringContaining('the truncated file is not the last file');
+  const problem = expect.stringContaining('The AOF has lost synced writes');
   expect(problems).toEqual([problem, problem]);
 });
 

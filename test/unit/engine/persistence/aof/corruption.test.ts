@@ -18,7 +18,7 @@ class Single extends SimulatedWorld {
       name: 'a',
       kind: 'server',
       port: 6379,
-      lines: ['appendonly yes', 'aof-checksum yes', ...directives],
+      lines: ['protected-mode no', 'appendonly yes', 'aof-checksum yes', ...directives],
     });
     this.advance(200);
     this.call('a', 'SET', 'first', 1);
