@@ -51,7 +51,8 @@ const RULES = {
     return group.dissenters().join() === 'a differs';
   },
   'one-offset'(group: CheckedGroup) {
-    return group.dissenters(group.verifyAround([['INCR', 'key-1']])).length === 0;
+    group.call('a', 'EVAL', "for i = 1, 2000 do redis.call('SET', i, i) end", 0);
+    return group.dissenters(group.verifyAround([['INCR', 1500]])).length === 0;
   },
   'no-corrupt-reads'(group: CheckedGroup) {
     group.killWithRareWrite();

@@ -18,9 +18,7 @@ export type DamagedFile = keyof typeof DAMAGED_FILES;
 export const HARMS = ['zeros', 'cut', 'emptied', 'removed', 'older'] as const;
 
 /** `flipped`: one bit of an argument changes, so the file stays well-formed. */
-export const LOG_HARMS = ['zeros', 'cut', 'emptied', 'removed', 'flipped'] as const;
-
-export type Harm = (typeof HARMS)[number] | (typeof LOG_HARMS)[number];
+export type Harm = (typeof HARMS)[number] | 'flipped';
 
 /** The texts by path. */
 export function readFiles(world: ServedWorld, host: string, pattern: RegExp): Map<string, string> {

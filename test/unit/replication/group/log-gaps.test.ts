@@ -33,23 +33,30 @@ test.each(['everysec', 'no'])(
   },
 );
 
-test('a log whose earlier file is cut does not load at the second start either', () => {
-  const group = beforeSlowRewrite();
-  const { disk } = group.virtualWorld.host('a');
-  group.call('a', 'BGREWRITEAOF');
-  group.advance(100);
-  expect(group.call('a', 'SET', 'second', 'value')).toBe('OK');
-  group.kill('a');
-  disk.put(FIRST, disk.text(FIRST)!.split('first')[0]);
-  const problems: string[] = [];
-  group.onStartFailure = (_, problem) => problems.push(problem);
-  for (let start = 0; start < 2; start++) {
-    group.restart('a');
-    group.advance(500);
-  }
-  const problem = expect.stringContaining('The AOF has lost synced writes');
-  expect(problems).toEqual([problem, problem]);
-});
+test.each([
+  ['with', 'The AOF has lost synced writes'],
+  ['without', 'the truncated file is not the last file'],
+])(
+  'a log whose earlier file is cut does not load at the second start either, %s its watermark',
+  (watermark, reason) => {
+    const group = beforeSlowRewrite();
+    const { disk } = group.virtualWorld.host('a');
+    group.call('a', 'BGREWRITEAOF');
+    group.advance(100);
+    expect(group.call('a', 'SET', 'second', 'value')).toBe('OK');
+    group.kill('a');
+    disk.put(FIRST, disk.text(FIRST)!.split('first')[0]);
+    if (watermark === 'without') disk.unlink(FIRST.replace('1.incr.aof', 'watermark'));
+    const problems: string[] = [];
+    group.onStartFailure = (_, problem) => problems.push(problem);
+    for (let start = 0; start < 2; start++) {
+      group.restart('a');
+      group.advance(500);
+    }
+    const problem = expect.stringContaining(reason);
+    expect(problems).toEqual([problem, problem]);
+  },
+);
 
 test('a log whose snapshot was emptied does not load', () => {
   const group = beforeSlowRewrite();
