@@ -171,12 +171,7 @@ export class Snapshots {
   /** Begins to hash the current dataset, under the same conditions as {@link begin}. A snapshot that begins meanwhile aborts it. */
   beginFingerprint(fingerprint: Fingerprint): FingerprintWalk {
     const { keyspace, platform } = this.server;
-    return (this.fingerprintWalk = new FingerprintWalk(
-      keyspace,
-      platform.timers,
-      this.functions,
-      fingerprint,
-    ));
+    return (this.fingerprintWalk = new FingerprintWalk(keyspace, platform, this.functions, fingerprint));
   }
 
   /** Aborts the running snapshot, if there is one. */

@@ -2,7 +2,7 @@
  * Hashes the dataset as it is when the walk begins, in slices between requests. It sees keys before they change in the same way as a
  * snapshot (snapshot/snapshot-walk.ts), so the two cannot run together. Keys that have expired count until they are deleted.
  */
-import type { Timer, Timers } from '../../../base/platform/platform.js';
+import type { Platform, Timer } from '../../../base/platform/platform.js';
 import { withView } from '../../../base/resp/byte-ranges.js';
 import { Entry } from '../../../data/keyspace/entry.js';
 import type { Keyspace, SnapshotObserver } from '../../../data/keyspace/keyspace.js';
@@ -13,9 +13,9 @@ import { needsSteps } from '../../../data/value-types/index.js';
 import { FUNCTIONS, type Fingerprint, type KeyLabel } from './fingerprint.js';
 import { ValueHasher } from './value-hasher.js';
 
-/** About a millisecond. Slices grow to this size, because the code runs slowly until V8 has optimized it. */
-const LARGEST_SLICE_BYTES = 1024 * 1024;
-const SLICE_GROWTH_BYTES = 8 * 1024;
+const SLICE_MS = 1;
+/** The work between two readings of the clock. */
+const BATCH_BYTES = 16 * 1024;
 /** All servers of a group hash at the same time, so each leaves the CPU to other processes between slices. */
 const PAUSE_MS = 1;
 const KEY_COST_BYTES = 128;
@@ -44,14 +44,14 @@ export class FingerprintWalk implements SnapshotObserver {
   private readonly values = new ValueHasher();
   private readonly entry: Entry;
   private readonly number: number;
-  private sliceBytes = 0;
+  private sliceCount = 0;
   private budgetBytes = 0;
   private timer: Timer;
 
   /** The caller begins the walk between two execution units. */
   constructor(
     private readonly keyspace: Keyspace,
-    private readonly timers: Timers,
+    private readonly platform: Pick<Platform, 'clock' | 'timers'>,
     functions: readonly string[],
     readonly fingerprint: Fingerprint,
   ) {
@@ -69,7 +69,7 @@ export class FingerprintWalk implements SnapshotObserver {
     }
     for (const source of functions) this.hashLibrary(source);
     keyspace.snapshot = this;
-    this.timer = timers.after(PAUSE_MS, this.slice);
+    this.timer = platform.timers.after(PAUSE_MS, this.slice);
   }
 
   beforeChange(entry: Entry): void {
@@ -87,16 +87,28 @@ export class FingerprintWalk implements SnapshotObserver {
   }
 
   private readonly slice = (): void => {
-    this.budgetBytes = this.sliceBytes = Math.min(LARGEST_SLICE_BYTES, this.sliceBytes + SLICE_GROWTH_BYTES);
+    const { clock, timers } = this.platform;
+    const endMs = clock.monotonicMs() + SLICE_MS;
+    // The simulator's clock stands still within a slice, so the nth slice is also limited to n batches.
+    for (let batches = ++this.sliceCount; batches > 0; batches--) {
+      if (!this.hashBatch()) return this.end('complete');
+      if (clock.monotonicMs() >= endMs) break;
+    }
+    this.timer = timers.after(PAUSE_MS, this.slice);
+  };
+
+  /** Returns false when nothing is left. */
+  private hashBatch(): boolean {
+    this.budgetBytes = BATCH_BYTES;
     while (this.budgetBytes > 0) {
       if (this.frozen.length > 0) this.stepFrozen();
       else if (this.sections.size > 0) this.stepSection();
-      else return this.end('complete');
+      else return false;
     }
-    this.timer = this.timers.after(PAUSE_MS, this.slice);
-  };
+    return true;
+  }
 
-  /** Hashes keys up to a large one, the end of the slice or the end of the first section. */
+  /** Hashes keys up to a large one, the end of the batch or the end of the first section. */
   private stepSection(): void {
     const [[table, section]] = this.sections;
     const { records } = section;

@@ -108,7 +108,7 @@ const twoLostDisks: Family<ServedPlan> = {
   },
 };
 
-/** A log that ends earlier can look whole, so it is not cut (docs/reference/durability.md). */
+/** The family `corrupt-logs` truncates logs. */
 const damagedFiles: Family<ServedPlan> = {
   name: 'damaged-files',
   share: 0.1,
