@@ -134,6 +134,14 @@ export const LINES = {
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
     application_commands: 'the commands that such clients have sent',
     durable_survives_failure: '1 at a master: any one server may fail, and the others go on',
+    consistency_outcome:
+      'of the last [consistency check](consistency.md): `consistent`, `incomplete` or `inconsistent`',
+    consistency_time_ms: 'the Unix time of its end',
+    consistency_term: 'the term of its master',
+    consistency_offset: 'the replication offset at its end',
+    consistency_differing: 'the members whose data differ',
+    consistency_has_majority: '1: most members agree',
+    consistency_unanswered: 'the members that were not compared',
     durable_state:
       '`leading`; `standing` (a candidate); `not-leading` (a master that may not serve); `following`; `apart` (a replica without its link)',
     min_replicas_to_acknowledge: 'the setting',

@@ -3,8 +3,12 @@ import { describe, expect, it, vi } from 'vitest';
 import { drawDurablePlan } from '../../src/apps/simulator/plan/draw-durable-plan.js';
 import { drawPlan } from '../../src/apps/simulator/plan/draw-plan.js';
 import { drawServedPlan } from '../../src/apps/simulator/plan/draw-served-plan.js';
-import { FAMILIES, withOperator, withServedOperator } from '../../src/apps/simulator/plan/families/index.js';
-import { SERVED_FAMILIES } from '../../src/apps/simulator/plan/families/served.js';
+import {
+  FAMILIES,
+  MEMBER_FAMILIES,
+  withOperator,
+  withServedOperator,
+} from '../../src/apps/simulator/plan/families/index.js';
 import { RUN_KINDS, type Plan } from '../../src/apps/simulator/plan/plan.js';
 import { outcomeReport } from '../../src/apps/simulator/report/outcome-report.js';
 import { shrink } from '../../src/apps/simulator/report/shrink.js';
@@ -80,7 +84,7 @@ describe('the families', () => {
     ['1', '2', '3'].flatMap((seed) => [drawPlan(kind, seed), drawDurablePlan(kind, seed, 'promised')]),
   );
 
-  it.each(SERVED_FAMILIES)('$name changes the plans of vedette serve', ({ name }) => {
+  it.each(MEMBER_FAMILIES)('$name changes the plans of vedette serve', ({ name }) => {
     const prerequisites = name === 'finite-loads' ? ['default-times'] : [];
     const served = ['1', '2', '3'].map((seed) => withServedOperator(drawServedPlan(seed), prerequisites));
     expect(served.map((plan) => withServedOperator(plan, [name]))).not.toEqual(served);

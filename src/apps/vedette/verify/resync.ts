@@ -15,7 +15,9 @@ import { POLL_MS, shardsOf, verificationOf, verifyShard } from './verification.j
 import { printVerification, progressPrinter } from './verify.js';
 
 const SWITCHOVER_MS = 5000;
-const SWITCHOVER_LIMIT_MS = 30_000;
+const SWITCHOVER_LIMIT_MS = 15_000;
+/** A switchover times out if the successor is busy, and a slot move blocks it. */
+const SWITCHOVER_ATTEMPTS = 3;
 const RESYNC_LIMIT_MS = 3_600_000;
 
 /** Resolves to the exit status of the verification. @throws ServeError */
@@ -50,7 +52,8 @@ export async function resync(
   }
   screen.line(`${name} is copying the data of the master.`);
   await call(access, own, 'REPLCONF', 'VERIFY', 'RESYNC');
-  await untilInSync(access, own, RESYNC_LIMIT_MS);
+  const delayed = await untilInSync(access, own, RESYNC_LIMIT_MS);
+  if (delayed !== null) throw new ServeError('NO_ANSWER', `${name} has not caught up: ${delayed}`);
   const after = await verifyShard(access, names, progressPrinter(screen));
   return printVerification(screen, verificationOf([after]), words);
 }
@@ -58,22 +61,28 @@ export async function resync(
 async function switchOver(access: MemberAccess, master: Report, successor: MemberName): Promise<void> {
   const { list } = master;
   const { host, port } = addressOf(successor, 'server');
-  if (list.isCluster) await call(access, { name: successor, list }, 'CLUSTER', 'FAILOVER');
-  else await call(access, master, 'FAILOVER', 'TO', host, String(port), 'TIMEOUT', String(SWITCHOVER_MS));
-  await untilInSync(access, master, SWITCHOVER_LIMIT_MS);
+  for (let attempt = 1; ; attempt++) {
+    if (list.isCluster) await call(access, { name: successor, list }, 'CLUSTER', 'FAILOVER');
+    else await call(access, master, 'FAILOVER', 'TO', host, String(port), 'TIMEOUT', String(SWITCHOVER_MS));
+    const problem = await untilInSync(access, master, SWITCHOVER_LIMIT_MS);
+    if (problem === null) return;
+    if (attempt === SWITCHOVER_ATTEMPTS)
+      throw new ServeError('REFUSED', `${master.name} has not switched over: ${problem}`);
+  }
 }
 
-/** Asks the server itself, because the report of its member may be older than the last command. @throws ServeError */
-async function untilInSync(access: MemberAccess, member: Report, limitMs: number): Promise<void> {
+/** Resolves to the last problem, or null. Asks the server itself, because the report of its member may be older than the last command. @throws ServeError */
+async function untilInSync(access: MemberAccess, member: Report, limitMs: number): Promise<string | null> {
   const { clock, timers } = access.machine;
-  let problem = 'it is not a replica that is in sync';
+  let problem: string | null = null;
   for (
     const endMs = clock.monotonicMs() + limitMs;
     clock.monotonicMs() < endMs;
     await delay(timers, POLL_MS)
   ) {
     try {
-      if (isInSync(infoFields(await call(access, member, 'INFO', 'replication')))) return;
+      problem = syncProblem(infoFields(await call(access, member, 'INFO', 'replication')));
+      if (problem === null) break;
     } catch (error) {
       if (!(error instanceof ServeError)) throw error;
       // A change of role closes connections. The wait ends only if the member is gone too.
@@ -81,15 +90,14 @@ async function untilInSync(access: MemberAccess, member: Report, limitMs: number
       await access.ask(member.name);
     }
   }
-  throw new ServeError('NO_ANSWER', `gave up on ${member.name} after ${limitMs / 1000} s: ${problem}`);
+  return problem;
 }
 
-function isInSync(info: InfoFields): boolean {
-  return (
-    info.get('master_link_status') === 'up' &&
-    info.get('durable_counts') === '1' &&
-    info.get('master_failover_state') === 'no-failover'
-  );
+function syncProblem(info: InfoFields): string | null {
+  if (info.get('role') === 'master' || info.get('master_failover_state') !== 'no-failover')
+    return 'it is still the master';
+  if (info.get('master_link_status') !== 'up') return 'it has no link to the master';
+  return info.get('durable_counts') === '1' ? null : 'it is not in sync';
 }
 
 /** @throws ServeError */

@@ -50,7 +50,11 @@ export const FAMILIES: readonly Family[] = [
   knobs,
 ];
 
-const MEMBER_FAMILIES: readonly Family<ServedPlan>[] = [...SERVED_FAMILIES, corruptLogs, integrityChecks];
+export const MEMBER_FAMILIES: readonly Family<ServedPlan>[] = [
+  ...SERVED_FAMILIES,
+  corruptLogs,
+  integrityChecks,
+];
 
 export const FAMILY_NAMES: readonly string[] = [
   ...new Set([...FAMILIES, ...MEMBER_FAMILIES].map(({ name }) => name)),
