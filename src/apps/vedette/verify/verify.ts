@@ -1,6 +1,5 @@
 /** `vedette verify`: prints the progress and the result of a consistency check. */
-import { isUtf8 } from 'node:buffer';
-import { quoteBytes, textFromBytes } from '../../../base/resp/ascii.js';
+import { quoteBytes } from '../../../base/resp/ascii.js';
 import { FUNCTIONS } from '../../../engine/persistence/fingerprint/fingerprint.js';
 import type { MemberName } from '../../../member/model/member-list.js';
 import { counted } from '../../../operations/monitoring/format.js';
@@ -90,5 +89,6 @@ function printShard(screen: Screen, shard: ShardResult, commands: readonly strin
 /** JSON cannot hold a binary key, so that is quoted as in vedette-cli. */
 function forJson(difference: Difference): Difference {
   const { key } = difference;
-  return { ...difference, key: isUtf8(Buffer.from(key, 'latin1')) ? textFromBytes(key) : quoteBytes(key) };
+  const text = Buffer.from(key, 'latin1').toString();
+  return { ...difference, key: Buffer.from(text).latin1Slice() === key ? text : quoteBytes(key) };
 }
