@@ -52,7 +52,9 @@ const RULES = {
   },
   'one-offset'(group: CheckedGroup) {
     group.call('a', 'EVAL', "for i = 1, 2000 do redis.call('SET', i, i) end", 0);
-    return group.dissenters(group.verifyAround([['INCR', 1500]])).length === 0;
+    const { members } = group.verifyAround([['DEL', 1500]]);
+    // After a false difference the second round would agree, on one key fewer.
+    return members.every(({ state, keys }) => state === 'agrees' && keys === 2001);
   },
   'no-corrupt-reads'(group: CheckedGroup) {
     group.killWithRareWrite();
