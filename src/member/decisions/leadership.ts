@@ -1,4 +1,4 @@
-/** The one rule by which a member derives the leader of a group or shard from reports. Only group-view.ts applies it. Pure. */
+/** The one rule by which a member derives the leader of a group or shard from reports. In a member only group-view.ts applies it. Pure. */
 import { compareHistories, type HistoryPosition } from '../../failover/durable/history.js';
 import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
 import type { MemberName } from '../model/member-list.js';

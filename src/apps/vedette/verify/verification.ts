@@ -4,6 +4,7 @@ import { isError } from '../../../base/platform/is-error.js';
 import { parseJson } from '../../../base/platform/json-shapes.js';
 import type { ClientConnection } from '../../../client/connection.js';
 import { ClientError, reasonOf } from '../../../client/errors.js';
+import { shardViewOf } from '../../../member/decisions/leadership.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { dataMembers, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
@@ -45,16 +46,9 @@ export function shardsOf(reports: readonly Report[]): (readonly MemberName[])[] 
 }
 
 /** The reports of those that answer. */
-export async function reportsOf(access: MemberAccess, names: readonly MemberName[]): Promise<Report[]> {
+async function reportsOf(access: MemberAccess, names: readonly MemberName[]): Promise<Report[]> {
   const outcomes = await Promise.allSettled(names.map((name) => access.ask(name)));
   return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
-}
-
-export function masterAmong(reports: readonly Report[]): Report | undefined {
-  return reports
-    .filter(({ server }) => server?.isLeading === true)
-    .sort((a, b) => (b.server?.term ?? 0) - (a.server?.term ?? 0))
-    .at(0);
 }
 
 /** The shards take turns, because they may share machines. @throws ServeError */
@@ -106,8 +100,8 @@ export async function verifyShard(
     attempts < MOST_ATTEMPTS && clock.monotonicMs() < endMs;
     await delay(timers, RETRY_MS)
   ) {
-    const master = masterAmong(await reportsOf(access, names));
-    if (master === undefined) {
+    const { master } = shardViewOf(names, await reportsOf(access, names), null);
+    if (master === null) {
       onProgress({ stage: 'waiting for a master', percent: 0 });
       continue;
     }
