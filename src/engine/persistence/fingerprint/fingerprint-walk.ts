@@ -17,7 +17,7 @@ const SLICE_MS = 1;
 /** The work between two readings of the clock. */
 const BATCH_BYTES = 16 * 1024;
 /** All servers of a group hash at the same time, so each leaves the CPU to other processes between slices. */
-const PAUSE_MS = 1;
+const PAUSE_MS = 4;
 const KEY_COST_BYTES = 128;
 const PAGE_COST_BYTES = 1024;
 
