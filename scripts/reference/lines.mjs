@@ -26,6 +26,10 @@ export const LINES = {
     'shutdown-hand-over': 'a durable master hands over before it shuts down',
     'replica-refuse-empty-master':
       'keep the data when [the master returns empty](../guards.md#a-master-that-comes-back-empty)',
+    'aof-checksum':
+      'each write has a [checksum](persistence.md#checksums-and-the-watermark), and a corrupt or truncated AOF is not served; on under `vedette serve`',
+    'consistency-check-interval':
+      'seconds between the [consistency checks](consistency.md) of a durable group; 0: none; a day under `vedette serve`',
     'repl-backlog-follows-maxmemory':
       '`repl-backlog-size` is a sixteenth of `maxmemory`, up to 64 MB; `CONFIG SET` of that size switches this off',
     'repl-backlog-disk-size':
@@ -130,6 +134,14 @@ export const LINES = {
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
     application_commands: 'the commands that such clients have sent',
     durable_survives_failure: '1 at a master: any one server may fail, and the others go on',
+    consistency_outcome:
+      'of the last [consistency check](consistency.md): `consistent`, `incomplete` or `inconsistent`',
+    consistency_time_ms: 'the Unix time of its end',
+    consistency_term: 'the term of its master',
+    consistency_offset: 'the replication offset at its end',
+    consistency_differing: 'the members whose data differ',
+    consistency_has_majority: '1: most members agree',
+    consistency_unanswered: 'the members that were not compared',
     durable_state:
       '`leading`; `standing` (a candidate); `not-leading` (a master that may not serve); `following`; `apart` (a replica without its link)',
     min_replicas_to_acknowledge: 'the setting',

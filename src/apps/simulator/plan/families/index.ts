@@ -3,11 +3,13 @@ import { SeededRandom } from '../../../../base/platform/virtual/index.js';
 import type { AnyPlan, Plan, ServedPlan } from '../plan.js';
 import { absences } from './absences.js';
 import { newIdentities, relocations, renumberings, sharedAddresses } from './addresses.js';
+import { corruptLogs } from './corrupt-logs.js';
 import { downWhenRefused } from './down-when-refused.js';
 import { durableDisks } from './durable-disks.js';
 import { failedLoads } from './failed-loads.js';
 import { emptyStarts } from './empty-starts.js';
 import type { Family } from './family.js';
+import { integrityChecks } from './integrity-checks.js';
 import { knobs } from './knobs.js';
 import { manyMasters } from './many-masters.js';
 import { nameOutages } from './names.js';
@@ -44,11 +46,18 @@ export const FAMILIES: readonly Family[] = [
   hangingDisks,
   absences,
   rewinds,
+  integrityChecks,
   knobs,
 ];
 
+export const MEMBER_FAMILIES: readonly Family<ServedPlan>[] = [
+  ...SERVED_FAMILIES,
+  corruptLogs,
+  integrityChecks,
+];
+
 export const FAMILY_NAMES: readonly string[] = [
-  ...new Set([...FAMILIES, ...SERVED_FAMILIES].map(({ name }) => name)),
+  ...new Set([...FAMILIES, ...MEMBER_FAMILIES].map(({ name }) => name)),
 ];
 
 /** @param chosen the names of the families to add; `random` stands for those that the plan's seed chooses */
@@ -58,7 +67,7 @@ export function withOperator(plan: Plan, chosen: readonly string[] = ['random'])
 
 /** As {@link withOperator}, for members of `vedette serve`. */
 export function withServedOperator(plan: ServedPlan, chosen: readonly string[] = ['random']): ServedPlan {
-  return withFamilies(plan, SERVED_FAMILIES, chosen);
+  return withFamilies(plan, MEMBER_FAMILIES, chosen);
 }
 
 function withFamilies<Kind extends AnyPlan>(

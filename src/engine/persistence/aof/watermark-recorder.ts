@@ -1,0 +1,111 @@
+/** Keeps the watermark of an open log current (watermark.ts). An idle log causes no work, although it gets position marks. */
+import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import type { Server } from '../../server/server.js';
+import type { AppendLog } from './append-log.js';
+import type { LogDirectory } from './log-directory.js';
+import type { AcknowledgedWrite, Watermark } from './watermark.js';
+
+/** Bounds the cost under `appendfsync always`. */
+const SHORTEST_INTERVAL_MS = 50;
+const LF = 10;
+
+interface OpenIncrement {
+  readonly sequence: number;
+  isTruncated: boolean;
+}
+
+export function usesWatermark({ config: { values } }: Server): boolean {
+  return values.appendonly && (values['aof-checksum'] || values['min-replicas-to-acknowledge'] > 0);
+}
+
+export class WatermarkRecorder {
+  /** Set by replication. Returns null unless this server leads a durable group. */
+  readAcknowledged: () => AcknowledgedWrite | null = () => null;
+  acknowledged: AcknowledgedWrite | null = null;
+  private increments: Watermark['increments'] = [];
+  /** The increment that is being appended to. */
+  private current: OpenIncrement | null = null;
+  private recordedPosition = 0;
+  private recordedAtMs = -Infinity;
+  private isOutdated = false;
+  private isFailing = false;
+
+  /** @param onTruncated another process has truncated the open file */
+  constructor(
+    private readonly server: Server,
+    private readonly directory: LogDirectory,
+    private readonly onTruncated: () => void,
+  ) {}
+
+  onIncrement(sequence: number): void {
+    this.current = { sequence, isTruncated: false };
+    this.isOutdated = true;
+  }
+
+  onClosed(): void {
+    this.current = null;
+    this.increments = [];
+    this.directory.watermark.close();
+  }
+
+  /** Called after each fsync and periodically, while a restart would load this log. */
+  update(log: AppendLog): void {
+    const { server } = this;
+    if (!usesWatermark(server)) return;
+    const nowMs = server.platform.clock.monotonicMs();
+    if (nowMs - this.recordedAtMs < SHORTEST_INTERVAL_MS && !server.shutdown.isInProgress) return;
+    const acknowledged = this.readAcknowledged() ?? this.acknowledged;
+    const { syncedFileBytes, syncedPosition, lastCommandPosition } = log;
+    this.isOutdated ||=
+      acknowledged?.offset !== this.acknowledged?.offset ||
+      Math.min(syncedPosition, lastCommandPosition) > this.recordedPosition;
+    this.acknowledged = acknowledged;
+    if (!this.isOutdated || syncedFileBytes === null) return;
+    this.recordedAtMs = nowMs;
+    try {
+      this.record(syncedFileBytes);
+      this.recordedPosition = syncedPosition;
+      this.isOutdated = this.isFailing = false;
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      if (!this.isFailing)
+        server.log.warning(`Cannot write ${this.directory.watermark.path}: ${systemErrorText(error)}`);
+      this.isFailing = true;
+    }
+  }
+
+  /** @throws the system's error */
+  private record(syncedFileBytes: number): void {
+    const { directory, acknowledged, current } = this;
+    const { baseSequence, increments } = directory.manifest;
+    this.increments = increments.map(({ name, sequence }) => {
+      const sizeBytes = directory.sizeOf(name);
+      const knownBytes = this.increments.find((each) => each.sequence === sequence)?.syncedBytes ?? 0;
+      if (sequence !== current?.sequence)
+        return { sequence, syncedBytes: Math.max(knownBytes, sizeBytes ?? 0) };
+      if (sizeBytes !== null && sizeBytes < syncedFileBytes) this.noteTruncated(current, name);
+      else if (knownBytes > 0 && knownBytes < syncedFileBytes) this.probeForHole(current, name, knownBytes);
+      return { sequence, syncedBytes: syncedFileBytes };
+    });
+    directory.watermark.write({ baseSequence, increments: this.increments, acknowledged });
+  }
+
+  /** A write behind the end of a truncated file restores its size, and leaves zeros in the place of the earlier line end. */
+  private probeForHole(increment: OpenIncrement, name: string, earlierBytes: number): void {
+    // An unreadable file proves no truncation. The next load reports it.
+    this.server.platform.disk.open(this.directory.pathOf(name), 'read', (_error, handle) => {
+      handle?.seek(earlierBytes - 1);
+      handle?.read(1, (error, bytes) => {
+        handle.close(() => undefined);
+        if (error === null && bytes[0] !== LF) this.noteTruncated(increment, name);
+      });
+    });
+  }
+
+  private noteTruncated(increment: OpenIncrement, name: string): void {
+    if (increment !== this.current || increment.isTruncated) return;
+    increment.isTruncated = true;
+    this.server.log.warning(`Another process has truncated ${name}. Rewriting the AOF from memory.`);
+    this.onTruncated();
+  }
+}
