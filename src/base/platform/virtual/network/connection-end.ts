@@ -200,7 +200,13 @@ export class ConnectionEnd implements Connection {
       receive: (segment) => peer.receive(segment),
       giveUp: () => this.fail(systemError('ETIMEDOUT', 'read')),
     };
-    this.outgoing = new Pipe(this.owner.world, this.party, peer.party, ends);
+    const flow = {
+      from: this.party,
+      to: peer.party,
+      sourcePort: this.local.port,
+      destinationPort: peer.local.port,
+    };
+    this.outgoing = new Pipe(this.owner.world, flow, ends);
   }
 
   /** Tells the peer that this kernel has accepted the connection. */

@@ -10,7 +10,7 @@ import type { VirtualListener } from './listener.js';
 import type { VirtualNetwork } from './network.js';
 import type { Party } from './party.js';
 
-/** A kernel with a full backlog drops the request, and the client repeats it after this time. */
+/** A client repeats its request after this time if the network or a full backlog has dropped it. */
 const RETRY_MS = 1000;
 
 export class Handshake {
@@ -55,7 +55,15 @@ export class Handshake {
     const { network } = this;
     const listener = this.listener(host);
     const receiver = this.receiver(host, listener);
-    if (network.links.isBlocked(this.initiator.party, receiver)) network.heldHandshakes.add(this);
+    const flow = {
+      from: this.initiator.party,
+      to: receiver,
+      sourcePort: this.local.port,
+      destinationPort: this.remote.port,
+    };
+    if (network.links.isBlocked(flow.from, receiver) || network.impairments.drops(flow, 0))
+      network.heldHandshakes.add(this);
+    else if (network.impairments.drawRetransmissionsMs(flow, 0) > 0) this.travel(host, RETRY_MS);
     else if (listener === null || network.links.isRejected(this.initiator.party, receiver))
       this.refuse(receiver);
     else if (listener.hasRoom) this.accept(listener, receiver);

@@ -10,6 +10,7 @@ import type { SeededRandom } from '../seeded-random.js';
 import type { VirtualWorld, WorldOptions } from '../world.js';
 import type { ConnectionEnd } from './connection-end.js';
 import type { Handshake } from './handshake.js';
+import { Impairments, type Impairment } from './impairments.js';
 import { LinkFaults, toSet, type Names } from './link-faults.js';
 import type { VirtualListener } from './listener.js';
 import { NameService } from './name-service.js';
@@ -44,6 +45,7 @@ export class VirtualNetwork {
 
   /** The following members are for the parts of the network. */
   readonly links: LinkFaults;
+  readonly impairments: Impairments;
   readonly heldPipes = new Set<Pipe>();
   readonly heldHandshakes = new Set<Handshake>();
   private readonly random: SeededRandom;
@@ -57,6 +59,7 @@ export class VirtualNetwork {
   ) {
     this.random = world.randomFor('network');
     this.socketBufferBytes = options.socketBufferBytes ?? DEFAULT_SOCKET_BUFFER_BYTES;
+    this.impairments = new Impairments(world.randomFor('packet loss'));
     this.links = new LinkFaults(
       world.randomFor('latency'),
       options.latency ?? DEFAULT_LATENCY_MS,
@@ -87,6 +90,15 @@ export class VirtualNetwork {
     this.links.rejections.add(rejection);
     this.cut(from, to);
     return () => void this.links.rejections.delete(rejection);
+  }
+
+  /** @returns a function that ends these impairments */
+  impair(impairments: readonly Impairment[]): () => void {
+    for (const each of impairments) this.impairments.active.add(each);
+    return () => {
+      for (const each of impairments) this.impairments.active.delete(each);
+      this.releaseHeld();
+    };
   }
 
   /** Heals all partitions. */

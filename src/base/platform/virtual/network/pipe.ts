@@ -5,7 +5,7 @@
  * it is healed, like TCP's retransmissions, or until the sender gives up.
  */
 import type { ProcessEvent, VirtualWorld } from '../world.js';
-import type { Party } from './party.js';
+import type { Flow } from './impairments.js';
 
 export type Segment =
   | { readonly kind: 'data'; readonly bytes: Buffer }
@@ -29,6 +29,10 @@ interface InTransit {
   readonly departsMs: number;
 }
 
+function sizeOf(segment: Segment | undefined): number {
+  return segment?.kind === 'data' ? segment.bytes.length : 0;
+}
+
 export class Pipe {
   private inTransit: InTransit[] = [];
   /** The number of segments at the beginning that a block holds. */
@@ -40,8 +44,7 @@ export class Pipe {
 
   constructor(
     private readonly world: VirtualWorld,
-    private readonly from: Party,
-    private readonly to: Party,
+    private readonly flow: Flow,
     private readonly owner: PipeOwner,
   ) {}
 
@@ -49,12 +52,14 @@ export class Pipe {
   send(segment: Segment, delayMs = 0): void {
     const departsMs = this.world.nowMs + delayMs;
     this.inTransit.push({ segment, departsMs });
-    this.scheduleArrival(departsMs);
+    this.scheduleArrival(
+      departsMs + this.world.network.impairments.drawRetransmissionsMs(this.flow, sizeOf(segment)),
+    );
   }
 
   /** Sends the held segments again after a partition has ended, unless another partition still blocks them. */
   release(): void {
-    if (this.world.network.links.isBlocked(this.from, this.to)) return;
+    if (this.isBlocked) return;
     const count = this.heldCount;
     this.heldCount = 0;
     this.world.network.heldPipes.delete(this);
@@ -72,6 +77,14 @@ export class Pipe {
     if (firstUnsent >= 0) this.forgetLast(this.inTransit.length - firstUnsent);
   }
 
+  private get isBlocked(): boolean {
+    const { links, impairments } = this.world.network;
+    const { flow } = this;
+    return (
+      links.isBlocked(flow.from, flow.to) || impairments.drops(flow, sizeOf(this.inTransit.at(0)?.segment))
+    );
+  }
+
   private forgetLast(count: number): void {
     this.inTransit.length -= count;
     while (this.arrivals.length > Math.max(0, this.inTransit.length - this.heldCount)) {
@@ -83,7 +96,7 @@ export class Pipe {
 
   private scheduleArrival(departsMs: number): void {
     const { world } = this;
-    const latencyMs = world.network.links.drawLatencyMs(this.from, this.to);
+    const latencyMs = world.network.links.drawLatencyMs(this.flow.from, this.flow.to);
     const { arrivals } = this;
     const lastArrivalMs = arrivals.length === 0 ? 0 : arrivals[arrivals.length - 1]!.timeMs;
     const arrivesMs = Math.max(lastArrivalMs, departsMs + latencyMs);
@@ -92,7 +105,7 @@ export class Pipe {
 
   private arrive(): void {
     this.arrivals.shift();
-    if (this.heldCount > 0 || this.world.network.links.isBlocked(this.from, this.to)) {
+    if (this.heldCount > 0 || this.isBlocked) {
       this.hold();
       return;
     }
