@@ -38,6 +38,11 @@ export class ElectionTimer {
     this.#deferredSinceMs = kind === 'behind' ? Math.min(this.#deferredSinceMs, nowMs) : Infinity;
   }
 
+  /** The other servers get their full time, whatever this one has waited before it led. */
+  noteStepDown(): void {
+    this.#deferredSinceMs = Infinity;
+  }
+
   haveRivalsFailed(nowMs: number): boolean {
     return nowMs - this.#deferredSinceMs >= DEFERRAL_MS;
   }

@@ -282,6 +282,7 @@ export class GroupMachine implements Core {
       step.actions.push(STEPS_DOWN);
       this.#becomeDeposed(step);
       this.#hasSteppedDown = true;
+      this.timer.noteStepDown();
     }
     const role = this.#role;
     const record = role.kind === 'saving' ? role.record : this.leader?.record;

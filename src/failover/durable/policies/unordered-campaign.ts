@@ -4,8 +4,8 @@ import { defeat, type Defeat, type Outcome } from '../candidacy.js';
 import { compareHistories } from '../history.js';
 import type { Core, Objection, Tally } from '../policy.js';
 import type { Moment, Step } from '../steps.js';
-import type { SuccessionRefusal } from '../succession.js';
-import { compareTerms } from '../term.js';
+import { decideSuccession, type SuccessionRefusal } from '../succession.js';
+import { compareTerms, termAfter } from '../term.js';
 import { RETRY_MS } from '../times.js';
 import { MASTER_IN_CONTACT, YieldingCampaign } from './campaigns.js';
 
@@ -58,13 +58,30 @@ export abstract class UnorderedCampaign extends YieldingCampaign {
     return this.needsMaster(step, { ...answers, own });
   }
 
+  /**
+   * A master that has stepped down may reach voters that cannot reach it, and has the longest history. So it would win again and again.
+   * Returns a server that can win without it.
+   */
+  successorAfterStepDown(step: Step, peers: readonly GroupAnswer[]): GroupAnswer | undefined {
+    if (this.core.answer(step).isUnable !== true) return undefined;
+    const promises = peers.map(({ promised }) => promised);
+    const circumstances = { isComplete: true, wiped: [], haveRivalsFailed: false };
+    return peers
+      .filter(isEligible)
+      .find(
+        ({ id }) => decideSuccession(id, termAfter(id, promises), peers, circumstances).kind === 'succeed',
+      );
+  }
+
   #reasonToStandBack(step: Step, { own, peers }: Tally): SuccessionRefusal | null {
     const { nowMs, facts } = step;
     const { timer } = this.core;
     // The answers are outdated if this server has got a link to a master while it waited for the last of them.
     const isFollowing = facts.isLinkUp && !this.isWithoutMaster(step);
     if (isFollowing || facts.priority === 0 || timer.awaitsCandidate(nowMs)) return MASTER_IN_CONTACT;
-    const better = peers.find((peer) => isEligible(peer) && comparePlaces(peer, own) > 0);
+    const better =
+      peers.find((peer) => isEligible(peer) && comparePlaces(peer, own) > 0) ??
+      this.successorAfterStepDown(step, peers);
     if (better === undefined) return null;
     const behind = { kind: 'behind', best: better.id } as const;
     timer.noteRefusal(nowMs, behind);
