@@ -19,20 +19,20 @@ export interface EntryFacts {
   readonly hasPassword: boolean;
 }
 
-export type Entry =
-  | { readonly refusal: string }
-  | {
-      /** The sender gets the ledger, and may ask for a turn. */
-      readonly isFellow: boolean;
-      readonly getsKeyring: boolean;
-      /** The sender joins, or separates. */
-      readonly getsSecret: boolean;
-    };
+export interface Grant {
+  /** The sender gets the ledger, and may ask for a turn. */
+  readonly isFellow: boolean;
+  readonly getsKeyring: boolean;
+  /** The sender joins, or separates. */
+  readonly getsSecret: boolean;
+}
+
+export type Entry = Grant | { readonly refusal: string };
 
 export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
   const { keyring, hasSecret, hasParts } = facts;
   // Tools and proxies name no sender, and all their releases are served.
-  if (request.sender !== null && request.keyring === undefined)
+  if (request.sender !== null && request.position === undefined)
     return { refusal: `OLDRELEASE ${request.sender.name} ${OLD_RELEASE}` };
   const getsSecret = request.wantsSecret && !hasSecret && hasParts;
   if (facts.groupId === null || request.groupToken === null) {
