@@ -29,7 +29,7 @@ export const LAYERS = {
     ['times'],
     ['model'],
     ['decisions'],
-    ['addresses', 'directory'],
+    ['addresses', 'detours', 'directory'],
     ['components', 'peers'],
     ['access', 'admission', 'repair'],
     ['sentinel-port'],

@@ -82,7 +82,12 @@ export class Exchange {
     const report = this.owner.report();
     const isRevised = this.publisher.update(
       report,
-      routingOf(report, [report, ...(groupView?.others ?? [])], groupView?.hasMajority === true),
+      routingOf(
+        report,
+        [report, ...(groupView?.others ?? [])],
+        groupView?.hasMajority === true,
+        this.context.settings.downAfterMs,
+      ),
       [report.access?.keyring, passwords.acceptedHashes, this.owner.hasParts()],
       [report.reachedRuns, administrator.queue.first, this.ledgerMerges],
     );

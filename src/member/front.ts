@@ -26,7 +26,13 @@ import { waitsOf } from './peers/proxy-latencies.js';
 import { Peers } from './peers/peers.js';
 import { polledRouting } from './peers/polling-peers.js';
 import type { PeerRequest } from './peers/protocol.js';
-import { HEARTBEAT_MS, RESUBSCRIBE_DELAY_MS } from './times.js';
+import {
+  DEFAULT_DOWN_AFTER_MS,
+  FAILOVER_MARGIN_MS,
+  HEARTBEAT_MS,
+  ISOLATED_PROXY_MS,
+  RESUBSCRIBE_DELAY_MS,
+} from './times.js';
 
 /** No connection uses it, because the proxy asks no server before it has a keyring. */
 const NO_KEYRING = { secret: '', other: null };
@@ -37,7 +43,7 @@ const SUBSCRIBED_MEMBERS = 2;
 type FirstAnswersCallback = (refusal: string | null) => void;
 
 export class Front {
-  /** A proxy stays ready through an outage, because its clients are better off waiting than being refused. */
+  /** A proxy stays ready through a failover, because a load balancer would otherwise remove all proxies together. */
   isReady = false;
   isListening = false;
   /** It is replaced when all members have been set up anew. */
@@ -49,7 +55,7 @@ export class Front {
   private readonly peers: Peers;
   private readonly addresses: KnownAddresses | null;
   private readonly schedule: Schedule;
-  private readonly conditions: ConditionTimer<'too few'>;
+  private readonly conditions: ConditionTimer<'too few' | 'no master'>;
   private readonly subscribers = new Set<() => void>();
   /** The whole reports of all members, only while the dashboard needs them. */
   private readonly reportStreams: Peers;
@@ -98,7 +104,7 @@ export class Front {
     });
     this.reportStreams = new Peers(peersPlatform, { request: () => request(false), onChange });
     this.users = this.createUsers();
-    this.proxy = createGroupProxy(machine, settings, self, this.users, 'front');
+    this.proxy = createGroupProxy(machine, settings, self, this.users, 'front', () => this.members);
   }
 
   get observerLogin(): Credentials | null {
@@ -203,7 +209,7 @@ export class Front {
       ];
     this.addresses?.follow(contacts, this.members);
     if (this.keyring !== null) this.followRoutings(sources.map(({ routing }) => routing));
-    this.isReady ||= this.proxy.isReady;
+    this.judgeReadiness(sources.map(({ routing }) => routing));
     this.chooseMembers(sources.filter(({ routing }) => routing.isReliable).map(({ report }) => report.name));
     this.explainWait(contacts);
     for (const subscriber of this.subscribers) subscriber();
@@ -223,6 +229,17 @@ export class Front {
       proxy.tellMaster(addressOf(newest.master, 'server'));
     }
     proxy.setMasterPushed(routings.some(({ isReliable }) => isReliable));
+  }
+
+  private judgeReadiness(routings: readonly Routing[]): void {
+    const graceMs = routings.reduce(
+      (longestMs, { downAfterMs = DEFAULT_DOWN_AFTER_MS }) =>
+        Math.max(longestMs, downAfterMs + FAILOVER_MARGIN_MS),
+      ISOLATED_PROXY_MS,
+    );
+    const serves = this.proxy.isReady;
+    const isOverdue = this.conditions.hasHeld('no master', !serves, graceMs);
+    this.isReady = serves || (this.isReady && !isOverdue);
   }
 
   private chooseMembers(reliable: readonly MemberName[]): void {
@@ -300,7 +317,14 @@ export class Front {
     this.isListening = false;
     this.announcement = null;
     this.users = this.createUsers();
-    this.proxy = createGroupProxy(machine, { ...settings, proxy }, this.self, this.users, 'front');
+    this.proxy = createGroupProxy(
+      machine,
+      { ...settings, proxy },
+      this.self,
+      this.users,
+      'front',
+      () => this.members,
+    );
     this.listen();
   }
 }

@@ -25,6 +25,7 @@ import { CutOff } from './cut-off.js';
 import { disagreements } from './decisions/disagreements.js';
 import { promiseOf } from './decisions/group-size.js';
 import { GroupView } from './decisions/group-view.js';
+import { Relay } from './detours/relay.js';
 import { Exchange } from './exchange.js';
 import { FitnessController } from './fitness/fitness-controller.js';
 import { Folder } from './directory/folder.js';
@@ -77,6 +78,7 @@ export class Member {
   private readonly groupLog: GroupLog;
   private readonly peers: Peers;
   private readonly exchange: Exchange;
+  private readonly relay: Relay;
   private readonly port: PeerPort;
   private readonly serverWatch: ServerWatch;
   private readonly masterWatch: MasterWatch | null;
@@ -128,11 +130,19 @@ export class Member {
     this.serverWatch = new ServerWatch(platform, settings, this.log, schedule);
     this.busyRelay = new BusyRelay(settings);
     const { peerConnections } = settings.limits ?? UNLIMITED_PROCESS;
+    this.relay = new Relay({
+      network,
+      users: this.users,
+      schedule,
+      groupView: () => this.controller && this.groupView,
+      addressOfNode: (id) => this.proxy?.addressOfNode(id),
+    });
     this.port = new PeerPort(
       platform.timers,
       (request, reply) => this.exchange.answer(request, reply),
       peerConnections,
       () => this.controller?.witness ?? null,
+      this.relay,
     );
     const owner = this.peersOwner();
     this.peers = new Peers(
@@ -397,6 +407,8 @@ export class Member {
     this.admitter.ownPlaces.heartbeat();
     (controller ?? this.forming.moveIn?.server)?.heartbeat();
     if (controller !== null && this.phase === 'running') this.repair.check.reconcile(false);
+    if (controller !== null)
+      this.fitness.heartbeat(this.isSettled && (this.proxy?.counters.clients ?? 0) === 0);
     // Files and measurements change without an event.
     this.schedule.sample([settings.passwords(), settings.presentList?.(), this.fitness.report]);
   }
@@ -430,6 +442,9 @@ export class Member {
     const groupView = (this.groupView = group && new GroupView(this.report, group, this.peers.contacts));
     if (groupView !== null) this.masterWatch?.reconcile(groupView, this.controller);
     if (groupView !== null) this.controller?.followLeader?.(groupView);
+    // The server's clock must be right before the administrator lets it serve.
+    if (groupView !== null && this.controller !== null)
+      this.fitness.clock.reconcile(groupView, this.controller.server);
     this.administrator.reconcile(groupView);
   }
 
@@ -487,6 +502,7 @@ export class Member {
     this.tell([
       ...condition.notes,
       ...this.fitness.reconcile(groupView, controller.server),
+      ...this.relay.notes,
       ...admitter.notes,
       ...disagreements(groupView),
       ...this.exchange.visitors.notes(groupView),
@@ -573,6 +589,7 @@ export class Member {
   /** Ends the parts. The member goes on answering, and starts them again when it is admitted. */
   private withdraw(controller: Controller): void {
     this.phase = 'retired';
+    this.fitness.suspend();
     this.readiness.isReady = false;
     this.tell([]);
     controller.stop(() => {

@@ -19,6 +19,7 @@ const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: nu
   'passwords-differ': [ROUND_MS, WARNING_DELAY_MS],
   information: [ROUND_MS, Infinity],
   weakness: [ROUND_MS, WARNING_DELAY_MS],
+  fault: [Infinity, ROUND_MS],
 };
 
 interface Entry {
@@ -63,7 +64,7 @@ export class Notes {
 
 /** A wait for a member goes on when the error of the last attempt changes, and a weakness when its figure does. */
 function keyOf(note: Note): string {
-  if (note.kind === 'weakness') return note.text;
+  if (note.kind === 'weakness' || note.kind === 'fault') return note.text;
   return note.absent === undefined ? wordsOf(note) : `${note.kind} ${note.absent.name}`;
 }
 

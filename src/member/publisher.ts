@@ -26,7 +26,13 @@ export class Publisher {
   update(report: Report, routing: Routing, access: unknown, answerState: unknown): boolean {
     const { server, backup, notes, typedNotes, reachedRuns, addresses, fitness, silenceLimitMs, ...rest } =
       report;
-    const urgent = [rest, server && { ...server, offset: 0 }, backup && { ...backup, newestMs: 0 }];
+    const failedLinks = fitness?.links?.flatMap(({ name, state }) => (state === 'up' ? [] : [name, state]));
+    const urgent = [
+      rest,
+      server && { ...server, offset: 0 },
+      backup && { ...backup, newestMs: 0 },
+      failedLinks ?? [],
+    ];
     // These change often, or at all members together.
     const batched = JSON.stringify([
       backup,

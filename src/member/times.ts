@@ -64,12 +64,56 @@ export const PING_MS_PER_NODE = 25;
 
 // A good master
 
-/** From these delays on a member is starved, has a slow disk, or is distant. Loaded machines, disks with platters and the zones of a region stay below. */
-export const HARMFUL_DELAYS_MS = { cpu: 20, disk: 300, distance: 20 } as const;
+/**
+ * From these delays on a member is starved, has a slow disk, is distant, loses about 1 % of its packets, or has a wrong clock.
+ * Loaded machines, disks with platters and the zones of a region stay below.
+ */
+export const HARMFUL_DELAYS_MS = { cpu: 20, disk: 300, distance: 20, link: 2, clock: 1000 } as const;
 /** A master hands over when a replica has been clearly better for this time. It is longer than the window of each measurement. */
 export const WEAK_MASTER_MS = 30_000;
 /** Load repeats daily. A master that stays sound for so long shows that the role has not caused the weakness of its predecessor. */
 export const LOAD_CYCLE_MS = 25 * 3_600_000;
+
+// Links and clocks
+
+/** The pauses between two probes of a link. A burst follows a stall. */
+export const LINK_PROBE_INTERVALS_MS = {
+  burst: 50,
+  master: 250,
+  replica: 1000,
+  idleMaster: 10_000,
+  idleReplica: 20_000,
+} as const;
+export const LINK_BURST_MS = 10_000;
+/** A probe has stalled if it takes this much longer than usual. A CPU quota adds up to 100 ms, and a retransmission at least 200. */
+export const LINK_STALL_MS = 160;
+/** An unanswered probe is repeated on a new connection this often. */
+export const LINK_LATE_MS = 1000;
+export const LINK_PROBE_TIMEOUT_MS = 5000;
+/** A link is judged by its probes of this period. */
+export const LINK_WINDOW_MS = 60_000;
+/** A replica takes over when its links have been clearly better for this time, in which all members have reported theirs. */
+export const UNRELIABLE_MASTER_MS = 3000;
+/** The next replica in the ranking tries this much later. */
+export const TAKEOVER_STAGGER_MS = 250;
+/** The dataset's clock is corrected when at least two heartbeats of each member have asked for that. */
+export const CLOCK_CONFIRMATION_MS = 2500;
+/** A slower heartbeat says too little about the other clock. */
+export const CLOCK_SAMPLE_LIMIT_MS = 500;
+
+// The paths of proxies
+
+/** A proxy tries other paths when its server has been late for this time. A dead master has a successor by then. */
+export const DETOUR_DELAY_MS = 500;
+export const DETOUR_PROBE_TIMEOUT_MS = 2000;
+/** The present path may be this much slower than another one, which covers one retransmission. */
+export const PATH_GRACE_MS = 300;
+/** A proxy on a detour probes the direct path this often. */
+export const DETOUR_RETURN_INTERVAL_MS = 3000;
+/** A tunnel that lasts this long is no probe. */
+export const DETOUR_NOTE_DELAY_MS = DETOUR_PROBE_TIMEOUT_MS + 500;
+/** A sidecar without a master fails `/ready` after this time if no member can tell it of a failover. */
+export const ISOLATED_PROXY_MS = 2000;
 
 // The server
 

@@ -81,7 +81,7 @@ describe('the families', () => {
   );
 
   it.each(SERVED_FAMILIES)('$name changes the plans of vedette serve', ({ name }) => {
-    const prerequisites = name === 'finite-loads' ? ['default-times'] : [];
+    const prerequisites = name === 'finite-loads' || name === 'gray-faults' ? ['default-times'] : [];
     const served = ['1', '2', '3'].map((seed) => withServedOperator(drawServedPlan(seed), prerequisites));
     expect(served.map((plan) => withServedOperator(plan, [name]))).not.toEqual(served);
   });

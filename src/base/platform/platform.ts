@@ -222,6 +222,8 @@ export interface Network {
   resolve(host: string, callback: ResolveCallback): Resolution;
   /** Only the network of a whole process has this. */
   useAddressBook?(book: AddressBook): void;
+  /** A network that knows several paths to a peer tries them while the condition holds. A change closes the connections to that peer. */
+  suspect?(peer: { readonly host: string; readonly port: number }, isUnreachable: () => boolean): void;
 }
 
 export interface FileStatus {

@@ -11,3 +11,6 @@ export const OWN_USER_PREFIX = 'vedette-';
 
 /** The argument of the PING with which a proxy checks the link of a client. */
 export const PROXY_PING = '__vedette__:proxy';
+
+/** Longer than an Ethernet frame, so a path that drops large packets drops a probe with this argument, or its echo. */
+export const PROBE_PADDING = '.'.repeat(1500);

@@ -63,7 +63,9 @@ function time(client: Client): void {
   const { server } = client;
   // Within a transaction or a script, the time does not change.
   const isFrozen = server.dispatcher.deniesBlocking;
-  const microseconds = isFrozen ? server.keyspace.nowMs * 1000 : wallMicroseconds(server.platform.clock);
+  const microseconds = isFrozen
+    ? server.keyspace.nowMs * 1000
+    : wallMicroseconds(server.platform.clock, server.datasetClock.nowMs());
   client.reply.arrayHeader(2);
   client.reply.bulk(String(Math.floor(microseconds / 1e6)));
   client.reply.bulk(String(microseconds % 1e6));

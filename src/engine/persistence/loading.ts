@@ -3,7 +3,6 @@
  * master's dataset is in this state, too.
  */
 
-import { datasetTimeMs } from '../server/statistics/wall-clock.js';
 import { DatasetProblem } from './errors.js';
 import { isSystemError } from '../../base/platform/system-errors.js';
 import type { Gate } from '../server/dispatch/gates.js';
@@ -70,11 +69,11 @@ export class Loading {
    * @param dropsExpired see {@link LoadOptions}
    */
   newLoader(keyspace: Keyspace, dropsExpired: boolean, overrides: Partial<LoadOptions> = {}): KeyspaceLoader {
-    const { config, platform, log } = this.server;
+    const { config, datasetClock, log } = this.server;
     const options: LoadOptions = {
       verifyChecksum: config.values.rdbchecksum,
       dropsExpired,
-      nowMs: datasetTimeMs(platform.clock),
+      nowMs: datasetClock.nowMs(),
       replacesExisting: false,
       evictionPolicy: config.values['maxmemory-policy'],
       keyDelayMicroseconds: config.values['key-load-delay'],

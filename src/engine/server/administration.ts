@@ -8,6 +8,8 @@ export interface Administration {
   beforeDemotion?(): void;
   /** `--clients-without-password`. Protected mode is off, and AUTH succeeds, because tools and backups send the group's password. */
   readonly isOpenToClients: boolean;
+  /** The member may still have to correct the dataset's clock. */
+  readonly holdsExpiry?: boolean;
   /** Called before a command is queued or executed. Returns an error text, true if it has postponed the command, or false. */
   intercept(client: Client, command: Command, request: Request): string | boolean;
   /** Whether CONFIG GET leaves out the directive for this client. */

@@ -21,6 +21,10 @@ export class CronTimer {
     return this.unusedRuns >= RUNS_BEFORE_REST;
   }
 
+  get intervalMs(): number {
+    return this.isResting ? HEARTBEAT_MS : CRON_MS;
+  }
+
   start(intervalMs = CRON_MS): void {
     this.timer?.cancel();
     this.timer = this.timers.every(intervalMs, () => this.run());

@@ -63,6 +63,7 @@ import { LatencyMonitor } from './statistics/latency-monitor.js';
 import { formatForMonitor } from './statistics/shown-arguments.js';
 import { createCommandLogs, type CommandLogs } from './statistics/command-log.js';
 import { Statistics } from './statistics/statistics.js';
+import { DatasetClock } from './dataset-clock.js';
 import { wallMicroseconds } from './statistics/wall-clock.js';
 import { ServerTls } from './tls/server-tls.js';
 
@@ -186,6 +187,7 @@ export class Server {
   /** The time of this turn on a clock that never jumps, for measuring durations. */
   steadyNowMs = 0;
   readonly steadyClock: SteadyClock;
+  readonly datasetClock: DatasetClock;
   /** Whether expired keys that no client asks for are not deleted yet. Replication sets this function. */
   keepsExpiredKeys: () => boolean = () => false;
   /** Offset of the replication stream after the last propagated unit. Replication updates it. */
@@ -246,6 +248,7 @@ export class Server {
     this.platform = parts.platform;
     this.knobs = knobsOf(parts.platform);
     this.steadyClock = new SteadyClock(parts.platform.clock);
+    this.datasetClock = new DatasetClock(parts.platform.clock);
     this.config = parts.config;
     this.configWriter = new ConfigWriter(parts.config, parts.platform.disk);
     this.log = parts.log;
@@ -346,13 +349,13 @@ export class Server {
   beginTurn(): void {
     const { clock } = this.platform;
     this.nowMs = clock.nowMs();
-    const datasetMs = clock.datasetMs?.() ?? this.nowMs;
+    const monotonicMs = clock.monotonicMs();
+    const datasetMs = this.datasetClock.at(this.nowMs, monotonicMs);
     // A suspended unit continues with the time at which it began.
     if (!this.dispatcher.isExecuting) this.keyspace.nowMs = datasetMs;
     const { frequency } = this.keyspace;
     this.keyspace.accessMark =
       frequency === null ? Math.floor(datasetMs / 1000) & 0xffffff : frequency.firstMark(datasetMs);
-    const monotonicMs = clock.monotonicMs();
     this.steadyNowMs = this.steadyClock.at(monotonicMs);
     this.dispatcher.timing.beginTurn(monotonicMs);
     if (monotonicMs > this.standstillAtMs) this.onStandstill();
@@ -524,7 +527,7 @@ export class Server {
     this.expiryTimer = null;
     const standsStill =
       this.pause.pausesWrites || this.cronPaused || this.suspension.isActive || this.keepsExpiredKeys();
-    if (standsStill || this.isLoadingInPlace) return;
+    if (standsStill || this.isLoadingInPlace || this.administration?.holdsExpiry === true) return;
     const { clock, timers } = this.platform;
     const beganMs = clock.monotonicMs();
     if (this.activeExpiry.slice()) {

@@ -81,6 +81,7 @@ export class MemberView {
     const status = this.server.persistenceStatus;
     const info = new InfoWriter();
     info.field('run_id', this.server.runId);
+    info.field('clock_correction_ms', this.server.datasetClock.correctionMs ?? '');
     info.field('idle', this.server.cronTimer.isResting);
     for (const [name, value] of Object.entries(this.discoveryFacts)) info.field(name, value);
     info.field('loading', status.loading?.isAsync === false);
@@ -147,6 +148,7 @@ export class MemberView {
       priority,
       group.hasStarted,
       this.configChanges,
+      this.server.datasetClock.correctionMs,
       this.cluster?.fingerprint,
       this.slowLog.revision,
       this.server.runQueue.overload === null,

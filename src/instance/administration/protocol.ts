@@ -146,3 +146,11 @@ export const commandLimitsShape: Shape<CommandLimits> = v.object({
   hasBusyTimeout: v.boolean(),
   quarantine: v.array(quarantinedCallShape),
 });
+
+/** The argument of `MEMBER CLOCK`, as for `DatasetClock.correct`. */
+export const clockCorrectionShape = v.object({
+  correctionMs: v.nullable(v.pipe(v.number(), v.safeInteger())),
+  computedAtMs: v.number(),
+});
+
+export type ClockCorrection = v.InferOutput<typeof clockCorrectionShape>;

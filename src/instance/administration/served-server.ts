@@ -10,6 +10,7 @@ import type { ConfigLine } from '../../base/config/errors.js';
 import { directiveNameOf } from '../../base/config/server-config.js';
 import { parseJson } from '../../base/platform/json-shapes.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import type { Cluster } from '../../cluster/cluster.js';
 import type { Replication } from '../../replication/replication.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import type { Request } from '../../base/resp/request.js';
@@ -24,10 +25,12 @@ import { CHANGES_FILE, changesLineFields, parseChangesFile } from './changes-fil
 import { subjectOf, type Assignment, type Position } from './changes.js';
 import { GroupValues } from './group-values.js';
 import { isOfGroup, isHiddenFrom, isOwnPart, refusalOf, shareOfGroup } from './guards.js';
+import { LinkProbes } from './link-probes.js';
 import { MemberChannel } from './member-channel.js';
 import { MemberView } from './member-view.js';
 import {
   busyNoticeShape,
+  clockCorrectionShape,
   commandLimitsShape,
   instructionShape,
   MEMBER_COMMAND,
@@ -39,6 +42,7 @@ import {
 } from './protocol.js';
 import { quarantineRefusal } from './quarantine.js';
 import { ReplicaInquiry } from './replica-inquiry.js';
+import { takeOver, takeoverShape } from './takeover.js';
 import { MEMBER_TIMEOUT_MS, POLL_DELAY_MS, STANDSTILL_MS } from './times.js';
 
 const lineShape = v.object(changesLineFields);
@@ -53,6 +57,7 @@ export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolea
 export class ServedServer implements Administration {
   readonly view: MemberView;
   isOpenToClients = false;
+  private readonly probes: LinkProbes;
   private readonly gate: AccessGate;
   private readonly batches: Batches;
   private readonly inquiry: ReplicaInquiry;
@@ -71,6 +76,7 @@ export class ServedServer implements Administration {
   constructor(
     private readonly server: Server,
     private readonly replication: Replication,
+    private readonly cluster: () => Cluster | null,
   ) {
     const onChange = (): void => this.channel.notify('status');
     this.gate = new AccessGate(server, onChange);
@@ -78,6 +84,7 @@ export class ServedServer implements Administration {
     this.inquiry = new ReplicaInquiry(server, replication, this.gate, (changes) =>
       this.values?.take(changes),
     );
+    this.probes = new LinkProbes(server);
     this.gate.close('start');
     server.administration = this;
     this.view = new MemberView(server, replication, this.channel);
@@ -90,6 +97,11 @@ export class ServedServer implements Administration {
       flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'skip_slowlog'],
       handler: (client, request) => this.answerMember(client, request),
     });
+  }
+
+  /** The member sends its first correction before it opens the gate, or while the voters elect this server. */
+  get holdsExpiry(): boolean {
+    return this.server.role === 'master' && (this.gate.closing !== 0 || !this.replication.group.isLeading);
   }
 
   /** Applies the member's copy of the changes. Called before the data are loaded, because some settings concern the load. */
@@ -161,6 +173,7 @@ export class ServedServer implements Administration {
     client.noEvict = true;
     client.hideArgument(2);
     if (request.isWord(1, 'changes')) return this.tellChanges(client);
+    if (request.isWord(1, 'probe')) return this.probes.answer(client);
     this.heardAtMs = this.server.steadyNowMs;
     if (request.isWord(1, 'ping')) return reply.integer(this.server.cronTimer.isResting ? SERVER_IDLE : 0);
     if (request.isWord(1, 'read')) {
@@ -177,6 +190,8 @@ export class ServedServer implements Administration {
     }
     if (request.isWord(1, 'busy')) return this.takeBusyNotice(client, request.text(2));
     if (request.isWord(1, 'limits')) return this.takeLimits(client, request.text(2));
+    if (request.isWord(1, 'clock')) return this.correctClock(client, request.text(2));
+    if (request.isWord(1, 'takeover')) return this.takeOver(client, request.text(2));
     if (request.isWord(1, 'silent')) {
       this.replication.group.silence.noteReport(request.text(2));
       return reply.ok();
@@ -200,6 +215,20 @@ export class ServedServer implements Administration {
     this.server.stalls.hasBusyTimeout = limits.hasBusyTimeout;
     this.quarantine = limits.quarantine;
     reply.ok();
+  }
+
+  private correctClock({ reply }: Client, json: string): void {
+    const correction = parseJson(json, clockCorrectionShape);
+    if (correction === null) reply.error('ERR Invalid correction');
+    else if (this.server.datasetClock.correct(correction.correctionMs, correction.computedAtMs)) reply.ok();
+    else reply.error('BUSY The correction is outdated');
+  }
+
+  private takeOver({ reply }: Client, json: string): void {
+    const takeover = parseJson(json, takeoverShape);
+    if (takeover === null) return reply.error('ERR Invalid takeover');
+    reply.ok();
+    takeOver(this.server, this.replication, this.cluster(), takeover);
   }
 
   private tellChanges({ reply }: Client): void {

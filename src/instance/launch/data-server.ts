@@ -64,7 +64,9 @@ export function composeDataServer(parts: ServiceParts): DataService {
     },
   });
   const sessions = new Sessions(server, replication, persistence);
-  const served = hasAdministeringMember(lines.users) ? new ServedServer(server, replication) : null;
+  const served = hasAdministeringMember(lines.users)
+    ? new ServedServer(server, replication, () => cluster)
+    : null;
   cluster = nodes === null ? null : new Cluster({ server, replication, persistence, nodes });
   if (cluster === null) registerCommandsWithoutCluster(server);
   else registerClusterCommands(server, cluster.actions);

@@ -4,6 +4,7 @@ import type { ProxyError } from '../../proxy/errors.js';
 import { Proxy } from '../../proxy/proxy.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { listeningOnAll } from '../addresses/listening.js';
+import { Detours } from '../detours/detours.js';
 import { ServeError } from '../model/errors.js';
 import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
 import { UNLIMITED_PROCESS } from '../model/process-limits.js';
@@ -12,6 +13,20 @@ import type { AccessSettings, MemberSettings, ProxyMachine } from '../model/sett
 import type { Users } from '../model/users.js';
 import { COMMAND_TIMEOUT_MS } from '../times.js';
 import { MASTER_NAME } from './configuration.js';
+
+class GroupProxy extends Proxy {
+  constructor(
+    private readonly detours: Detours,
+    ...args: ConstructorParameters<typeof Proxy>
+  ) {
+    super(...args);
+  }
+
+  override stop(callback: () => void): void {
+    this.detours.close();
+    super.stop(callback);
+  }
+}
 
 export function startGroupProxy(
   machine: ProxyMachine,
@@ -41,13 +56,22 @@ export function createGroupProxy(
   self: MemberName,
   users: Users,
   owner: 'member' | 'front',
+  members = (): readonly MemberName[] => list.names,
 ): Proxy {
   const { username } = users.loginOf('proxy');
   const password = (): string => users.loginOf('proxy').password;
   const names = list.names.toSorted((a, b) => Number(b === self) - Number(a === self));
   const servers = dataMembers(list).map((name) => addressOf(name, 'server'));
-  return new Proxy(
-    { ...machine.platform, network: listeningOnAll(machine.network, { bindHost, otherBindHosts }) },
+  const detours = new Detours({
+    platform: machine.platform,
+    network: listeningOnAll(machine.network, { bindHost, otherBindHosts }),
+    users,
+    log: machine.logOf('proxy'),
+    relays: () => members().filter((name) => owner === 'front' || name !== self),
+  });
+  return new GroupProxy(
+    detours,
+    { ...machine.platform, network: detours },
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
       isToldMaster: true,

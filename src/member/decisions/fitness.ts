@@ -5,6 +5,7 @@ import type { Note } from '../model/note-kinds.js';
 import { WEAKNESSES, type Fitness, type Report, type Weakness } from '../model/report.js';
 import { HARMFUL_DELAYS_MS } from '../times.js';
 import { shardOf } from './layout.js';
+import type { Links } from './links.js';
 import type { GroupView } from './group-view.js';
 
 /** A delay is clearly shorter than another one by this factor. Copies on one overloaded machine differ by less. */
@@ -14,7 +15,7 @@ export type Copy = Pick<Report, 'name'> & Fitness;
 
 export interface HandOver {
   readonly successor: MemberName;
-  readonly weakness: Weakness;
+  readonly weakness: Exclude<Weakness, 'link' | 'clock'>;
 }
 
 /** The other members that have the same data. */
@@ -50,6 +51,8 @@ export function decideHandOver(
 ): HandOver | null {
   const all = [master, ...replicas];
   for (const weakness of weaknessesOf(master, all)) {
+    // The replicas act on bad links themselves, and a master's clock is corrected.
+    if (weakness === 'link' || weakness === 'clock') continue;
     // A former master has lost this weakness together with the role. So the load causes it, and it would follow the role again.
     const followsRole = replicas.some(
       (each) => each.yieldedFor === weakness && !weaknessesOf(each, all).includes(weakness),
@@ -63,6 +66,20 @@ export function decideHandOver(
     if (best !== undefined) return { successor: best.name, weakness };
   }
   return null;
+}
+
+/** The replicas that should replace a master for its links, the best one first. As in an election, no preference keeps that master. */
+export function rankSuccessors(master: MemberName, copies: readonly Copy[], links: Links): MemberName[] {
+  if (links.inboundDelayMs(master) === 0) return [];
+  return copies
+    .filter(({ name, priority }) => name !== master && priority !== 0 && links.isClearlyBetter(name, master))
+    .sort((a, b) => comparePreferences(a, b) || handicapOf(a) - handicapOf(b) || (a.name < b.name ? -1 : 1))
+    .map(({ name }) => name);
+}
+
+/** Whether this member's links or its clock speak against making it the master without need. */
+export function isFaulty({ own, links }: GroupView): boolean {
+  return links.isSuspect(own.name) || (own.fitness?.delaysMs.clock ?? 0) >= HARMFUL_DELAYS_MS.clock;
 }
 
 /** The replica lacks this weakness by far, and brings no new one. */
@@ -89,7 +106,10 @@ export function isWorthNote(
   return weakness !== 'distance' || isMaster || !mates.some((mate) => comparePreferences(mate, own) < 0);
 }
 
-export function weaknessNote({ name, delaysMs }: Copy, weakness: Weakness): Note {
+export function weaknessNote(
+  { name, delaysMs, clockCorrectionMs = 0 }: Copy,
+  weakness: Exclude<Weakness, 'link'>,
+): Note {
   const ms = `about ${delaysMs[weakness]} ms`;
   switch (weakness) {
     case 'cpu':
@@ -103,6 +123,12 @@ export function weaknessNote({ name, delaysMs }: Copy, weakness: Weakness): Note
         kind: 'weakness',
         text: `${name} has a slow disk.`,
         detail: `An fsync takes ${ms}, and a failover waits for at least four. Raise the IOPS of its volume, or move its folder to a faster disk.`,
+      };
+    case 'clock':
+      return {
+        kind: 'fault',
+        text: `${name} has a wrong clock.`,
+        detail: `It is about ${Math.round(delaysMs.clock / 1000)} s ${clockCorrectionMs < 0 ? 'ahead of' : 'behind'} the group's time, by which keys expire. Synchronize it, for example with NTP.`,
       };
     case 'distance':
       return {

@@ -5,6 +5,7 @@ import { describeList, majorityOf, type MemberList, type MemberName } from '../m
 import type { Group, Report } from '../model/report.js';
 import { announcementsIn, newestOf } from './announcement.js';
 import { shardViewOf, type ShardView } from './leadership.js';
+import { Links } from './links.js';
 
 /** The master that a replica follows, or that a witness hears; undefined if there is none. */
 export function masterReachedBy({ name, list, server, sentinel }: Report): MemberName | undefined {
@@ -65,6 +66,11 @@ export class GroupView {
     const isWritable = this.shards.every((shard) => shard.isWritable);
     this.health = isWritable ? (isWhole ? 'healthy' : 'degraded') : 'unavailable';
     checkInvariants(this);
+  }
+
+  /** The network within {@link shard}. */
+  get links(): Links {
+    return new Links(this.shard.members, (name) => this.reportOf(name));
   }
 
   reportOf(name: MemberName): Report | undefined {

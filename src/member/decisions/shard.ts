@@ -2,6 +2,7 @@
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Layout, Report, Shard } from '../model/report.js';
+import { isFaulty } from './fitness.js';
 import { shardOf, zonesIn } from './layout.js';
 import type { GroupView } from './group-view.js';
 
@@ -58,6 +59,7 @@ export function headOf(
 export function shouldTakeBack(groupView: GroupView, layout: Layout, shard: Shard): boolean {
   const { own } = groupView;
   if (shard.members[0] !== own.name || own.server?.isLeading !== false) return false;
+  if (isFaulty(groupView)) return false;
   return isSteady(groupView) && isUneven(groupView, layout, ownersIn(groupView));
 }
 

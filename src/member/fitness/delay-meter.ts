@@ -6,7 +6,7 @@
 import type { Platform, Timer } from '../../base/platform/platform.js';
 import { CLEAR_FACTOR } from '../decisions/fitness.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Fitness, Weakness } from '../model/report.js';
+import type { Weakness } from '../model/report.js';
 import { HARMFUL_DELAYS_MS, HEARTBEAT_MS } from '../times.js';
 
 const WAKE_UPS = 20;
@@ -20,6 +20,8 @@ const NEWS_FACTOR = 1.5;
 /** A quota stops a process at a fixed rhythm. Steps of the golden ratio spread the wake-ups evenly over any such period. */
 const PHASE_STEP = (Math.sqrt(5) - 1) / 2;
 
+type Delay = Exclude<Weakness, 'link' | 'clock'>;
+
 export interface DelaySources {
   mates(): readonly MemberName[];
   /** The time that the last answer took; null unless that member answers. */
@@ -30,7 +32,7 @@ export interface DelaySources {
 }
 
 export class DelayMeter {
-  delaysMs: Fitness['delaysMs'] = { cpu: 0, disk: 0, distance: 0 };
+  delaysMs: Readonly<Record<Delay, number>> = { cpu: 0, disk: 0, distance: 0 };
   private latenessesMs: readonly number[] = [];
   private roundTripsMs = new Map<MemberName, readonly number[]>();
   private phase = 0;
@@ -102,11 +104,15 @@ export class DelayMeter {
     return ascending(quickestMs).at(Math.ceil(quickestMs.length / 2) - 1) ?? 0;
   }
 
-  private steadied(weakness: Weakness, measuredMs: number): number {
+  private steadied(weakness: Delay, measuredMs: number): number {
     const reportedMs = this.delaysMs[weakness];
-    if (measuredMs < reportedMs * NEWS_FACTOR && measuredMs > reportedMs / NEWS_FACTOR) return reportedMs;
+    if (!isNews(reportedMs, measuredMs)) return reportedMs;
     return measuredMs < HARMFUL_DELAYS_MS[weakness] / CLEAR_FACTOR ? 0 : Math.round(measuredMs);
   }
+}
+
+export function isNews(reportedMs: number, measuredMs: number): boolean {
+  return measuredMs > reportedMs * NEWS_FACTOR || measuredMs < reportedMs / NEWS_FACTOR;
 }
 
 function ascending(times: readonly number[]): number[] {

@@ -1,4 +1,4 @@
-/** Applies decisions/fitness.ts: gives the server its handicap for elections, names its weaknesses, and makes a weak master hand over. */
+/** Applies decisions/fitness.ts: gives the server its handicap for elections, names its weaknesses, and replaces a weak master. */
 import { reasonOf } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
 import {
@@ -14,21 +14,30 @@ import {
 import type { GroupView } from '../decisions/group-view.js';
 import { isSpreadEvenlyWith, isSteady } from '../decisions/shard.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { addressOf, type MemberName } from '../model/member-list.js';
+import { addressOf, isMemberName, type MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 import { WEAKNESSES, type Fitness, type Report, type Weakness } from '../model/report.js';
 import type { ServerProcess } from '../components/server-process.js';
 import type { Peers } from '../peers/peers.js';
 import { connectAs, type PortContext } from '../sentinel-port/context.js';
 import { COMMAND_TIMEOUT_MS, LOAD_CYCLE_MS, NEWS_MS, RESTART_MS, WEAK_MASTER_MS } from '../times.js';
+import { ClockController } from './clock-controller.js';
 import { DelayMeter } from './delay-meter.js';
+import { LinkMeter } from './link-meter.js';
+import { TakeoverController } from './takeover-controller.js';
 
 /** A member's next attempt waits so many times longer than its first. A hand-over can fail, and an election can undo it. */
 const REPETITION_FACTOR = 30;
 
 export class FitnessController {
+  readonly clock: ClockController;
   private readonly meter: DelayMeter;
-  private readonly conditions: ConditionTimer<Weakness | 'leading' | 'outclassed' | 'sound master'>;
+  private readonly links: LinkMeter;
+  private readonly takeover: TakeoverController;
+  private linkDelayMs = 0;
+  private readonly conditions: ConditionTimer<
+    Weakness | MemberName | 'leading' | 'outclassed' | 'sound master'
+  >;
   private server: ServerProcess | null = null;
   private mates: readonly MemberName[] = [];
   private settings: Pick<Fitness, 'priority' | 'isInPreferredZone'> = {
@@ -43,10 +52,13 @@ export class FitnessController {
 
   constructor(
     private readonly context: PortContext,
-    peers: Pick<Peers, 'roundTripMs'>,
+    peers: Pick<Peers, 'roundTripMs' | 'clockOffsetMs'>,
   ) {
     const { platform } = context.machine;
     this.conditions = new ConditionTimer(context.schedule);
+    this.clock = new ClockController(context, peers);
+    this.links = new LinkMeter(context);
+    this.takeover = new TakeoverController(context.schedule);
     this.meter = new DelayMeter(platform, {
       mates: () => this.mates,
       roundTripMs: (name) => peers.roundTripMs(name),
@@ -56,11 +68,30 @@ export class FitnessController {
   }
 
   get report(): Fitness {
-    return { delaysMs: this.meter.delaysMs, yieldedFor: this.yieldedFor, ...this.settings };
+    const { correctionMs } = this.clock;
+    return {
+      delaysMs: { link: this.linkDelayMs, clock: Math.abs(correctionMs ?? 0), ...this.meter.delaysMs },
+      links: this.links.report,
+      clockCorrectionMs: correctionMs ?? undefined,
+      yieldedFor: this.yieldedFor,
+      ...this.settings,
+    };
+  }
+
+  /** @param isQuiet the group is healthy, and this member's proxy has no clients */
+  heartbeat(isQuiet: boolean): void {
+    this.clock.heartbeat();
+    if (!isQuiet || this.server?.view?.isIdle === false) this.links.hurry();
+  }
+
+  /** The member takes no part in the group until the next reconciliation. */
+  suspend(): void {
+    this.links.close();
   }
 
   close(): void {
     this.meter.close();
+    this.links.close();
   }
 
   /** @param server null for a witness */
@@ -73,28 +104,37 @@ export class FitnessController {
       priority: this.numberInView('never_fails_over') === 1 ? 0 : this.numberInView('durable_priority'),
       isInPreferredZone: this.numberInView('in_preferred_zone') === 1,
     };
+    const { links, shard } = groupView;
+    const followed = recordedMaster(server) ?? shard.leader?.name ?? null;
+    this.links.reconcile(groupView, matesOf(groupView), followed);
+    this.linkDelayMs = Math.round(links.delayMs(groupView.own.name));
     const own = { name: groupView.own.name, ...this.report };
     const reports = this.mates.flatMap((name) => groupView.reportOf(name) ?? []);
     const mates = reports.flatMap(({ name, fitness }) => (fitness === undefined ? [] : { name, ...fitness }));
-    // A server of 0.3.0 ranks without handicaps. With two orders each candidate could wait for the other one.
-    const doAllMeasure = mates.length === reports.length;
-    this.tellHandicap(doAllMeasure ? handicapOf(own) : 0);
+    this.tellHandicap(handicapOf(own));
+    if (server !== null) this.takeover.reconcile(groupView, server, followed, [own, ...mates]);
 
     const weaknesses = weaknessesOf(own, mates);
     const isMaster = groupView.own.server?.isLeading === true;
     const accepted = this.acceptedWeaknesses(groupView, weaknesses);
     const fitsLayout = (name: MemberName): boolean => isSpreadEvenlyWith(groupView, name);
-    const handOver = isMaster && doAllMeasure ? decideHandOver(own, mates, accepted, fitsLayout) : null;
+    const handOver = isMaster ? decideHandOver(own, mates, accepted, fitsLayout) : null;
     if (conditions.hasHeld('outclassed', handOver !== null, WEAK_MASTER_MS) && handOver !== null)
       this.handOver(groupView, own, handOver);
 
-    const master = isMaster ? own : mates.find(({ name }) => groupView.reportOf(name)?.server?.isLeading);
+    const master = [own, ...mates].find(({ name }) => name === shard.master?.name);
     const hasWeakMaster = master !== undefined && weaknessesOf(master, [own, ...mates]).length > 0;
     if (conditions.hasHeld('sound master', !hasWeakMaster, LOAD_CYCLE_MS)) this.yieldedFor = undefined;
 
-    return WEAKNESSES.filter((each) => conditions.hasHeld(each, weaknesses.includes(each), NEWS_MS))
+    const linkNotes = matesOf(groupView).flatMap((name) => {
+      const note = links.noteOn(own.name, name);
+      return conditions.hasHeld(name, note !== null, NEWS_MS) && note !== null ? note : [];
+    });
+    return WEAKNESSES.filter((each) => each !== 'link')
+      .filter((each) => conditions.hasHeld(each, weaknesses.includes(each), NEWS_MS))
       .filter((each) => isWorthNote(each, own, mates, isMaster))
-      .map((each) => weaknessNote(own, each));
+      .map((each) => weaknessNote(own, each))
+      .concat(linkNotes);
   }
 
   private numberInView(name: string): number {
@@ -113,14 +153,13 @@ export class FitnessController {
     if (server === null) return [];
     const isEstablished = this.conditions.hasHeld('leading', server.master === null, RESTART_MS);
     if (server.master !== null) {
-      const master = this.mates
-        .map((name) => groupView.reportOf(name))
-        .find((each) => each?.server?.isLeading);
-      if (master !== undefined) this.asReplica = { master, weaknesses };
+      const { master } = groupView.shard;
+      if (master !== null) this.asReplica = { master, weaknesses };
     } else if (!isEstablished && this.asReplica !== null) {
       const former = groupView.reportOf(this.asReplica.master.name);
       if (former?.phase !== 'running' || former.runId !== this.asReplica.master.runId) this.asReplica = null;
     }
+    if (this.takeover.attemptedTerm === this.asReplica?.master.server?.term) return [];
     return this.numberInView('leads_by_order') === 1 ? (this.asReplica?.weaknesses ?? []) : [];
   }
 
@@ -149,4 +188,11 @@ export class FitnessController {
       COMMAND_TIMEOUT_MS,
     );
   }
+}
+
+/** The group view has no leader while that is out of reach, and the server's record still names it. */
+function recordedMaster(server: ServerProcess | null): MemberName | undefined {
+  const record = server?.view?.record;
+  const name = record?.members.find(({ id }) => id === record.master)?.name;
+  return isMemberName(name) ? name : undefined;
 }

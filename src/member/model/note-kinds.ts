@@ -18,6 +18,8 @@ const NOTE_KINDS = [
   'information',
   // The member is starved, has a slow disk, or is distant.
   'weakness',
+  // A link or a clock is broken, and the group works around it.
+  'fault',
   // A problem that a member mends by itself, if the others work.
   'repairable',
   'problem',

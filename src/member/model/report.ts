@@ -150,18 +150,33 @@ export interface AccessReport {
   readonly isOpenToClients?: boolean;
 }
 
-export const WEAKNESSES = ['cpu', 'disk', 'distance'] as const;
+export const WEAKNESSES = ['cpu', 'disk', 'distance', 'link', 'clock'] as const;
 export type Weakness = (typeof WEAKNESSES)[number];
+
+const LINK_STATES = ['up', 'late', 'down'] as const;
+
+/** The link from a member to the server of another one (fitness/link-probe.ts). */
+export interface LinkReport {
+  readonly name: MemberName;
+  readonly state: (typeof LINK_STATES)[number];
+  /** The recent stalls, up to the number that is conclusive, and the time that they add to the average probe. */
+  readonly stalls: number;
+  readonly delayMs: number;
+}
 
 /** The facts by which members compare each other as masters (decisions/fitness.ts). */
 export interface Fitness {
-  /** The usual wait for the CPU, for an fsync, and for answers of most copies; 0 if it is too short to matter. */
+  /** The usual wait for the CPU, an fsync, answers of most copies and lost packets, and the error of the clock; 0 if it is too short to matter. */
   readonly delaysMs: Readonly<Record<Weakness, number>>;
   /** `replica-priority`; 0 if the server cannot take over. */
   readonly priority: number;
   readonly isInPreferredZone: boolean;
   /** The member has handed over for this reason, and gets the role back only by an election or an order. */
   readonly yieldedFor?: Weakness;
+  /** The links that have had a problem. Absent in 0.4.0. */
+  readonly links?: readonly LinkReport[];
+  /** The group's time minus that of this machine, if it is known. */
+  readonly clockCorrectionMs?: number;
 }
 
 export interface Report {
@@ -280,7 +295,20 @@ const overloadShape: Shape<OverloadReport> = v.object({
 });
 
 const fitnessShape: Shape<Fitness> = v.object({
-  delaysMs: v.object({ cpu: count, disk: count, distance: count }),
+  delaysMs: v.object({
+    cpu: count,
+    disk: count,
+    distance: count,
+    // 0.4.0 lacks these two.
+    link: v.fallback(count, 0),
+    clock: v.fallback(count, 0),
+  }),
+  links: v.optional(
+    v.array(
+      v.object({ name: memberName, state: v.picklist(LINK_STATES), stalls: count, delayMs: v.number() }),
+    ),
+  ),
+  clockCorrectionMs: v.optional(v.pipe(v.number(), v.safeInteger())),
   priority: count,
   isInPreferredZone: v.boolean(),
   // A later release may have more reasons.

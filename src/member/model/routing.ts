@@ -19,6 +19,8 @@ export const routingShape = v.object({
   announcement: v.nullable(v.object({ master: memberName, epoch: count })),
   /** The member runs and hears a majority, so it will learn of the next master. */
   isReliable: v.boolean(),
+  /** A failover may take this long to begin. Absent for a member of 0.4.0. */
+  downAfterMs: v.optional(count),
   slowServers: v.array(slowServerShape),
   passwordHashes: v.array(hex),
 });
@@ -30,10 +32,12 @@ export function routingOf(
   { sentinel, phase }: Report,
   all: readonly Report[],
   hasMajority: boolean,
+  downAfterMs?: number,
 ): Routing {
   return {
     announcement: sentinel && { master: sentinel.master, epoch: sentinel.epoch },
     isReliable: hasMajority && phase === 'running',
+    downAfterMs,
     slowServers: slowServersIn(all),
     passwordHashes: [...new Set(all.flatMap(({ passwordHashes }) => passwordHashes))].sort(),
   };

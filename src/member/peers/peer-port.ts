@@ -1,9 +1,11 @@
-/** Serves the streams of members and proxies, and admin commands (protocol.ts). A witness also votes at this port. */
+/** Serves the streams of members and proxies, and admin commands (protocol.ts). A witness also votes here, and proxies open tunnels. */
 import { ReplyError } from '../../client/reply.js';
 import { parseJson } from '../../base/platform/json-shapes.js';
 import type { Connection, ConnectionHandler, Timer, Timers } from '../../base/platform/platform.js';
 import { bytesFromText, textFromBytes, withoutLineBreaks } from '../../base/resp/ascii.js';
 import { ReplyReader, type WireReply } from '../../base/resp/reply-reader.js';
+import type { Relay } from '../detours/relay.js';
+import { beginsTunnel } from '../detours/tunnel.js';
 import type { Report } from '../model/report.js';
 import { PEER_IDLE_TIMEOUT_MS } from '../times.js';
 import { isHeartbeatOnly } from './polling-peers.js';
@@ -60,13 +62,14 @@ export class PeerPort {
     private readonly handler: RequestHandler,
     private readonly mostConnections: number,
     private readonly witness: () => Witness | null,
+    private readonly relay: Relay | null = null,
   ) {
     this.heartbeat = new MachineHeartbeat(timers);
   }
 
   accept(connection: Connection): void {
     const { visitors } = this;
-    const visitor = new Visitor(connection, this.handler, this.witness, this.heartbeat, () =>
+    const visitor = new Visitor(connection, this.handler, this.witness, this.heartbeat, this.relay, () =>
       visitors.delete(visitor),
     );
     connection.handler = visitor;
@@ -79,7 +82,7 @@ export class PeerPort {
     const all = [...visitors];
     (
       all.find((other) => other !== visitor && !other.hasLoggedIn) ??
-      all.find(({ topic }) => topic === 'routing') ??
+      all.find(({ topic, isTunnel }) => topic === 'routing' || isTunnel) ??
       all[0]
     ).onEnd();
   }
@@ -98,6 +101,7 @@ export class PeerPort {
 class Visitor implements ConnectionHandler {
   hasLoggedIn = false;
   isGone = false;
+  isTunnel = false;
   topic: Topic | undefined;
   private readonly reader = new ReplyReader();
   private unansweredBytes = 0;
@@ -114,6 +118,7 @@ class Visitor implements ConnectionHandler {
     private readonly handler: RequestHandler,
     private readonly witness: () => Witness | null,
     private readonly heartbeat: MachineHeartbeat,
+    private readonly relay: Relay | null,
     private readonly onGone: () => void,
   ) {}
 
@@ -122,6 +127,8 @@ class Visitor implements ConnectionHandler {
   onDrain(): void {}
 
   onData(chunk: Buffer): void {
+    const isFirst = !this.hasLoggedIn && this.unansweredBytes === 0;
+    if (isFirst && this.relay !== null && beginsTunnel(chunk)) return this.becomeTunnel(this.relay, chunk);
     this.unansweredBytes += chunk.length;
     const isNotReading =
       this.connection.bufferedBytes > 0 && ++this.commandsWhileBackedUp > MAX_CROSSING_COMMANDS;
@@ -154,6 +161,7 @@ class Visitor implements ConnectionHandler {
   }
 
   closeIfIdle(): void {
+    if (this.isTunnel) return;
     if (this.activity === 'none') this.onEnd();
     else if (this.activity === 'recent') this.activity = 'none';
   }
@@ -165,6 +173,15 @@ class Visitor implements ConnectionHandler {
     if (answer === undefined || withoutReport(answer) === this.sent?.rest) return;
     this.flow = 'unacknowledged';
     this.write(`*1\r\n${this.encode(answer, true)}`);
+  }
+
+  private becomeTunnel(relay: Relay, firstChunk: Buffer): void {
+    const { connection } = this;
+    connection.handler = relay.accept(connection, {
+      onConnected: () => (this.hasLoggedIn = this.isTunnel = true),
+      onClosed: () => this.onClose(),
+    });
+    connection.handler.onData(firstChunk);
   }
 
   private takesFromServer(words: readonly string[]): boolean {

@@ -9,7 +9,14 @@ import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Contact, News } from '../model/contact.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
-import { HEARTBEAT_MS, PEER_TIMEOUT_MS, PROXY_HEARTBEAT_MS, RECONNECT_MS, RETRY_MS } from '../times.js';
+import {
+  CLOCK_SAMPLE_LIMIT_MS,
+  HEARTBEAT_MS,
+  PEER_TIMEOUT_MS,
+  PROXY_HEARTBEAT_MS,
+  RECONNECT_MS,
+  RETRY_MS,
+} from '../times.js';
 import type { HeartbeatListener } from './machine-heartbeat.js';
 import { connectForHeartbeat } from './polling-peers.js';
 import {
@@ -219,7 +226,10 @@ export class PeerStream {
     const pong = parsePong(reply);
     if (pong === null || contact.kind !== 'answered') return this.connection?.close();
     this.answeredAtMs = platform.clock.monotonicMs();
-    this.clockBaseMs = pong.nowMs + this.roundTripMs / 2 - this.answeredAtMs;
+    const isFirst = this.clockBaseMs === null;
+    if (isFirst || this.roundTripMs < CLOCK_SAMPLE_LIMIT_MS)
+      this.clockBaseMs = pong.nowMs + this.roundTripMs / 2 - this.answeredAtMs;
+    if (isFirst && this.owner.topic === undefined) this.owner.onChange();
     if (pong.offset !== null && pong.offset !== contact.report.server?.offset)
       this.contact = { ...contact, report: withOffset(contact.report, pong.offset) };
   }

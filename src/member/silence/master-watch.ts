@@ -23,6 +23,8 @@ export class MasterWatch {
   /** A replaced master stays here while it is silent, because its return shows that the limit was too short. */
   private readonly watches = new Map<MemberName, MachineWatch>();
   private hasToldServer = false;
+  private watched: MemberName | null = null;
+  private formerlyWatched: MemberName | null = null;
 
   constructor(private readonly context: MasterWatchContext) {
     this.limit = new SilenceLimit(context.settings.downAfterMs);
@@ -40,6 +42,7 @@ export class MasterWatch {
       if (watch.hasEnded) watches.delete(name);
     }
     if (needed !== null && groupView.reportOf(needed)?.silenceLimitMs !== undefined) this.watch(needed);
+    if (needed !== null) this.discountBadLink(groupView, needed);
     if (controller !== null)
       this.tell(controller, needed !== null && watches.get(needed)?.isSilent ? needed : null);
   }
@@ -50,6 +53,16 @@ export class MasterWatch {
 
   private get serverPort(): PortKind {
     return this.context.settings.list.isCluster ? 'clients' : 'server';
+  }
+
+  /** The silences of a master with a bad link say nothing about a sound successor. */
+  private discountBadLink({ links }: GroupView, needed: MemberName): void {
+    if (needed !== this.watched) [this.formerlyWatched, this.watched] = [this.watched, needed];
+    const former = this.formerlyWatched;
+    if (former === null || this.watches.has(former) || links.isUnreachable(former)) return;
+    if (links.inboundDelayMs(former) === 0 || !links.isClearlyBetter(needed, former)) return;
+    this.limit.forgetSilences();
+    this.formerlyWatched = null;
   }
 
   private watch(needed: MemberName): void {

@@ -34,6 +34,10 @@ export class SilenceLimit {
       this.learned = { ms: Math.max(learnedMs, HEADROOM * silentMs), atMs: nowMs };
   }
 
+  forgetSilences(): void {
+    this.learned = { ms: 0, atMs: 0 };
+  }
+
   /** It holds for a time, and then halves each minute. */
   private learnedMs(nowMs: number): number {
     const { ms, atMs } = this.learned;

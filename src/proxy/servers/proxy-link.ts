@@ -98,6 +98,7 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
    */
   suspect(): void {
     this.isRetired = true;
+    this.server.noteOutput();
     if (this.longestSilenceTicks >= SILENT_TICKS) this.close('the link is dead');
   }
 

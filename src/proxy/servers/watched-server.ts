@@ -9,6 +9,7 @@ import { infoFields, type InfoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import type { Timer } from '../../base/platform/platform.js';
+import { PROBE_PADDING } from '../../base/resp/observers.js';
 import { cursorTagFrom } from '../commands/cursors.js';
 import type { ProxyContext } from '../context.js';
 import { readRole, type RoleReport } from './role-report.js';
@@ -81,6 +82,9 @@ export class WatchedServer {
   private lastCheckMs = 0;
   private isReplaced = false;
   private silence: Timer | null = null;
+  /** Runs from a question until the next answer, also over failed connections. */
+  private pathWatch: Timer | null = null;
+  private isOutputUnanswered = false;
   private heardAtMs = 0;
   private waitingForThisCheck: (() => void)[] = [];
   private waitingForNextCheck: (() => void)[] = [];
@@ -134,9 +138,11 @@ export class WatchedServer {
   /** A shared link has sent commands. */
   noteOutput(): void {
     if (this.silence === null) this.noteInput();
+    this.isOutputUnanswered = true;
   }
 
   noteInput(): void {
+    this.isOutputUnanswered = false;
     if (this.poll?.intervalMs !== KEEP_ALIVE_MS || this.isClosed) return;
     const { clock, timers } = this.context.platform;
     this.heardAtMs = clock.monotonicMs();
@@ -183,6 +189,7 @@ export class WatchedServer {
     this.report = null;
     this.poll?.timer.cancel();
     this.silence?.cancel();
+    this.endPathWatch();
     this.connection?.close();
     this.endCheck();
     for (const callback of this.waitingForNextCheck.splice(0)) callback();
@@ -216,7 +223,9 @@ export class WatchedServer {
     const connection = (this.connection ??= this.connect());
     if (!this.isPrepared) this.prepare(connection);
     else if (this.report?.role === 'replica') this.loadNewScripts(connection);
+    this.watchPath(connection);
     connection.ask(['ROLE'], (error, reply) => {
+      if (error === null || error instanceof ReplyError) this.endPathWatch();
       if (error !== null) return;
       this.lastCheckMs = this.context.platform.clock.monotonicMs() - askedAtMs;
       const report = readRole(reply);
@@ -225,6 +234,22 @@ export class WatchedServer {
       this.endCheck();
       this.reconnectIfDoubted(askedAtMs);
     });
+  }
+
+  private watchPath(connection: ClientConnection): void {
+    const { network, timers } = this.context.platform;
+    if (network.suspect === undefined) return;
+    // A path that drops large packets stalls the clients' link, and must stall this check too.
+    if (this.isOutputUnanswered) connection.ask(['PING', PROBE_PADDING], () => undefined);
+    this.isOutputUnanswered = false;
+    const watch: Timer = (this.pathWatch ??= timers.every(LATE_MS, () =>
+      network.suspect?.(this.address, () => this.pathWatch === watch && !this.isBusy && !this.isReplaced),
+    ));
+  }
+
+  private endPathWatch(): void {
+    this.pathWatch?.cancel();
+    this.pathWatch = null;
   }
 
   private reconnectIfDoubted(nowMs: number): void {

@@ -11,10 +11,13 @@ import type { MemberName } from '../../../src/member/model/member-list.js';
 
 type Traits = Partial<Copy['delaysMs'] & Copy>;
 
-function copy(name: string, { cpu = 0, disk = 0, distance = 0, ...rest }: Traits = {}): Copy {
+function copy(
+  name: string,
+  { cpu = 0, disk = 0, distance = 0, link = 0, clock = 0, ...rest }: Traits = {},
+): Copy {
   return {
     name: name as MemberName,
-    delaysMs: { cpu, disk, distance },
+    delaysMs: { cpu, disk, distance, link, clock },
     priority: 100,
     isInPreferredZone: false,
     ...rest,

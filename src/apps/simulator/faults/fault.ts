@@ -5,6 +5,7 @@ import type { WholeSlotMove } from '../run/whole-slot-move.js';
 import type { ClientMistakeName } from '../serve/client-mistakes.js';
 import type { DamagedFile, Harm } from '../serve/damage.js';
 import type { FiniteLoadName } from '../serve/finite-loads.js';
+import type { GrayTrial } from '../serve/gray-faults.js';
 import type { MistakeName } from '../serve/mistakes.js';
 import type { SettingChange } from './settings.js';
 import type { AddressSharer } from './shared-address.js';
@@ -52,7 +53,12 @@ type ExplicitProcedure =
   | 'a new job for a dead member'
   | 'growth without a dead member';
 export type Procedure =
-  (typeof PROCEDURES)[number] | ExplicitProcedure | MistakeName | ClientMistakeName | FiniteLoadName;
+  | (typeof PROCEDURES)[number]
+  | ExplicitProcedure
+  | MistakeName
+  | ClientMistakeName
+  | FiniteLoadName
+  | GrayTrial;
 
 /** Ends a fault. */
 export type Undo = () => void;

@@ -197,7 +197,7 @@ function notesIn(
       const key = kind === 'lists-differ' || kind === 'passwords-differ' ? kind : wordsOf(note);
       if (notes.has(key)) continue;
       notes.set(key, {
-        kind: kind === 'waiting' || kind === 'only-copy' ? kind : 'other',
+        kind: kind === 'waiting' || kind === 'only-copy' || kind === 'fault' ? kind : 'other',
         title: shown(withoutStop(text)),
         reason: shown(detail),
         command: command === undefined ? null : orderLine(command, words),

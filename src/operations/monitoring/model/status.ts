@@ -179,6 +179,7 @@ export const FINDING_CODES = [
   'even-voters',
   'one-host',
   'shared-machine',
+  'machine-fault',
   'clocks-differ',
 ] as const;
 

@@ -210,7 +210,7 @@ export interface ListedMember {
 
 /** A sentence about something that a member waits for or objects to. */
 export interface MemberNote {
-  readonly kind: 'waiting' | 'only-copy' | 'other';
+  readonly kind: 'waiting' | 'only-copy' | 'fault' | 'other';
   readonly title: string;
   readonly reason: string;
   readonly command: string | null;

@@ -5,6 +5,7 @@ import { FOR_GOOD, MASTER, PROCEDURES, type Fault, type FaultDetail } from '../.
 import { CLIENT_MISTAKES, type ClientMistakeName } from '../../serve/client-mistakes.js';
 import { DAMAGED_FILES, HARMS, type DamagedFile } from '../../serve/damage.js';
 import { FINITE_LOADS, type FiniteLoadName } from '../../serve/finite-loads.js';
+import { GRAY_TRIALS } from '../../serve/gray-faults.js';
 import { MISTAKES, type MistakeName } from '../../serve/mistakes.js';
 import { between, oneOf, shuffled } from '../draw.js';
 import { drawMachine } from '../draw-served-plan.js';
@@ -241,6 +242,23 @@ const finiteLoads: Family<ServedPlan> = {
   },
 };
 
+/** The time limits of these trials are for the default timeouts, and for groups with a spare replica. */
+const grayFaults: Family<ServedPlan> = {
+  name: 'gray-faults',
+  share: 0.2,
+  add(plan, random) {
+    const { shape, watchesMachines } = plan.topology;
+    if (watchesMachines !== true || shape === 'two' || shape === 'witness') return plan;
+    // A clock that has jumped earlier would be a second wrong one.
+    const hasJump = plan.faults.some(({ kind }) => kind === 'clock-jump');
+    const name = oneOf(
+      random,
+      GRAY_TRIALS.filter((each) => !hasJump || !each.includes('clock')),
+    );
+    return { ...plan, trials: [...(plan.trials ?? []), { kind: 'procedure', name, atMs: 0, forMs: 0 }] };
+  },
+};
+
 /** A further client changes users and settings all the time. */
 const administration: Family<ServedPlan> = {
   name: 'administration',
@@ -279,6 +297,7 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   mistakes,
   carelessClients,
   finiteLoads,
+  grayFaults,
   administration,
   damagedFiles,
   pauses,

@@ -3,12 +3,14 @@ import type { Procedure } from '../../faults/fault.js';
 import { oneOf } from '../../plan/draw.js';
 import { isClientMistake } from '../client-mistakes.js';
 import { isFiniteLoad } from '../finite-loads.js';
+import { isGrayTrial } from '../gray-faults.js';
 import {
   failOverBesideHungVoter,
   failOverDuringReboot,
   failOverOnSlowDisks,
   failOverToHungMember,
 } from './failovers.js';
+import { applyGrayFault } from './gray-trials.js';
 import {
   failAsMemberLeaves,
   failWhileGrowing,
@@ -67,6 +69,7 @@ export function perform(steps: Steps, procedure: Procedure): boolean {
     case 'new password':
       return rotatePassword(steps);
     default:
+      if (isGrayTrial(procedure)) return applyGrayFault(steps, procedure);
       if (isFiniteLoad(procedure)) return applyLoad(steps, procedure);
       return isClientMistake(procedure) ? makeClientMistake(steps, procedure) : makeMistake(steps, procedure);
   }

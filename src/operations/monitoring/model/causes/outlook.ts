@@ -48,6 +48,8 @@ function service({ groups, readings, served }: Scene, causes: readonly Cause[]):
     if (served.hanging.length > 1)
       return 'The servers work, but it could not be checked whether clients reach them.';
     if (served.hanging.length > 0) return `${serves} at its other members.`;
+    if (causes.some(({ codes }) => codes.includes('machine-fault')))
+      return `${serves}, but a network link or a clock needs repair.`;
     if (causes.some(({ codes, severity }) => codes.includes('member-trouble') && severity === 'at-risk'))
       return `${serves}, but a further failure may stop it.`;
     return `${serves}, and ${served.absent.length > 0 ? 'one more member' : 'any one member'} may fail.`;

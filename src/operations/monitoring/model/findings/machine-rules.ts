@@ -55,4 +55,11 @@ const differentClocks: Rule = function* ({ readings, topology }) {
   };
 };
 
-export const MACHINE_RULES: readonly Rule[] = [sharedMachine, differentClocks];
+/** The bad links and clocks that the members have measured. They work around these, but have no margin left. */
+const measuredFaults: Rule = function* ({ served }) {
+  for (const { kind, title, reason } of served?.roster.notes ?? [])
+    if (kind === 'fault')
+      yield { code: 'machine-fault', severity: 'at-risk', title, members: [], reason, commands: [] };
+};
+
+export const MACHINE_RULES: readonly Rule[] = [sharedMachine, measuredFaults, differentClocks];

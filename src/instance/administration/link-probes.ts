@@ -1,0 +1,45 @@
+/**
+ * Answers `MEMBER PROBE padding`, with which the other members measure their links to this server.
+ *
+ * The reply tells how long ago the server's own load could last have delayed a probe, because load must not look like a bad link.
+ */
+import { PROBE_PADDING } from '../../base/resp/observers.js';
+import type { Client } from '../../engine/server/clients/client.js';
+import type { Server } from '../../engine/server/server.js';
+
+/** A pause that could be taken for a retransmission delays the periodic work by at least this time. */
+const LATE_TICK_MS = 50;
+/** Clients can fill a link from this rate on, and with large values also a slow one. */
+const HEAVY_BYTES_PER_SECOND = 4_000_000;
+const SLOW_LINK_BYTES_PER_SECOND = 250_000;
+const LARGE_COMMAND_BYTES = 8192;
+
+export class LinkProbes {
+  private tickedAtMs: number;
+  private loadedAtMs: number;
+
+  constructor(private readonly server: Server) {
+    this.tickedAtMs = this.loadedAtMs = server.steadyClock.nowMs();
+    server.cronTasks.push(() => {
+      if (this.isLoaded) this.loadedAtMs = server.steadyNowMs;
+      this.tickedAtMs = server.steadyNowMs;
+    });
+  }
+
+  get isLoaded(): boolean {
+    const { steadyClock, cronTimer, runQueue, statistics } = this.server;
+    if (steadyClock.nowMs() - this.tickedAtMs > cronTimer.intervalMs + LATE_TICK_MS) return true;
+    const { inputRate, outputRate, replicationInputRate, replicationOutputRate, commandRate } = statistics;
+    const rate = inputRate.mean + outputRate.mean + replicationInputRate.mean + replicationOutputRate.mean;
+    const isBulk = rate > Math.max(SLOW_LINK_BYTES_PER_SECOND, LARGE_COMMAND_BYTES * commandRate.mean);
+    return isBulk || rate > HEAVY_BYTES_PER_SECOND || runQueue.overload !== null;
+  }
+
+  answer({ reply }: Client): void {
+    const { steadyNowMs, cronTimer } = this.server;
+    reply.arrayHeader(3);
+    reply.integer(this.isLoaded ? 0 : steadyNowMs - this.loadedAtMs);
+    reply.integer(Number(cronTimer.isResting));
+    reply.bulk(PROBE_PADDING);
+  }
+}

@@ -1,0 +1,39 @@
+/** `MEMBER TAKEOVER`: this replica campaigns because most members have bad links to its master. The rules of the election are the usual ones. */
+import * as v from 'valibot';
+import { count } from '../../base/platform/json-shapes.js';
+import type { Cluster } from '../../cluster/cluster.js';
+import type { Server } from '../../engine/server/server.js';
+import { CANDIDATE_MS, SILENCE_MS } from '../../failover/durable/times.js';
+import { saveRole } from '../../replication/group/saved-role.js';
+import type { Replication } from '../../replication/replication.js';
+
+export const takeoverShape = v.object({
+  /** The term of the master that the members have judged. Its successor must not be deposed. */
+  term: count,
+  /** The master's server is known to run. Otherwise this one must hear it, because the usual election replaces a silent master. */
+  isMasterAlive: v.boolean(),
+});
+
+export type Takeover = v.InferOutput<typeof takeoverShape>;
+
+export function takeOver(
+  server: Server,
+  replication: Replication,
+  cluster: Cluster | null,
+  { term, isMasterAlive }: Takeover,
+): void {
+  const { group } = replication;
+  const isElecting = group.machine.isCampaigning || group.promisedOtherForMs < CANDIDATE_MS;
+  if (server.role === 'master' || group.record?.term.number !== term || isElecting) return;
+  const pingSentMs = cluster?.view.myself.master?.pingSentMs || server.steadyNowMs;
+  const silentMs = cluster === null ? group.silence.masterSilentMs : server.steadyNowMs - pingSentMs;
+  const isOccupied = server.shutdown.isInProgress || server.suspension.isActive;
+  if (isOccupied || (!isMasterAlive && silentMs > SILENCE_MS)) return;
+  server.log.warning('Most members have bad links to the master. This server tries to take over.');
+  if (cluster !== null) return cluster.actions.failOver('force');
+  group.campaign('ordered', (refusal) => {
+    if (refusal !== null) return server.log.notice(`This server does not take over: ${refusal}.`);
+    replication.promote();
+    saveRole(server);
+  });
+}

@@ -1,0 +1,25 @@
+/** The time of a group or shard: that on which a majority of its clocks agrees. All offsets are relative to this machine's clock. Pure. */
+import { CLOCK_TOLERANCE_MS } from '../../engine/server/dataset-clock.js';
+import { majorityOf } from '../model/member-list.js';
+
+/**
+ * The correction that this member's server should have; null if it has none, and too few clocks are known.
+ *
+ * The time moves only if a majority of the clocks is ahead of it, or a majority is behind it. So two survivors that disagree keep it.
+ * @param offsetsMs the known clocks of the other voters
+ * @param presentMs null at the start. The earliest candidate is then taken, because a late expiry loses no data.
+ */
+export function decideCorrection(
+  voterCount: number,
+  offsetsMs: readonly number[],
+  presentMs: number | null,
+): number | null {
+  const clocksMs = [0, ...offsetsMs].sort((a, b) => a - b);
+  const majority = majorityOf(voterCount);
+  if (clocksMs.length < majority) return presentMs;
+  const [earliestMs, latestMs] = [clocksMs[clocksMs.length - majority], clocksMs[majority - 1]];
+  const wantedMs = Math.min(latestMs, Math.max(earliestMs, presentMs ?? -Infinity));
+  if (Math.abs(wantedMs) <= CLOCK_TOLERANCE_MS) return 0;
+  const keptMs = presentMs ?? 0;
+  return Math.abs(wantedMs - keptMs) <= 2 * CLOCK_TOLERANCE_MS ? keptMs : Math.round(wantedMs);
+}

@@ -1,0 +1,93 @@
+/**
+ * Judges the network of each member from the links that all voters of its group or shard report. Pure.
+ *
+ * A bad link has two ends. A member is to blame only if its links to a majority are bad, so one broken member cannot accuse another.
+ */
+import { majorityOf, type MemberName } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import type { LinkReport, Report } from '../model/report.js';
+import { HARMFUL_DELAYS_MS, LINK_LATE_MS } from '../times.js';
+
+/** Fewer stalls may be a single incident. */
+export const CONCLUSIVE_STALLS = 5;
+/** Losses are random, so equally bad links differ more than other delays do. */
+const CLEAR_LINK_FACTOR = 8;
+
+const ADVICE = 'Check the interfaces, the firewalls and the MTU on that path.';
+
+export class Links {
+  constructor(
+    private readonly voters: readonly MemberName[],
+    private readonly reportOf: (name: MemberName) => Pick<Report, 'fitness' | 'server'> | undefined,
+  ) {}
+
+  /** The delay that a majority measures on its way to this server; 0 if it is harmless. */
+  inboundDelayMs(name: MemberName): number {
+    return this.atMajority(name, (other) => harmOf(this.link(other, name)));
+  }
+
+  /** As {@link inboundDelayMs}, in either direction, and without the links to servers that do not run. */
+  delayMs(name: MemberName): number {
+    return this.atMajority(name, (other) => Math.max(this.faultMs(other, name), this.faultMs(name, other)));
+  }
+
+  isUnreachable(name: MemberName): boolean {
+    return this.atMajority(name, (other) => Number(this.link(other, name)?.state === 'down')) > 0;
+  }
+
+  /** The evidence is enough against a voluntary change to this member. */
+  isSuspect(name: MemberName): boolean {
+    const isDoubtful = (link?: LinkReport): boolean =>
+      link !== undefined && (link.state !== 'up' || link.stalls > 1);
+    return this.atMajority(name, (other) => Number(isDoubtful(this.link(other, name)))) > 0;
+  }
+
+  /** Whether the candidate forms a majority without the master, over links that are far better than the master's. */
+  isClearlyBetter(candidate: MemberName, master: MemberName): boolean {
+    const limitMs = this.inboundDelayMs(master) / CLEAR_LINK_FACTOR;
+    const isSound = (from: MemberName, to: MemberName): boolean => {
+      const { state = 'up', delayMs = 0 } = this.link(from, to) ?? {};
+      return this.reportOf(from)?.fitness?.links !== undefined && state === 'up' && delayMs <= limitMs;
+    };
+    const quorum = this.voters.filter(
+      (each) => each !== master && isSound(each, candidate) && isSound(candidate, each),
+    );
+    return quorum.length >= majorityOf(this.voters.length);
+  }
+
+  /** The note about one of this member's links. It has no figure, so that all members say the same of a bad machine. */
+  noteOn(from: MemberName, to: MemberName): Note | null {
+    if (this.faultMs(from, to) === 0) return null;
+    const culprit = [to, from].find((name) => this.delayMs(name) > 0);
+    const symptom =
+      this.link(from, to)?.state === 'down'
+        ? 'Probes of 1500 bytes get no answer from a running server'
+        : 'Packets are lost, or the link is flapping';
+    const text =
+      culprit === undefined
+        ? `The network between ${[from, to].sort().join(' and ')} is unreliable.`
+        : `${culprit} has an unreliable network.`;
+    return { kind: 'fault', text, detail: `${symptom}. ${ADVICE}` };
+  }
+
+  private link(from: MemberName, to: MemberName): LinkReport | undefined {
+    return this.reportOf(from)?.fitness?.links?.find(({ name }) => name === to);
+  }
+
+  private faultMs(from: MemberName, to: MemberName): number {
+    const link = this.link(from, to);
+    return link?.state === 'down' && !this.reportOf(to)?.server ? 0 : harmOf(link);
+  }
+
+  /** The greatest value that a majority of the voters reaches without this member. */
+  private atMajority(name: MemberName, valueAt: (other: MemberName) => number): number {
+    const values = this.voters.filter((other) => other !== name).map(valueAt);
+    return values.sort((a, b) => b - a).at(majorityOf(this.voters.length) - 1) ?? 0;
+  }
+}
+
+function harmOf(link: LinkReport | undefined): number {
+  if (link === undefined) return 0;
+  if (link.state === 'down') return LINK_LATE_MS;
+  return link.stalls >= CONCLUSIVE_STALLS && link.delayMs >= HARMFUL_DELAYS_MS.link ? link.delayMs : 0;
+}

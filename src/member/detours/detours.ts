@@ -1,0 +1,211 @@
+/**
+ * The network of a group's proxy. If a server cannot be reached directly, its connections go through a member (tunnel.ts).
+ *
+ * To the proxy a change of the path is a broken connection, so its sessions still execute each command once.
+ */
+import { PROBE_PADDING } from '../../base/resp/observers.js';
+import { formatAddress, type HostAndPort } from '../../client/address.js';
+import { ClientConnection } from '../../client/connection.js';
+import { ReplyError } from '../../client/reply.js';
+import type { Logger } from '../../base/log/logger.js';
+import type {
+  Address,
+  Connection,
+  ConnectionHandler,
+  ConnectOptions,
+  Network,
+  Platform,
+  Timer,
+} from '../../base/platform/platform.js';
+import { addressOf, type MemberName } from '../model/member-list.js';
+import type { Users } from '../model/users.js';
+import {
+  DETOUR_DELAY_MS,
+  DETOUR_PROBE_TIMEOUT_MS,
+  DETOUR_RETURN_INTERVAL_MS,
+  PATH_GRACE_MS,
+} from '../times.js';
+import { tunnelHeader } from './tunnel.js';
+
+const RELAYS_PER_SEARCH = 3;
+/** The direct path must pass so many probes in a row, because it may be flapping. */
+const PROBES_BEFORE_RETURN = 5;
+
+/** The member that relays; null for the direct path. */
+type Path = MemberName | null;
+
+interface DetourContext {
+  readonly platform: Pick<Platform, 'clock' | 'timers' | 'random'>;
+  readonly network: Network;
+  readonly users: Users;
+  readonly log: Logger;
+  relays(): readonly MemberName[];
+}
+
+export class Detours implements Network {
+  /** These three are by the server's address. */
+  private readonly detours = new Map<string, { readonly relay: MemberName }>();
+  private readonly searches = new Map<string, () => boolean>();
+  private readonly connections = new Map<string, Set<Connection>>();
+  private readonly timers = new Set<Timer>();
+  private readonly probes = new Set<ClientConnection>();
+  private nextRelay: number | null = null;
+  private isClosed = false;
+
+  constructor(private readonly context: DetourContext) {}
+
+  readonly listen: Network['listen'] = (...args) => this.context.network.listen(...args);
+  readonly resolve: Network['resolve'] = (...args) => this.context.network.resolve(...args);
+
+  connect(address: Address, options: ConnectOptions, handler: ConnectionHandler): Connection {
+    if ('path' in address) return this.context.network.connect(address, options, handler);
+    const name = formatAddress(address);
+    const open = this.connections.get(name) ?? new Set();
+    const connection = this.connectBy(this.pathTo(address), address, options, handler, () => {
+      open.delete(connection);
+      if (open.size === 0) this.connections.delete(name);
+    });
+    this.connections.set(name, open.add(connection));
+    return connection;
+  }
+
+  suspect(server: HostAndPort, isUnreachable: () => boolean): void {
+    const name = formatAddress(server);
+    if (!this.searches.has(name)) this.after(DETOUR_DELAY_MS, () => this.search(server));
+    this.searches.set(name, isUnreachable);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const timer of this.timers) timer.cancel();
+    for (const probe of this.probes) probe.close();
+  }
+
+  private pathTo(server: HostAndPort): Path {
+    return this.detours.get(formatAddress(server))?.relay ?? null;
+  }
+
+  private search(server: HostAndPort): void {
+    const name = formatAddress(server);
+    const present = this.pathTo(server);
+    const paths =
+      this.searches.get(name)?.() === true
+        ? [null, ...this.drawRelays()].filter((path) => path !== present)
+        : [];
+    if (paths.length === 0) return void this.searches.delete(name);
+    const { clock } = this.context.platform;
+    const beganMs = clock.monotonicMs();
+    const repeat = (): void => this.after(DETOUR_DELAY_MS, () => this.search(server));
+    let failures = 0;
+    let isFound = false;
+    for (const path of paths)
+      this.probe(path, server, DETOUR_PROBE_TIMEOUT_MS, (works) => {
+        if (!works && ++failures === paths.length) repeat();
+        if (!works || isFound) return;
+        isFound = true;
+        // The server may have been busy or down until now, so the present path gets another chance.
+        this.probe(present, server, PATH_GRACE_MS + clock.monotonicMs() - beganMs, (stillWorks) => {
+          if (!stillWorks) this.take(path, server);
+          repeat();
+        });
+      });
+  }
+
+  /** Each proxy begins at a random member, so that no member relays for all. */
+  private drawRelays(): MemberName[] {
+    const relays = this.context.relays();
+    if (relays.length === 0) return [];
+    const first = (this.nextRelay ?? this.context.platform.random.integer(relays.length)) % relays.length;
+    this.nextRelay = first + RELAYS_PER_SEARCH;
+    return [...relays.slice(first), ...relays.slice(0, first)].slice(0, RELAYS_PER_SEARCH);
+  }
+
+  private take(path: Path, server: HostAndPort): void {
+    const { log } = this.context;
+    const name = formatAddress(server);
+    if (path === null) {
+      this.detours.delete(name);
+      log.notice(`This proxy reaches ${name} directly again.`);
+    } else {
+      this.detours.set(name, { relay: path });
+      log.warning(`This proxy cannot reach ${name} directly, and goes through the member ${path}.`);
+      this.awaitDirectPath(server, PROBES_BEFORE_RETURN);
+    }
+    for (const connection of [...(this.connections.get(name) ?? [])]) connection.destroy();
+  }
+
+  private awaitDirectPath(server: HostAndPort, probesLeft: number): void {
+    const name = formatAddress(server);
+    const detour = this.detours.get(name);
+    this.after(DETOUR_RETURN_INTERVAL_MS, () =>
+      this.probe(null, server, DETOUR_PROBE_TIMEOUT_MS, (works) => {
+        if (this.detours.get(name) !== detour) return;
+        if (!this.connections.has(name)) this.detours.delete(name);
+        else if (works && probesLeft === 1) this.take(null, server);
+        else this.awaitDirectPath(server, works ? probesLeft - 1 : PROBES_BEFORE_RETURN);
+      }),
+    );
+  }
+
+  private probe(path: Path, server: HostAndPort, timeoutMs: number, done: (works: boolean) => void): void {
+    const { platform, users } = this.context;
+    const network: Network = {
+      listen: this.listen,
+      resolve: this.resolve,
+      connect: (_address, options, handler) => this.connectBy(path, server, options, handler),
+    };
+    const probe = new ClientConnection(
+      { timers: platform.timers, network },
+      { address: server, ...users.loginOf('proxy') },
+    );
+    this.probes.add(probe);
+    probe.ask(
+      ['PING', PROBE_PADDING],
+      (error, reply) => {
+        this.probes.delete(probe);
+        probe.close();
+        // On a detour an error may come from a member that has no tunnels.
+        if (!this.isClosed)
+          done(reply === PROBE_PADDING || (path === null && (error ?? reply) instanceof ReplyError));
+      },
+      timeoutMs,
+    );
+  }
+
+  private connectBy(
+    path: Path,
+    server: HostAndPort,
+    options: ConnectOptions,
+    handler: ConnectionHandler,
+    onClosed?: () => void,
+  ): Connection {
+    const { network, users } = this.context;
+    const connection: Connection = network.connect(
+      path === null ? server : addressOf(path, 'peers'),
+      options,
+      {
+        onConnect() {
+          if (path !== null) connection.write(tunnelHeader(users.loginOf('proxy').password, server));
+          handler.onConnect();
+        },
+        onData: (chunk) => handler.onData(chunk),
+        onDrain: () => handler.onDrain(),
+        onEnd: () => handler.onEnd(),
+        onClose(error) {
+          onClosed?.();
+          handler.onClose(error);
+        },
+      },
+    );
+    return connection;
+  }
+
+  private after(delayMs: number, callback: () => void): void {
+    if (this.isClosed) return;
+    const timer = this.context.platform.timers.after(delayMs, () => {
+      this.timers.delete(timer);
+      callback();
+    });
+    this.timers.add(timer);
+  }
+}

@@ -1,0 +1,67 @@
+/** Admits the tunnels of the group's proxies to the group's servers, and reports those that stay in use. */
+import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
+import type { Connection, ConnectionHandler, Network } from '../../base/platform/platform.js';
+import type { GroupView } from '../decisions/group-view.js';
+import { addressOf, dataMembers } from '../model/member-list.js';
+import type { Note } from '../model/note-kinds.js';
+import { hasReached, type Deadlines } from '../model/schedule.js';
+import type { Users } from '../model/users.js';
+import { DETOUR_NOTE_DELAY_MS } from '../times.js';
+import { Tunnel, type TunnelOwner } from './tunnel.js';
+
+interface RelayContext {
+  readonly network: Network;
+  readonly users: Users;
+  readonly schedule: Deadlines;
+  /** Null while the member takes no part in a group. */
+  groupView(): GroupView | null;
+  addressOfNode(id: string): HostAndPort | undefined;
+}
+
+export class Relay {
+  private readonly open = new Map<Connection, { readonly server: string; readonly sinceMs: number }>();
+
+  constructor(private readonly context: RelayContext) {}
+
+  /** One for each server, because a thousand proxies may share the fault. */
+  get notes(): Note[] {
+    const proxyHosts = new Map<string, string>();
+    for (const [{ remoteAddress }, { server, sinceMs }] of this.open)
+      if (!proxyHosts.has(server) && hasReached(this.context.schedule, sinceMs + DETOUR_NOTE_DELAY_MS))
+        proxyHosts.set(server, remoteAddress);
+    return [...proxyHosts].map(([server, host]) => ({
+      kind: 'fault',
+      text: `The proxy at ${host} cannot reach ${server}.`,
+      detail:
+        'Its commands go through a member meanwhile. Check the routes, the firewalls and the MTU on that path.',
+    }));
+  }
+
+  accept(connection: Connection, listener: Omit<TunnelOwner, 'admits'>): ConnectionHandler {
+    const { network, users, schedule } = this.context;
+    const reconcileLater = (): void => schedule.wakeAt?.(schedule.monotonicMs() + DETOUR_NOTE_DELAY_MS);
+    return new Tunnel(network, connection, {
+      admits: (password, server) =>
+        this.servers.some((each) => sameAddress(each, server)) && users.accepts('proxy', password),
+      onConnected: (server) => {
+        this.open.set(connection, { server: formatAddress(server), sinceMs: schedule.monotonicMs() });
+        reconcileLater();
+        listener.onConnected(server);
+      },
+      onClosed: () => {
+        if (this.open.delete(connection)) reconcileLater();
+        listener.onClosed();
+      },
+    });
+  }
+
+  private get servers(): HostAndPort[] {
+    const groupView = this.context.groupView();
+    if (groupView === null) return [];
+    const { list, all } = groupView;
+    return [
+      ...dataMembers(list).map((name) => addressOf(name, list.isCluster ? 'clients' : 'server')),
+      ...all.flatMap(({ server }) => (server?.node && this.context.addressOfNode(server.node.id)) ?? []),
+    ];
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * A member's end of a proxy's detour. A connection to the peer port begins with the line `TUNNEL password host:port`, and all
+ * further bytes are copied to and from that server. There is no reply: a refusal closes the connection.
+ */
+import { formatAddress, parseAddress, type HostAndPort } from '../../client/address.js';
+import type { Connection, ConnectionHandler, Network } from '../../base/platform/platform.js';
+
+const KEYWORD = 'TUNNEL';
+const LONGEST_HEADER_BYTES = 512;
+/** A tunnel has no heartbeat of its own, so TCP has to notice a proxy or server that has lost power. */
+const KEEPALIVE_SECONDS = 15;
+
+export function tunnelHeader(password: string, server: HostAndPort): Buffer {
+  return Buffer.from(`${KEYWORD} ${password} ${formatAddress(server)}\r\n`, 'latin1');
+}
+
+/** All other requests at the peer port are RESP arrays. */
+export function beginsTunnel(firstChunk: Buffer): boolean {
+  return firstChunk[0] === KEYWORD.charCodeAt(0);
+}
+
+export interface TunnelOwner {
+  admits(password: string, server: HostAndPort): boolean;
+  onConnected(server: HostAndPort): void;
+  onClosed(): void;
+}
+
+/** The handler of the proxy's connection. */
+export class Tunnel implements ConnectionHandler {
+  private server: Connection | null = null;
+  /** The input before the server is connected; null afterwards. */
+  private early: Buffer | null = Buffer.alloc(0);
+
+  constructor(
+    private readonly network: Network,
+    private readonly proxy: Connection,
+    private readonly owner: TunnelOwner,
+  ) {}
+
+  onConnect(): void {}
+
+  onData(chunk: Buffer): void {
+    if (this.early !== null) {
+      this.early = Buffer.concat([this.early, chunk]);
+      if (this.server === null) this.readHeader(this.early);
+    } else if (this.server !== null) {
+      copy(chunk, this.proxy, this.server);
+    }
+  }
+
+  onDrain(): void {
+    this.server?.resume();
+  }
+
+  onEnd(): void {
+    this.proxy.destroy();
+  }
+
+  onClose(): void {
+    this.server?.destroy();
+    this.owner.onClosed();
+  }
+
+  private readHeader(input: Buffer): void {
+    const { proxy } = this;
+    const end = input.subarray(0, LONGEST_HEADER_BYTES).indexOf('\r\n');
+    if (end < 0) return input.length < LONGEST_HEADER_BYTES ? undefined : proxy.destroy();
+    const [keyword, password = '', target = ''] = input.latin1Slice(0, end).split(' ');
+    const address = parseAddress(target);
+    if (keyword !== KEYWORD || address === null || !this.owner.admits(password, address))
+      return proxy.destroy();
+    this.early = input.subarray(end + 2);
+    proxy.pause();
+    const server: Connection = this.network.connect(
+      address,
+      { writesDirectly: true },
+      {
+        onConnect: () => this.begin(server, address),
+        onData: (chunk) => copy(chunk, server, proxy),
+        onDrain: () => proxy.resume(),
+        onEnd: () => server.destroy(),
+        onClose: () => proxy.end(),
+      },
+    );
+    this.server = server;
+  }
+
+  private begin(server: Connection, address: HostAndPort): void {
+    const { proxy, early } = this;
+    this.early = null;
+    for (const each of [proxy, server]) each.setKeepAlive(KEEPALIVE_SECONDS);
+    proxy.resume();
+    if (early !== null) copy(early, proxy, server);
+    this.owner.onConnected(address);
+  }
+}
+
+function copy(chunk: Buffer, from: Connection, to: Connection): void {
+  const written = to.tryWrite?.(chunk, chunk.length) ?? 0;
+  if (written < chunk.length) to.write(Buffer.from(chunk.subarray(written)));
+  if (to.bufferedBytes > 0) from.pause();
+}

@@ -1,0 +1,126 @@
+/** Probes the other servers of this member's group or shard: rarely while all is well, and often enough for statistics after a stall. */
+import { HEARTBEAT_MS } from '../../failover/durable/times.js';
+import type { GroupView } from '../decisions/group-view.js';
+import { CONCLUSIVE_STALLS } from '../decisions/links.js';
+import { addressOf, type MemberName } from '../model/member-list.js';
+import type { LinkReport } from '../model/report.js';
+import { connectAs, type PortContext } from '../sentinel-port/context.js';
+import { DEFAULT_DOWN_AFTER_MS, LINK_BURST_MS, LINK_PROBE_INTERVALS_MS } from '../times.js';
+import { isNews } from './delay-meter.js';
+import { LinkProbe, type LinkProbeOwner } from './link-probe.js';
+
+export class LinkMeter {
+  /** Only the links that have had a problem. */
+  report: readonly LinkReport[] = [];
+  private readonly probes = new Map<MemberName, LinkProbe>();
+  private readonly runIds = new Map<MemberName, string | undefined>();
+  private groupView: GroupView | null = null;
+  private master: MemberName | null = null;
+  private burstEndMs = -Infinity;
+  private reportedStalls = 0;
+
+  constructor(private readonly context: PortContext) {}
+
+  reconcile(groupView: GroupView, mates: readonly MemberName[], master: MemberName | null): void {
+    const { probes, groupView: former } = this;
+    const isNewMaster = master !== this.master || groupView.own.server?.term !== former?.own.server?.term;
+    this.groupView = groupView;
+    this.master = master;
+    for (const [name, probe] of probes) {
+      if (mates.includes(name)) continue;
+      probe.close();
+      probes.delete(name);
+      this.runIds.delete(name);
+    }
+    for (const name of mates) {
+      const report = groupView.reportOf(name);
+      // A server of 0.4.0 answers no probes.
+      if (report?.fitness?.links === undefined || report.server === null) continue;
+      if (!probes.has(name)) this.add(name);
+      else if (report.server.runId !== this.runIds.get(name)) probes.get(name)?.restartTimeout();
+      this.runIds.set(name, report.server.runId);
+    }
+    if (isNewMaster) {
+      this.masterProbe?.restartTimeout();
+      this.masterProbe?.probe();
+    }
+    const links = groupView.shard.members.flatMap((name) => groupView.reportOf(name)?.fitness?.links ?? []);
+    const stalls = links.reduce((sum, link) => sum + link.stalls, 0);
+    if (stalls > this.reportedStalls) this.beginBurst();
+    this.reportedStalls = stalls;
+    this.updateReport();
+  }
+
+  /** Clients may be waiting for a master that was idle at its last probe. */
+  hurry(): void {
+    if (this.masterProbe?.isServerIdle === true) this.masterProbe.probe();
+  }
+
+  close(): void {
+    for (const probe of this.probes.values()) probe.close();
+    this.probes.clear();
+  }
+
+  private get masterProbe(): LinkProbe | undefined {
+    return this.master === null ? undefined : this.probes.get(this.master);
+  }
+
+  private add(name: MemberName): void {
+    const { context } = this;
+    const { list, downAfterMs } = context.settings;
+    const probe: LinkProbe = new LinkProbe(context.machine.platform, {
+      connect: () => connectAs(context, 'member', addressOf(name, list.isCluster ? 'clients' : 'server')),
+      intervalMs: () => this.intervalMs(probe),
+      // The servers count the same timeout from the last heartbeat.
+      downAfterMs: Math.max(downAfterMs, DEFAULT_DOWN_AFTER_MS) - HEARTBEAT_MS,
+      isBusy: () => {
+        const report = this.groupView?.reportOf(name);
+        return (report?.busyHeartbeat ?? report?.overload) !== undefined;
+      },
+      onResult: (event) => this.onResult(probe, event),
+    });
+    this.probes.set(name, probe);
+    probe.probe();
+  }
+
+  /** Links are compared only after stalls, and then all are probed at the same rate. */
+  private intervalMs(probe: LinkProbe): number {
+    const { burst, master, idleMaster, replica, idleReplica } = LINK_PROBE_INTERVALS_MS;
+    if (this.context.machine.platform.clock.monotonicMs() < this.burstEndMs) return burst;
+    if (this.reportedStalls > 0) return master;
+    if (probe === this.masterProbe) return probe.isServerIdle ? idleMaster : master;
+    return probe.isServerIdle ? idleReplica : replica;
+  }
+
+  private onResult(probe: LinkProbe, event: Parameters<LinkProbeOwner['onResult']>[0]): void {
+    if (event === 'stalled' && probe.history.stalls <= 2 * CONCLUSIVE_STALLS) this.beginBurst();
+    // All links may have failed together, and then they do not all recover at the same moment.
+    if (event === 'unanswered' && probe === this.masterProbe) this.probeAll();
+    if (event === 'recovered') this.masterProbe?.restartTimeout();
+    this.updateReport();
+  }
+
+  private beginBurst(): void {
+    this.burstEndMs = this.context.machine.platform.clock.monotonicMs() + LINK_BURST_MS;
+    this.probeAll();
+  }
+
+  private probeAll(): void {
+    for (const probe of this.probes.values()) probe.probe();
+  }
+
+  private updateReport(): void {
+    const links: LinkReport[] = [];
+    for (const [name, { state, history }] of this.probes) {
+      if (state === 'up' && history.stalls === 0) continue;
+      const stalls = Math.min(history.stalls, CONCLUSIVE_STALLS);
+      const known = this.report.find((link) => link.name === name);
+      const isSame =
+        known?.state === state && known.stalls === stalls && !isNews(known.delayMs, history.delayMs);
+      links.push(isSame ? known : { name, state, stalls, delayMs: history.delayMs });
+    }
+    if (links.length === this.report.length && links.every((link) => this.report.includes(link))) return;
+    this.report = links;
+    this.context.onChange();
+  }
+}

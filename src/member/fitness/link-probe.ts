@@ -1,0 +1,125 @@
+/**
+ * Measures the link from this member to another member's server, with padded probes at the port that replicas and proxies use.
+ * Packet loss and flapping show as stalls. A blocked port and dropped large packets leave the probes unanswered.
+ */
+import { PROBE_PADDING } from '../../base/resp/observers.js';
+import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import type { ClientConnection } from '../../client/connection.js';
+import { ReplyError, type Reply } from '../../client/reply.js';
+import type { Platform, Timer } from '../../base/platform/platform.js';
+import type { LinkReport } from '../model/report.js';
+import { LINK_LATE_MS, LINK_PROBE_TIMEOUT_MS, LINK_STALL_MS } from '../times.js';
+import { LinkHistory } from './link-history.js';
+
+export interface LinkProbeOwner {
+  connect(): ClientConnection;
+  intervalMs(): number;
+  /** The link is down when no probe has been answered for this time. */
+  readonly downAfterMs: number;
+  /** The server's member explains its silence. */
+  isBusy(): boolean;
+  /** Called after each probe, and when the state changes. */
+  onResult(event: 'answered' | 'stalled' | 'unanswered' | 'recovered'): void;
+}
+
+export class LinkProbe {
+  readonly history = new LinkHistory();
+  state: LinkReport['state'] = 'up';
+  /** No application uses the server. */
+  isServerIdle = true;
+  /** There are several while a probe is late, because TCP backs off, and a firewall may have forgotten the first one. */
+  private connections: ClientConnection[] = [];
+  private timer: Timer | null = null;
+  /** When the unanswered probe was first sent; null between probes. */
+  private sentAtMs: number | null = null;
+  /** When this process has seen that the answer is overdue. If it was held up itself, the answer follows immediately. */
+  private overdueAtMs = Infinity;
+  private downAtMs = Infinity;
+  private wasConnected = false;
+
+  constructor(
+    private readonly platform: Pick<Platform, 'clock' | 'timers'>,
+    private readonly owner: LinkProbeOwner,
+  ) {}
+
+  /** Sends the next probe now, unless one is under way. */
+  probe(): void {
+    if (this.sentAtMs !== null) return;
+    this.sentAtMs = this.nowMs;
+    this.overdueAtMs = Infinity;
+    this.restartTimeout();
+    const open = this.connections.find(({ isClosed }) => !isClosed);
+    this.wasConnected = open !== undefined;
+    this.after(this.history.roundTripMs + LINK_STALL_MS / 2, () => {
+      this.overdueAtMs = this.nowMs;
+      this.after(LINK_LATE_MS, () => this.onLate());
+    });
+    this.send(open ?? this.connect());
+  }
+
+  /** The silence so far says nothing about this link. */
+  restartTimeout(): void {
+    this.downAtMs = this.nowMs + this.owner.downAfterMs;
+    if (this.state === 'down') this.state = 'late';
+  }
+
+  close(): void {
+    this.timer?.cancel();
+    for (const connection of this.connections) connection.close();
+  }
+
+  private get nowMs(): number {
+    return this.platform.clock.monotonicMs();
+  }
+
+  private connect(): ClientConnection {
+    const connection = this.owner.connect();
+    this.connections = [...this.connections.filter(({ isClosed }) => !isClosed), connection];
+    return connection;
+  }
+
+  private send(connection: ClientConnection): void {
+    connection.ask(
+      [MEMBER_COMMAND, 'PROBE', PROBE_PADDING],
+      (error, reply) => {
+        // A refused login has crossed the link too.
+        if (error === null || error instanceof ReplyError) this.onAnswer(connection, reply);
+        else this.wasConnected = false;
+      },
+      LINK_PROBE_TIMEOUT_MS,
+    );
+  }
+
+  private onLate(): void {
+    const { owner, nowMs } = this;
+    if (owner.isBusy()) this.restartTimeout();
+    // After a pause of this process the answer may be waiting, so a link is late before it is down.
+    this.state = nowMs >= this.downAtMs && this.state !== 'up' ? 'down' : 'late';
+    const leftMs = this.downAtMs - nowMs;
+    this.after(leftMs > 0 ? Math.min(LINK_LATE_MS, Math.ceil(leftMs)) : LINK_LATE_MS, () => this.onLate());
+    this.send(this.connect());
+    owner.onResult('unanswered');
+  }
+
+  private onAnswer(connection: ClientConnection, reply: Reply): void {
+    const { nowMs, state, wasConnected } = this;
+    const elapsedMs = nowMs - (this.sentAtMs ?? nowMs);
+    const [loadedAgoMs, isIdle] = Array.isArray(reply) ? reply : [];
+    const isOverdue = nowMs - this.overdueAtMs >= LINK_STALL_MS / 2;
+    const isStall = isOverdue && wasConnected && Number(loadedAgoMs) > elapsedMs;
+    if (wasConnected) this.history.add(nowMs, elapsedMs, isStall);
+    this.isServerIdle = isIdle !== 0;
+    this.state = 'up';
+    for (const other of this.connections) if (other !== connection) other.close();
+    this.connections = [connection];
+    if (state !== 'up') this.owner.onResult('recovered');
+    this.owner.onResult(isStall ? 'stalled' : 'answered');
+    this.sentAtMs = null;
+    this.after(this.owner.intervalMs(), () => this.probe());
+  }
+
+  private after(delayMs: number, callback: () => void): void {
+    this.timer?.cancel();
+    this.timer = this.platform.timers.after(delayMs, callback);
+  }
+}
