@@ -28,10 +28,11 @@ export class Publisher {
       report;
     const failedLinks = fitness?.links?.flatMap(({ name, state }) => (state === 'up' ? [] : [name, state]));
     const urgent = [
-      rest,
+      failedLinks,
+      // The ledger's digest covers the contents of the files, which can be long.
+      { ...rest, access: { ...rest.access, files: rest.access?.files?.length } },
       server && { ...server, offset: 0 },
       backup && { ...backup, newestMs: 0 },
-      failedLinks ?? [],
     ];
     // These change often, or at all members together.
     const batched = JSON.stringify([

@@ -79,12 +79,14 @@ export const LOAD_CYCLE_MS = 25 * 3_600_000;
 /** The pauses between two probes of a link. A burst follows a stall. */
 export const LINK_PROBE_INTERVALS_MS = {
   burst: 50,
-  master: 250,
-  replica: 1000,
+  master: 125,
+  replica: 500,
   idleMaster: 10_000,
   idleReplica: 20_000,
 } as const;
 export const LINK_BURST_MS = 10_000;
+/** The shortest time between two padded probes in a burst. */
+export const LINK_PADDING_INTERVAL_MS = 240;
 /** A probe has stalled if it takes this much longer than usual. A CPU quota adds up to 100 ms, and a retransmission at least 200. */
 export const LINK_STALL_MS = 160;
 /** An unanswered probe is repeated on a new connection this often. */

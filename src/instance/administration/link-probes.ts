@@ -3,7 +3,6 @@
  *
  * The reply tells how long ago the server's own load could last have delayed a probe, because load must not look like a bad link.
  */
-import { PROBE_PADDING } from '../../base/resp/observers.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
 
@@ -35,11 +34,11 @@ export class LinkProbes {
     return isBulk || rate > HEAVY_BYTES_PER_SECOND || runQueue.overload !== null;
   }
 
-  answer({ reply }: Client): void {
+  answer({ reply }: Client, padding: string): void {
     const { steadyNowMs, cronTimer } = this.server;
     reply.arrayHeader(3);
     reply.integer(this.isLoaded ? 0 : steadyNowMs - this.loadedAtMs);
     reply.integer(Number(cronTimer.isResting));
-    reply.bulk(PROBE_PADDING);
+    reply.bulk(padding);
   }
 }

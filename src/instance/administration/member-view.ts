@@ -151,7 +151,7 @@ export class MemberView {
       this.server.datasetClock.correctionMs,
       this.cluster?.fingerprint,
       this.slowLog.revision,
-      this.server.runQueue.overload === null,
+      this.server.runQueue.overload?.command,
     ].join();
   }
 }

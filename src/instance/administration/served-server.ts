@@ -173,7 +173,7 @@ export class ServedServer implements Administration {
     client.noEvict = true;
     client.hideArgument(2);
     if (request.isWord(1, 'changes')) return this.tellChanges(client);
-    if (request.isWord(1, 'probe')) return this.probes.answer(client);
+    if (request.isWord(1, 'probe')) return this.probes.answer(client, request.text(2));
     this.heardAtMs = this.server.steadyNowMs;
     if (request.isWord(1, 'ping')) return reply.integer(this.server.cronTimer.isResting ? SERVER_IDLE : 0);
     if (request.isWord(1, 'read')) {

@@ -58,7 +58,7 @@ export class FitnessController {
     this.conditions = new ConditionTimer(context.schedule);
     this.clock = new ClockController(context, peers);
     this.links = new LinkMeter(context);
-    this.takeover = new TakeoverController(context.schedule);
+    this.takeover = new TakeoverController(context.schedule, this.links);
     this.meter = new DelayMeter(platform, {
       mates: () => this.mates,
       roundTripMs: (name) => peers.roundTripMs(name),

@@ -51,6 +51,10 @@ export class LinkMeter {
     this.updateReport();
   }
 
+  get isMasterHeard(): boolean {
+    return this.masterProbe?.passesShortProbes === true;
+  }
+
   /** Clients may be waiting for a master that was idle at its last probe. */
   hurry(): void {
     if (this.masterProbe?.isServerIdle === true) this.masterProbe.probe();

@@ -1,5 +1,5 @@
 /**
- * Measures the link from this member to another member's server, with padded probes at the port that replicas and proxies use.
+ * Measures the link from this member to another member's server, with short and padded probes at the port that replicas and proxies use.
  * Packet loss and flapping show as stalls. A blocked port and dropped large packets leave the probes unanswered.
  */
 import { PROBE_PADDING } from '../../base/resp/observers.js';
@@ -8,7 +8,7 @@ import type { ClientConnection } from '../../client/connection.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Platform, Timer } from '../../base/platform/platform.js';
 import type { LinkReport } from '../model/report.js';
-import { LINK_LATE_MS, LINK_PROBE_TIMEOUT_MS, LINK_STALL_MS } from '../times.js';
+import { LINK_LATE_MS, LINK_PADDING_INTERVAL_MS, LINK_PROBE_TIMEOUT_MS, LINK_STALL_MS } from '../times.js';
 import { LinkHistory } from './link-history.js';
 
 export interface LinkProbeOwner {
@@ -36,14 +36,22 @@ export class LinkProbe {
   private overdueAtMs = Infinity;
   private downAtMs = Infinity;
   private wasConnected = false;
+  private wasPadded = false;
+  private paddedAtMs = -Infinity;
+  private heardAtMs = -Infinity;
 
   constructor(
     private readonly platform: Pick<Platform, 'clock' | 'timers'>,
     private readonly owner: LinkProbeOwner,
   ) {}
 
+  /** The server answers short probes while a padded one is late. */
+  get passesShortProbes(): boolean {
+    return this.nowMs - this.heardAtMs < 2 * LINK_LATE_MS;
+  }
+
   /** Sends the next probe now, unless one is under way. */
-  probe(): void {
+  probe(isPadded = true): void {
     if (this.sentAtMs !== null) return;
     this.sentAtMs = this.nowMs;
     this.overdueAtMs = Infinity;
@@ -54,7 +62,9 @@ export class LinkProbe {
       this.overdueAtMs = this.nowMs;
       this.after(LINK_LATE_MS, () => this.onLate());
     });
-    this.send(open ?? this.connect());
+    this.wasPadded = isPadded;
+    if (isPadded) this.paddedAtMs = this.sentAtMs;
+    this.send(open ?? this.connect(), isPadded);
   }
 
   /** The silence so far says nothing about this link. */
@@ -78,16 +88,29 @@ export class LinkProbe {
     return connection;
   }
 
-  private send(connection: ClientConnection): void {
+  private send(
+    connection: ClientConnection,
+    isPadded: boolean,
+    onAnswer = (reply: Reply): void => this.onAnswer(connection, reply),
+  ): void {
     connection.ask(
-      [MEMBER_COMMAND, 'PROBE', PROBE_PADDING],
+      [MEMBER_COMMAND, 'PROBE', isPadded ? PROBE_PADDING : ''],
       (error, reply) => {
+        if (error === null) onAnswer(reply);
         // A refused login has crossed the link too.
-        if (error === null || error instanceof ReplyError) this.onAnswer(connection, reply);
+        else if (error instanceof ReplyError) this.onAnswer(connection, null);
         else this.wasConnected = false;
       },
       LINK_PROBE_TIMEOUT_MS,
     );
+  }
+
+  private repeat(): void {
+    const connection = this.connect();
+    this.send(connection, false, () => {
+      this.heardAtMs = this.nowMs;
+      this.send(connection, true);
+    });
   }
 
   private onLate(): void {
@@ -97,7 +120,7 @@ export class LinkProbe {
     this.state = nowMs >= this.downAtMs && this.state !== 'up' ? 'down' : 'late';
     const leftMs = this.downAtMs - nowMs;
     this.after(leftMs > 0 ? Math.min(LINK_LATE_MS, Math.ceil(leftMs)) : LINK_LATE_MS, () => this.onLate());
-    this.send(this.connect());
+    this.repeat();
     owner.onResult('unanswered');
   }
 
@@ -115,7 +138,10 @@ export class LinkProbe {
     if (state !== 'up') this.owner.onResult('recovered');
     this.owner.onResult(isStall ? 'stalled' : 'answered');
     this.sentAtMs = null;
-    this.after(this.owner.intervalMs(), () => this.probe());
+    // TCP repairs a loss among several packets within a round trip. Only a single packet stalls as a short command does.
+    this.after(this.owner.intervalMs(), () =>
+      this.probe(!this.wasPadded && this.nowMs - this.paddedAtMs >= LINK_PADDING_INTERVAL_MS),
+    );
   }
 
   private after(delayMs: number, callback: () => void): void {

@@ -8,6 +8,7 @@ import { ConditionTimer } from '../model/condition-timer.js';
 import type { MemberName } from '../model/member-list.js';
 import { hasReached, type Deadlines } from '../model/schedule.js';
 import { ELECTION_MS, LONGEST_RETRY_MS, TAKEOVER_STAGGER_MS, UNRELIABLE_MASTER_MS } from '../times.js';
+import type { LinkMeter } from './link-meter.js';
 
 export class TakeoverController {
   /** The term of the last master that this replica has tried to replace. */
@@ -16,7 +17,10 @@ export class TakeoverController {
   private attemptedAtMs = -Infinity;
   private backoffMs = 0;
 
-  constructor(private readonly deadlines: Deadlines) {
+  constructor(
+    private readonly deadlines: Deadlines,
+    private readonly meter: Pick<LinkMeter, 'isMasterHeard'>,
+  ) {
     this.conditions = new ConditionTimer(deadlines);
   }
 
@@ -47,7 +51,8 @@ export class TakeoverController {
     this.attemptedAtMs = nowMs;
     this.attemptedTerm = own.server.term;
     // Only a running server can have noticed that it has lost its replicas.
-    const isMasterAlive = !isUnreachable || groupView.reportOf(master)?.server?.counts === false;
+    const isMasterAlive =
+      !isUnreachable || this.meter.isMasterHeard || groupView.reportOf(master)?.server?.counts === false;
     const takeover: Takeover = { term: own.server.term, isMasterAlive };
     server.order([MEMBER_COMMAND, 'TAKEOVER', JSON.stringify(takeover)]);
     deadlines.wakeAt?.(nowMs + this.backoffMs);

@@ -44,6 +44,7 @@ export const GRAY_TRIALS = [
   ...(Object.keys(LINK_FAULTS) as LinkFaultName[]),
   'packet loss everywhere',
   'packet loss at a replica',
+  'load that resembles packet loss',
   'proxy cut off from the master',
   'successor with a wrong clock',
   'restart with a wrong clock',

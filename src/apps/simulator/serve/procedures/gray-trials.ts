@@ -2,7 +2,7 @@
 import { ClientConnection } from '../../../../client/connection.js';
 import type { Reply } from '../../../../client/reply.js';
 import { addressOf, parseMemberName } from '../../../../member/model/member-list.js';
-import { LINK_WINDOW_MS } from '../../../../member/times.js';
+import { HEARTBEAT_MS, LINK_WINDOW_MS } from '../../../../member/times.js';
 import { between } from '../../plan/draw.js';
 import { SHARD_SIZE } from '../../plan/server-names.js';
 import { impairLink, LINK_FAULTS, stepClock, type GrayTrial, type LinkFaultName } from '../gray-faults.js';
@@ -12,6 +12,8 @@ import type { Steps } from './steps.js';
 const TAG = '{b}';
 /** Longer than a cluster waits before it takes a shard back. */
 const AFTERMATH_MS = 15_000;
+/** Longer than a retransmission, and too short for the report of a slow command. */
+const STALL_MS = 300;
 const DETOUR_LIMIT_MS = 2000;
 const CLOCK_ERROR_MS = 600_000;
 const LOCK_MS = 300_000;
@@ -48,6 +50,8 @@ class Trial {
         return this.keepMaster(this.hosts);
       case 'packet loss at a replica':
         return this.keepMaster(this.replicas.slice(0, 1));
+      case 'load that resembles packet loss':
+        return this.stallMaster();
       case 'proxy cut off from the master':
         return this.cutOffProxy();
       case 'successor with a wrong clock':
@@ -83,6 +87,9 @@ class Trial {
   /** `sound-master`: a master with a bad link is replaced in time, and stays replaced. */
   private replaceMaster(name: LinkFaultName): void {
     const { steps, master, replicas } = this;
+    // The links of an idle master are probed rarely.
+    const client = steps.client(`${TAG} beside the ${name}`, () => replicas);
+    steps.world.advance(2 * HEARTBEAT_MS);
     const repair = impairLink(steps.world, master, name);
     if (
       steps.expect(
@@ -98,6 +105,7 @@ class Trial {
         steps.scene.violate('sound-master', `${name}: the successor takes no write`);
       this.expectNote();
     }
+    client.stop();
     repair();
   }
 
@@ -115,6 +123,17 @@ class Trial {
       );
     this.expectNote();
     for (const repair of repairs) repair();
+  }
+
+  /** `harmless-load`: the pauses of a server are not blamed on its links. */
+  private stallMaster(): void {
+    const { world, scene } = this.steps;
+    const { master } = this;
+    for (const endMs = world.nowMs + AFTERMATH_MS; world.nowMs < endMs; world.advance(2 * STALL_MS)) {
+      this.ask(master, 'EXISTS', TAG);
+      world.virtualWorld.process(`${master}/server`)?.stall(STALL_MS);
+    }
+    if (this.master !== master) scene.violate('harmless-load', `short pauses have replaced ${master}`);
   }
 
   /** `detour`: a proxy that reaches any member serves, and executes each command once. */

@@ -1,0 +1,135 @@
+/** Masters and proxies with half-broken links, in virtual time. The simulator's trials have the plain cases. */
+import { expect, test } from 'vitest';
+import { impairLink } from '../../../src/apps/simulator/serve/gray-faults.js';
+import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { tunnelHeader } from '../../../src/member/detours/tunnel.js';
+import { Users } from '../../../src/member/model/users.js';
+import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
+import { Counter, DEFAULT_TIMES } from '../../support/silent-machines.js';
+
+const GROUP = { ...THREE, ...DEFAULT_TIMES };
+const notesIn = (world: ServedWorld): string =>
+  [...world.machines.keys()].flatMap((host) => world.notesOf(host)).join();
+
+function withSidecar() {
+  const world = formed(GROUP);
+  const front = world.startFront('app', GROUP);
+  world.until(() => front.isReady, LIMIT_MS);
+  return { world, front, network: world.virtualWorld.network };
+}
+
+test('a witness helps to replace a lossy master, and the note ends after the repair', () => {
+  const world = formed({ members: ['a', 'b'], witnesses: ['w'], downAfterMs: 3000 });
+  const counter = new Counter(world, 'b', 6379, 200);
+  const repair = impairLink(world, 'a', 'packet loss');
+  world.until(
+    () => world.masters.includes('b') && notesIn(world).includes('a:6379 has an unreliable network'),
+    30_000,
+  );
+  repair();
+  world.until(() => notesIn(world) === '', 65_000);
+  expect(counter.problem).toBeNull();
+});
+
+test('the master stays if large packets are dropped everywhere', () => {
+  const world = formed(GROUP);
+  const counter = new Counter(world, 'a', 6379, 200);
+  world.virtualWorld.network.impair([{ destinationPort: 16379, largerThanBytes: 1500 }]);
+  expect(world.holdsWithin(() => world.masters.join() !== 'a', 12_000)).toBe(false);
+  expect(notesIn(world)).toContain('unreliable network');
+  expect(counter.problem).toBeNull();
+});
+
+test('a shard replaces a master whose port is blocked, and does not give it the slots back', () => {
+  const members = [...'abcdefghi'];
+  const world = new ServedWorld();
+  members.forEach((host, index) =>
+    world.start(host, { members, isCluster: true, zone: `zone-${index % 3}`, ...DEFAULT_TIMES }),
+  );
+  untilReady(world, members);
+  const counter = new Counter(world, 'b', 7379, 200);
+  world.advance(1000);
+  impairLink(world, 'a', 'port blocked inbound');
+  world.until(() => !world.masters.includes('a'), 4000);
+  expect(world.holdsWithin(() => world.masters.includes('a'), 13_000)).toBe(false);
+  expect(counter.problem).toBeNull();
+  expect(counter.longestWaitMs).toBeLessThan(4000);
+});
+
+test('a proxy changes its relay when that fails, and returns to the direct path', () => {
+  const { world, front, network } = withSidecar();
+  const counter = new Counter(world, 'app', 6379, 100);
+  world.advance(500);
+  network.partition('app', 'a');
+  world.until(() => notesIn(world).includes('cannot reach a:16379'), 6000);
+  network.partition('app', world.notesOf('b').length > 0 ? 'b' : 'c');
+  expect(world.holdsWithin(() => !front.isReady, 4000)).toBe(false);
+  network.heal();
+  world.until(() => notesIn(world) === '', LIMIT_MS);
+  expect(counter.problem).toBeNull();
+  expect(counter.longestWaitMs).toBeLessThan(2000);
+  expect(world.masters).toEqual(['a']);
+});
+
+test('a proxy whose path drops large packets sends a large value through a member', () => {
+  const { world, network } = withSidecar();
+  const ask = connect(world, 'app', 6379, 2000);
+  ask('AUTH', PASSWORD);
+  network.impair([{ from: 'app', to: 'a', largerThanBytes: 1400 }]);
+  const value = 'x'.repeat(2_000_000);
+  expect(ask('APPEND', 'key', value)).toBe(value.length);
+  expect(ask('GET', 'key') === value).toBe(true);
+});
+
+test("a member's own proxy goes through another member", () => {
+  const world = formed(GROUP);
+  const counter = new Counter(world, 'b', 6379, 100);
+  world.advance(500);
+  world.virtualWorld.network.partition('a', 'b');
+  world.advance(8000);
+  expect(counter.problem).toBeNull();
+  expect(counter.longestWaitMs).toBeLessThan(2000);
+});
+
+test('a sidecar is ready through a failover, and not while it is cut off or the group is down', () => {
+  const { world, front, network } = withSidecar();
+  world.losePower('a');
+  expect(world.holdsWithin(() => !front.isReady, 3000)).toBe(false);
+  expect(call(world, 'app', 'INCR', 'key')).toBe(1);
+  const heal = network.partition('app');
+  world.until(() => !front.isReady, 13_000);
+  heal();
+  world.until(() => front.isReady, 3000);
+  world.kill(world.masters[0]);
+  expect(world.holdsWithin(() => !front.isReady, 7000)).toBe(false);
+  world.until(() => !front.isReady, 2000);
+});
+
+test("a tunnel needs the proxies' password, and leads only to a server of the group", () => {
+  const world = formed(GROUP);
+  const process = world.virtualWorld.createProcess('client');
+  const { secret } = JSON.parse(
+    world.machine('a').process.disk.readFileSync('/data/member/member.json').toString(),
+  ) as { secret: string };
+  const { password } = new Users(process.hash, () => ({ secret, other: null })).loginOf('proxy');
+  const outcomeOf = (header: Buffer): string => {
+    let outcome = '';
+    const connection = process.network.connect(
+      { host: 'b', port: 9379 },
+      {},
+      {
+        onConnect: () => connection.write(Buffer.concat([header, Buffer.from('PING\r\n')])),
+        onData: (chunk) => (outcome += chunk.toString()),
+        onDrain: () => undefined,
+        onEnd: () => connection.destroy(),
+        onClose: () => (outcome += 'closed'),
+      },
+    );
+    world.until(() => outcome !== '', 1000);
+    return outcome;
+  };
+  expect(outcomeOf(tunnelHeader(password, { host: 'a', port: 16379 }))).toMatch(/^-NOAUTH/);
+  expect(outcomeOf(tunnelHeader(PASSWORD, { host: 'a', port: 16379 }))).toBe('closed');
+  expect(outcomeOf(tunnelHeader(password, { host: 'a', port: 26379 }))).toBe('closed');
+  expect(outcomeOf(Buffer.alloc(1000, 'T'))).toBe('closed');
+});

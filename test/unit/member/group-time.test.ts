@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import { stepClock } from '../../../src/apps/simulator/serve/gray-faults.js';
+import { DatasetClock } from '../../../src/engine/server/dataset-clock.js';
+import { decideCorrection } from '../../../src/member/decisions/group-time.js';
+import { call, formed, LIMIT_MS } from '../../support/served-calls.js';
+
+test.each<[string, number, number[], number | null, number | null]>([
+  ['clocks that nearly agree are not corrected', 3, [300, 400], null, 0],
+  ['one wrong clock moves no other', 3, [9000, 3], 0, 0],
+  ['the wrong clock gets the time of the others', 3, [-9000, -9003], 0, -9000],
+  ['two wrong clocks of five move no other', 5, [9000, 9000, 1, 2], 0, 0],
+  ['two survivors that disagree keep the time', 3, [9000], 9000, 9000],
+  ['a step of a majority is followed', 3, [2, -9000], -9000, 0],
+  ['a minority changes nothing', 5, [0], -9000, -9000],
+  ['two clocks that disagree at the start give the earlier time', 3, [-9000], null, -9000],
+])('%s', (_title, voters, offsetsMs, presentMs, correctionMs) => {
+  expect(decideCorrection(voters, offsetsMs, presentMs)).toBe(correctionMs);
+});
+
+test('a correction from before a step of the clock is refused', () => {
+  let wallMs = 1000;
+  const clock = new DatasetClock({ nowMs: () => wallMs, monotonicMs: () => 0, utcOffsetMs: () => 0 });
+  expect(clock.correct(0, 1000)).toBe(true);
+  wallMs = 60_000;
+  expect(clock.correct(0, 1000)).toBe(false);
+  expect(clock.nowMs()).toBe(1000);
+});
+
+test.each([600_000, -600_000])(
+  'the only successor keeps TTL and TIME right with a clock that is off by %i ms',
+  (errorMs) => {
+    const world = formed({ members: ['a', 'b'], witnesses: ['w'] });
+    const seconds = (): number => Number((call(world, 'b', 'TIME') as string[])[0]);
+    const end = seconds() + 60;
+    expect(call(world, 'a', 'SET', 'lock', 'held', 'EX', '60')).toBe('OK');
+    stepClock(world, 'b', errorMs);
+    world.kill('a');
+    world.until(() => world.masters.includes('b'), LIMIT_MS);
+    world.advance(10_000);
+    expect(call(world, 'b', 'TTL', 'lock')).toBeCloseTo(50, -1);
+    expect(end - seconds()).toBeCloseTo(50, -1);
+    expect(world.notesOf('b').join()).toContain(`600 s ${errorMs > 0 ? 'ahead of' : 'behind'}`);
+  },
+);
+
+test('a single member follows its clock, as Redis does', () => {
+  const world = formed({ members: ['a'] });
+  expect(call(world, 'a', 'SET', 'lock', 'held', 'EX', '60')).toBe('OK');
+  stepClock(world, 'a', 600_000);
+  expect(call(world, 'a', 'EXISTS', 'lock')).toBe(0);
+});
