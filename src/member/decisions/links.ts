@@ -58,7 +58,9 @@ export class Links {
   /** The note about one of this member's links. It has no figure, so that all members say the same of a bad machine. */
   noteOn(from: MemberName, to: MemberName): Note | null {
     if (this.faultMs(from, to) === 0) return null;
-    const culprit = [to, from].find((name) => this.delayMs(name) > 0);
+    const culprit = [to, from]
+      .sort((a, b) => this.delayMs(b) - this.delayMs(a))
+      .find((name) => this.delayMs(name) > 0);
     const symptom =
       this.link(from, to)?.state === 'down'
         ? 'Probes of 1500 bytes get no answer from a running server'

@@ -81,6 +81,8 @@ export class WatchedServer {
   private askedAtMs: number | null = null;
   private lastCheckMs = 0;
   private isReplaced = false;
+  /** A group may have a thousand proxies, which must not keep trying its former master. */
+  private hasToldSuccessor = false;
   private silence: Timer | null = null;
   /** Runs from a question until the next answer, also over failed connections. */
   private pathWatch: Timer | null = null;
@@ -151,6 +153,7 @@ export class WatchedServer {
 
   /** The clients that leave must know soon whether this server still answers. */
   noteReplaced(): void {
+    this.hasToldSuccessor = this.context.settings.isToldMaster === true;
     if (this.poll?.intervalMs !== KEEP_ALIVE_MS) return;
     this.isReplaced = true;
     this.check();
@@ -203,6 +206,7 @@ export class WatchedServer {
   };
 
   private get intervalMs(): number {
+    if (this.connection === null && this.hasToldSuccessor) return RESTING_POLL_MS;
     if (this.report === null || this.isReplaced) return this.pollIntervalMs;
     if (this.sharesLinks && this.watcher.isSubscribed === true) return KEEP_ALIVE_MS;
     return this.watcher.isResting === true ? RESTING_POLL_MS : this.pollIntervalMs;
@@ -243,7 +247,10 @@ export class WatchedServer {
     if (this.isOutputUnanswered) connection.ask(['PING', PROBE_PADDING], () => undefined);
     this.isOutputUnanswered = false;
     const watch: Timer = (this.pathWatch ??= timers.every(LATE_MS, () =>
-      network.suspect?.(this.address, () => this.pathWatch === watch && !this.isBusy && !this.isReplaced),
+      network.suspect?.(
+        this.address,
+        () => this.pathWatch === watch && !this.isBusy && !this.hasToldSuccessor,
+      ),
     ));
   }
 

@@ -1,6 +1,5 @@
 /** Deliberate faults in the handling of half-broken links and clocks. */
-import type { ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
-import { servedScenario } from '../../../src/apps/simulator/scenarios/served-scenarios.js';
+import type { PlannedMembers, ServedPlan } from '../../../src/apps/simulator/plan/plan.js';
 import type { GrayTrial } from '../../../src/apps/simulator/serve/gray-faults.js';
 import { DatasetClock } from '../../../src/engine/server/dataset-clock.js';
 import { UnorderedCampaign } from '../../../src/failover/durable/policies/unordered-campaign.js';
@@ -16,9 +15,9 @@ import { patch, patchGetter, wrapGetter } from './patch.js';
 import { withProcedure } from './served-plans.js';
 
 const trial =
-  (name: GrayTrial) =>
+  (name: GrayTrial, members: Partial<PlannedMembers> = DEFAULT_TIMES) =>
   (seed: string): ServedPlan => ({
-    ...withProcedure(name, DEFAULT_TIMES)(seed),
+    ...withProcedure(name, members)(seed),
     workload: { clients: 1, thinkMs: 200, waitShare: 0, mixShare: 0 },
   });
 
@@ -111,11 +110,14 @@ testMutations([
     name: 'a master that has stepped down campaigns like any other server',
     apply: () => patch(UnorderedCampaign, 'successorAfterStepDown', () => () => undefined),
     // With a short timeout the servers act before their members do.
-    plan: (seed) => ({
-      ...trial('port blocked inbound')(seed),
-      topology: servedScenario(seed, [], { downAfterMs: 2200 }).topology,
-    }),
+    plan: trial('port blocked inbound', { downAfterMs: 2200 }),
     timings: 4,
+    rules: ['sound-master'],
+  },
+  {
+    name: 'a member with a bad link takes its shard back',
+    apply: () => patch(Links, 'isSuspect', () => () => false),
+    plan: trial('port blocked inbound', { shape: 'cluster', ...DEFAULT_TIMES }),
     rules: ['sound-master'],
   },
 ]);

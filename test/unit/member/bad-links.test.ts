@@ -1,10 +1,10 @@
 /** Masters and proxies with half-broken links, in virtual time. The simulator's trials have the plain cases. */
 import { expect, test } from 'vitest';
 import { impairLink } from '../../../src/apps/simulator/serve/gray-faults.js';
-import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
 import { tunnelHeader } from '../../../src/member/detours/tunnel.js';
 import { Users } from '../../../src/member/model/users.js';
-import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
+import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 import { Counter, DEFAULT_TIMES } from '../../support/silent-machines.js';
 
 const GROUP = { ...THREE, ...DEFAULT_TIMES };
@@ -38,22 +38,6 @@ test('the master stays if large packets are dropped everywhere', () => {
   expect(world.holdsWithin(() => world.masters.join() !== 'a', 12_000)).toBe(false);
   expect(notesIn(world)).toContain('unreliable network');
   expect(counter.problem).toBeNull();
-});
-
-test('a shard replaces a master whose port is blocked, and does not give it the slots back', () => {
-  const members = [...'abcdefghi'];
-  const world = new ServedWorld();
-  members.forEach((host, index) =>
-    world.start(host, { members, isCluster: true, zone: `zone-${index % 3}`, ...DEFAULT_TIMES }),
-  );
-  untilReady(world, members);
-  const counter = new Counter(world, 'b', 7379, 200);
-  world.advance(1000);
-  impairLink(world, 'a', 'port blocked inbound');
-  world.until(() => !world.masters.includes('a'), 4000);
-  expect(world.holdsWithin(() => world.masters.includes('a'), 13_000)).toBe(false);
-  expect(counter.problem).toBeNull();
-  expect(counter.longestWaitMs).toBeLessThan(4000);
 });
 
 test('a proxy changes its relay when that fails, and returns to the direct path', () => {

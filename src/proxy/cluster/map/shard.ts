@@ -149,6 +149,7 @@ export class Shard implements Route, ServerWatcher {
       aside.delete(server);
       server.close();
     };
+    server.noteReplaced();
     aside.set(server, context.platform.timers.after(ASIDE_MS, close));
     this.server = new WatchedServer(context, address, POLL_INTERVAL_MS, this);
     this.check = new MasterCheck(this.server, this.onNews);

@@ -90,16 +90,25 @@ class Trial {
     // The links of an idle master are probed rarely.
     const client = steps.client(`${TAG} beside the ${name}`, () => replicas);
     steps.world.advance(2 * HEARTBEAT_MS);
+    const leadsAfter = (term: number): boolean => {
+      const group = steps.world.serverOf(master)?.replication.group;
+      return group?.isLeading === true && group.promised.number > term;
+    };
+    const firstTerm = this.termLedBy(master);
     const repair = impairLink(steps.world, master, name);
+    // Over a lossy link a candidate can fail, and the master then has to campaign.
+    const isReelected = (): boolean => name === 'port blocked inbound' && leadsAfter(firstTerm);
+    const isDecided = (): boolean => this.isReplaced(master) || isReelected();
     if (
       steps.expect(
         'sound-master',
-        () => this.isReplaced(master),
+        isDecided,
         `${name}: ${master} stays the master`,
         LINK_FAULTS[name].limitMs,
       )
     ) {
-      if (steps.world.holdsWithin(() => this.master === master && this.termLedBy(master) > 0, AFTERMATH_MS))
+      const nextTerm = this.termLedBy(this.master);
+      if (isReelected() || steps.world.holdsWithin(() => leadsAfter(nextTerm), AFTERMATH_MS))
         steps.scene.violate('sound-master', `${name}: ${master} is the master again`);
       if (this.ask(replicas[0], 'SET', `${TAG}large`, 'x'.repeat(5000)) !== 'OK')
         steps.scene.violate('sound-master', `${name}: the successor takes no write`);
