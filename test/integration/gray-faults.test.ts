@@ -29,7 +29,15 @@ test(
     };
     start(1, { CLOCK_AHEAD_MS: '-600000' });
     for (const number of [2, 3]) start(number, { SMALL_MTU_FILE: mtuFile });
-    start(SIDECAR, { BLOCKED_PORT: String(serverPort) }, '--proxy-only', '--bind', members.hostOf(SIDECAR));
+    start(
+      SIDECAR,
+      { BLOCKED_PORT: String(serverPort) },
+      '--proxy-only',
+      '--port',
+      String(port),
+      '--bind',
+      members.hostOf(SIDECAR),
+    );
     await members.untilReady(...ALL, SIDECAR);
     const client = new Redis({ host: members.hostOf(SIDECAR), port, password: environment.VEDETTE_PASSWORD });
     onTestFinished(() => client.disconnect());

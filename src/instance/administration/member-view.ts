@@ -81,7 +81,6 @@ export class MemberView {
     const status = this.server.persistenceStatus;
     const info = new InfoWriter();
     info.field('run_id', this.server.runId);
-    info.field('clock_correction_ms', this.server.datasetClock.correctionMs ?? '');
     info.field('idle', this.server.cronTimer.isResting);
     for (const [name, value] of Object.entries(this.discoveryFacts)) info.field(name, value);
     info.field('loading', status.loading?.isAsync === false);
@@ -108,8 +107,8 @@ export class MemberView {
     return { promised_to: group.promised.owner, replicas_of_members: ofMembers.join() };
   }
 
-  /** INFO does not have these. They cause no notice. */
-  private get fitnessFacts(): Record<string, boolean | number> {
+  /** INFO does not have these. Only the clock's correction causes a notice. */
+  private get fitnessFacts(): Record<string, boolean | number | string> {
     const { config, logStall, steadyNowMs } = this.server;
     const { values } = config;
     const zone = values[this.cluster === null ? 'durable-preferred-zone' : 'cluster-preferred-zone'];
@@ -117,6 +116,7 @@ export class MemberView {
       in_preferred_zone: zone !== '' && zone === values['availability-zone'],
       never_fails_over: this.cluster !== null && values['cluster-replica-no-failover'],
       leads_by_order: this.replication.group.wasOrdered,
+      clock_correction_ms: this.server.datasetClock.correctionMs ?? '',
       usual_fsync_ms: logStall.usualFsyncMs(steadyNowMs),
     };
   }
