@@ -26,7 +26,9 @@ export class Publisher {
   update(report: Report, routing: Routing, access: unknown, answerState: unknown): boolean {
     const { server, backup, notes, typedNotes, reachedRuns, addresses, fitness, silenceLimitMs, ...rest } =
       report;
+    const failedLinks = fitness?.links?.flatMap(({ name, state }) => (state === 'up' ? [] : [name, state]));
     const urgent = [
+      failedLinks,
       // The ledger's digest covers the contents of the files, which can be long.
       { ...rest, access: { ...rest.access, files: rest.access?.files?.length } },
       server && { ...server, offset: 0 },

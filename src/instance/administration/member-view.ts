@@ -107,8 +107,8 @@ export class MemberView {
     return { promised_to: group.promised.owner, replicas_of_members: ofMembers.join() };
   }
 
-  /** INFO does not have these. They cause no notice. */
-  private get fitnessFacts(): Record<string, boolean | number> {
+  /** INFO does not have these. Only the clock's correction causes a notice. */
+  private get fitnessFacts(): Record<string, boolean | number | string> {
     const { config, logStall, steadyNowMs } = this.server;
     const { values } = config;
     const zone = values[this.cluster === null ? 'durable-preferred-zone' : 'cluster-preferred-zone'];
@@ -116,6 +116,7 @@ export class MemberView {
       in_preferred_zone: zone !== '' && zone === values['availability-zone'],
       never_fails_over: this.cluster !== null && values['cluster-replica-no-failover'],
       leads_by_order: this.replication.group.wasOrdered,
+      clock_correction_ms: this.server.datasetClock.correctionMs ?? '',
       usual_fsync_ms: logStall.usualFsyncMs(steadyNowMs),
     };
   }
@@ -147,9 +148,10 @@ export class MemberView {
       priority,
       group.hasStarted,
       this.configChanges,
+      this.server.datasetClock.correctionMs,
       this.cluster?.fingerprint,
       this.slowLog.revision,
-      this.server.runQueue.overload === null,
+      this.server.runQueue.overload?.command,
     ].join();
   }
 }

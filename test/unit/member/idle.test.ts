@@ -2,7 +2,8 @@ import { expect, test, vi, onTestFinished } from 'vitest';
 import { ConnectionEnd } from '../../../src/base/platform/virtual/network/connection-end.js';
 import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
-const SECONDS = 6;
+/** Each link between two members gets at least one padded probe in this time. */
+const SECONDS = 40;
 
 test('an idle group keeps few connections, and sends few and small messages', () => {
   const { virtualWorld } = formed();
@@ -12,9 +13,9 @@ test('an idle group keeps few connections, and sends few and small messages', ()
   virtualWorld.advance(SECONDS * 1000);
 
   const messages = write.mock.calls.map(([bytes]) => bytes.toString());
-  expect(virtualWorld.network.connectionCount(THREE.members, THREE.members)).toBeLessThanOrEqual(17);
+  expect(virtualWorld.network.connectionCount(THREE.members, THREE.members)).toBeLessThanOrEqual(23);
   expect(messages.length / SECONDS).toBeLessThan(40);
-  expect(messages.join('').length / SECONDS).toBeLessThan(2000);
+  expect(messages.join('').length / SECONDS).toBeLessThan(2500);
   expect(messages.filter((text) => text.includes('"report"'))).toEqual([]);
 });
 
