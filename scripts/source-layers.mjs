@@ -21,10 +21,7 @@ export const LAYERS = {
   'src/data': [['kernels'], ['rdb'], ['keyspace'], ['value-types']],
   'src/engine': [['server'], ['commands'], ['scripting'], ['persistence'], ['key-transfer']],
   'src/instance': [['sessions', 'administration'], ['launch']],
-  'src/operations': [
-    ['check', 'monitoring'],
-    ['backup', 'dashboard'],
-  ],
+  'src/operations': [['check', 'monitoring'], ['backup', 'dashboard'], ['migration']],
   'src/member': [
     ['times'],
     ['model'],

@@ -5,20 +5,28 @@
  * become the data of the group.
  */
 import { partsOf } from '../instance/administration/changes.js';
-import { FENCE } from '../instance/administration/harmful-values.js';
 import { formatAddress } from '../client/address.js';
 import { ClientConnection } from '../client/connection.js';
 import { reasonOf } from '../client/errors.js';
-import { infoFields } from '../client/info.js';
+import { infoFields, type InfoFields } from '../client/info.js';
 import { ReplyError, type Reply } from '../client/reply.js';
 import { textFromBytes } from '../base/resp/ascii.js';
+import { memoryProblem } from '../operations/migration/checking/capacity.js';
+import {
+  accessOfSource,
+  SOURCE_QUESTIONS,
+  type SourceAccess,
+} from '../operations/migration/source/access.js';
+import { fence, formerSettingsOf, isFenced, unfence } from '../operations/migration/source/fence.js';
+import { describeProblems, takeInventory, type Inventory } from '../operations/migration/source/inventory.js';
+import { runProcedure, type Procedure } from '../operations/migration/source/procedure.js';
 import type { Administrator } from './access/administrator.js';
-import { accessOfSource, SOURCE_QUESTIONS, type SourceAccess } from './access/source-access.js';
 import type { ControllerContext } from './controllers/controller.js';
 import { waiting, type Note } from './model/note-kinds.js';
 import type { Source } from './model/settings.js';
 import { serverLines } from './components/configuration.js';
 import { ServerProcess } from './components/server-process.js';
+import type { OrderDone } from './peers/protocol.js';
 import { LONGEST_PAUSE_MS, SOURCE_TIMEOUT_MS, URGENT_LOOK_MS } from './times.js';
 
 type Done = (refusal: string | null) => void;
@@ -26,6 +34,9 @@ type Done = (refusal: string | null) => void;
 export class MoveIn {
   readonly server: ServerProcess;
   private isTakingOver = false;
+  private hasChecked = false;
+  /** Why the last check has ruled out a take-over. */
+  private obstacle: string | null = null;
 
   constructor(
     private readonly context: ControllerContext,
@@ -48,6 +59,9 @@ export class MoveIn {
         `If that lasts, the log of ${context.settings.self} says why.`,
       );
     if (!this.isCurrent) return { kind: 'information', text: `Copying the data of ${name}.` };
+    if (!this.hasChecked) this.check(context.onChange, context.onChange);
+    if (this.obstacle !== null)
+      return { kind: 'problem', text: `The group cannot take over from ${name}.`, detail: this.obstacle };
     return {
       kind: 'information',
       text: `Following ${name}.`,
@@ -57,19 +71,20 @@ export class MoveIn {
   }
 
   /** @param fences false if the operator has stopped the writers, because the source does not allow CONFIG SET */
-  takeOver(fences: boolean, done: Done): void {
+  takeOver(fences: boolean, done: OrderDone): void {
     if (this.isTakingOver) return done('another take-over is under way');
     if (!this.isCurrent) return done('the copy of the data is not complete yet');
     this.isTakingOver = true;
     const connection = this.connect();
-    const finish: Done = (refusal) => {
+    const finish: OrderDone = (refusal, results) => {
       connection.close();
       this.isTakingOver = false;
-      done(refusal);
+      done(refusal, results);
     };
-    this.readAccess(connection, finish, ({ assignments, remarks }) => {
+    const proceed = (inventory: Inventory, { assignments, remarks }: SourceAccess): void => {
       for (const remark of remarks) this.context.log.warning(remark);
-      const goOn = (): void => (fences ? this.fence(connection, finish) : this.catchUp(connection, finish));
+      const goOn = (): void =>
+        fences ? this.fenceAndCatchUp(connection, inventory, finish) : this.catchUp(connection, finish);
       // An earlier attempt may have brought users that the source has deleted since.
       const { ledger } = this.context;
       const brought = new Map(assignments);
@@ -79,7 +94,10 @@ export class MoveIn {
         ...assignments.map(([subject, words]) => ({ subject, words, overrides: [] })),
       ]);
       this.whenSaved(finish, goOn);
-    });
+    };
+    this.check(finish, (inventory) =>
+      this.readAccess(connection, finish, (access) => proceed(inventory, access)),
+    );
   }
 
   /** Tells what a take-over would bring along, and what it would leave behind. */
@@ -89,7 +107,7 @@ export class MoveIn {
       connection.close();
       onRefusal(refusal);
     };
-    this.readAccess(connection, refuse, ({ assignments, remarks }) => {
+    const report = ({ assignments, remarks }: SourceAccess): void => {
       connection.close();
       const subjects = assignments.map(([subject]) => subject).join(', ');
       onRemarks(
@@ -97,7 +115,8 @@ export class MoveIn {
           (text) => textFromBytes(text),
         ),
       );
-    });
+    };
+    this.check(refuse, () => this.readAccess(connection, refuse, report));
   }
 
   stop(callback: () => void): void {
@@ -173,28 +192,67 @@ export class MoveIn {
     });
   }
 
-  private fence(connection: ClientConnection, done: Done): void {
+  private run<Result>(procedure: Procedure<Result>, done: (result: Result) => void): void {
+    const { credentials, network } = this.source;
+    const platform = { timers: this.context.machine.platform.timers, network };
+    runProcedure({ platform, credentials, timeoutMs: SOURCE_TIMEOUT_MS }, procedure, done);
+  }
+
+  private readOwnInfo(onFailure: Done, then: (info: InfoFields) => void): void {
+    const connection = this.server.connect().open();
+    const onReply = (error: Error | null, reply: Reply): void => {
+      connection.close();
+      if (error === null && typeof reply === 'string') then(infoFields(reply));
+      else onFailure('the server of this member does not answer');
+    };
+    connection.ask(['INFO'], onReply, SOURCE_TIMEOUT_MS);
+  }
+
+  /** Checks that the group would have and keep all keys. Passes on the servers of the source, without this member's. */
+  private check(onFailure: Done, then: (inventory: Inventory) => void): void {
+    this.hasChecked = true;
+    this.readOwnInfo(onFailure, (own) => {
+      this.run(takeInventory([this.source.address]), (found) => {
+        if (found.servers.length === 0)
+          return onFailure(`the source does not answer: ${found.unreachable[0].reason}`);
+        this.obstacle = shardingProblem(found) ?? memoryProblem(this.context.settings.self, own);
+        if (this.obstacle !== null) return onFailure(this.obstacle);
+        const servers = found.servers.filter(({ info }) => info.get('run_id') !== own.get('run_id'));
+        // This member's server usually refuses the source's login.
+        const ownIndex =
+          servers.length < found.servers.length
+            ? -1
+            : found.unreachable.findIndex(({ address }) => String(address.port) === own.get('tcp_port'));
+        then({ servers, unreachable: found.unreachable.filter((_, index) => index !== ownIndex) });
+      });
+    });
+  }
+
+  private fenceAndCatchUp(
+    connection: ClientConnection,
+    { servers, unreachable }: Inventory,
+    done: OrderDone,
+  ): void {
+    const [master] = servers;
     const advice = 'Stop its writers yourself, and give --writers-stopped.';
-    ask(
-      connection,
-      ['CONFIG', 'GET', FENCE[0], FENCE[2]],
-      (problem) => done(`${problem}. ${advice}`),
-      (former) => {
-        const restore: Done = (refusal) => {
-          if (refusal === null) return done(null);
-          const settings = Array.isArray(former) ? former.map(String) : [];
-          const onFailure = (problem: string): void =>
-            done(`${refusal}, and the source still refuses writes: ${problem}`);
-          ask(connection, ['CONFIG', 'SET', ...settings], onFailure, () => done(refusal));
-        };
-        ask(
-          connection,
-          ['CONFIG', 'SET', ...FENCE],
-          (problem) => done(`${problem}. ${advice}`),
-          () => this.catchUp(connection, restore),
+    if (master.settings === null) return done(`the source refuses CONFIG GET. ${advice}`);
+    this.run(fence(servers), (failures) => {
+      const fenced = servers.filter((server) => !failures.some(({ address }) => address === server.address));
+      const finish: Done = (refusal) => {
+        if (refusal === null)
+          return done(null, {
+            remarks: fenceRemarks({ servers: fenced, unreachable: [...unreachable, ...failures] }),
+          });
+        const changed = fenced.filter((server) => !isFenced(server));
+        this.run(unfence(changed, formerSettingsOf(servers)), (left) =>
+          done(
+            left.length === 0 ? refusal : `${refusal}, and ${describeProblems(left)} still refuses writes`,
+          ),
         );
-      },
-    );
+      };
+      if (fenced.includes(master)) this.catchUp(connection, finish);
+      else finish(`the source refuses CONFIG SET: ${failures[0].reason}. ${advice}`);
+    });
   }
 
   private catchUp(connection: ClientConnection, done: Done): void {
@@ -215,10 +273,32 @@ export class MoveIn {
         if (!hasAll && clock.monotonicMs() < endMs) return server.renewView();
         timer.cancel();
         if (!hasAll) return done(`this member has not got the last writes in ${LONGEST_PAUSE_MS} ms`);
-        server.stop(() => context.folder.save({ hasMovedIn: true }, () => done(null)));
+        this.readOwnInfo(done, (ownInfo) => {
+          const problem = memoryProblem(context.settings.self, ownInfo);
+          if (problem !== null) return done(problem);
+          server.stop(() => context.folder.save({ hasMovedIn: true }, () => done(null)));
+        });
       });
     });
   }
+}
+
+function shardingProblem({ servers: [{ name, nodes }] }: Inventory): string | null {
+  return nodes.some(({ flags, slots }) => slots.length > 0 && !flags.has('myself'))
+    ? `${name} is one node of a cluster, and lacks the keys of the other shards. Start the members with empty directories and without --replicate-from, and use \`vedette migrate\`.`
+    : null;
+}
+
+function fenceRemarks({ servers, unreachable }: Inventory): string[] {
+  const names = servers.map(({ name }) => name).join(', ');
+  const restart = servers[0].isServed
+    ? ''
+    : ' A restart removes the fence, so stop the old servers and any sentinels for good.';
+  const warning = `Warning: ${describeProblems(unreachable)} could not be fenced, and would accept writes if a sentinel promoted it.`;
+  return [
+    `Fenced with min-replicas-to-write: ${names}.${restart}`,
+    ...(unreachable.length > 0 ? [warning] : []),
+  ];
 }
 
 function ask(

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { KeyspaceEvents } from '../../../src/base/config/keyspace-events.js';
-import { accessOfSource } from '../../../src/member/access/source-access.js';
+import { accessOfSource } from '../../../src/operations/migration/source/access.js';
 import {
   DIRECTORY,
   PASSWORD,

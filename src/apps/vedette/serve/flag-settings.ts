@@ -215,7 +215,9 @@ function sourceOf(machine: Machine, flags: ServeFlags): Source | null {
   if (flags.replicateFrom === undefined) return null;
   const usesTls = flags.sourceTls === true;
   if (flags.cluster === true)
-    refuse('--replicate-from does not work with --cluster. Use vedette-cli --cluster import.');
+    refuse(
+      '--replicate-from does not work with --cluster. Start the members without it, and copy the data with `vedette migrate`.',
+    );
   if (usesTls && flags.cert === undefined)
     refuse('--source-tls needs --cert, and the authority of the source in --cacert');
   const password =

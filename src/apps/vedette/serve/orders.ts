@@ -27,10 +27,11 @@ export async function takeOver(
     : await access.request(follower, 'inspect-source');
   for (const remark of remarks) screen.line(remark);
   if (isDryRun) return screen.line('Nothing has changed.');
-  await access.ask(follower, areWritersStopped ? 'take-over-unfenced' : 'take-over');
+  const outcome = await access.request(follower, areWritersStopped ? 'take-over-unfenced' : 'take-over');
   screen.line(
     `${follower} has all writes of the source${areWritersStopped ? '' : ', which refuses further ones'}.`,
   );
+  for (const remark of outcome.remarks ?? []) screen.line(remark);
   await untilReport(access, follower, ({ isReady }) => isReady);
   screen.line('The group is ready for clients.');
 }

@@ -1,5 +1,6 @@
 /** The checks before a restore changes anything: the dataset is whole, and the masters can hold it. */
 import { keyCountsIn, type InfoFields } from '../../../client/info.js';
+import { FENCE } from '../../../instance/administration/harmful-values.js';
 import { formatBytes } from '../../monitoring/format.js';
 import { withFooter } from '../../../engine/persistence/rdb/dump-payload.js';
 import { NEWEST_CLASSIC_VERSION, VALKEY_VERSION } from '../../../data/rdb/dialect.js';
@@ -238,6 +239,7 @@ export function decode(entry: RawEntry): void {
 export async function acceptedVersions(masters: Masters): Promise<number[]> {
   const lists = await masters.each(async (master) => {
     if (master.slot === -1) return SHARED_VERSIONS.concat(REDIS_VERSIONS);
+    await refuseFenced(master);
     // With `rdb-version-check relaxed` Valkey accepts the versions of Redis, but not their types.
     const candidates = SHARED_VERSIONS.concat(master.info.has('valkey_version') ? [] : REDIS_VERSIONS);
     const accepted: number[] = [];
@@ -254,6 +256,16 @@ export async function acceptedVersions(masters: Masters): Promise<number[]> {
   return lists[0].filter((version) => lists.every((list) => list.includes(version)));
 }
 
+async function refuseFenced({ link, info }: Master): Promise<void> {
+  if (!info.has('min_slaves_good_slaves')) return;
+  if (textOf(itemsOf(await link.ask(['CONFIG', 'GET', FENCE[0]])).at(1)) !== FENCE[1]) return;
+  throw new RestoreError(
+    'REFUSED',
+    `${link.name} was fenced by a migration, with ${FENCE[0]} ${FENCE[1]}. \`vedette migrate rollback\` copies the data back and removes the fence. ` +
+      `To restore a backup instead, first send CONFIG SET ${FENCE[0]} 0 to this server and its replicas.`,
+  );
+}
+
 /** A server decodes a payload whose expire time has passed, and stores nothing. */
 async function accepts({ link, slot }: Master, payload: string): Promise<boolean> {
   const reply = await link.ask(['RESTORE', unusedKey(slot), '1', payload, 'ABSTTL']);
@@ -263,7 +275,7 @@ async function accepts({ link, slot }: Master, payload: string): Promise<boolean
 }
 
 /** A server that is full refuses every RESTORE, but the restore is going to empty it. */
-function versionsByName(info: InfoFields): number[] {
+export function versionsByName(info: InfoFields): number[] {
   const release = Number.parseFloat(info.get('valkey_version') ?? info.get('redis_version') ?? '');
   if (info.has('vedette_version')) return SHARED_VERSIONS.concat(REDIS_VERSIONS);
   if (info.has('valkey_version')) return SHARED_VERSIONS.slice(0, release >= 9 ? 3 : 2);

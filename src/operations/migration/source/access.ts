@@ -1,10 +1,10 @@
-/** The users of the server of `--replicate-from`, and its settings on which applications depend. Pure. */
-import { subjectOf, type Assignment } from '../../instance/administration/changes.js';
-import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
-import { fieldsOf, ReplyError, type Reply } from '../../client/reply.js';
-import { DIRECTIVES, type DirectiveName } from '../../base/config/directives/index.js';
-import type { Directive } from '../../base/config/directive.js';
-import { pushAll } from '../../base/platform/arrays.js';
+/** The users of a migration's source, and its settings on which applications depend. Pure. */
+import { subjectOf, type Assignment } from '../../../instance/administration/changes.js';
+import { OWN_USER_PREFIX } from '../../../instance/administration/protocol.js';
+import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
+import { DIRECTIVES, type DirectiveName } from '../../../base/config/directives/index.js';
+import type { Directive } from '../../../base/config/directive.js';
+import { pushAll } from '../../../base/platform/arrays.js';
 
 /** They change what commands do or what clients may send. The others suit a machine, and the members have their own. */
 const BROUGHT: readonly DirectiveName[] = [
