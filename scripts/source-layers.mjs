@@ -20,7 +20,7 @@ export const LAYERS = {
   'src/base': [['platform'], ['resp'], ['log', 'multiplexing'], ['config']],
   'src/data': [['kernels'], ['rdb'], ['keyspace'], ['value-types']],
   'src/engine': [['server'], ['commands'], ['scripting'], ['persistence'], ['key-transfer']],
-  'src/instance': [['sessions', 'administration'], ['launch']],
+  'src/instance': [['sessions', 'administration', 'migration'], ['launch']],
   'src/operations': [['check', 'monitoring'], ['backup', 'dashboard'], ['migration']],
   'src/member': [
     ['times'],

@@ -243,6 +243,9 @@ export class Replication {
   /** The same for a record about sessions, which is the last argument of `REPLCONF CAPA`. */
   onSessionRecord: (request: Request, isLive: boolean) => void = () => undefined;
 
+  /** The same for a record of `vedette migrate`. */
+  onMigrationRecord: (request: Request, isLive: boolean) => void = () => undefined;
+
   /** The same for a record about kept messages. These are only in the stream. */
   onMessageRecord: (request: Request) => void = () => undefined;
 

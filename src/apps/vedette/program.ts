@@ -21,6 +21,7 @@ import { compareOptions, settingsOf, type CompareFlags } from './compare/command
 import { findEngines } from './compare/engines.js';
 import { discover, discoverCluster } from './discover.js';
 import { addLoginOptions } from './login-flags.js';
+import { addMigrateCommands } from './migrate/migrate-command.js';
 import { addMonitoringCommands } from './monitoring-commands.js';
 import {
   addressesWithPort,
@@ -87,6 +88,7 @@ export async function runVedette(
 
   addBackupCommand(program, platform, terminal, (exitStatus) => (status = exitStatus));
   addRestoreCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
+  addMigrateCommands(program, platform, terminal, (exitStatus) => (status = exitStatus));
 
   const discoverCommand = program
     .command('discover')

@@ -211,6 +211,7 @@ function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | 
     case GateRank.NotLeading:
     case GateRank.Misconfiguration:
     case GateRank.NotEnoughReplicas:
+    case GateRank.Migration:
     case GateRank.ReadOnlyReplica:
       // A replica never refuses PUBLISH, but its gate disconnects a publisher that was looking for the master.
       if (rank === GateRank.ReadOnlyReplica && command.isPubSub) return null;

@@ -44,6 +44,7 @@ export const INFO_ORDER = {
   stats: 50,
   replication: 60,
   sessions: 65,
+  migration: 67,
   cpu: 70,
   modules: 80,
   commandstats: 90,

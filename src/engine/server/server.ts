@@ -188,6 +188,8 @@ export class Server {
   readonly steadyClock: SteadyClock;
   /** Whether expired keys that no client asks for are not deleted yet. Replication sets this function. */
   keepsExpiredKeys: () => boolean = () => false;
+  /** A migration owns the dataset, so this server neither expires nor evicts keys. */
+  isMigrating = false;
   /** Offset of the replication stream after the last propagated unit. Replication updates it. */
   replicationOffset = 0;
   /** Number of bytes given to the append-only log since the start. The log updates it. */
@@ -523,7 +525,7 @@ export class Server {
     this.expiryTimer = null;
     const standsStill =
       this.pause.pausesWrites || this.cronPaused || this.suspension.isActive || this.keepsExpiredKeys();
-    if (standsStill || this.isLoadingInPlace) return;
+    if (standsStill || this.isMigrating || this.isLoadingInPlace) return;
     const { clock, timers } = this.platform;
     const beganMs = clock.monotonicMs();
     if (this.activeExpiry.slice()) {

@@ -24,6 +24,7 @@ import { toLowerAscii } from '../../base/resp/ascii.js';
 import { Scripting } from '../../engine/scripting/scripting.js';
 import { isAbsentCommand } from '../../engine/server/acl/absent-commands.js';
 import { Server } from '../../engine/server/server.js';
+import { MigrationTarget } from '../migration/migration-target.js';
 import { Sessions } from '../sessions/sessions.js';
 import { removeLeftoversAtStart } from './leftovers.js';
 import { reportLoadFailure } from './member-files.js';
@@ -64,6 +65,7 @@ export function composeDataServer(parts: ServiceParts): DataService {
     },
   });
   const sessions = new Sessions(server, replication, persistence);
+  const migrationTarget = new MigrationTarget(server, replication, persistence);
   const served = hasAdministeringMember(lines.users) ? new ServedServer(server, replication) : null;
   cluster = nodes === null ? null : new Cluster({ server, replication, persistence, nodes });
   if (cluster === null) registerCommandsWithoutCluster(server);
@@ -91,6 +93,7 @@ export function composeDataServer(parts: ServiceParts): DataService {
       served?.start(lines);
       server.start();
       const onLoaded = (problem: string | null, facts: SnapshotFacts | null): void => {
+        migrationTarget.takeLoaded();
         if (problem === null) replication.start(facts);
         else reportLoadFailure(config, platform.disk, problem);
         if (problem === null && cluster !== null) cluster.start(done);

@@ -3,7 +3,7 @@ import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { backupText } from '../monitoring/model/backup.js';
 import { withNames, joinedSentences } from '../monitoring/format.js';
-import { headlineOf, titleOf } from '../monitoring/headline.js';
+import { headlineOf, shownMigration, titleOf } from '../monitoring/headline.js';
 import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
 import type { LabState } from '../monitoring/web/messages.js';
@@ -59,7 +59,8 @@ function Page() {
         </p>
       )}
       <h1 class={`card ${status.health}`} aria-live="polite">
-        <span class="tone">{LABELS[status.health]}.</span> {headlineOf(status, utcOffsetMs).join(' ')}
+        <span class="tone">{shownMigration(status) ? 'Migrating' : LABELS[status.health]}.</span>{' '}
+        {headlineOf(status, utcOffsetMs).join(' ')}
       </h1>
       <main>
         <div>

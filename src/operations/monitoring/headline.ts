@@ -1,14 +1,21 @@
 /** The first sentences of `vedette status` and of the page. Pure, and browsers run it too. */
 import { formatTimestamp } from '../../base/log/timestamp.js';
 import { listed } from './format.js';
-import type { Cause, Status } from './model/status.js';
+import type { Cause, MigrationStatus, Status } from './model/status.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const MOST_CAUSES = 2;
 
+/** The migration that the headline shows in place of the health, unless something else is wrong. */
+export function shownMigration({ migration, health }: Status): MigrationStatus | undefined {
+  return health === 'healthy' || migration?.phase === 'replicating' ? migration : undefined;
+}
+
 /** @param utcOffsetMs the reader's local time minus UTC */
 export function headlineOf(status: Status, utcOffsetMs: number): string[] {
   const { causes, health, outlook, served, summary, timeMs } = status;
+  const migration = shownMigration(status);
+  if (migration !== undefined) return [migration.text];
   const grave = causes.filter(
     ({ severity, isAbsence, codes }) => isAbsence || severity === health || codes.includes('overloaded'),
   );

@@ -29,6 +29,8 @@ export const SESSION_RECORD_PREFIX = 'session ';
 export const MESSAGE_RECORD_PREFIX = 'message ';
 /** Begins the record that tells the place of those messages. Without a place it makes a replica drop them. */
 export const MESSAGE_BACKLOG_RECORD = `${MESSAGE_RECORD_PREFIX}backlog`;
+/** Begins a capability that changes the record of `vedette migrate`. */
+export const MIGRATION_RECORD_PREFIX = 'migration ';
 /** The longest host name, as in Redis. */
 const HOST_LIMIT = 256;
 const NODE_ID = /^[0-9a-f]{40}$/;
@@ -76,6 +78,8 @@ function doReplconf(replication: Replication, client: Client, request: Request):
     replication.onSessionRecord(request, client.kind === 'master');
   else if (client.kind === 'master' && isRecord(request, MESSAGE_RECORD_PREFIX))
     replication.onMessageRecord(request);
+  else if (client.isTrusted && isRecord(request, MIGRATION_RECORD_PREFIX))
+    replication.onMigrationRecord(request, client.kind === 'master');
   else if (request.count % 2 === 0) client.reply.error(SYNTAX_ERROR);
   else if (request.count > 1 && request.isWord(1, 'ack')) acknowledge(replication, client, request, 1);
   else takeOptions(replication, client, request);

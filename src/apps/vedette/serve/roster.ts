@@ -47,6 +47,11 @@ export function rosterOf(list: MemberList, reports: readonly Report[], words: Or
   return {
     isFormed:
       reports.length === 0 || reports.some(({ group, trouble }) => group !== null || trouble !== undefined),
+    followsSource:
+      reports.some(({ hasSource }) => hasSource) &&
+      reports.every(
+        (report) => report.group === null && notesOf(report).every(({ kind }) => kind === 'information'),
+      ),
     electsByItself: reports.some(({ typedNotes }) => typedNotes !== undefined),
     groupName: MASTER_NAME,
     members: [...names].map((name) => ({

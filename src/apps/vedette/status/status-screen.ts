@@ -1,11 +1,10 @@
 /** Prints the model of a topology in 80 columns. In a large topology it leaves out the groups that need no attention. */
 import { counted, formatBytes, joinedSentences } from '../../../operations/monitoring/format.js';
-import { headlineOf, titleOf } from '../../../operations/monitoring/headline.js';
+import { headlineOf, shownMigration, titleOf } from '../../../operations/monitoring/headline.js';
 import { backupText } from '../../../operations/monitoring/model/backup.js';
 import type {
   Cause,
   GroupStatus,
-  Health,
   ServedMemberStatus,
   Status,
 } from '../../../operations/monitoring/model/status.js';
@@ -13,7 +12,13 @@ import type { Screen } from '../screen.js';
 import { COLUMNS, wrap } from '../wrap.js';
 import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from './member-table.js';
 
-const LABELS = { healthy: 'HEALTHY', 'at-risk': 'AT RISK', down: 'DOWN', advice: 'advice' } as const;
+const LABELS = {
+  healthy: 'HEALTHY',
+  'at-risk': 'AT RISK',
+  down: 'DOWN',
+  advice: 'advice',
+  migrating: 'MIGRATING',
+} as const;
 /** With more groups, healthy ones are only counted. */
 const MOST_GROUPS = 6;
 const MOST_STEPS = 3;
@@ -63,13 +68,19 @@ export function printStatus(screen: Screen, status: Status, utcOffsetMs: number,
   if (status.causes.length > 0) screen.line();
   for (const cause of status.causes) {
     const title = titleOf(cause, status.timeMs, utcOffsetMs, showsAll ? Infinity : 3);
-    printCause(screen, cause, title, showsAll);
+    printCause(screen, shownMigration(status) ? { ...cause, severity: 'advice' } : cause, title, showsAll);
   }
 }
 
 export function printHeadline(screen: Screen, status: Status, utcOffsetMs: number): void {
   const [first, ...rest] = headlineOf(status, utcOffsetMs);
-  screen.line(wrap(`${screen.colors.bold(label(screen, status.health))} ${first}`, 2, 0));
+  screen.line(
+    wrap(
+      `${screen.colors.bold(label(screen, shownMigration(status) ? 'migrating' : status.health))} ${first}`,
+      2,
+      0,
+    ),
+  );
   for (const sentence of rest) screen.line(`  ${wrap(sentence, 2)}`);
 }
 
@@ -96,10 +107,14 @@ function printServedMembers(screen: Screen, { mode }: Status, members: readonly 
   ]);
 }
 
-function label({ colors }: Screen, severity: Health | 'advice'): string {
-  const color = { healthy: colors.green, 'at-risk': colors.yellow, down: colors.red, advice: colors.cyan }[
-    severity
-  ];
+function label({ colors }: Screen, severity: keyof typeof LABELS): string {
+  const color = {
+    healthy: colors.green,
+    'at-risk': colors.yellow,
+    down: colors.red,
+    advice: colors.cyan,
+    migrating: colors.cyan,
+  }[severity];
   return color(`${LABELS[severity]}:`);
 }
 

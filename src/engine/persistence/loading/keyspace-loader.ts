@@ -18,6 +18,8 @@ import { markFor } from '../access-marks.js';
 import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
 import { KeyDelay } from '../snapshot/delay.js';
 import {
+  KEEPS_EXPIRED_FIELD,
+  MIGRATION_FIELD,
   MOVE_FIELDS,
   positionInFields,
   streamDatabaseInFields,
@@ -116,7 +118,7 @@ export class KeyspaceLoader implements RdbSink {
       this.log.notice(`RDB age ${ageSeconds} seconds`);
     } else if (name === 'used-mem') {
       this.log.notice(`RDB memory usage when created ${(parseSafeInteger(value) / 1048576).toFixed(2)} Mb`);
-    } else if (MOVE_FIELDS.includes(name) || name === SESSIONS_FIELD) {
+    } else if (MOVE_FIELDS.includes(name) || name === SESSIONS_FIELD || name === MIGRATION_FIELD) {
       this.keyspace.loadedFields.set(name, value);
     } else if (name.startsWith('%')) {
       this.log.notice(`RDB '${name}': ${value}`);
@@ -140,7 +142,12 @@ export class KeyspaceLoader implements RdbSink {
     const { value, expireAtMs } = read;
     const { options, keyspace } = this;
     this.waitIfAsked();
-    if (expireAtMs !== -1 && options.dropsExpired && expireAtMs < options.nowMs)
+    if (
+      expireAtMs !== -1 &&
+      options.dropsExpired &&
+      expireAtMs < options.nowMs &&
+      !this.aux.has(KEEPS_EXPIRED_FIELD)
+    )
       return this.dropExpired(read);
     const access = markFor(read, options.evictionPolicy, keyspace.accessMark, options.nowMs);
     const { bytes, start, end } = read.keyBytes;

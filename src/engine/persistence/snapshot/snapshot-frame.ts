@@ -74,6 +74,10 @@ export interface Origin {
 export const OPEN_IMPORTS_FIELD = 'slot-imports';
 /** A field of Vedette: the sessions of proxies. */
 export const SESSIONS_FIELD = 'sessions';
+/** A field of Vedette: the record of `vedette migrate`. */
+export const MIGRATION_FIELD = 'migration';
+/** A field of Vedette: a migration's next writes may need the expired keys. */
+export const KEEPS_EXPIRED_FIELD = 'keeps-expired';
 
 /** A field of Redis 8: the move of whole slots that was running. */
 export const REDIS_MOVE_FIELD = 'cluster-asm-task';

@@ -19,6 +19,7 @@ export enum GateRank {
   StalledLog = 37,
   NotEnoughReplicas = 40,
   ReadOnlyReplica = 50,
+  Migration = 55,
   StaleReplica = 60,
   Loading = 70,
   Busy = 80,

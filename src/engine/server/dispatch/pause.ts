@@ -145,7 +145,7 @@ export class Pause {
       else nextEndMs = Math.min(nextEndMs, pause.untilMs);
     }
     this.idle = this.active.size === 0;
-    this.server.keyspace.expiryPaused = !this.idle;
+    this.server.keyspace.expiryPaused = !this.idle || this.server.isMigrating;
     if (!this.idle && nextEndMs < Infinity) {
       this.timer = platform.timers.after(Math.min(nextEndMs - nowMs, 0x7fffffff), () => this.update());
     }

@@ -141,7 +141,7 @@ export class MemoryUsage implements Gate {
     return this.process.hasRoom(copies * (request.end - request.start)) ? null : DOES_NOT_FIT;
   }
 
-  private isWithinLimit(): boolean {
+  isWithinLimit(): boolean {
     const { maxmemory } = this.server.config.values;
     if (maxmemory === 0) return true;
     const usedBytes = this.read();
@@ -162,7 +162,8 @@ export class MemoryUsage implements Gate {
   /** A replica leaves eviction to its master. While writes are paused the dataset must not change. */
   private mayEvict(): boolean {
     const { server } = this;
-    if (server.pause.pausesWrites || server.persistenceStatus.loading !== null) return false;
+    if (server.pause.pausesWrites || server.isMigrating || server.persistenceStatus.loading !== null)
+      return false;
     return server.role === 'master' || !server.config.values['replica-ignore-maxmemory'];
   }
 

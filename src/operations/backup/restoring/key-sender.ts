@@ -40,6 +40,8 @@ export function payloadOf(entry: RawEntry, into: ByteRange): ByteRange {
   return into;
 }
 
+export type CommandOutput = Pick<TargetLink, 'output' | 'commandCount' | 'send'>;
+
 /** The commands for one master. Strings that follow each other in one slot share an MSET. */
 class Pipeline {
   private readonly pairs = new CommandWriter();
@@ -47,7 +49,7 @@ class Pipeline {
   private slot = 0;
   private database = 0;
 
-  constructor(readonly link: TargetLink) {}
+  constructor(readonly link: CommandOutput) {}
 
   select(database: number): void {
     if (database === this.database) return;
@@ -82,26 +84,28 @@ class Pipeline {
   }
 }
 
-export class KeySender implements Visitor {
-  private readonly pipelines: readonly Pipeline[];
+export class KeyEncoder {
+  protected readonly pipelines: readonly Pipeline[];
   private readonly isCluster: boolean;
+  private readonly indexBySlot: Int16Array;
   private readonly input = new RdbInput();
   private readonly value = new ByteRange();
 
-  /** All links must have database 0 selected. */
+  /** @param outputs one for each master, with database 0 selected */
   constructor(
-    private readonly masters: Masters,
+    outputs: readonly CommandOutput[],
+    slotMap: Pick<Masters, 'isCluster' | 'indexBySlot'>,
     private readonly conversion: Conversion,
-    private readonly onProgress: () => void,
   ) {
-    this.pipelines = masters.all.map(({ link }) => new Pipeline(link));
-    this.isCluster = masters.isCluster;
+    this.pipelines = outputs.map((output) => new Pipeline(output));
+    this.isCluster = slotMap.isCluster;
+    this.indexBySlot = slotMap.indexBySlot;
   }
 
   onEntry(entry: RawEntry): void {
     const { key, expiresAtMs } = entry;
     const slot = this.isCluster ? slotOfRange(key.bytes, key.start, key.end) : 0;
-    const pipeline = this.pipelines[this.masters.indexBySlot[slot]];
+    const pipeline = this.pipelines[this.indexBySlot[slot]];
     pipeline.select(entry.database);
     if (isSentPlain(entry)) {
       const value = this.stringOf(entry);
@@ -114,20 +118,12 @@ export class KeySender implements Visitor {
     else this.sendConverted(pipeline, entry);
   }
 
-  async afterChunk(): Promise<void> {
+  /** Completes the commands of all entries so far, and selects database 0. */
+  endBatch(): void {
     for (const pipeline of this.pipelines) {
       pipeline.endPairs();
-      // A master may get no keys for a long time, and would close an idle connection.
-      if (pipeline.link.output.length === 0) pipeline.link.send(['PING']);
+      pipeline.select(0);
     }
-    await this.masters.each(({ link }) => link.flush());
-    this.onProgress();
-  }
-
-  /** Resolves when the masters have executed all commands, and have database 0 selected again. */
-  async finish(): Promise<void> {
-    for (const pipeline of this.pipelines) pipeline.select(0);
-    await this.masters.each(({ link }) => link.call('PING'));
   }
 
   private stringOf({ bytes, valueStart, end }: RawEntry): ByteRange {
@@ -146,6 +142,36 @@ export class KeySender implements Visitor {
         if (entry.expiresAtMs !== -1) pipeline.begin(3, 'PEXPIREAT', entry.key).integer(entry.expiresAtMs);
       },
     });
+  }
+}
+
+export class KeySender extends KeyEncoder implements Visitor {
+  constructor(
+    private readonly masters: Masters,
+    conversion: Conversion,
+    private readonly onProgress: () => void,
+  ) {
+    super(
+      masters.all.map(({ link }) => link),
+      masters,
+      conversion,
+    );
+  }
+
+  async afterChunk(): Promise<void> {
+    for (const pipeline of this.pipelines) {
+      pipeline.endPairs();
+      // A master may get no keys for a long time, and would close an idle connection.
+      if (pipeline.link.output.length === 0) pipeline.link.send(['PING']);
+    }
+    await this.masters.each(({ link }) => link.flush());
+    this.onProgress();
+  }
+
+  /** Resolves when the masters have executed all commands, and have database 0 selected again. */
+  async finish(): Promise<void> {
+    this.endBatch();
+    await this.masters.each(({ link }) => link.call('PING'));
   }
 }
 

@@ -1,6 +1,8 @@
 /** The connections to the present masters of a server, a Sentinel group or a cluster. */
 import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import type { InfoFields } from '../../../client/info.js';
+import { delay } from '../../../base/platform/delay.js';
+import type { Platform } from '../../../base/platform/platform.js';
 import { keySlot, SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { hasCode } from '../errors.js';
 import type { Masters as MasterFinder, Source as RestoreTarget } from '../taking/masters.js';
@@ -10,6 +12,9 @@ import { RestoreError } from './errors.js';
 import { TargetLink } from './target-link.js';
 
 export type { MasterFinder, RestoreTarget };
+
+const FREEING_PAUSE_MS = 50;
+const FREEING_LIMIT_MS = 60_000;
 
 export interface Master {
   readonly address: HostAndPort;
@@ -104,6 +109,20 @@ export async function expectSameHistory({ link, info }: Pick<Master, 'link' | 'i
       'UNAVAILABLE',
       `the master at ${link.name} has changed, and may lack writes of the restore`,
     );
+}
+
+/** Deleted keys count against maxmemory until they are freed. */
+export async function untilFreed(
+  { clock, timers }: Pick<Platform, 'clock' | 'timers'>,
+  { link, info }: Pick<Master, 'link' | 'info'>,
+): Promise<void> {
+  if (!(Number(info.get('maxmemory')) > 0)) return;
+  const endMs = clock.monotonicMs() + FREEING_LIMIT_MS;
+  while (
+    Number((await link.info('memory')).get('lazyfree_pending_objects')) > 0 &&
+    clock.monotonicMs() < endMs
+  )
+    await delay(timers, FREEING_PAUSE_MS);
 }
 
 function indexBySlotOf(states: readonly ServerState[]): Int16Array {

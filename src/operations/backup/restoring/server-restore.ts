@@ -20,7 +20,7 @@ import { asChecked, Contents, walk, type Dataset, type Selection } from './datas
 import { RestoreError, unfit } from './errors.js';
 import { KeySender } from './key-sender.js';
 import { textOf, type TargetLink } from './target-link.js';
-import { Masters, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
+import { Masters, untilFreed, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
 import { waitForReplicas } from './replica-wait.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
 import {
@@ -39,8 +39,6 @@ const MOST_ATTEMPTS = 5;
 const RETRY_PAUSE_MS = 1000;
 const RETRY_LIMIT_MS = 60_000;
 const MARKER_WAIT_MS = 1000;
-const FREEING_PAUSE_MS = 50;
-const FREEING_LIMIT_MS = 60_000;
 
 interface Marker {
   readonly text: string;
@@ -306,14 +304,7 @@ export class ServerRestore {
     else await scanKeys(link, pattern, (keys) => keys.forEach((key) => link.send(['UNLINK', key])));
     // The marker comes back as early as possible. If the server is still full, it is set again later.
     await link.askAll(marker === null ? [] : [['SET', MARKER_KEY, marker]]);
-    // Deleted keys count against maxmemory until they are freed.
-    if (!(Number(info.get('maxmemory')) > 0)) return;
-    const endMs = this.platform.clock.monotonicMs() + FREEING_LIMIT_MS;
-    while (
-      (await infoNumber(link, 'memory', 'lazyfree_pending_objects')) > 0 &&
-      this.platform.clock.monotonicMs() < endMs
-    )
-      await delay(this.platform.timers, FREEING_PAUSE_MS);
+    await untilFreed(this.platform, { link, info });
   }
 
   private async replaceFunctions(link: TargetLink, { functions }: Contents): Promise<void> {

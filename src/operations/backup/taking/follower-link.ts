@@ -21,7 +21,7 @@ export interface FollowerLink {
 export async function openFollowerLink(
   servers: Servers,
   { address, info }: ServerState,
-  purpose: 'snapshot' | 'stream',
+  purpose: 'snapshot' | 'stream' | 'snapshot and stream',
 ): Promise<FollowerLink> {
   return await servers.openOwn(address, async (connection) => {
     const accepts = async (...words: string[]): Promise<boolean> =>
@@ -32,8 +32,8 @@ export async function openFollowerLink(
     };
     await demand(['REPLCONF', 'listening-port', '-1', ...CAPABILITIES]);
     const isHidden = info.has('vedette_version') && (await accepts('REPLCONF', 'follower', '1'));
-    if (purpose === 'snapshot') {
-      await demand(['REPLCONF', 'rdb-only', '1']);
+    if (purpose === 'snapshot') await demand(['REPLCONF', 'rdb-only', '1']);
+    if (purpose !== 'stream') {
       // Valkey needs the version to send its newest format. On a stream it would make CLUSTER SETSLOT wait for this link.
       const version = info.get('valkey_version');
       if (version !== undefined) await accepts('REPLCONF', 'version', version);

@@ -9,6 +9,7 @@ import { withFailingDisks } from './failing-disks.js';
 import { findingsFrom, observationsIn } from './findings/findings.js';
 import { Shell } from './findings/shell.js';
 import { membersOf } from './members.js';
+import { migrationStatus } from './migration.js';
 import { sentinelTopology } from './sentinel-topology.js';
 import { ServedMembers } from './served-members.js';
 import { servedTopology } from './served-topology.js';
@@ -47,7 +48,9 @@ export function assess(answers: Readings, cli: readonly string[]): Status {
   const backup = backupStatus(readings.backups ?? [], timeMs);
   const members = membersOf(topology);
   const causes = causesIn(scene, observations);
-  const outlook = outlookOf(scene, health, causes);
+  const migration = migrationStatus(readings, judged);
+  const outlook =
+    migration !== undefined && health !== 'down' ? migration.text : outlookOf(scene, health, causes);
   return {
     mode,
     timeMs,
@@ -60,6 +63,7 @@ export function assess(answers: Readings, cli: readonly string[]): Status {
     outlook,
     served: served?.rows(members, readings.overloads),
     backup,
+    migration,
   };
 }
 

@@ -25,6 +25,16 @@ export interface Status {
   readonly served?: readonly ServedMemberStatus[];
   /** Only for members of `vedette serve` with `--backup`. */
   readonly backup?: BackupStatus;
+  /** Only while a migration keeps clients from writing. */
+  readonly migration?: MigrationStatus;
+}
+
+export interface MigrationStatus {
+  /** That of `vedette migrate`, or `replicating` for `--replicate-from`. */
+  readonly phase: string;
+  readonly source: string | null;
+  readonly failure: string | null;
+  readonly text: string;
 }
 
 /** The name of its member under `vedette serve`, and otherwise its address. */
@@ -170,6 +180,7 @@ export const FINDING_CODES = [
   'passwords-differ',
   'no-client-password',
   'certificate',
+  'failed-migration',
   'old-backup',
   'open-slot',
   'no-persistence',

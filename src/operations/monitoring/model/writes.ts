@@ -37,7 +37,7 @@ export function outageOf({ master, replicas, outage, suspicion }: Group): string
     return `${TOO_FEW_REPLICAS}: min-replicas-to-write is ${replicasToWrite(master)}, and the group has ${replicas.length}`;
   if (lacksReplicas(master)) return TOO_FEW_REPLICAS;
   const write = answer?.write ?? null;
-  if (write !== null && write.code !== 'QUEUED')
+  if (write !== null && write.code !== 'QUEUED' && write.code !== 'MIGRATING')
     return write.code === 'OOM'
       ? memoryOutage(master)
       : (CAUSES.get(write.code) ?? `it replies "${write.text}"`);

@@ -162,6 +162,8 @@ export interface LoginWords {
 export interface Roster {
   /** False while the members that answer have no group. */
   readonly isFormed: boolean;
+  /** Before the formation, a member copies the server of `--replicate-from` without a problem. */
+  readonly followsSource?: boolean;
   /** False if no member answers, and for 0.2.0, whose sentinels order each election. */
   readonly electsByItself: boolean;
   /** The name by which Sentinel clients ask for the master. */

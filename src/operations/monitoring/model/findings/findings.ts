@@ -1,4 +1,5 @@
 /** Applies all rules, joins findings that differ only in their members, and sorts them. Pure. */
+import { failedMigration } from '../migration.js';
 import { FINDING_CODES, SEVERITIES, type Finding } from '../status.js';
 import { BACKUP_RULES } from './backup-rules.js';
 import { CERTIFICATE_RULES } from './certificate-rules.js';
@@ -29,6 +30,7 @@ const RULES = [
   differentFiles,
   openClients,
   smallDisks,
+  failedMigration,
   ...BACKUP_RULES,
 ];
 

@@ -1,0 +1,130 @@
+/** The command line of `vedette migrate`. The code of its steps is loaded when they run. */
+import { Option, type Command } from 'commander';
+import type { Platform } from '../../../base/platform/platform.js';
+import type { Terminal } from '../../../base/platform/terminal.js';
+import type { LoginFlags } from '../../vedette-cli/logins.js';
+import { addLoginOptions } from '../login-flags.js';
+import { countFrom, millisecondsFrom } from '../option-values.js';
+import { addTlsOptions, useDefaultAuthority, type TlsFlags } from '../tls-flags.js';
+
+export type Step = 'check' | 'follow' | 'copy' | 'verify' | 'cutover' | 'rollback' | 'abort';
+
+/** The usual flags for the login and TLS are the target's. */
+export interface MigrateFlags extends LoginFlags, TlsFlags {
+  readonly from?: string;
+  readonly to: string;
+  readonly name?: string;
+  readonly sourceUser?: string;
+  readonly sourcePasswordFile?: string;
+  readonly sourceSentinelUser?: string;
+  readonly sourceSentinelPasswordFile?: string;
+  readonly sourceTls?: true;
+  readonly sourceCacert?: string;
+  readonly sourceCert?: string;
+  readonly sourceCertKey?: string;
+  readonly sourceSni?: string;
+  readonly sourceInsecure?: true;
+  readonly timeout: number;
+  readonly wait: number;
+  readonly json?: true;
+  readonly sample?: number;
+  readonly writersStopped?: true;
+  readonly ignoreUnreachable?: true;
+  readonly sourceLost?: true;
+  readonly verify?: true;
+  readonly yes?: true;
+}
+
+const WRITERS_STOPPED = [
+  '--writers-stopped',
+  'no client writes to the source any more, so it needs no fence',
+] as const;
+const IGNORE_UNREACHABLE = [
+  '--ignore-unreachable',
+  'servers of the source that do not answer are stopped for good',
+] as const;
+
+export function addMigrateCommands(
+  program: Command,
+  platform: Platform,
+  terminal: Terminal,
+  onStatus: (status: number) => void,
+): void {
+  const migrate = program
+    .command('migrate')
+    .description('move the data of a running Redis, Valkey or Vedette into an empty group')
+    .addHelpText(
+      'after',
+      '\nExit status: 0 success, 1 failure, 2 blockers or differences, 3 a server is unavailable.',
+    );
+  const add = (step: Step, description: string): Command => {
+    const command = migrate.command(step).description(description);
+    if (step !== 'abort') addSourceOptions(command);
+    command.requiredOption(
+      '--to <address>',
+      'the target: a member, as HOST, HOST:PORT or URL; or several, with commas',
+    );
+    return addTlsOptions(addLoginOptions(command))
+      .option('--timeout <time>', 'time for each server to reply', millisecondsFrom(1), 3000)
+      .option(
+        '--wait <time>',
+        'time to wait for a failover, or for the target to catch up',
+        millisecondsFrom(1),
+        15_000,
+      )
+      .option('--json', 'print JSON, one object a line; the last one is the result')
+      .action(async () => {
+        useDefaultAuthority(command, platform);
+        const { runStep } = await import('./steps.js');
+        onStatus(await runStep(platform, terminal, step, command.opts<MigrateFlags>()));
+      });
+  };
+  add('check', 'report what will not work, and change nothing').option(
+    '--sample <keys>',
+    'how many keys to examine',
+    countFrom(0),
+    100_000,
+  );
+  add('follow', 'copy the data, and apply further writes until the cutover');
+  add('copy', 'copy by SCAN and DUMP and then verify, for a source that refuses PSYNC').requiredOption(
+    ...WRITERS_STOPPED,
+  );
+  add('verify', 'compare the keys, values, expiry times and functions of both sides');
+  add('cutover', 'fence the source, wait for its last write, and open the target')
+    .option('--verify', 'verify first, and compare the keys that keep changing while writes pause')
+    .option(...WRITERS_STOPPED)
+    .option(...IGNORE_UNREACHABLE)
+    .addOption(
+      new Option(
+        '--source-lost',
+        'the source is gone: open the target with the writes that it has',
+      ).conflicts('verify'),
+    );
+  add('rollback', "undo a cutover: copy the target's data to the source, and remove the fence")
+    .option('--yes', "replace the source's data without asking")
+    .option(...WRITERS_STOPPED)
+    .option(...IGNORE_UNREACHABLE);
+  add('abort', 'delete the copy before a cutover or after a rollback, and open the empty target').option(
+    '--yes',
+    'delete it without asking',
+  );
+}
+
+function addSourceOptions(command: Command): void {
+  command
+    .requiredOption(
+      '--from <address>',
+      'the source: any server, sentinel, cluster node or member, as HOST:PORT or URL',
+    )
+    .option('--name <name>', "the master's name, if the source's sentinels monitor several")
+    .option('--source-user <name>', 'user at the source')
+    .option('--source-password-file <file>', 'its password, or VEDETTE_SOURCE_PASSWORD')
+    .option('--source-sentinel-user <name>', "user at the source's sentinels, if it is another one")
+    .option('--source-sentinel-password-file <file>', 'its password, or VEDETTE_SOURCE_SENTINEL_PASSWORD')
+    .option('--source-tls', 'connect to the source with TLS, as with a rediss:// URL')
+    .option('--source-cacert <file>', 'CA certificates for the source (default: --cacert)')
+    .option('--source-cert <file>', 'client certificate for the source')
+    .option('--source-cert-key <file>', 'its private key')
+    .option('--source-sni <name>', 'server name to send to the source')
+    .option('--source-insecure', 'accept every certificate of the source');
+}

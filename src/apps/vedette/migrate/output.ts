@@ -1,0 +1,97 @@
+/** The progress and the results of `vedette migrate`, as text or JSON. */
+import type { Platform } from '../../../base/platform/platform.js';
+import type { CheckReport, SideDescription } from '../../../operations/migration/check.js';
+import type { Finding } from '../../../operations/migration/checking/rules.js';
+import type { MigrationEvent } from '../../../operations/migration/context.js';
+import type { CutoverResult } from '../../../operations/migration/cutover.js';
+import type { Verification } from '../../../operations/migration/verify.js';
+import { describeDifference, describeKey } from '../../../operations/migration/verifying/differences.js';
+import { counted, formatBytes, formatDuration, listed } from '../../../operations/monitoring/format.js';
+import type { Screen } from '../screen.js';
+import { wrap } from '../wrap.js';
+
+const JSON_INTERVAL_MS = 400;
+/** A terminal also shows the latest progress in its last line. */
+const TEXT_INTERVAL_MS = 10_000;
+const MOST_SHOWN_KEYS = 20;
+const TOPOLOGIES = { server: 'server', sentinel: 'group', cluster: 'cluster' } as const;
+
+export function eventPrinter({ clock }: Platform, screen: Screen): (event: MigrationEvent) => void {
+  let [lastKind, printedAtMs] = ['', clock.monotonicMs()];
+  return (event) => {
+    const kind = event.event;
+    const isRoutine =
+      kind === 'copying' || kind === 'verifying' || (kind === 'following' && lastKind === kind);
+    const isDue =
+      !isRoutine ||
+      clock.monotonicMs() - printedAtMs >= (screen.isJson ? JSON_INTERVAL_MS : TEXT_INTERVAL_MS);
+    lastKind = kind;
+    if (!screen.isJson) screen.footer(isDue ? '' : textOf(event));
+    if (!isDue) return;
+    printedAtMs = clock.monotonicMs();
+    if (screen.isJson) screen.json(event);
+    else if (kind === 'warning') screen.error(`vedette: ${textOf(event)}`);
+    else screen.line(textOf(event));
+  };
+}
+
+function textOf(event: MigrationEvent): string {
+  switch (event.event) {
+    case 'notice':
+    case 'warning':
+      return event.text;
+    case 'copying':
+      return `Copying: ${event.keys} of about ${event.totalKeys} keys, ${formatBytes(event.bytes)}.`;
+    case 'copied':
+      return `Copied ${counted(event.keys, 'key')} (${formatBytes(event.bytes)}) in ${formatDuration(event.durationMs)}.`;
+    case 'following':
+      return `Following: the target lags by ${formatBytes(event.lagBytes)}, ${formatDuration(event.lagMs)}.`;
+    case 'verifying':
+      return `Verifying: ${counted(event.keys, 'key')}.`;
+  }
+}
+
+export function checkLines({ source, target, findings }: CheckReport): string[] {
+  const describe = ({ version, topology, masters, replicas, keys }: SideDescription): string =>
+    `${version} ${TOPOLOGIES[topology]}, ${counted(masters.length, 'master')}, ${counted(replicas.length, 'replica')}, ${counted(keys, 'key')}`;
+  const isBlocked = findings.some(({ severity }) => severity === 'blocker');
+  return [
+    `Source: ${describe(source)}, ${formatBytes(source.memoryBytes)}`,
+    `Target: ${describe(target)}`,
+    ...findings.map(findingLine),
+    isBlocked ? 'The migration cannot start.' : 'The migration can start.',
+  ];
+}
+
+export function findingLine({ severity, text }: Finding): string {
+  return wrap(`${severity}: ${text}`, 2, 0);
+}
+
+export function verificationLines({ keys, differenceCount, differences, changing }: Verification): string[] {
+  const lines = differences.slice(0, MOST_SHOWN_KEYS).map((each) => `  ${describeDifference(each)}`);
+  if (differenceCount > lines.length)
+    lines.push(`  and ${differenceCount - lines.length} more; --json names the first ${differences.length}`);
+  if (changing.length > 0)
+    lines.push(
+      `${counted(changing.length, 'key')} changed too often to be compared: ${listed(changing.map(describeKey), MOST_SHOWN_KEYS)}.`,
+      '`vedette migrate cutover --verify` compares them while writes pause.',
+    );
+  return [
+    `Compared ${counted(keys, 'key')}: ${differenceCount === 0 ? 'no differences' : counted(differenceCount, 'difference')}.`,
+    ...lines,
+  ];
+}
+
+export function cutoverLines({ fenced, unsaved, unreachable, pauseMs }: CutoverResult): string[] {
+  const restart =
+    unsaved.length === 0
+      ? 'The fence is saved in the configuration, and survives a restart.'
+      : `Warning: a restart removes the fence of ${unsaved.join(', ')}, where CONFIG REWRITE has failed.`;
+  return [
+    ...(fenced.length === 0
+      ? ['The source is not fenced, so keep its writers stopped.']
+      : [`Fenced ${fenced.join(', ')}.`, restart]),
+    ...unreachable.map((name) => `Warning: ${name} is not fenced, and must stay stopped.`),
+    `The target accepts writes.${pauseMs === null ? '' : ` They paused for ${formatDuration(pauseMs)}.`}`,
+  ];
+}

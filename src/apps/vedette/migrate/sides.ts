@@ -1,0 +1,137 @@
+/** Connects to the source and the target that the flags name. Neither side ever gets the other's password. */
+import type { Platform } from '../../../base/platform/platform.js';
+import { formatAddress, parseAddress, type HostAndPort } from '../../../client/address.js';
+import { credentialsFromText } from '../../../client/credentials.js';
+import type { InfoFields } from '../../../client/info.js';
+import type { MigrationRecord } from '../../../instance/migration/record.js';
+import { MASTER_NAME } from '../../../member/components/configuration.js';
+import { nameAt } from '../../../member/model/member-list.js';
+import { asMigrationError, refuse } from '../../../operations/migration/errors.js';
+import { Side } from '../../../operations/migration/side.js';
+import {
+  detectTopology,
+  parseTopology,
+  type Detection,
+  type Topology,
+} from '../../../operations/migration/source/topology.js';
+import { LoginSource, readSecrets, type LoginFlags } from '../../vedette-cli/logins.js';
+import { changeLog } from '../change-log.js';
+import { commonLogin, givenAddresses, type GivenAddress } from '../given-address.js';
+import { SERVER_PORT } from '../option-values.js';
+import { MemberAccess } from '../serve/member-access.js';
+import { targetOfMembers } from '../serve/member-target.js';
+import { platformFor, type TlsFlags } from '../tls-flags.js';
+import type { MigrateFlags } from './migrate-command.js';
+
+type SideFlags = LoginFlags & TlsFlags & Pick<MigrateFlags, 'timeout' | 'name'>;
+type Warn = Detection['onWarning'];
+
+export function openTarget(platform: Platform, flags: MigrateFlags, onWarning: Warn): Promise<Side> {
+  const given = givenAddresses(flags.to);
+  const login = commonLogin(given);
+  const own = {
+    ...flags,
+    name: undefined,
+    user: flags.user ?? login?.user,
+    password: flags.password ?? login?.password,
+  };
+  return openSide(platform, given, own, {}, onWarning);
+}
+
+export function openSource(
+  platform: Platform,
+  flags: MigrateFlags,
+  record: MigrationRecord,
+  onWarning: Warn,
+): Promise<Side> {
+  const given = givenAddresses(flags.from ?? '');
+  const login = commonLogin(given);
+  const secretOf = (
+    file: string | undefined,
+    inUrl: string | undefined,
+    variable: string,
+  ): string | undefined => readSecrets(platform, changeLog(platform), file, inUrl, [variable]).at(0);
+  const user = flags.sourceUser ?? login?.user;
+  // An empty password keeps the target's variables out.
+  const password = secretOf(flags.sourcePasswordFile, login?.password, 'VEDETTE_SOURCE_PASSWORD') ?? '';
+  const sentinelPassword = secretOf(
+    flags.sourceSentinelPasswordFile,
+    undefined,
+    'VEDETTE_SOURCE_SENTINEL_PASSWORD',
+  );
+  const hasTlsOption =
+    (flags.sourceTls ?? flags.sourceCacert ?? flags.sourceCert ?? flags.sourceInsecure) !== undefined;
+  const own: SideFlags = {
+    timeout: flags.timeout,
+    name: flags.name,
+    user,
+    password,
+    sentinelUser: flags.sourceSentinelUser ?? (sentinelPassword === undefined ? user : undefined),
+    sentinelPassword: sentinelPassword ?? password,
+    tls: hasTlsOption || undefined,
+    cacert: flags.sourceCacert ?? flags.cacert,
+    cert: flags.sourceCert,
+    certKey: flags.sourceCertKey,
+    sni: flags.sourceSni,
+    insecure: flags.sourceInsecure,
+  };
+  return openSide(platform, given, own, record, onWarning);
+}
+
+/** @param record its topology is used for the same address, whose own server may have failed since */
+async function openSide(
+  plain: Platform,
+  given: readonly GivenAddress[],
+  givenFlags: SideFlags,
+  record: MigrationRecord,
+  onWarning: Warn,
+): Promise<Side> {
+  if (given.length === 0) refuse('An address is empty.');
+  if (given.some(({ database }) => database))
+    refuse('A migration copies all databases, so a URL must not name one.');
+  const addresses = given.map(
+    ({ address }) => parseAddress(address, SERVER_PORT) ?? refuse(`"${address}" is not HOST or HOST:PORT.`),
+  );
+  const flags: SideFlags = given.some(({ hasTls }) => hasTls) ? { ...givenFlags, tls: true } : givenFlags;
+  const log = changeLog(plain);
+  const platform = platformFor(plain, flags, log);
+  const { server, sentinel } = new LoginSource(plain, flags, { preferred: 'VEDETTE_PASSWORD' }).watch(log);
+  const login = {
+    name: flags.name ?? null,
+    serverCredentials: credentialsFromText(server.username, server.password),
+    sentinelCredentials: credentialsFromText(sentinel.username, sentinel.password),
+    timeoutMs: flags.timeout,
+  };
+  const name = formatAddress(addresses[0]) + (flags.name === undefined ? '' : `/${flags.name}`);
+  const detection: Detection = {
+    platform,
+    login,
+    onWarning,
+    askMembers: (address, info) => askMembers(plain, flags, address, info),
+  };
+  const topology =
+    (record.source === name ? parseTopology(record.topology) : null) ??
+    (await detectAtAny(detection, addresses));
+  return await Side.open(platform, name, { ...login, ...topology });
+}
+
+function detectAtAny(detection: Detection, [first, ...others]: readonly HostAndPort[]): Promise<Topology> {
+  return detectTopology(detection, first).catch((error: unknown) => {
+    if (others.length === 0 || asMigrationError(error).code !== 'UNAVAILABLE') throw error;
+    return detectAtAny(detection, others);
+  });
+}
+
+async function askMembers(
+  platform: Platform,
+  flags: SideFlags,
+  address: HostAndPort,
+  info: InfoFields,
+): Promise<Topology> {
+  const access = new MemberAccess(platform, flags);
+  const report = await access.ask(
+    nameAt(address, info.get('tcp_port') === String(address.port) ? 'server' : 'clients'),
+  );
+  const { mode, seeds } = targetOfMembers(report.list, access.credentials, () => [report]);
+  return { mode, seeds, name: mode === 'sentinel' ? MASTER_NAME : null };
+}

@@ -1,0 +1,200 @@
+/** Runs one step of `vedette migrate`, prints its result, and chooses the exit status. */
+import { withoutPasswords } from '../../../base/config/hidden-passwords.js';
+import { decodeEscaping } from '../../../base/platform/escaped-bytes.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import type { Terminal } from '../../../base/platform/terminal.js';
+import { TlsFileError } from '../../../client/tls-files.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { abort } from '../../../operations/migration/abort.js';
+import { check } from '../../../operations/migration/check.js';
+import { retrying, type MigrationContext } from '../../../operations/migration/context.js';
+import { Cutover } from '../../../operations/migration/cutover.js';
+import {
+  asMigrationError,
+  MigrationError,
+  refuse,
+  type MigrationErrorCode,
+} from '../../../operations/migration/errors.js';
+import { MigrationFollower } from '../../../operations/migration/follow.js';
+import { Rollback, type Confirm, type RollbackOutcome } from '../../../operations/migration/rollback.js';
+import { copyByScan } from '../../../operations/migration/scan-copy.js';
+import { TargetState } from '../../../operations/migration/target/state.js';
+import { verify, type KeyName, type Verification } from '../../../operations/migration/verify.js';
+import { PasswordFileError } from '../../vedette-cli/password-file.js';
+import { Screen } from '../screen.js';
+import { onAskedToEnd } from '../signals.js';
+import type { MigrateFlags, Step } from './migrate-command.js';
+import { checkLines, cutoverLines, eventPrinter, findingLine, verificationLines } from './output.js';
+import { openSource, openTarget } from './sides.js';
+
+const FINDINGS_STATUS = 2;
+const STATUSES: Readonly<Record<MigrationErrorCode, number>> = {
+  REFUSED: 1,
+  UNAPPLIED: 1,
+  CONFLICT: 1,
+  DIFFERENT: FINDINGS_STATUS,
+  UNAVAILABLE: 3,
+};
+/** The copy itself examines every key. */
+const QUICK_SAMPLE_KEYS = 1000;
+const CUT_OVER = 'The cutover is complete.';
+const ROLLBACK_TEXTS: Readonly<Record<RollbackOutcome, string>> = {
+  'rolled-back': "The source has the target's data, verified, and accepts writes. The target refuses them.",
+  undone: 'The interrupted cutover is undone: the source accepts writes, and the target does not.',
+  unchanged: 'There is no cutover to roll back. The target refuses writes.',
+};
+
+interface Result {
+  readonly status?: number;
+  readonly fields: object;
+  readonly lines: readonly string[];
+}
+
+/** @returns the exit status */
+export async function runStep(
+  platform: Platform,
+  terminal: Terminal,
+  step: Step,
+  flags: MigrateFlags,
+): Promise<number> {
+  const screen = new Screen(terminal, platform, flags.json ?? false);
+  try {
+    const running = connectAndRun(platform, screen, step, flags, confirmation(terminal, screen, flags));
+    const { status = 0, fields, lines } = await running.finally(() => screen.footer(''));
+    if (screen.isJson) screen.json({ ok: status === 0, ...fields });
+    else for (const line of lines) screen.line(line);
+    return status;
+  } catch (thrown) {
+    const { code, message } = explained(thrown);
+    if (screen.isJson) screen.json({ ok: false, code, error: withoutPasswords(message) });
+    screen.error(`vedette: ${withoutPasswords(message)}`);
+    return STATUSES[code];
+  }
+}
+
+function explained(error: unknown): MigrationError {
+  if (error instanceof ServeError)
+    return new MigrationError(error.code === 'NO_ANSWER' ? 'UNAVAILABLE' : 'REFUSED', error.message);
+  const isBadInput =
+    error instanceof RangeError || error instanceof TlsFileError || error instanceof PasswordFileError;
+  return isBadInput ? new MigrationError('REFUSED', error.message) : asMigrationError(error);
+}
+
+async function connectAndRun(
+  platform: Platform,
+  screen: Screen,
+  step: Step,
+  flags: MigrateFlags,
+  confirm: Confirm,
+): Promise<Result> {
+  const onEvent = eventPrinter(platform, screen);
+  const onWarning = (text: string): void => onEvent({ event: 'warning', text });
+  const target = await openTarget(platform, flags, onWarning);
+  try {
+    const common = { platform, target, onEvent, waitMs: flags.wait };
+    if (step === 'abort') {
+      await abort(common, confirm);
+      return { fields: {}, lines: ['The target is empty, and accepts writes.'] };
+    }
+    const state = await retrying(common, () => TargetState.read(target));
+    const source = await openSource(platform, flags, state.first, onWarning);
+    return await run({ source, ...common }, state, step, flags, confirm).finally(() => source.close());
+  } finally {
+    target.close();
+  }
+}
+
+async function run(
+  context: MigrationContext,
+  state: TargetState,
+  step: Exclude<Step, 'abort'>,
+  flags: MigrateFlags,
+  confirm: Confirm,
+): Promise<Result> {
+  const fencing = {
+    areWritersStopped: flags.writersStopped === true,
+    ignoresUnreachable: flags.ignoreUnreachable === true,
+  };
+  switch (step) {
+    case 'check': {
+      const report = await check(context, flags.sample ?? 0);
+      const isBlocked = report.findings.some(({ severity }) => severity === 'blocker');
+      return { status: isBlocked ? FINDINGS_STATUS : 0, fields: report, lines: checkLines(report) };
+    }
+    case 'follow':
+      return await follow(context, state);
+    case 'copy':
+      return (await blockersOf(context, step)) ?? verificationResult(await copyByScan(context));
+    case 'verify':
+      return verificationResult(await verify(context));
+    case 'cutover': {
+      const result = await new Cutover(context, {
+        verifies: flags.verify === true,
+        isSourceLost: flags.sourceLost === true,
+        ...fencing,
+      }).run();
+      return { fields: result, lines: cutoverLines(result) };
+    }
+    case 'rollback': {
+      const outcome = await new Rollback(context, fencing, confirm).run();
+      return { fields: { outcome }, lines: [ROLLBACK_TEXTS[outcome]] };
+    }
+  }
+}
+
+async function follow(
+  context: MigrationContext,
+  { first, keyCount, isOneCopy }: TargetState,
+): Promise<Result> {
+  const isSameSource = first.source === context.source.name;
+  // A supervisor may start the command again after the cutover.
+  if (first.phase === 'complete' && isSameSource && keyCount > 0)
+    return { fields: { outcome: 'cutover' }, lines: [CUT_OVER] };
+  const isResumed = first.phase === 'importing' && isSameSource && isOneCopy && first.scanned === undefined;
+  const blockers = isResumed ? null : await blockersOf(context, 'follow');
+  if (blockers !== null) return blockers;
+  const ending = new AbortController();
+  const stopListening = onAskedToEnd(context.platform, () => ending.abort());
+  const outcome = await new MigrationFollower(context).run(ending.signal).finally(stopListening);
+  return {
+    fields: { outcome },
+    lines: [outcome === 'cutover' ? CUT_OVER : 'Stopped. The same command continues the migration.'],
+  };
+}
+
+/** Null if the step may start. */
+async function blockersOf(context: MigrationContext, step: 'follow' | 'copy'): Promise<Result | null> {
+  const all = (await check(context, QUICK_SAMPLE_KEYS)).findings;
+  for (const { severity, text } of all)
+    if (severity === 'warning') context.onEvent({ event: 'warning', text });
+  const findings = all.filter(
+    ({ severity, code }) => severity === 'blocker' && (code !== 'psync' || step === 'follow'),
+  );
+  return findings.length === 0
+    ? null
+    : { status: FINDINGS_STATUS, fields: { findings }, lines: findings.map(findingLine) };
+}
+
+function verificationResult(verification: Verification): Result {
+  const asText = (name: KeyName): KeyName => ({ ...name, key: decodeEscaping(name.key) });
+  const { differenceCount, differences, changing } = verification;
+  return {
+    status: differenceCount === 0 ? 0 : FINDINGS_STATUS,
+    fields: { ...verification, differences: differences.map(asText), changing: changing.map(asText) },
+    lines: verificationLines(verification),
+  };
+}
+
+function confirmation(terminal: Terminal, screen: Screen, { yes }: MigrateFlags): Confirm {
+  return async (consequence) => {
+    if (yes === true) return;
+    if (!terminal.isInputTerminal || screen.isJson) refuse(`${consequence} To confirm that, add --yes.`);
+    screen.error(consequence);
+    const lines = terminal.openLines({ history: [], complete: () => [], isRemembered: () => false });
+    const answer = await new Promise<string | null>((resolve) =>
+      lines.next('Type yes to continue: ', resolve),
+    );
+    lines.close();
+    if (answer?.trim() !== 'yes') refuse('Nothing has changed.');
+  };
+}

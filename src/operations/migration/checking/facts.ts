@@ -1,0 +1,152 @@
+/** Reads what the check needs from both sides. Changes nothing. */
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import type { InfoFields } from '../../../client/info.js';
+import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
+import { MIGRATION_COMMAND } from '../../../instance/migration/record.js';
+import { textOf } from '../../backup/restoring/target-link.js';
+import { answersOf } from '../../backup/taking/masters.js';
+import type { Words } from '../../backup/taking/servers.js';
+import { printable } from '../../monitoring/reading/member-text.js';
+import type { MigrationContext } from '../context.js';
+import { asMigrationError } from '../errors.js';
+import type { Shards, Side } from '../side.js';
+import type { Inventory } from '../source/inventory.js';
+import { KeyReader } from '../source/key-reading.js';
+import { planAccess, type AccessPlan } from '../target/access-copy.js';
+import { TargetState } from '../target/state.js';
+import type { KeyName } from '../verify.js';
+import { commandUseOf, type CommandUse } from './command-use.js';
+
+/** Each is harmless if it runs: it only reads, or has an invalid argument. */
+const PROBES = {
+  PSYNC: ['PSYNC', '?', 'probe'],
+  REPLCONF: ['REPLCONF', 'capa', 'eof'],
+  'CONFIG GET': ['CONFIG', 'GET', 'min-replicas-to-write'],
+  'CONFIG SET': ['CONFIG', 'SET', 'vedette-probe', ''],
+  SCAN: ['SCAN', '0', 'COUNT', '1'],
+  DUMP: ['DUMP', 'vedette:probe'],
+  PEXPIRETIME: ['PEXPIRETIME', 'vedette:probe'],
+  EVAL: ['EVAL', 'return', '-1'],
+} as const satisfies Record<string, Words>;
+const DENIAL =
+  /^NOPERM|unknown (sub)?command|not (allowed|supported|permitted|available)|unsupported|disabled|restricted/i;
+
+export type Probe = keyof typeof PROBES;
+
+export interface SampledKey extends KeyName {
+  readonly type: string;
+}
+
+export interface Facts {
+  readonly shards: Shards;
+  readonly inventory: Inventory;
+  /** Of each source master. */
+  readonly infos: readonly InfoFields[];
+  readonly denials: ReadonlyMap<Probe, string>;
+  readonly commands: readonly CommandUse[];
+  /** Entries of SLOWLOG and MODULE LIST; null if the source refuses the command. */
+  readonly slowLog: readonly Reply[] | null;
+  readonly modules: readonly Reply[] | null;
+  readonly sample: readonly SampledKey[];
+  readonly isSampleComplete: boolean;
+  readonly access: AccessPlan;
+  readonly target: TargetFacts;
+}
+
+interface TargetFacts {
+  readonly state: TargetState;
+  readonly infos: readonly InfoFields[];
+  readonly databases: number;
+  /** Those of the source's commands that it lacks. */
+  readonly unknownCommands: readonly string[];
+  /** Replicas that would forget the migration in a failover. */
+  readonly outdatedReplicas: readonly string[];
+}
+
+export async function readFacts(context: MigrationContext, sampleSize: number): Promise<Facts> {
+  const { source, target } = context;
+  const [shards, state, inventory] = await Promise.all([
+    source.shards(),
+    TargetState.read(target),
+    source.inventory(),
+  ]);
+  const commands = commandUseOf(
+    await Promise.all(inventory.servers.map(({ address }) => source.info(address, 'commandstats'))),
+  );
+  const listOf = async (words: Words): Promise<Reply[] | null> => {
+    const replies = (
+      await Promise.all(shards.masters.map(({ address }) => source.servers.pipeline(address, [words])))
+    ).flat();
+    return replies.every((reply) => Array.isArray(reply)) ? replies.flat() : null;
+  };
+  return {
+    shards,
+    inventory,
+    commands,
+    infos: inventory.servers.slice(0, shards.masters.length).map(({ info }) => info),
+    denials: new Map(
+      (await Promise.all(shards.masters.map(({ address }) => denialsAt(source, address)))).flat(),
+    ),
+    slowLog: await listOf(['SLOWLOG', 'GET', '128']),
+    modules: await listOf(['MODULE', 'LIST']),
+    access: await planAccess(context, state),
+    target: await readTarget(target, state, commands),
+    ...(await readSample(source, sampleSize)),
+  };
+}
+
+/** Each probe has its own connection, because a server may close it or make it a replica's. */
+async function denialsAt({ servers }: Side, address: HostAndPort): Promise<[Probe, string][]> {
+  const denials: [Probe, string][] = [];
+  for (const name of Object.keys(PROBES) as Probe[]) {
+    const reply = await servers.openOwn(address, (connection) =>
+      connection.ask(PROBES[name]).finally(() => connection.close()),
+    );
+    if (reply.type === 'error' && DENIAL.test(reply.text))
+      denials.push([name, printable(textOf(reply).replace(/, with args.*/, ''))]);
+  }
+  return denials;
+}
+
+async function readSample(source: Side, size: number): Promise<Pick<Facts, 'sample' | 'isSampleComplete'>> {
+  const sample: SampledKey[] = [];
+  const isSampleComplete = await KeyReader.with(source, async (reader) => {
+    for await (const { database, keys } of reader.pages('names')) {
+      if (sample.length >= size) return false;
+      for (const [index, [type]] of (await reader.ask(database, keys, 'TYPE')).entries())
+        sample.push({ database, key: keys[index], type });
+    }
+    return true;
+  }).catch((error: unknown) => {
+    if (asMigrationError(error).code === 'UNAVAILABLE') throw error;
+    return false;
+  });
+  return { sample, isSampleComplete };
+}
+
+async function readTarget(
+  target: Side,
+  state: TargetState,
+  commands: readonly CommandUse[],
+): Promise<TargetFacts> {
+  const { masters, isCluster } = state.shards;
+  const names = commands.map(({ name }) => name);
+  const [config, known] = await target.servers.call(
+    masters[0].address,
+    ['CONFIG', 'GET', 'databases'],
+    ['COMMAND', 'INFO', ...names, 'ping'],
+  );
+  const outdated = masters
+    .flatMap(({ replicas }) => replicas)
+    .map(async (address) => {
+      const [reply] = await target.servers.pipeline(address, [[MIGRATION_COMMAND, 'STATE']]);
+      return reply instanceof ReplyError && DENIAL.test(reply.message) ? [formatAddress(address)] : [];
+    });
+  return {
+    state,
+    outdatedReplicas: (await answersOf(outdated)).flat(),
+    infos: await Promise.all(masters.map(({ address }) => target.info(address, 'memory'))),
+    databases: isCluster ? 1 : Number(fieldsOf(config)?.get('databases')),
+    unknownCommands: names.filter((_, index) => Array.isArray(known) && known[index] === null),
+  };
+}

@@ -1,0 +1,302 @@
+/** Derives from the facts what will not work. Pure. */
+import { quoteBytes } from '../../../base/resp/ascii.js';
+import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
+import { formatAddress } from '../../../client/address.js';
+import { keyCountIn, keyCountsIn } from '../../../client/info.js';
+import { fieldsOf } from '../../../client/reply.js';
+import { counted, formatDuration, listed } from '../../monitoring/format.js';
+import { printable } from '../../monitoring/reading/member-text.js';
+import { isFenced } from '../source/fence.js';
+import { describeProblems } from '../source/inventory.js';
+import { describeKey } from '../verifying/differences.js';
+import { countedBytes, memoryProblem } from './capacity.js';
+import type { Facts, Probe } from './facts.js';
+
+export const SEVERITIES = ['blocker', 'warning', 'unchecked', 'note'] as const;
+
+export interface Finding {
+  /** A blocker stops the copy. A warning concerns the applications or a later step. */
+  readonly severity: (typeof SEVERITIES)[number];
+  readonly code:
+    | 'target'
+    | 'source'
+    | 'memory'
+    | 'types'
+    | 'modules'
+    | 'commands'
+    | 'slow-commands'
+    | 'psync'
+    | 'permissions'
+    | 'access'
+    | 'databases'
+    | 'cross-slot';
+  readonly text: string;
+}
+
+type Rule = (facts: Facts) => Iterable<Finding>;
+
+const MOST_LISTED = 12;
+const SLOW_MS = 100;
+/** The same data may need much less memory in Vedette, so only a clear excess stops the copy beforehand. */
+const CERTAIN_EXCESS = 2;
+const TYPES: ReadonlySet<string> = new Set(['none', 'string', 'list', 'set', 'zset', 'hash', 'stream']);
+/** Applications do not send these. */
+const INTERNAL_COMMAND =
+  /^(member|session|migration|psync|sync|replconf|cluster\|(syncslots|migration))(\||$)/;
+/** Redis 8 and Valkey 9 always have these modules. Their use shows in the commands and types. */
+const BUILT_IN_MODULES = ['vectorset', 'lua'];
+const MULTI_KEY_COMMAND =
+  /^(exec|eval.*|fcall.*|rename(nx)?|copy|smove|b?lmove|b?rpoplpush|mset(nx|ex)|[sz](union|inter|diff).*|zrangestore|geosearchstore|bitop|pfmerge|sort|lcs|b?[lz]mpop|b[lr]pop|bzpop.*)$/;
+const QUEUE_KEY = /^(bull:[^:]+):|^(.+):stalled-check$/;
+
+export function dataBytesOf({ infos }: Facts): number {
+  const overhead = ['used_memory_startup', 'mem_replication_backlog', 'mem_clients_normal'];
+  return infos.reduce(
+    (sum, info) =>
+      sum +
+      Math.max(
+        0,
+        overhead.reduce((rest, name) => rest - Number(info.get(name) ?? 0), countedBytes(info)),
+      ),
+    0,
+  );
+}
+
+export function keyCountOf({ infos }: Facts): number {
+  return infos.reduce((sum, info) => sum + keyCountIn(info), 0);
+}
+
+function finding(severity: Finding['severity'], code: Finding['code'], text: string): Finding {
+  return { severity, code, text };
+}
+
+const targetState: Rule = function* ({ shards, target: { state, infos, outdatedReplicas } }) {
+  const blocker = (text: string): Finding => finding('blocker', 'target', text);
+  const { phase = '' } = state.first;
+  if (state.shards.masters.some(({ replid }) => shards.masters.some((master) => master.replid === replid)))
+    yield blocker('The source and the target are the same.');
+  else if (!['', 'importing', 'complete'].includes(phase))
+    yield blocker(
+      'The target has the data of a rollback. When that is complete, `vedette migrate abort` deletes them.',
+    );
+  else if (phase !== 'importing' && state.keyCount > 0)
+    yield blocker(`The target has ${counted(state.keyCount, 'key')}, and a migration needs an empty one.`);
+  else if (phase !== 'importing' && infos.some((info) => Number(info.get('number_of_libraries')) > 0))
+    yield blocker('The target has functions, and a migration needs an empty one.');
+  if (outdatedReplicas.length > 0)
+    yield blocker(
+      `The target's replica ${listed(outdatedReplicas)} does not support migrations. Upgrade or detach it.`,
+    );
+};
+
+const sourceState: Rule = function* ({ inventory: { servers, unreachable }, infos, target }) {
+  const warning = (text: string): Finding => finding('warning', 'source', text);
+  if (infos.some((info) => info.has('migration_phase')))
+    yield finding('blocker', 'source', 'The source is itself the target of a migration.');
+  if (!isFenced(servers[0])) {
+    if (infos.some((info) => info.has('min_slaves_good_slaves') && !info.has('vedette_version')))
+      yield warning(
+        'The source has min-replicas-to-write. While no replica is in sync, the migration reads from the master, which counts it as a replica.',
+      );
+  } else if (target.state.first.phase !== 'importing')
+    yield finding(
+      'blocker',
+      'source',
+      'An earlier cutover has fenced the source, so its target may have later writes.',
+    );
+  if (unreachable.length > 0) yield warning(`A cutover cannot fence ${describeProblems(unreachable)}.`);
+  const writable = servers.filter(({ info }) => info.get('slave_read_only') === '0').map(({ name }) => name);
+  if (writable.length > 0)
+    yield warning(`${listed(writable)} is a writable replica. Its own writes are neither copied nor fenced.`);
+};
+
+const memory: Rule = function* (facts) {
+  const { state, infos } = facts.target;
+  for (const [shard, info] of infos.entries()) {
+    const name = formatAddress(state.shards.masters[shard].address);
+    const neededBytes =
+      (dataBytesOf(facts) * state.shards.indexBySlot.filter((index) => index === shard).length) / SLOT_COUNT;
+    const problem = memoryProblem(name, info, neededBytes);
+    if (problem !== null)
+      yield finding(
+        memoryProblem(name, info, neededBytes / CERTAIN_EXCESS) === null ? 'warning' : 'blocker',
+        'memory',
+        problem,
+      );
+    else if (neededBytes > (Number(info.get('total_system_memory')) || Infinity))
+      yield finding('warning', 'memory', `The data may exceed the memory of the machine of ${name}.`);
+  }
+};
+
+const types: Rule = function* (facts) {
+  const { sample, isSampleComplete, modules } = facts;
+  for (const key of new Map(
+    sample.filter(({ type }) => !TYPES.has(type)).map((each) => [each.type, each]),
+  ).values())
+    yield finding(
+      'blocker',
+      'types',
+      `The key ${describeKey(key)} has the type ${printable(key.type)}, which Vedette cannot hold.`,
+    );
+  if (!isSampleComplete)
+    yield finding(
+      'unchecked',
+      'types',
+      `Only ${sample.length} of ${keyCountOf(facts)} keys were sampled for types and names. The copy stops at an unsupported one.`,
+    );
+  if (modules === null)
+    yield finding('unchecked', 'modules', 'The modules are unknown, because the source refuses MODULE LIST.');
+  const names = [...new Set(modules?.flatMap((each) => fieldsOf(each)?.get('name') ?? []))].filter(
+    (name) => !BUILT_IN_MODULES.includes(name),
+  );
+  if (names.length > 0)
+    yield finding(
+      'warning',
+      'modules',
+      `Vedette has no modules, so it lacks the commands and indexes of ${printable(listed(names, MOST_LISTED))}.`,
+    );
+};
+
+const commandUse: Rule = function* ({ commands, infos, target }) {
+  const lacking = commands.filter(
+    ({ name }) => target.unknownCommands.includes(name) && !INTERNAL_COMMAND.test(name),
+  );
+  const names = lacking.map(({ name, calls }) => `${shownCommand(name)} (${counted(calls, 'call')})`);
+  if (names.length > 0)
+    yield finding('warning', 'commands', `Clients use commands that Vedette lacks: ${names.join(', ')}.`);
+  const uptime = formatDuration(
+    1000 *
+      infos.reduce((least, info) => Math.min(least, Number(info.get('uptime_in_seconds') ?? 0)), Infinity),
+  );
+  const text =
+    commands.length === 0
+      ? 'The commands of clients are unknown, because the source hides INFO commandstats.'
+      : `The command statistics cover at most the last ${uptime}, and show no options.`;
+  yield finding('unchecked', 'commands', text);
+};
+
+const slowCommands: Rule = function* ({ commands, slowLog }) {
+  if (slowLog === null)
+    yield finding(
+      'unchecked',
+      'slow-commands',
+      'Single slow commands are unknown, because the source refuses SLOWLOG.',
+    );
+  const logged = (slowLog ?? []).flatMap((entry) =>
+    Array.isArray(entry) && Array.isArray(entry[3])
+      ? { name: String(entry[3][0]).toLowerCase(), ms: Number(entry[2]) / 1000 }
+      : [],
+  );
+  const slow = [...logged, ...commands.map(({ name, calls, totalMs }) => ({ name, ms: totalMs / calls }))]
+    .filter(({ name, ms }) => ms >= SLOW_MS && !INTERNAL_COMMAND.test(name))
+    .sort((a, b) => b.ms - a.ms)
+    .filter(({ name }, index, all) => all.findIndex((other) => other.name === name) === index)
+    .map(({ name, ms }) => `${shownCommand(name)} (${formatDuration(ms)})`);
+  if (slow.length > 0)
+    yield finding(
+      'warning',
+      'slow-commands',
+      `Slow commands: ${listed(slow, MOST_LISTED)}. They may take longer in Vedette, and cause a failover beyond --busy-timeout.`,
+    );
+};
+
+const permissions: Rule = function* ({ denials }) {
+  const needs: readonly [Finding['severity'], Finding['code'], readonly Probe[], string][] = [
+    [
+      'blocker',
+      'psync',
+      ['PSYNC', 'REPLCONF'],
+      'It cannot be followed. Stop its writers, and use `vedette migrate copy --writers-stopped`.',
+    ],
+    [
+      'warning',
+      'permissions',
+      ['CONFIG GET', 'CONFIG SET'],
+      'It cannot be fenced, so the cutover needs --writers-stopped.',
+    ],
+    [
+      'warning',
+      'permissions',
+      ['SCAN', 'DUMP', 'PEXPIRETIME'],
+      'The steps verify, copy and rollback need that command.',
+    ],
+    ['warning', 'permissions', ['EVAL'], 'A rollback into a fenced source needs that command.'],
+  ];
+  for (const [severity, code, probes, consequence] of needs) {
+    const denied = probes.find((probe) => denials.has(probe));
+    if (denied !== undefined)
+      yield finding(severity, code, `The source refuses ${denied} (${denials.get(denied)}). ${consequence}`);
+  }
+};
+
+const usersAndSettings: Rule = function* ({ access: { subjects, remarks } }) {
+  for (const remark of remarks) yield finding('warning', 'access', remark);
+  if (subjects.length > 0)
+    yield finding('note', 'access', `The target gets from the source: ${printable(subjects.join(', '))}.`);
+};
+
+const databases: Rule = function* ({ infos, target }) {
+  const extra = [...new Set(infos.flatMap((info) => [...keyCountsIn(info).keys()]))].filter(
+    (index) => index >= target.databases,
+  );
+  const limit = target.state.shards.isCluster
+    ? 'a sharded target has only database 0'
+    : `the target has ${counted(target.databases, 'database')}`;
+  if (extra.length > 0)
+    yield finding(
+      'blocker',
+      'databases',
+      `The source has keys in database ${extra.join(', ')}, and ${limit}.`,
+    );
+};
+
+const crossSlotUse: Rule = function* ({ shards, commands, sample, target }) {
+  if (shards.isCluster || !target.state.shards.isCluster) return;
+  const untagged = new Set(sample.map(({ key }) => key).filter((key) => !/^[^{]*\{[^}]+\}/.test(key)));
+  const queueOf = (key: string): string | undefined => {
+    const prefix = key.slice(0, -':meta'.length);
+    return key.endsWith(':meta') && untagged.has(`${prefix}:events`)
+      ? prefix
+      : QUEUE_KEY.exec(key)?.slice(1).find(Boolean);
+  };
+  const queues = [...new Set([...untagged].flatMap((key) => queueOf(key) ?? []))].map(quoteBytes);
+  if (queues.length > 0)
+    yield finding(
+      'warning',
+      'cross-slot',
+      `BullMQ queues without a hash tag will fail with CROSSSLOT: ${listed(queues, MOST_LISTED)}. Give them a prefix such as {bull}.`,
+    );
+  const names = commands
+    .filter(({ name }) => MULTI_KEY_COMMAND.test(name))
+    .map(({ name }) => shownCommand(name));
+  if (names.length > 0)
+    yield finding(
+      'warning',
+      'cross-slot',
+      `Clients use commands whose keys must share a slot: ${names.join(', ')}. The statistics do not show whether they do.`,
+    );
+};
+
+const RULES = [
+  targetState,
+  sourceState,
+  memory,
+  types,
+  commandUse,
+  slowCommands,
+  permissions,
+  usersAndSettings,
+  databases,
+  crossSlotUse,
+];
+
+/** The gravest first. */
+export function findingsOf(facts: Facts): Finding[] {
+  return RULES.flatMap((rule) => [...rule(facts)]).sort(
+    (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity),
+  );
+}
+
+function shownCommand(name: string): string {
+  return printable(name).replace('|', ' ').toUpperCase();
+}

@@ -1,0 +1,43 @@
+/** What all steps of a migration share. */
+import { delay } from '../../base/platform/delay.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { asMigrationError } from './errors.js';
+import type { Side } from './side.js';
+
+export const RETRY_PAUSE_MS = 250;
+export const ID_LENGTH = 16;
+
+export type MigrationEvent =
+  | { readonly event: 'notice' | 'warning'; readonly text: string }
+  | { readonly event: 'copying'; readonly keys: number; readonly totalKeys: number; readonly bytes: number }
+  | { readonly event: 'copied'; readonly keys: number; readonly bytes: number; readonly durationMs: number }
+  | { readonly event: 'following'; readonly lagBytes: number; readonly lagMs: number }
+  | { readonly event: 'verifying'; readonly keys: number };
+
+export interface TargetContext {
+  readonly platform: Platform;
+  readonly target: Side;
+  /** How long a step waits for a failover, or for the target to catch up. */
+  readonly waitMs: number;
+  readonly onEvent: (event: MigrationEvent) => void;
+}
+
+export interface MigrationContext extends TargetContext {
+  readonly source: Side;
+}
+
+/** Repeats work that a failover has interrupted, until `waitMs` after its first failure. @throws MigrationError */
+export async function retrying<Result>(
+  { platform: { clock, timers }, waitMs }: Pick<TargetContext, 'platform' | 'waitMs'>,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  for (let endMs: number | null = null; ; await delay(timers, RETRY_PAUSE_MS)) {
+    try {
+      return await work();
+    } catch (thrown) {
+      const error = asMigrationError(thrown);
+      endMs ??= clock.monotonicMs() + waitMs;
+      if (error.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs) throw error;
+    }
+  }
+}

@@ -1,0 +1,35 @@
+/** Decides whether the source's streams can continue where the target stands. Pure. */
+import type { Position } from '../../backup/format/types.js';
+import type { ServerState } from '../../backup/taking/server-state.js';
+import type { Shards } from '../side.js';
+import type { TargetState } from '../target/state.js';
+
+/** Null if the streams can continue. */
+export function reasonForFullCopy(state: TargetState, source: Shards): string | null {
+  if (state.failure !== undefined) return 'a write has failed';
+  if (state.first.layout !== state.layoutWith(source)) return 'slots have moved or were flushed';
+  for (const [stream, master] of source.masters.entries()) {
+    const positions = state.positionsOf(stream);
+    if (positions === null) return 'the last copy was incomplete';
+    if (!positions.every((position) => isInHistory(master, position)))
+      return 'the source has restarted, or has lost writes in a failover';
+    if (!positions.every((position) => hasBacklogFor(master, position)))
+      return "the source's backlog (repl-backlog-size) lacks the writes since the interruption";
+  }
+  return null;
+}
+
+/** Whether the copy stems from the data that all source shards have now. */
+export function sharesHistory(state: TargetState, { masters }: Shards): boolean {
+  const known = new Set(masters.flatMap(({ replid, parent }) => [replid, parent?.replid]));
+  const positions = Object.entries(state.first).filter(([name]) => name.startsWith('position:'));
+  return positions.every(([, position]) => known.has(String(position).split(' ')[0]));
+}
+
+export function hasBacklogFor({ backlogFrom }: ServerState, { offset }: Position): boolean {
+  return backlogFrom !== null && backlogFrom <= offset;
+}
+
+function isInHistory(master: ServerState, { replid, offset }: Position): boolean {
+  return [master, master.parent].some((history) => history?.replid === replid && offset <= history.offset);
+}

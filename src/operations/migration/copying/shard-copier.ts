@@ -1,0 +1,117 @@
+/** Brings one source shard to the target: its snapshot if necessary, and then its stream, until a link fails. */
+import { slotOfRange } from '../../../base/resp/key-slot.js';
+import { Conversion } from '../../../engine/persistence/rdb/conversion.js';
+import { streamDatabaseInFields } from '../../../engine/persistence/snapshot/snapshot-frame.js';
+import { encodeCommands } from '../../../base/resp/command-writer.js';
+import { InvalidStream, StreamScanner } from '../../backup/following/stream-scanner.js';
+import { versionsByName } from '../../backup/restoring/target-checks.js';
+import { MigrationError, refuse } from '../errors.js';
+import type { Shards } from '../side.js';
+import type { BatchLink } from '../target/batch-link.js';
+import { positionField, type StreamPosition } from '../target/state.js';
+import { copySnapshot, type CopyProgress } from './batches.js';
+import type { SourceFeed } from './source-feed.js';
+import { StreamRouter } from './stream-router.js';
+
+export interface Route {
+  readonly source: Shards;
+  readonly target: Shards;
+  readonly links: readonly BatchLink[];
+}
+
+/** A cluster node may still hold keys of slots that it has given away. */
+export function ownerTest({ isCluster, indexBySlot }: Shards, shard: number) {
+  return (bytes: Buffer, start: number, end: number): boolean =>
+    !isCluster || indexBySlot[slotOfRange(bytes, start, end)] === shard;
+}
+
+export function loadCommands(functions: Iterable<string>): Buffer {
+  return encodeCommands(Array.from(functions, (code) => ['FUNCTION', 'LOAD', 'REPLACE', code]));
+}
+
+export class ShardCopier {
+  /** The position that all target shards have acknowledged; null until the stream runs. */
+  position: StreamPosition | null = null;
+
+  constructor(
+    private readonly route: Route,
+    private readonly stream: number,
+    readonly feed: SourceFeed,
+  ) {}
+
+  /** Resolves to the position of each target shard. */
+  async copy(progress: CopyProgress): Promise<StreamPosition[]> {
+    const { feed, stream } = this;
+    const { source, target, links } = this.route;
+    const conversion = new Conversion(versionsByName(target.masters[0].info), refuse);
+    const start = await feed.beginSnapshot();
+    const { functions, fields } = await copySnapshot(
+      feed.snapshot(),
+      target,
+      links,
+      conversion,
+      progress,
+      ownerTest(source, stream),
+    );
+    const position = { database: streamDatabaseInFields(fields), ...start };
+    await this.commit(
+      links.map(() => loadCommands(functions)),
+      links.map(() => position),
+    );
+    return links.map(() => position);
+  }
+
+  /** @param stored must be in the history of the feed's server, which has a new id after a failover */
+  async resume(stored: readonly StreamPosition[]): Promise<StreamPosition[]> {
+    const positions = stored.map((position) => ({ ...position, replid: this.feed.server.replid }));
+    await this.feed.continueFrom(earliest(positions));
+    await this.commit(
+      positions.map(() => Buffer.alloc(0)),
+      positions,
+    );
+    return positions;
+  }
+
+  async follow(applied: readonly StreamPosition[]): Promise<never> {
+    const { replid, offset, database } = earliest(applied);
+    const scanner = new StreamScanner(replid, offset);
+    const router = new StreamRouter(
+      this.route.source,
+      this.stream,
+      this.route.target,
+      applied.map((each) => each.offset),
+      database,
+    );
+    for (;;) {
+      try {
+        for (const chunk of await this.feed.next()) scanner.push(chunk, 0);
+      } catch (error) {
+        throw error instanceof InvalidStream
+          ? new MigrationError('UNAPPLIED', `The source cannot be followed: ${error.message}`)
+          : error;
+      }
+      const collected = scanner.take();
+      if (collected === null) continue;
+      router.route(collected.bytes, collected.piece.from);
+      const position = { replid, offset: collected.piece.to, database: router.database };
+      await this.commit(
+        router.outputs.map(({ buffer, length }) => buffer.subarray(0, length)),
+        applied.map((earlier) => (earlier.offset > position.offset ? earlier : position)),
+      );
+    }
+  }
+
+  private async commit(batches: readonly Buffer[], positions: readonly StreamPosition[]): Promise<void> {
+    await Promise.all(
+      this.route.links.map(async (link, shard) => {
+        await link.send(batches[shard], positionField(this.stream, positions[shard]));
+        await link.settle();
+      }),
+    );
+    this.position = earliest(positions);
+  }
+}
+
+function earliest(positions: readonly StreamPosition[]): StreamPosition {
+  return positions.reduce((a, b) => (b.offset < a.offset ? b : a));
+}

@@ -1,0 +1,255 @@
+/**
+ * The step `follow`. It keeps no state of its own: after any failure it drops its links, reads the positions that the target has
+ * stored with the data, and continues from there. So a failover on either side and a restart are the same case.
+ */
+import { delay } from '../../base/platform/delay.js';
+import { formatAddress, sameAddress } from '../../client/address.js';
+import { currentReplica } from '../backup/taking/replica-choice.js';
+import type { ServerState } from '../backup/taking/server-state.js';
+import { counted } from '../monitoring/format.js';
+import { RETRY_PAUSE_MS, retrying, type MigrationContext } from './context.js';
+import { hasBacklogFor, reasonForFullCopy, sharesHistory } from './copying/resumption.js';
+import { ShardCopier, type Route } from './copying/shard-copier.js';
+import { SourceFeed } from './copying/source-feed.js';
+import { CopyOutdated } from './copying/stream-router.js';
+import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
+import type { Shards } from './side.js';
+import { copyAccess } from './target/access-copy.js';
+import { BatchLink } from './target/batch-link.js';
+import { ImportClaim } from './target/import-claim.js';
+import { TargetState, type StreamPosition } from './target/state.js';
+
+const POLL_MS = 500;
+/** A replica that lags for this long is replaced by its master. */
+const REPLICA_LAG_LIMIT_MS = 10_000;
+const LONGEST_PAUSE_MS = 30_000;
+/** A restarted source with a smaller share of the copy's keys has probably lost its data. */
+const LEAST_SHARE_OF_KEYS = 0.9;
+
+export type FollowEnd = 'cutover' | 'stopped';
+
+export class MigrationFollower {
+  private readonly claim: ImportClaim;
+  private readonly progress = { keys: 0, bytes: 0, totalKeys: 0 };
+  /** Why the next attempt must copy everything, although the positions are valid. */
+  private outdatedReason: string | null = null;
+  private avoidsReplicas = false;
+  /** Since the last time that the target was following. Each costs the source a snapshot. */
+  private fullCopies = 0;
+  private lastWarning = '';
+
+  /** @param mayCopy false: only the streams may continue */
+  constructor(
+    private readonly context: MigrationContext,
+    private readonly mayCopy = true,
+  ) {
+    this.claim = new ImportClaim(context);
+  }
+
+  /** @throws MigrationError */
+  async run(signal: AbortSignal): Promise<FollowEnd> {
+    const { platform, target } = this.context;
+    while (!signal.aborted) {
+      try {
+        const state = await TargetState.read(target);
+        if (this.claim.isLost(state) || (!this.mayCopy && state.first.phase !== 'importing'))
+          return state.first.phase === 'complete'
+            ? 'cutover'
+            : refuse('Another `vedette migrate` has taken over the target.');
+        await this.attempt(state, signal);
+      } catch (thrown) {
+        const error = asMigrationError(thrown);
+        if (error.code === 'UNAPPLIED') await this.recordFailure(error.message);
+        if (error.code !== 'UNAVAILABLE' && error.code !== 'CONFLICT') throw error;
+        if (error instanceof CopyOutdated) this.outdatedReason = error.message;
+        else if (error.code === 'UNAVAILABLE') this.warn(error);
+        await delay(
+          platform.timers,
+          Math.min(RETRY_PAUSE_MS * 2 ** this.fullCopies, LONGEST_PAUSE_MS),
+          signal,
+        );
+      }
+    }
+    return 'stopped';
+  }
+
+  private async attempt(unclaimed: TargetState, signal: AbortSignal): Promise<void> {
+    const { source, target } = this.context;
+    await this.protectCopy(unclaimed);
+    const state = await this.claim.take(unclaimed);
+    // The source is read after the claim, so that no stored position is newer than its offsets.
+    const shards = await source.shards();
+    if (shards.movesSlots || state.shards.movesSlots) unavailable('slots are moving');
+    if (shards.masters.some(isShuttingDown)) unavailable('the source is shutting down');
+    const reason = this.outdatedReason ?? reasonForFullCopy(state, shards);
+    if (reason !== null) await this.beginCopy(state, shards, reason);
+    const links: BatchLink[] = [];
+    const copiers: ShardCopier[] = [];
+    const route = { source: shards, target: state.shards, links };
+    const ending = new AbortController();
+    const end = (): void => ending.abort();
+    signal.addEventListener('abort', end);
+    try {
+      for (const { address } of state.shards.masters)
+        links.push(await BatchLink.open(target.servers, address, this.claim.conditions));
+      for (const [stream, master] of shards.masters.entries())
+        copiers.push(new ShardCopier(route, stream, await this.openFeed(master, state.positionsOf(stream))));
+      if (!signal.aborted)
+        await Promise.race([this.transfer(state, copiers), this.watch(route, copiers, ending.signal)]);
+    } finally {
+      signal.removeEventListener('abort', end);
+      end();
+      for (const link of links) link.close();
+      for (const { feed } of copiers) feed.close();
+    }
+  }
+
+  /** A new full copy must not destroy the last data of a source that has come back empty, or those of another source. */
+  private async protectCopy(state: TargetState): Promise<void> {
+    const { source } = this.context;
+    const shards = await source.shards();
+    if (state.first.phase !== 'importing' || sharesHistory(state, shards)) return;
+    const startOver = 'To discard the copy, use `vedette migrate abort`.';
+    if (state.first.source !== source.name)
+      refuse(`The target has a copy of another source, ${state.first.source}. ${startOver}`);
+    const keys = await source.keyCount(shards);
+    if (keys >= state.keyCount * LEAST_SHARE_OF_KEYS) return;
+    refuse(
+      `The source has restarted with ${counted(keys, 'key')}, and the copy has ${state.keyCount}. ` +
+        `To go on with the copy, stop the source and use \`vedette migrate cutover --source-lost\`. ${startOver}`,
+    );
+  }
+
+  private async beginCopy(state: TargetState, shards: Shards, reason: string): Promise<void> {
+    const { context } = this;
+    if (!this.mayCopy)
+      refuse(`The target needs a new full copy, because ${reason}. Run \`vedette migrate follow\`.`);
+    // A loading server has only some of its keys, and refuses this command.
+    for (const { address } of shards.masters) await context.source.servers.call(address, ['PING']);
+    await this.protectCopy(state);
+    if (state.first.copy !== undefined)
+      context.onEvent({ event: 'notice', text: `Copying everything again, because ${reason}.` });
+    await copyAccess(context, state);
+    await this.claim.beginCopy(state, shards);
+    this.outdatedReason = null;
+    this.fullCopies++;
+    Object.assign(this.progress, { keys: 0, bytes: 0, totalKeys: await context.source.keyCount(shards) });
+  }
+
+  /** A replica spares the master the snapshot, and seldom has writes that a failover loses. */
+  private async openFeed(
+    master: ServerState,
+    positions: readonly StreamPosition[] | null,
+  ): Promise<SourceFeed> {
+    const { servers } = this.context.source;
+    const isUsable = (replica: ServerState): boolean =>
+      replica.info.get('slave_read_only') !== '0' &&
+      (positions ?? []).every((position) => hasBacklogFor(replica, position));
+    const replica = this.avoidsReplicas ? null : await currentReplica(servers, master, isUsable);
+    return await SourceFeed.open(
+      servers,
+      replica ?? master,
+      positions === null ? 'snapshot and stream' : 'stream',
+    );
+  }
+
+  private async transfer(state: TargetState, copiers: readonly ShardCopier[]): Promise<void> {
+    const { platform, onEvent } = this.context;
+    const startMs = platform.clock.monotonicMs();
+    let copiedCount = 0;
+    const run = async (copier: ShardCopier, stream: number): Promise<never> => {
+      const stored = state.positionsOf(stream);
+      const positions = await (stored === null ? copier.copy(this.progress) : copier.resume(stored));
+      const { keys, bytes } = this.progress;
+      if (stored === null && ++copiedCount === copiers.length)
+        onEvent({
+          event: 'copied',
+          keys,
+          bytes,
+          durationMs: Math.round(platform.clock.monotonicMs() - startMs),
+        });
+      return await copier.follow(positions);
+    };
+    await Promise.all(copiers.map(run));
+  }
+
+  /** Reports the progress, and ends the attempt when a link leads to a replaced server, which may never close it. */
+  private async watch(route: Route, copiers: readonly ShardCopier[], signal: AbortSignal): Promise<void> {
+    const { platform, source, target, onEvent } = this.context;
+    const lagBehind = ({ masters }: Shards): number[] =>
+      copiers.map(({ position }, stream) => Math.max(0, masters[stream].offset - (position?.offset ?? 0)));
+    let awaited = { shards: route.source, sinceMs: platform.clock.monotonicMs() };
+    for (;;) {
+      await delay(platform.timers, POLL_MS, signal);
+      if (signal.aborted) return;
+      const followed = copiers.map(({ position }) => position?.replid);
+      const shards = await source.shards().catch((error: unknown) => this.warn(error));
+      const state = await TargetState.read(target).catch((error: unknown) => this.warn(error));
+      if (signal.aborted || (state !== null && this.claim.isLost(state))) return;
+      if (shards === null || state === null) continue;
+      if (state.layoutWith(shards) !== state.first.layout) unavailable('slots have moved');
+      expectSameMasters(route.target, state.shards);
+      expectSameMasters(route.source, shards);
+      if (
+        shards.masters.some(
+          (master, stream) => (followed[stream] ?? master.replid) !== master.replid || isShuttingDown(master),
+        )
+      )
+        unavailable('the source is restarting');
+      if (followed.includes(undefined)) {
+        if (copiers.some(({ position }) => position === null))
+          onEvent({ event: 'copying', ...this.progress });
+        continue;
+      }
+      const nowMs = platform.clock.monotonicMs();
+      if (lagBehind(awaited.shards).every((bytes) => bytes === 0)) {
+        awaited = { shards, sinceMs: nowMs };
+        [this.fullCopies, this.lastWarning, this.avoidsReplicas] = [0, '', false];
+      }
+      const lagMs = Math.round(nowMs - awaited.sinceMs);
+      onEvent({ event: 'following', lagBytes: lagBehind(shards).reduce((a, b) => a + b), lagMs });
+      if (lagMs > REPLICA_LAG_LIMIT_MS) this.leaveLaggingReplica(shards, copiers);
+    }
+  }
+
+  /** If this process is the slow one, only the present link may still have the next bytes. */
+  private leaveLaggingReplica({ masters }: Shards, copiers: readonly ShardCopier[]): void {
+    const canContinue = copiers.every(
+      ({ position }, stream) => position !== null && hasBacklogFor(masters[stream], position),
+    );
+    if (!canContinue || copiers.every(({ feed }) => feed.server.isMaster)) return;
+    this.avoidsReplicas = true;
+    unavailable('a replica of the source lags');
+  }
+
+  /** Stores the reason for `vedette status` and for a cutover. */
+  private async recordFailure(failure: string): Promise<void> {
+    await retrying(this.context, async () => {
+      await (await TargetState.read(this.context.target)).update(0, { failure }, this.claim.conditions);
+    }).catch((error: unknown) => {
+      throw new MigrationError(
+        'UNAPPLIED',
+        `${failure} (not stored in the target: ${asMigrationError(error).message})`,
+      );
+    });
+  }
+
+  private warn(error: unknown): null {
+    const text = `Retrying: ${asMigrationError(error).message}`;
+    if (text !== this.lastWarning) this.context.onEvent({ event: 'warning', text });
+    this.lastWarning = text;
+    return null;
+  }
+}
+
+/** A stock master delays its shutdown for a link that acknowledges nothing. */
+function isShuttingDown({ info }: ServerState): boolean {
+  return info.has('shutdown_in_milliseconds');
+}
+
+function expectSameMasters(before: Shards, now: Shards): void {
+  const replaced = before.masters.find(
+    ({ address }, shard) => !sameAddress(address, now.masters[shard].address),
+  );
+  if (replaced !== undefined) unavailable(`${formatAddress(replaced.address)} is no longer a master`);
+}

@@ -1,0 +1,93 @@
+/** The step `copy`, for a source that refuses PSYNC: a copy by SCAN and DUMP while the writers are stopped, and its verification. */
+import { CommandTable } from '../../engine/server/dispatch/command-table.js';
+import { replayedCommands } from '../backup/restoring/stream-commands.js';
+import { commandUseOf } from './checking/command-use.js';
+import { retrying, type MigrationContext } from './context.js';
+import { Batch } from './copying/batches.js';
+import { loadCommands } from './copying/shard-copier.js';
+import { refuse } from './errors.js';
+import type { Side } from './side.js';
+import { KeyReader, mergedLibraries } from './source/key-reading.js';
+import { copyAccess } from './target/access-copy.js';
+import { BatchLink } from './target/batch-link.js';
+import { ImportClaim } from './target/import-claim.js';
+import { TargetState } from './target/state.js';
+import { verify, type Verification } from './verify.js';
+
+const UNVERIFIED = 'unverified';
+/** The table lacks these writes, and those of modules. */
+const OTHER_WRITES = /^(restore|migrate|function\|(load|delete|flush|restore))|\./;
+
+/** @throws MigrationError */
+export async function copyByScan(context: MigrationContext): Promise<Verification> {
+  const { source, target } = context;
+  const claim = new ImportClaim(context);
+  await retrying(context, () => KeyReader.with(source, (reader) => copyKeys(context, claim, reader)));
+  const counters = await retrying(context, () => writeCounters(source));
+  const verification = await verify(context);
+  if (verification.differenceCount === 0 && counters !== null)
+    await retrying(context, async () =>
+      (await TargetState.read(target)).update(0, { scanned: counters }, claim.conditions),
+    );
+  return verification;
+}
+
+/** A digest that changes with every write to the source. Null if the source hides its statistics. */
+export async function writeCounters(source: Side): Promise<string | null> {
+  const table = new CommandTable();
+  table.register(replayedCommands);
+  const { masters } = await source.shards();
+  const uses = commandUseOf(
+    await Promise.all(masters.map(({ address }) => source.info(address, 'commandstats'))),
+  );
+  const writes = uses.filter(({ name }) => table.findFull(name)?.isWrite ?? OTHER_WRITES.test(name));
+  const runs = masters.map(({ info }) => info.get('run_id'));
+  return uses.length === 0 ? null : source.platform.hash.sha256Hex(JSON.stringify([runs, writes]));
+}
+
+async function copyKeys(context: MigrationContext, claim: ImportClaim, reader: KeyReader): Promise<void> {
+  const { platform, source, target, onEvent } = context;
+  const startMs = platform.clock.monotonicMs();
+  const unclaimed = await TargetState.read(target);
+  if (claim.isLost(unclaimed)) refuse('Another `vedette migrate` has taken over the target.');
+  if (unclaimed.first.phase === 'importing' && unclaimed.first.source !== source.name)
+    refuse(
+      `The target has a copy of another source, ${unclaimed.first.source}. To discard it, use \`vedette migrate abort\`.`,
+    );
+  const state = await claim.take(unclaimed);
+  await copyAccess(context, state);
+  await claim.beginCopy(state, reader.shards);
+  await state.update(0, { scanned: UNVERIFIED }, claim.conditions);
+  const totalKeys = await source.keyCount(reader.shards);
+  const progress = { keys: 0, bytes: 0 };
+  const links: BatchLink[] = [];
+  try {
+    for (const { address } of state.shards.masters)
+      links.push(await BatchLink.open(target.servers, address, claim.conditions));
+    const batches = links.map(() => new Batch());
+    for await (const { database, keys } of reader.pages()) {
+      if (database !== 0) for (const batch of batches) batch.send(['SELECT', String(database)]);
+      for (const [index, dump] of (await reader.dump(database, keys)).entries()) {
+        if (dump === null) continue;
+        const expiresAt = dump.expiresAt === '-1' ? '0' : dump.expiresAt;
+        batches[state.shards.indexOf(keys[index])].send([
+          'RESTORE',
+          keys[index],
+          expiresAt,
+          dump.payload,
+          'REPLACE',
+          'ABSTTL',
+        ]);
+        progress.keys++;
+        progress.bytes += keys[index].length + dump.payload.length;
+      }
+      await Promise.all(batches.map((batch, shard) => batch.flushTo(links[shard])));
+      onEvent({ event: 'copying', totalKeys, ...progress });
+    }
+    const functions = loadCommands(mergedLibraries(await reader.libraries()).values());
+    await Promise.all(links.map((link) => link.send(functions).then(() => link.settle())));
+  } finally {
+    for (const link of links) link.close();
+  }
+  onEvent({ event: 'copied', durationMs: Math.round(platform.clock.monotonicMs() - startMs), ...progress });
+}

@@ -1,0 +1,112 @@
+/** One side of a migration: a server, a Sentinel group or a cluster, as masters behind a slot map. */
+import { keySlot, SLOT_COUNT } from '../../base/resp/key-slot.js';
+import type { Platform } from '../../base/platform/platform.js';
+import { formatAddress, type HostAndPort } from '../../client/address.js';
+import { infoFields, keyCountIn, type InfoFields } from '../../client/info.js';
+import { NO_OWNER, ownersOf } from '../../client/slot-owners.js';
+import { TargetLink } from '../backup/restoring/target-link.js';
+import { findMasters, type Masters, type Source } from '../backup/taking/masters.js';
+import { isNode, type ServerState } from '../backup/taking/server-state.js';
+import type { Servers } from '../backup/taking/servers.js';
+import { unavailable } from './errors.js';
+import { takeInventory, type Inventory } from './source/inventory.js';
+import { runProcedure, type Procedure } from './source/procedure.js';
+import { replicasAtSentinels } from './source/topology.js';
+
+export class Shards {
+  /** In the order of their first slots, which a failover does not change. */
+  readonly masters: readonly ServerState[];
+  readonly indexBySlot: Int16Array;
+  readonly isCluster: boolean;
+  readonly movesSlots: boolean;
+
+  constructor(states: readonly ServerState[]) {
+    const nodes = states.filter(isNode);
+    this.isCluster = nodes.length > 0;
+    const owners = this.isCluster ? ownersOf(nodes) : new Int16Array(SLOT_COUNT);
+    if (owners.includes(NO_OWNER)) unavailable(`slot ${owners.indexOf(NO_OWNER)} has no master`);
+    const order = this.isCluster ? [...new Set(owners)] : [0];
+    this.masters = order.map((index) => states[index]);
+    this.indexBySlot = this.isCluster ? owners.map((index) => order.indexOf(index)) : owners;
+    this.movesSlots = nodes.some(({ myself }) => myself.migrating.size + myself.importing.size > 0);
+  }
+
+  indexOf(key: string): number {
+    return this.isCluster ? this.indexBySlot[keySlot(key)] : 0;
+  }
+}
+
+export class Side {
+  readonly servers: Servers;
+
+  private constructor(
+    readonly platform: Platform,
+    /** The address that the operator has given. */
+    readonly name: string,
+    readonly access: Source,
+    readonly finder: Masters,
+  ) {
+    this.servers = finder.servers;
+  }
+
+  static async open(platform: Platform, name: string, access: Source): Promise<Side> {
+    return new Side(platform, name, access, await findMasters(platform, access));
+  }
+
+  async shards(): Promise<Shards> {
+    const states = await this.finder.read();
+    const replica = states.find(({ isMaster }) => !isMaster);
+    if (replica !== undefined) unavailable(`${formatAddress(replica.address)} is a replica; name its master`);
+    return new Shards(states);
+  }
+
+  async info(address: HostAndPort, ...sections: readonly string[]): Promise<InfoFields> {
+    return infoFields((await this.servers.call(address, ['INFO', ...sections]))[0]);
+  }
+
+  async keyCount({ masters }: Shards): Promise<number> {
+    const infos = await Promise.all(masters.map(({ address }) => this.info(address, 'keyspace')));
+    return infos.reduce((sum, info) => sum + keyCountIn(info), 0);
+  }
+
+  /** Lends a pipeline to each master. */
+  async withLinks<Result>(
+    { masters }: Shards,
+    use: (links: readonly TargetLink[]) => Promise<Result>,
+  ): Promise<Result> {
+    const links: TargetLink[] = [];
+    try {
+      for (const { address } of masters) links.push(await TargetLink.open(this.servers, address));
+      return await use(links);
+    } finally {
+      for (const link of links) link.close();
+    }
+  }
+
+  /** @param earlier saves asking the sentinels again, and waiting for the servers that did not answer */
+  async inventory(earlier?: Inventory): Promise<Inventory> {
+    const masters = (await this.shards()).masters.map(({ address }) => address);
+    const others =
+      earlier?.servers.map(({ address }) => address) ??
+      (await replicasAtSentinels(this.platform, this.access));
+    const found = await this.run(
+      takeInventory(
+        masters,
+        others,
+        earlier?.unreachable.map(({ address }) => address),
+      ),
+    );
+    const missing = found.unreachable.find(({ address }) => masters.includes(address));
+    return missing === undefined
+      ? found
+      : unavailable(`${formatAddress(missing.address)}: ${missing.reason}`);
+  }
+
+  run<Result>(procedure: Procedure<Result>): Promise<Result> {
+    return new Promise((resolve) => runProcedure(this.servers, procedure, resolve));
+  }
+
+  close(): void {
+    this.finder.close();
+  }
+}

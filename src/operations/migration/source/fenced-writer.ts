@@ -1,0 +1,74 @@
+/**
+ * Writes into a source without opening it to its clients. One transaction removes the fence, runs the writes, and sets the fence
+ * again. The writes are in a script, because a fenced server refuses to queue them.
+ */
+import type { WireReply } from '../../../base/resp/reply-reader.js';
+import { Request } from '../../../base/resp/request.js';
+import { FENCE } from '../../../instance/administration/harmful-values.js';
+import { describeWrite } from '../../../instance/migration/batch.js';
+import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
+import type { BatchSink } from '../copying/batches.js';
+
+/** Each command in ARGV follows its number of words. Returns the index and the error of the first command that fails. */
+const SCRIPT = `local at, index = 1, 0
+while at <= #ARGV do
+  local last = at + tonumber(ARGV[at])
+  local reply = redis.pcall(unpack(ARGV, at + 1, last))
+  if type(reply) == 'table' and reply.err then return {index, reply.err} end
+  at, index = last + 1, index + 1
+end
+return {}`;
+
+export class FencedWriter implements BatchSink {
+  /** @param isFenced false for a source whose writers the operator has stopped instead */
+  constructor(
+    private readonly link: TargetLink,
+    private readonly isFenced: boolean,
+  ) {}
+
+  /** A blocked BLPOP has passed the fence before it was set, and would consume copied elements. */
+  async unblockClients(): Promise<void> {
+    if (Number((await this.link.info('clients')).get('blocked_clients')) === 0) return;
+    const list = textOf(await this.link.call('CLIENT', 'LIST'));
+    for (const [, id] of list.matchAll(/^id=(\d+) .* flags=\w*b/gm))
+      await this.link.call('CLIENT', 'UNBLOCK', id, 'ERROR');
+  }
+
+  async send(batch: Buffer): Promise<void> {
+    const request = new Request();
+    const commands: string[][] = [];
+    const starts: number[] = [];
+    for (let at = 0; request.locate(batch, at, batch.length); at = request.end) {
+      commands.push(request.texts());
+      starts.push(at);
+    }
+    const [index, error] = await (this.isFenced ? this.sendInScript(commands) : this.sendPlain(commands));
+    if (error === undefined) return;
+    request.locate(batch, starts[index] ?? 0, batch.length);
+    throw this.link.refusal(textOf(error), describeWrite(undefined, request));
+  }
+
+  private async sendPlain(commands: readonly string[][]): Promise<[number, WireReply | undefined]> {
+    const selects = commands.some(([name]) => name === 'SELECT');
+    const replies = await this.link.askAll(selects ? [...commands, ['SELECT', '0']] : commands);
+    const index = replies.findIndex(({ type }) => type === 'error');
+    return [index, replies[index]];
+  }
+
+  private async sendInScript(commands: readonly string[][]): Promise<[number, WireReply | undefined]> {
+    const { link } = this;
+    // If MULTI were refused, the next command would open the server.
+    await link.call('MULTI');
+    const replies = await link.askAll([
+      ['CONFIG', 'SET', FENCE[0], '0'],
+      ['EVAL', SCRIPT, '0'].concat(commands.flatMap((words) => [String(words.length)].concat(words))),
+      ['CONFIG', 'SET', ...FENCE],
+      ['EXEC'],
+    ]);
+    const results = itemsOf(replies.at(-1));
+    for (const reply of [...replies, ...results])
+      if (reply.type === 'error') throw link.refusal(reply.text, 'the writes of a rollback');
+    const [index, error] = itemsOf(results[1]);
+    return [Number(textOf(index)), error];
+  }
+}

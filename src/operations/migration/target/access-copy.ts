@@ -1,0 +1,89 @@
+/** Copies the source's users, and the settings on which applications depend. The target's own users and settings stay. */
+import * as v from 'valibot';
+import { parseJson } from '../../../base/platform/json-shapes.js';
+import { textFromBytes } from '../../../base/resp/ascii.js';
+import { ReplyError } from '../../../client/reply.js';
+import { partsOf, type Subject } from '../../../instance/administration/changes.js';
+import { accessRevisionOf } from '../../backup/taking/group-access.js';
+import type { MigrationContext } from '../context.js';
+import { unavailable } from '../errors.js';
+import { accessOfSource, SOURCE_QUESTIONS } from '../source/access.js';
+import type { TargetState } from './state.js';
+
+const subjectsShape = v.array(v.custom<Subject>((value) => typeof value === 'string'));
+
+/** Without words the user is deleted. */
+type Change = readonly [Subject, readonly string[] | null];
+
+export interface AccessPlan {
+  /** All that the target gets from the source. */
+  readonly subjects: readonly Subject[];
+  /** Those that it does not have yet, and the users that the source has deleted. */
+  readonly changes: readonly Change[];
+  readonly remarks: readonly string[];
+}
+
+export async function planAccess(
+  { source, target }: MigrationContext,
+  state: TargetState,
+): Promise<AccessPlan> {
+  const ofTarget = await target.servers.pipeline(state.shards.masters[0].address, SOURCE_QUESTIONS);
+  const defaultUser = [ofTarget[0]]
+    .flat()
+    .map(String)
+    .find((line) => line.startsWith('user default '));
+  const hashes = defaultUser?.match(/(?<= #)\w+/g) ?? [];
+  const { masters } = await source.shards();
+  const replies = await Promise.all(
+    masters.map(({ address }) => source.servers.pipeline(address, SOURCE_QUESTIONS)),
+  );
+  const shards = replies.map((each) => accessOfSource(each, hashes));
+  const wanted = new Map(shards.toReversed().flatMap(({ assignments }) => assignments));
+  const present = new Map(accessOfSource(ofTarget, hashes).assignments);
+  const copied = parseJson(state.first.subjects ?? '', subjectsShape) ?? [];
+  const differs = (subject: Subject): boolean => String(present.get(subject)) !== String(wanted.get(subject));
+  const isOwn = (subject: Subject): boolean => present.has(subject) && !copied.includes(subject);
+  const hasAllUsers = replies.every(([users]) => Array.isArray(users));
+  const deleted = copied.filter(
+    (subject) => hasAllUsers && !wanted.has(subject) && partsOf(subject).kind === 'user',
+  );
+  const subjects = [...new Set([...copied, ...wanted.keys()])].filter((subject) => !isOwn(subject));
+  const kept = [...wanted.keys()].filter((subject) => isOwn(subject) && differs(subject));
+  return {
+    subjects,
+    changes: subjects
+      .filter((subject) => differs(subject) && (wanted.has(subject) || deleted.includes(subject)))
+      .map((subject) => [subject, wanted.get(subject) ?? null]),
+    remarks: [
+      ...new Set(shards.flatMap(({ remarks }) => remarks)),
+      ...kept.map((subject) => `The ${subject} of the source stays behind, because the target has its own.`),
+    ].map((text) => textFromBytes(text)),
+  };
+}
+
+export async function copyAccess(context: MigrationContext, state: TargetState): Promise<void> {
+  const { subjects, changes } = await planAccess(context, state);
+  if (changes.length === 0) return;
+  await state.update(0, { subjects: JSON.stringify(subjects) });
+  const { masters } = state.shards;
+  // The members of `vedette serve` pass a change on. Other servers need it one by one.
+  const isServed = accessRevisionOf(masters[0]) !== undefined;
+  const addresses = isServed
+    ? [masters[0].address]
+    : masters.flatMap(({ address, replicas }) => [address, ...replicas]);
+  for (const address of addresses) {
+    for (const change of changes) {
+      const [reply] = await context.target.servers.pipeline(address, [commandFor(change)]);
+      if (!(reply instanceof ReplyError)) continue;
+      const text = textFromBytes(`The ${change[0]} of the source stays behind: ${reply.message}`);
+      if (reply.code !== 'ERR' && reply.code !== 'NOPERM') unavailable(text);
+      context.onEvent({ event: 'warning', text });
+    }
+  }
+}
+
+function commandFor([subject, words]: Change): string[] {
+  const { kind, name } = partsOf(subject);
+  if (words === null) return ['ACL', 'DELUSER', name];
+  return kind === 'user' ? ['ACL', 'SETUSER', name, 'reset', ...words] : ['CONFIG', 'SET', name, ...words];
+}

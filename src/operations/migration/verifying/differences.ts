@@ -1,0 +1,31 @@
+/** The differences of a verification, in words. Pure. */
+import { quoteBytes } from '../../../base/resp/ascii.js';
+import { counted } from '../../monitoring/format.js';
+import { MigrationError } from '../errors.js';
+import type { Difference, KeyName, Verification } from '../verify.js';
+
+const TEXTS: Readonly<Record<Difference['kind'], string>> = {
+  missing: 'is only in the source',
+  extra: 'is only in the target',
+  type: 'has different types',
+  value: 'has different values',
+  expiry: 'has different expiry times',
+  library: 'is a function library that differs',
+};
+
+export function describeKey({ database, key }: KeyName): string {
+  return `${quoteBytes(key)}${database === 0 ? '' : ` in database ${database}`}`;
+}
+
+export function describeDifference(difference: Difference): string {
+  return `${describeKey(difference)} ${TEXTS[difference.kind]}`;
+}
+
+export function expectEqual({ differenceCount, differences }: Verification): void {
+  if (differenceCount === 0) return;
+  const examples = differences.slice(0, 3).map(describeDifference).join(', ');
+  throw new MigrationError(
+    'DIFFERENT',
+    `The verification found ${counted(differenceCount, 'difference')}: ${examples}.`,
+  );
+}
