@@ -11,7 +11,7 @@ import { chosenValue } from '../access/config-files.js';
 import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
 import { outageNotes } from '../decisions/outage.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { decideServerStart, leaderOf } from '../decisions/server-start.js';
+import { decideServerStart } from '../decisions/server-start.js';
 import { savedMaster } from '../directory/saved-configuration.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { addressOf, dataMembers, isMemberName } from '../model/member-list.js';
@@ -64,7 +64,7 @@ export class GroupController implements Controller {
     this.onlyJob = hasFormerVote ? undefined : isWitness ? 'witness' : 'copy';
     this.formerCopy = isWitness ? new ServerProcess(context) : null;
     this.proxy = isWitness ? null : startGroupProxy(machine, settings, users, context.onFailure);
-    this.conditions = new ConditionTimer(machine.platform.clock);
+    this.conditions = new ConditionTimer(context.schedule);
   }
 
   get hasAllParts(): boolean {
@@ -94,6 +94,10 @@ export class GroupController implements Controller {
     };
   }
 
+  heartbeat(): void {
+    (this.server ?? this.formerCopy)?.heartbeat();
+  }
+
   followLeader(groupView: GroupView): void {
     if (this.hasStopped) return;
     const { context } = this;
@@ -115,7 +119,7 @@ export class GroupController implements Controller {
 
   reconcile(groupView: GroupView): Condition {
     const { own } = groupView;
-    const leader = leaderOf(groupView);
+    const leader = groupView.shard.master;
     const notes = [
       ...this.startServer(groupView),
       ...this.keepServer(groupView, leader),
@@ -136,8 +140,8 @@ export class GroupController implements Controller {
     const serves = this.server === null ? votes : own.server?.counts === true && this.proxy?.isReady === true;
     const works = serves && groupView.hasMajority;
     const isAcknowledged =
-      leader?.server?.counts === true &&
-      own.sentinel?.master === leader.name &&
+      groupView.shard.isWritable &&
+      own.sentinel?.master === leader?.name &&
       !isRaisingAcknowledgements(groupView);
 
     return { works, isAcknowledged, hasLogins, notes };
