@@ -83,6 +83,13 @@ export const PARTS = {
     tests: within('integration/backup', 'drill places providers restore whole'),
     guards: ['src/operations/backup/', 'src/apps/vedette/backup/', 'src/base/platform/node/storage/'],
   },
+  migrations: {
+    tests: [...within('integration/migration', 'steps sharding'), 'simulation/migration/'],
+    guards: within(
+      'src',
+      'operations/migration/ operations/backup/ instance/migration/ apps/vedette/migrate/',
+    ),
+  },
   tools: {
     tests: within(
       'integration',

@@ -73,6 +73,12 @@ export const LINES = {
     OTHERGROUP: ['no', 'between members of `vedette serve`: the sender has the folder of another group'],
     OLDRELEASE: ['no', 'a member is too old to share the group; the text names the way to upgrade'],
     REFUSED: ['no', 'a member cannot carry out an order of `vedette group`'],
+    MIGRATING: [
+      'no',
+      'the server is the target of a [migration](migration.md) that is not cut over, or is rolled back',
+    ],
+    CONFLICT: ['no', 'to `vedette migrate`: another step has changed the state of the migration'],
+    UNAPPLIED: ['in part', 'to `vedette migrate`: a write of the batch has failed'],
     NOTSAFE: ['no', 'the promotion [could lose a write](../durability.md#force-a-promotion)'],
     MASTERDOWN: [
       'no',
@@ -127,6 +133,8 @@ export const LINES = {
     vedette_version: "Vedette's version; `redis_version` names the compatible Redis",
     'certificate*': '`INFO tls`: use, expiry, file and subject of each certificate',
     tls_files_refused: '`INFO tls`: why changed files are not in use; absent if they are',
+    'migration_*':
+      'while a [migration](migration.md) keeps clients from writing: its `phase`, `source` and `failure`',
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
     application_commands: 'the commands that such clients have sent',
     durable_survives_failure: '1 at a master: any one server may fail, and the others go on',

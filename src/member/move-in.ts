@@ -199,7 +199,7 @@ export class MoveIn {
   }
 
   private readOwnInfo(onFailure: Done, then: (info: InfoFields) => void): void {
-    const connection = this.server.connect().open();
+    const connection = this.server.connect();
     const onReply = (error: Error | null, reply: Reply): void => {
       connection.close();
       if (error === null && typeof reply === 'string') then(infoFields(reply));

@@ -133,6 +133,9 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', LIMIT, () => {
     expect(await writing).toContain('NOREPLICAS');
     await members.untilReady(...THREE);
     expect(await clientAt(members, 3).incr('counter')).toBe(acknowledged + 1);
+    const sides = ['--from', `127.0.0.1:${source.address.port}`, '--to', members.nameOf(1)];
+    expect(await members.run('migrate', 'rollback', ...sides, '--yes')).toMatchObject({ status: 0 });
+    expect(await source.call('INCR', 'counter')).toBe(acknowledged + 2);
   });
 
   test('with TLS, the password and the authority change without a restart or an error', async () => {

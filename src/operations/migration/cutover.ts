@@ -3,7 +3,6 @@
  * it a failure removes the fence again, and after it a repetition only opens the other shards.
  */
 import { formatAddress } from '../../client/address.js';
-import { refusesClients } from '../../instance/migration/record.js';
 import { memoryProblem } from './checking/capacity.js';
 import { ID_LENGTH, retrying, type MigrationContext } from './context.js';
 import { reasonForFullCopy, sharesHistory } from './copying/resumption.js';
@@ -49,6 +48,8 @@ export class Cutover {
   private followerError: MigrationError | null = null;
   private fencedAtMs: number | null = null;
   private report = NO_FENCE;
+  /** Without a fence, a change of the source's write counters reveals a forgotten writer. */
+  private counters: string | null = null;
 
   constructor(
     private readonly context: MigrationContext,
@@ -85,13 +86,16 @@ export class Cutover {
 
   private async cutOver({ first }: TargetState): Promise<void> {
     const { context } = this;
-    const inventory = await retrying(context, () => this.prepare());
-    const verification = this.options.verifies ? await verify(context) : null;
-    if (verification !== null) expectEqual(verification);
-    await retrying(context, () => this.awaitShortLag());
+    let mayBeFenced = first.operation !== undefined;
     try {
+      const inventory = await retrying(context, () => this.prepare());
+      const verification = this.options.verifies ? await verify(context) : null;
+      if (verification !== null) expectEqual(verification);
+      await retrying(context, () => this.awaitShortLag());
+      mayBeFenced = true;
       await retrying(context, () => this.commit(inventory, verification?.changing ?? [], first.operation));
     } catch (thrown) {
+      if (!mayBeFenced) throw thrown;
       const { code, message } = asMigrationError(thrown);
       throw new MigrationError(code, `${message}\n${await this.undo()}`);
     }
@@ -108,7 +112,8 @@ export class Cutover {
     if (scanned === undefined) expectCompleteCopy(state);
     else if (!options.areWritersStopped)
       refuse('A copy by SCAN receives no later writes. Keep the writers stopped, and add --writers-stopped.');
-    if (!options.areWritersStopped) expectFenceable(inventory, options);
+    if (options.areWritersStopped) this.counters = await writeCounters(context.source);
+    else expectFenceable(inventory, options);
     if (operation === undefined && isFenced(inventory.servers[0]))
       refuse('Another migration has fenced the source, so its target may have later writes.');
     await copyAccess(context, state);
@@ -134,7 +139,7 @@ export class Cutover {
   ): Promise<void> {
     const { context, options, operation } = this;
     const before = await TargetState.read(context.target);
-    if (before.first.phase === 'complete') return await open(before);
+    if (before.first.phase === 'complete') return await before.open();
     this.expectOwnTurn(before, interrupted);
     if (options.areWritersStopped) await before.update(0, { operation });
     else {
@@ -148,8 +153,10 @@ export class Cutover {
     await this.expectCapacity(state);
     if (!options.areWritersStopped && !(await this.fenceable(inventory)).servers.every(isFenced))
       unavailable('A server of the source has restarted or joined without the fence.');
+    if (options.areWritersStopped && this.counters !== (await writeCounters(context.source)))
+      refuse('A client still writes to the source.');
     this.expectOwnTurn(state, operation);
-    await open(state);
+    await state.open();
   }
 
   /** After the commit, or to cancel an uncommitted rollback. A restart may have removed the fence. */
@@ -169,7 +176,7 @@ export class Cutover {
         });
       this.report = await setFence(context, state, inventory, { operation });
     }
-    await open(state);
+    await state.open();
   }
 
   private async openWithoutSource(state: TargetState): Promise<void> {
@@ -186,7 +193,7 @@ export class Cutover {
     }
     if (state.first.phase === 'importing') expectCompleteCopy(state);
     await this.expectCapacity(state);
-    await open(state);
+    await state.open();
   }
 
   private async fenceable(earlier: Inventory): Promise<Inventory> {
@@ -241,17 +248,11 @@ export class Cutover {
     try {
       return (await undoCutover(this.context, this.operation))
         ? 'The cutover is undone: the source accepts writes, and the target does not.'
-        : repeat;
+        : `The source may be fenced. ${repeat}`;
     } catch (error) {
       return `The source may still be fenced (${asMigrationError(error).message}). ${repeat}`;
     }
   }
-}
-
-export function open(state: TargetState): Promise<void> {
-  return state.inOrder(async (shard, record) => {
-    if (refusesClients(record)) await state.update(shard, { phase: 'complete', writer: '' });
-  });
 }
 
 function expectCompleteCopy(state: TargetState): void {

@@ -136,7 +136,10 @@ export class MigrationFollower {
     Object.assign(this.progress, { keys: 0, bytes: 0, totalKeys: await context.source.keyCount(shards) });
   }
 
-  /** A replica spares the master the snapshot, and seldom has writes that a failover loses. */
+  /**
+   * A snapshot comes from the master, because a replica may have diverged, unless that master would count this link for
+   * `min-replicas-to-write`. A stream continues at a replica, which seldom has writes that a failover loses.
+   */
   private async openFeed(
     master: ServerState,
     positions: readonly StreamPosition[] | null,
@@ -145,7 +148,9 @@ export class MigrationFollower {
     const isUsable = (replica: ServerState): boolean =>
       replica.info.get('slave_read_only') !== '0' &&
       (positions ?? []).every((position) => hasBacklogFor(replica, position));
-    const replica = this.avoidsReplicas ? null : await currentReplica(servers, master, isUsable);
+    const wouldCount = master.info.has('min_slaves_good_slaves') && !master.info.has('vedette_version');
+    const needsMaster = this.avoidsReplicas || (positions === null && !wouldCount);
+    const replica = needsMaster ? null : await currentReplica(servers, master, isUsable);
     return await SourceFeed.open(
       servers,
       replica ?? master,

@@ -2,11 +2,12 @@
  * The step `rollback`: close the target, copy its data into the fenced source, verify them, and remove the fence. The phase
  * `releasing` is the commit. From then on the source may have new writes, so a repetition never copies again.
  */
+import { quoteBytes } from '../../base/resp/ascii.js';
+import { OWN_USER_PREFIX } from '../../base/resp/observers.js';
 import { encodeFunctionsPayload } from '../../engine/persistence/rdb/dump-payload.js';
 import { counted } from '../monitoring/format.js';
 import { ID_LENGTH, retrying, type MigrationContext } from './context.js';
 import { checkCopyBack, copyBack } from './copying/copy-back.js';
-import { open } from './cutover.js';
 import { asMigrationError, MigrationError, refuse } from './errors.js';
 import {
   expectFenceable,
@@ -70,9 +71,22 @@ export class Rollback {
     return 'rolled-back';
   }
 
-  private async ask({ keyCount }: TargetState, hasFence: boolean): Promise<void> {
+  private async ask({ keyCount, shards }: TargetState, hasFence: boolean): Promise<void> {
     const { source, target } = this.context;
     const keys = await retrying(this.context, async () => source.keyCount(await source.shards()));
+    const [[known], [users]] = await retrying(this.context, async () => [
+      await source.servers.pipeline((await source.shards()).masters[0].address, [['ACL', 'USERS']]),
+      await target.servers.pipeline(shards.masters[0].address, [['ACL', 'USERS']]),
+    ]);
+    const added =
+      Array.isArray(known) && Array.isArray(users)
+        ? users.map(String).filter((name) => !known.includes(name))
+        : [];
+    for (const name of added.filter((each) => !each.startsWith(OWN_USER_PREFIX)))
+      this.context.onEvent({
+        event: 'warning',
+        text: `The source lacks the user ${quoteBytes(name)}, and a rollback copies no users.`,
+      });
     await this.confirm(
       `This replaces the ${counted(keys, 'key')} of ${source.name} with the ${keyCount} of ${target.name}. Neither accepts writes meanwhile.` +
         (hasFence
@@ -127,7 +141,7 @@ export class Rollback {
       if (state.first.phase !== 'exporting' || state.first.operation !== this.operation) return repeat;
       const { servers } = await this.context.source.inventory();
       if (!this.options.areWritersStopped && !servers.every(isFenced)) return repeat;
-      await open(state);
+      await state.open();
       return 'The target accepts writes again, and has all data. Those of the source may be incomplete.';
     } catch (error) {
       return `The target may still refuse writes (${asMigrationError(error).message}). ${repeat}`;

@@ -50,6 +50,7 @@ class Verifier {
   /** The database of the suspects. */
   private database = 0;
   private isFollowed = false;
+  private hasCaughtUp = false;
 
   constructor(
     private readonly context: MigrationContext,
@@ -140,7 +141,9 @@ class Verifier {
     if (!this.isFollowed) return;
     const { outcome } = await catchUp(this.context);
     if (outcome === 'lagging') unavailable('the target has not caught up with the source yet');
+    this.hasCaughtUp ||= outcome === 'reached';
     if (outcome === 'reached') return;
+    if (this.hasCaughtUp) unavailable('the target has stopped receiving writes');
     this.isFollowed = false;
     this.context.onEvent({
       event: 'warning',
@@ -149,8 +152,7 @@ class Verifier {
   }
 
   private compare(wanted: DumpedKey | null, found: DumpedKey | null): DifferenceKind | null {
-    const { hash, clock } = this.context.platform;
-    return differenceOf(hash, clock.nowMs(), wanted, found);
+    return differenceOf(this.context.platform.clock.nowMs(), wanted, found);
   }
 
   private report(difference: Difference): void {

@@ -114,6 +114,44 @@ describe('a formation', () => {
     expect(world.machine('a').failure?.message).toContain('Give --replicate-from');
   });
 
+  test('refuses a take-over of more data than maxmemory, and leaves the source writable', () => {
+    const world = new ServedWorld();
+    startPlainServer(world, 'old', 'maxmemory-policy allkeys-lru');
+    const old = connect(world, 'old');
+    world.start('a', { members: ['a'], source: 'old', directives: ['maxmemory 4mb'] });
+    world.until(() => world.notesOf('a').join().includes('take-over'), LIMIT_MS);
+    old('SETRANGE', 'large', '5000000', 'x');
+    world.advance(100);
+    expect(world.order('a', 'take-over')).toContain('maxmemory is 4 MB');
+    expect(old('INCR', 'n')).toBe(1);
+  });
+
+  test('refuses a take-over from one shard of a cluster', () => {
+    const world = new ServedWorld();
+    for (const [index, host] of ['old', 'other'].entries()) {
+      startPlainServer(world, host, 'cluster-enabled yes');
+      connect(world, host)('CLUSTER', 'ADDSLOTS', String(index));
+    }
+    connect(world, 'old')('CLUSTER', 'MEET', world.virtualWorld.host('other').address, '6379');
+    world.advance(2000);
+    world.start('a', { members: ['a'], source: 'old' });
+    world.until(() => world.notesOf('a').join().includes('one node of a cluster'), LIMIT_MS);
+    expect(world.order('a', 'take-over')).toContain('vedette migrate');
+  });
+
+  test('fences the replicas of the source at a take-over, and not itself', () => {
+    const world = new ServedWorld();
+    startPlainServer(world, 'old');
+    startPlainServer(world, 'spare', 'replicaof old 6379');
+    world.start('a', { members: ['a'], source: 'old' });
+    world.advance(3000);
+    expect(world.order('a', 'take-over')).toBeNull();
+    const spare = connect(world, 'spare');
+    spare('REPLICAOF', 'NO', 'ONE');
+    untilReady(world, ['a']);
+    expect([spare('INCR', 'n'), call(world, 'a', 'INCR', 'n')]).toEqual(['NOREPLICAS', 1]);
+  });
+
   test('follows a running server, and has all its writes after the take-over', () => {
     const world = new ServedWorld();
     startPlainServer(world, 'old');

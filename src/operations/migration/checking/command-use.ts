@@ -4,6 +4,7 @@ import { fieldsOfValue, type InfoFields } from '../../../client/info.js';
 export interface CommandUse {
   /** `get`, or `config|get`. */
   readonly name: string;
+  /** Without the failed ones, such as the probes of an earlier check. */
   readonly calls: number;
   readonly totalMs: number;
 }
@@ -18,7 +19,7 @@ export function commandUseOf(infos: readonly InfoFields[]): CommandUse[] {
     const { calls = 0, totalMs = 0 } = uses.get(name) ?? {};
     uses.set(name, {
       name,
-      calls: calls + Number(numbers.get('calls')),
+      calls: calls + Number(numbers.get('calls')) - Number(numbers.get('failed_calls') ?? 0),
       totalMs: totalMs + Number(numbers.get('usec')) / 1000,
     });
   }

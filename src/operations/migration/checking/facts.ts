@@ -3,7 +3,6 @@ import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { InfoFields } from '../../../client/info.js';
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { MIGRATION_COMMAND } from '../../../instance/migration/record.js';
-import { textOf } from '../../backup/restoring/target-link.js';
 import { answersOf } from '../../backup/taking/masters.js';
 import type { Words } from '../../backup/taking/servers.js';
 import { printable } from '../../monitoring/reading/member-text.js';
@@ -99,11 +98,18 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
 async function denialsAt({ servers }: Side, address: HostAndPort): Promise<[Probe, string][]> {
   const denials: [Probe, string][] = [];
   for (const name of Object.keys(PROBES) as Probe[]) {
-    const reply = await servers.openOwn(address, (connection) =>
-      connection.ask(PROBES[name]).finally(() => connection.close()),
+    const error = await servers.openOwn(address, (connection) =>
+      connection
+        .ask(PROBES[name])
+        .then(
+          (reply) => (reply.type === 'error' ? reply.text : ''),
+          () => 'not supported: it closes the connection',
+        )
+        .finally(() => connection.close()),
     );
-    if (reply.type === 'error' && DENIAL.test(reply.text))
-      denials.push([name, printable(textOf(reply).replace(/, with args.*/, ''))]);
+    // Providers word their refusals differently, whereas a server that has PSYNC objects to the offset.
+    const isDenied = DENIAL.test(error) || (name === 'PSYNC' && /^ERR (?!.*integer)/.test(error));
+    if (isDenied) denials.push([name, printable(error.replace(/, with args.*/, ''))]);
   }
   return denials;
 }

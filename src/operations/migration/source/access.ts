@@ -74,14 +74,15 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
   if (!Array.isArray(reply)) return unreadable('users', reply);
   const assignments: Assignment[] = [];
   const remarks: string[] = [];
+  const isGroup = reply.some((line) => String(line).startsWith(`user ${OWN_USER_PREFIX}member `));
   for (const line of reply) {
     const [, name = '', ...rules] = String(line).split(' ');
     // Redis 6.0 has no rules for channels.
     const channels = rules.some((rule) => /^(&|resetchannels$|allchannels$)/.test(rule)) ? [] : ['&*'];
     if (name === 'default') pushAll(remarks, remarksOnDefault(rules, passwordHashes));
-    else if (name.startsWith(OWN_USER_PREFIX))
-      remarks.push(`The user ${name} stays behind, because the members use such names.`);
-    else assignments.push([subjectOf('user', name), [...channels, ...rules]]);
+    else if (!name.startsWith(OWN_USER_PREFIX))
+      assignments.push([subjectOf('user', name), [...channels, ...rules]]);
+    else if (!isGroup) remarks.push(`The user ${name} stays behind, because the members use such names.`);
   }
   return { assignments, remarks };
 }

@@ -5,7 +5,12 @@
 import { bytesFromText, textFromBytes } from '../../../base/resp/ascii.js';
 import { formatAddress } from '../../../client/address.js';
 import { ReplyError } from '../../../client/reply.js';
-import { MIGRATION_COMMAND, parseRecord, type MigrationRecord } from '../../../instance/migration/record.js';
+import {
+  MIGRATION_COMMAND,
+  parseRecord,
+  refusesClients,
+  type MigrationRecord,
+} from '../../../instance/migration/record.js';
 import type { Position } from '../../backup/format/types.js';
 import { MigrationError, refuse } from '../errors.js';
 import type { Shards, Side } from '../side.js';
@@ -133,6 +138,13 @@ export class TargetState {
   async inOrder(change: (shard: number, record: MigrationRecord) => Promise<unknown>): Promise<void> {
     await change(0, this.first);
     await Promise.all(this.otherShards.map((shard) => change(shard, this.records[shard])));
+  }
+
+  /** Lets clients write. */
+  open(): Promise<void> {
+    return this.inOrder(async (shard, record) => {
+      if (refusesClients(record)) await this.update(shard, { phase: 'complete', writer: '' });
+    });
   }
 
   private get otherShards(): number[] {
