@@ -53,7 +53,7 @@ export class MigrationTarget implements Gate {
       this.takeLoaded();
       if (event === 'given-up') this.install({});
     });
-    const hasRecord = (): boolean => this.record.phase !== undefined;
+    const hasRecord = (): boolean => Object.keys(this.record).length > 0;
     snapshots.ownFields.set(MIGRATION_FIELD, () => (hasRecord() ? JSON.stringify(this.record) : ''));
     snapshots.ownFields.set(KEEPS_EXPIRED_FIELD, () => (server.isMigrating ? '1' : ''));
     const { baseCommands } = snapshots;

@@ -64,7 +64,8 @@ test(
     await run('rollback');
     expect(await send(source, 'INCR counter')).toBe(3);
     await run('abort');
+    await send(source, 'ACL SETUSER shop >new');
     await run('copy');
-    expect(await client.incr('counter')).toBe(4);
+    expect(await clientAt(members, 3, { username: 'shop', password: 'new' }).incr('counter')).toBe(4);
   },
 );

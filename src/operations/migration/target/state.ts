@@ -164,8 +164,8 @@ export class TargetState {
   }
 }
 
-/** The changes that remove the fields of a record whose names match. */
-export function cleared(record: MigrationRecord, names = /./): MigrationRecord {
+/** The changes that remove fields of a record. By default only `subjects` stays, so that a later migration updates the copied users. */
+export function cleared(record: MigrationRecord, names = /^(?!subjects$)/): MigrationRecord {
   return Object.fromEntries(
     Object.keys(record).flatMap((name) => (name !== 'keys' && names.test(name) ? [[name, '']] : [])),
   );
