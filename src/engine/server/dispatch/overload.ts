@@ -1,10 +1,14 @@
-/** Finds out since when clients have waited in the run queue, and which command takes most of the time. */
+/** Finds out since when clients have waited in the run queue or for large transfers, and which command takes most of the time. */
 import type { Client } from '../clients/client.js';
 
 /** A shorter backlog is an ordinary burst. */
 const OVERLOAD_MS = 1000;
 /** The queue may be empty for so long within one overload, for example between two reads of a pipeline. */
 const GAP_MS = 100;
+/** An overload is still reported for this long after its end, because clients that time out and retry come in waves. */
+const RECOVERY_MS = 1000;
+/** A command with a greater lead is what holds up the transfers, so it keeps the blame. */
+const TRANSFER_LEAD_MS = 500;
 
 export interface Overload {
   /** On the steady clock. */
@@ -18,7 +22,10 @@ export interface Overload {
 
 export class OverloadMeter {
   private sinceMs = 0;
-  /** Infinity while clients wait. */
+  private hasBacklog = false;
+  private hasTransfers = false;
+  private reportedUntilMs = -Infinity;
+  /** The end of the last backlog or transfer. */
   private untilMs = -Infinity;
   private command = '';
   private client: Client | null = null;
@@ -26,15 +33,28 @@ export class OverloadMeter {
   private leadMs = 0;
 
   noteBacklog(nowMs: number): void {
-    if (nowMs - this.untilMs > GAP_MS) {
-      this.sinceMs = nowMs;
-      this.leadMs = 0;
-    }
-    this.untilMs = Infinity;
+    this.beginWait(nowMs);
+    this.hasBacklog = true;
   }
 
   noteIdle(nowMs: number): void {
-    this.untilMs = Math.min(this.untilMs, nowMs);
+    if (this.hasBacklog) this.endWait(nowMs);
+    this.hasBacklog = false;
+  }
+
+  /** Until {@link noteTransfersEnded}, clients wait for the transfer of large requests such as this client's. */
+  noteTransfer(nowMs: number, command: string, client: Client): void {
+    this.beginWait(nowMs);
+    this.hasTransfers = true;
+    if (this.hasBacklog && this.leadMs > TRANSFER_LEAD_MS) return;
+    this.leadMs = TRANSFER_LEAD_MS;
+    this.command = command;
+    this.client = client;
+  }
+
+  noteTransfersEnded(nowMs: number): void {
+    if (this.hasTransfers) this.endWait(nowMs);
+    this.hasTransfers = false;
   }
 
   /** A slice counts for its last command, because a slow command ends its slice. */
@@ -51,7 +71,23 @@ export class OverloadMeter {
 
   read(nowMs: number, queuedClients: number): Overload | null {
     const { sinceMs, command, client } = this;
-    if (client === null || nowMs - this.untilMs > GAP_MS || nowMs - sinceMs < OVERLOAD_MS) return null;
+    const isLasting = this.isWaiting && nowMs - sinceMs >= OVERLOAD_MS;
+    if (client === null || !(isLasting || nowMs < this.reportedUntilMs)) return null;
     return { sinceMs, queuedClients, command, client };
+  }
+
+  private get isWaiting(): boolean {
+    return this.hasBacklog || this.hasTransfers;
+  }
+
+  private beginWait(nowMs: number): void {
+    if (this.isWaiting || nowMs - this.untilMs <= GAP_MS) return;
+    this.sinceMs = nowMs;
+    if (nowMs >= this.reportedUntilMs) this.leadMs = 0;
+  }
+
+  private endWait(nowMs: number): void {
+    this.untilMs = nowMs;
+    if (nowMs - this.sinceMs >= OVERLOAD_MS) this.reportedUntilMs = nowMs + RECOVERY_MS;
   }
 }
