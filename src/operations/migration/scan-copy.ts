@@ -1,6 +1,6 @@
 /** The step `copy`, for a source that refuses PSYNC: a copy by SCAN and DUMP while the writers are stopped, and its verification. */
+import { dataCommands } from '../../engine/commands/index.js';
 import { CommandTable } from '../../engine/server/dispatch/command-table.js';
-import { replayedCommands } from '../backup/restoring/stream-commands.js';
 import { commandUseOf } from './checking/command-use.js';
 import { retrying, type MigrationContext } from './context.js';
 import { Batch } from './copying/batches.js';
@@ -35,7 +35,7 @@ export async function copyByScan(context: MigrationContext): Promise<Verificatio
 /** A digest that changes with every write to the source. Null if the source hides its statistics. */
 export async function writeCounters(source: Side): Promise<string | null> {
   const table = new CommandTable();
-  table.register(replayedCommands);
+  table.register(dataCommands);
   const { masters } = await source.shards();
   const uses = commandUseOf(
     await Promise.all(masters.map(({ address }) => source.info(address, 'commandstats'))),
