@@ -20,11 +20,8 @@ export const LAYERS = {
   'src/base': [['platform'], ['resp'], ['log', 'multiplexing'], ['config']],
   'src/data': [['kernels'], ['rdb'], ['keyspace'], ['value-types']],
   'src/engine': [['server'], ['commands'], ['scripting'], ['persistence'], ['key-transfer']],
-  'src/instance': [['sessions', 'administration'], ['launch']],
-  'src/operations': [
-    ['check', 'monitoring'],
-    ['backup', 'dashboard'],
-  ],
+  'src/instance': [['sessions', 'administration', 'migration'], ['launch']],
+  'src/operations': [['check', 'monitoring'], ['backup', 'dashboard'], ['migration']],
   'src/member': [
     ['times'],
     ['model'],

@@ -45,6 +45,7 @@ export const INFO_ORDER = {
   replication: 60,
   consistency: 62,
   sessions: 65,
+  migration: 67,
   cpu: 70,
   modules: 80,
   commandstats: 90,

@@ -1,10 +1,10 @@
-/** The users of the server of `--replicate-from`, and its settings on which applications depend. Pure. */
-import { subjectOf, type Assignment } from '../../instance/administration/changes.js';
-import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
-import { fieldsOf, ReplyError, type Reply } from '../../client/reply.js';
-import { DIRECTIVES, type DirectiveName } from '../../base/config/directives/index.js';
-import type { Directive } from '../../base/config/directive.js';
-import { pushAll } from '../../base/platform/arrays.js';
+/** The users of a migration's source, and its settings on which applications depend. Pure. */
+import { subjectOf, type Assignment } from '../../../instance/administration/changes.js';
+import { OWN_USER_PREFIX } from '../../../instance/administration/protocol.js';
+import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
+import { DIRECTIVES, type DirectiveName } from '../../../base/config/directives/index.js';
+import type { Directive } from '../../../base/config/directive.js';
+import { pushAll } from '../../../base/platform/arrays.js';
 
 /** They change what commands do or what clients may send. The others suit a machine, and the members have their own. */
 const BROUGHT: readonly DirectiveName[] = [
@@ -74,14 +74,15 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
   if (!Array.isArray(reply)) return unreadable('users', reply);
   const assignments: Assignment[] = [];
   const remarks: string[] = [];
+  const isGroup = reply.some((line) => String(line).startsWith(`user ${OWN_USER_PREFIX}member `));
   for (const line of reply) {
     const [, name = '', ...rules] = String(line).split(' ');
     // Redis 6.0 has no rules for channels.
     const channels = rules.some((rule) => /^(&|resetchannels$|allchannels$)/.test(rule)) ? [] : ['&*'];
     if (name === 'default') pushAll(remarks, remarksOnDefault(rules, passwordHashes));
-    else if (name.startsWith(OWN_USER_PREFIX))
-      remarks.push(`The user ${name} stays behind, because the members use such names.`);
-    else assignments.push([subjectOf('user', name), [...channels, ...rules]]);
+    else if (!name.startsWith(OWN_USER_PREFIX))
+      assignments.push([subjectOf('user', name), [...channels, ...rules]]);
+    else if (!isGroup) remarks.push(`The user ${name} stays behind, because the members use such names.`);
   }
   return { assignments, remarks };
 }
