@@ -4,7 +4,7 @@ import type { Clock } from '../base/platform/platform.js';
 import type { GroupView } from './decisions/group-view.js';
 import type { MemberName } from './model/member-list.js';
 import { reasonIn } from './model/note-kinds.js';
-import { FAILOVER_MARGIN_MS, WARNING_DELAY_MS, ROUND_MS } from './times.js';
+import { FAILOVER_MARGIN_MS, LOG_DELAY_MS, WARNING_DELAY_MS } from './times.js';
 
 interface Fellow {
   /** Its state at its last answer. */
@@ -50,7 +50,7 @@ export class GroupLog {
     const nowMs = this.clock.monotonicMs();
     const silentMs = nowMs - (fellow.silentSinceMs ??= nowMs);
     // A note tells of an old release.
-    if (silentMs < ROUND_MS || fellow.logged === 'warning' || contact.kind === 'old-release') return;
+    if (silentMs < LOG_DELAY_MS || fellow.logged === 'warning' || contact.kind === 'old-release') return;
     const isExpected = fellow.last !== 'running' && contact.kind === 'absent';
     if (!isExpected || silentMs >= WARNING_DELAY_MS) {
       const step =

@@ -27,7 +27,7 @@ import type { Source } from './model/settings.js';
 import { serverLines } from './components/configuration.js';
 import { ServerProcess } from './components/server-process.js';
 import type { OrderDone } from './peers/protocol.js';
-import { LONGEST_PAUSE_MS, SOURCE_TIMEOUT_MS, URGENT_LOOK_MS } from './times.js';
+import { CUTOVER_POLL_MS, CUTOVER_TIMEOUT_MS, SOURCE_TIMEOUT_MS } from './times.js';
 
 type Done = (refusal: string | null) => void;
 
@@ -183,7 +183,7 @@ export class MoveIn {
   private whenSaved(onFailure: Done, then: () => void): void {
     const { clock, timers } = this.context.machine.platform;
     const endMs = clock.monotonicMs() + SOURCE_TIMEOUT_MS;
-    const timer = timers.every(URGENT_LOOK_MS, () => {
+    const timer = timers.every(CUTOVER_POLL_MS, () => {
       const { isSaved } = this.context.ledger;
       if (!isSaved && clock.monotonicMs() < endMs) return;
       timer.cancel();
@@ -262,8 +262,8 @@ export class MoveIn {
       const info = infoFields(reply);
       if (info.get('role') !== 'master')
         return done('the source is not a master, so another server takes its writes');
-      const endMs = clock.monotonicMs() + LONGEST_PAUSE_MS;
-      const timer = timers.every(URGENT_LOOK_MS, () => {
+      const endMs = clock.monotonicMs() + CUTOVER_TIMEOUT_MS;
+      const timer = timers.every(CUTOVER_POLL_MS, () => {
         const own = server.view;
         const isSameHistory = own?.info.get('master_replid') === info.get('master_replid');
         const hasAll =
@@ -272,7 +272,7 @@ export class MoveIn {
           (own?.shared.offset ?? 0) >= Number(info.get('master_repl_offset'));
         if (!hasAll && clock.monotonicMs() < endMs) return server.renewView();
         timer.cancel();
-        if (!hasAll) return done(`this member has not got the last writes in ${LONGEST_PAUSE_MS} ms`);
+        if (!hasAll) return done(`this member has not got the last writes in ${CUTOVER_TIMEOUT_MS} ms`);
         this.readOwnInfo(done, (ownInfo) => {
           const problem = memoryProblem(context.settings.self, ownInfo);
           if (problem !== null) return done(problem);

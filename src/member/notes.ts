@@ -2,7 +2,7 @@
 import type { Logger } from '../base/log/logger.js';
 import { reasonIn, wordsOf, type Note, type NoteKind } from './model/note-kinds.js';
 import { hasReached, type Deadlines } from './model/schedule.js';
-import { FAILOVER_MARGIN_MS, WARNING_DELAY_MS, RESTART_MS, ROUND_MS } from './times.js';
+import { FAILOVER_MARGIN_MS, LOG_DELAY_MS, REPAIR_WARNING_DELAY_MS, WARNING_DELAY_MS } from './times.js';
 
 /** The time after which a note is a notice, and that after which it is a warning. */
 const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: number]>> = {
@@ -11,15 +11,15 @@ const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: nu
   outage: [Infinity, Infinity],
   // The silent members may be starting too.
   'lost-copies': [Infinity, FAILOVER_MARGIN_MS],
-  repairable: [Infinity, RESTART_MS],
-  problem: [Infinity, ROUND_MS],
-  'only-copy': [ROUND_MS, WARNING_DELAY_MS],
-  waiting: [ROUND_MS, WARNING_DELAY_MS],
-  'lists-differ': [ROUND_MS, WARNING_DELAY_MS],
-  'passwords-differ': [ROUND_MS, WARNING_DELAY_MS],
-  information: [ROUND_MS, Infinity],
-  weakness: [ROUND_MS, WARNING_DELAY_MS],
-  fault: [Infinity, ROUND_MS],
+  repairable: [Infinity, REPAIR_WARNING_DELAY_MS],
+  problem: [Infinity, LOG_DELAY_MS],
+  'only-copy': [LOG_DELAY_MS, WARNING_DELAY_MS],
+  waiting: [LOG_DELAY_MS, WARNING_DELAY_MS],
+  'lists-differ': [LOG_DELAY_MS, WARNING_DELAY_MS],
+  'passwords-differ': [LOG_DELAY_MS, WARNING_DELAY_MS],
+  information: [LOG_DELAY_MS, Infinity],
+  weakness: [LOG_DELAY_MS, WARNING_DELAY_MS],
+  fault: [Infinity, LOG_DELAY_MS],
 };
 
 interface Entry {

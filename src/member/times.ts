@@ -7,16 +7,16 @@ export const RECONCILE_RETRY_MS = 200;
 /** The bounds of the interval between reconciliations without an event or a deadline (model/schedule.ts). */
 export const MIN_RESYNC_MS = 1000;
 export const MAX_RESYNC_MS = 10_000;
-/** It checks this often while a client or an operator waits. */
-export const URGENT_LOOK_MS = 20;
-/** A read, a write or an order that has failed is repeated after this time. */
+/** A read, a write or a command that has failed is repeated after this time. */
 export const RETRY_MS = 1000;
-/** Dear work that fails again and again, such as a load or a backup, is tried at least this often. */
+/** Expensive work that fails again and again, such as a load or a backup, is tried at least this often. */
 export const LONGEST_RETRY_MS = 30_000;
 /** A read may fail only once. A file counts as damaged after the third try, which comes after this time. */
 export const READ_ERROR_MS = 3 * RETRY_MS;
 /** A server without clients does not notice a full or read-only disk, so the member tries a write this often. */
 export const DISK_CHECK_MS = 5000;
+/** A master with a failing disk tries a switchover this often. */
+export const DISK_SWITCHOVER_RETRY_MS = 3000;
 
 // Other members
 
@@ -37,9 +37,9 @@ export const ROUND_MS = 2 * RECONNECT_MS;
 /** A member that has not answered for this time is absent. */
 export const PEER_TIMEOUT_MS = 2000;
 /** After this time each member and proxy has heard of a change, or takes its source for absent. */
-export const NEWS_MS = HEARTBEAT_MS + PEER_TIMEOUT_MS;
+export const PROPAGATION_MS = HEARTBEAT_MS + PEER_TIMEOUT_MS;
 /** After this time no report tells of a run that has ended. */
-export const GONE_MS = NEWS_MS + PEER_TIMEOUT_MS;
+export const REPORT_EXPIRY_MS = PROPAGATION_MS + PEER_TIMEOUT_MS;
 
 // Failovers
 
@@ -51,16 +51,24 @@ export const DEFAULT_BUSY_TIMEOUT_MS = 30_000;
 export const MACHINE_HEARTBEAT_MS = 125;
 /** The master's machine may be silent for this time at least. It covers a heartbeat whose packet is sent again after 200 ms. */
 export const LEAST_SILENCE_MS = 400;
+/** A silence limit that has been raised holds for this time. */
+export const SILENCE_MEMORY_MS = 15 * 60_000;
 /** A silence limit that has been raised halves in this time. */
 export const SILENCE_HALF_LIFE_MS = 60_000;
-/** An election or a hand-over usually takes less than this time. */
+/** An election or a switchover usually takes less than this time. */
 export const ELECTION_MS = 1000;
+/** A master has this time to prove by a read that it still leads. */
+export const LEAD_PROOF_TIMEOUT_MS = 1000;
 /** A failover has ended this long after the timeout, also on a busy machine. */
 export const FAILOVER_MARGIN_MS = 5000;
-/** A member lets clients wait this long at most, if it can end their wait: by killing a stuck master, or by giving up a take-over. */
-export const LONGEST_PAUSE_MS = 15_000;
+/** An external replica is first probed this long after it was repointed. */
+export const REPOINTED_PROBE_MS = 20;
+/** A stuck master that cannot be replaced is killed after this time. */
+export const STUCK_MASTER_TIMEOUT_MS = 15_000;
 /** The time between two PINGs to a node grows in a large cluster, because each node sends to all others. */
 export const PING_MS_PER_NODE = 25;
+/** The same time in a small cluster. */
+export const MIN_CLUSTER_PING_MS = 500;
 
 // A good master
 
@@ -71,6 +79,12 @@ export const PING_MS_PER_NODE = 25;
 export const HARMFUL_DELAYS_MS = { cpu: 20, disk: 300, distance: 20, link: 2, clock: 1000 } as const;
 /** A master hands over when a replica has been clearly better for this time. It is longer than the window of each measurement. */
 export const WEAK_MASTER_MS = 30_000;
+/** A weakness is reported when the measurements of the other members have had time to arrive. */
+export const WEAKNESS_NOTE_DELAY_MS = PROPAGATION_MS;
+/** A former master that stops within this time has switched over for its shutdown, and not for an operator. */
+export const PREDECESSOR_STOP_MS = 10_000;
+/** A preferred master takes its shard back after this time, which is longer than the gaps of a rollout. */
+export const FAILBACK_DELAY_MS = 10_000;
 /** Load repeats daily. A master that stays sound for so long shows that the role has not caused the weakness of its predecessor. */
 export const LOAD_CYCLE_MS = 25 * 3_600_000;
 
@@ -134,6 +148,10 @@ export const STOP_LIMIT_MS = 25_000;
 export const COMMAND_TIMEOUT_MS = 3000;
 /** The source of `--replicate-from` may be busy and far away. */
 export const SOURCE_TIMEOUT_MS = 5000;
+/** A cutover checks its progress this often, because writers wait. */
+export const CUTOVER_POLL_MS = 20;
+/** A cutover is undone if the last writes of the source do not arrive in this time. */
+export const CUTOVER_TIMEOUT_MS = 15_000;
 /** The server names a command that it is stuck in after this time, however long the timeout is. */
 export const LONGEST_WATCHDOG_PERIOD_MS = 2000;
 /** A member checks this often whether its server is busy. The master must know within the 1.5 s for which a replica may be silent. */
@@ -149,17 +167,29 @@ export const LONGEST_STALL_MS = 60_000;
 
 /** A change waits this long for its turn, and then for its confirmation. Clients often give up after five seconds. */
 export const CHANGE_TIMEOUT_MS = 4500;
+/** A rotation of the secret goes on without a member that has not applied a step in this time. */
+export const SECRET_STEP_TIMEOUT_MS = 10_000;
+/** The passwords of a silent member stay valid for the time of a restart. */
+export const PASSWORD_GRACE_MS = 10_000;
+/** A silent member loses its place in the queue of changes after this time. */
+export const TURN_EXPIRY_MS = PROPAGATION_MS;
 /** A deleted user is remembered for this time at least, which covers the differences between clocks. */
 export const TOMBSTONE_MS = 3_600_000;
 
 // The operator
 
-/** A member restarts, or begins its repair, within this time. So a rollout has no longer gap. */
-export const RESTART_MS = 10_000;
+/** A member restarts within this time. So a rollout has no longer gap. */
+export const ROLLOUT_GAP_MS = 10_000;
 /** A start, a rollout or an admin command normally ends within this time. After it the log warns. */
 export const WARNING_DELAY_MS = 60_000;
+/** A condition that ends within this time is not logged. */
+export const LOG_DELAY_MS = ROUND_MS;
+/** A member normally begins its own repair within this time. */
+export const REPAIR_WARNING_DELAY_MS = 10_000;
 /** A member that the others have removed waits this long for a rollout before it stops. */
 export const REMOVED_STOP_DELAY_MS = 60_000;
+/** A member that is not ready, or hears no other one, waits this long before it stops. */
+export const UNREADY_STOP_DELAY_MS = 15_000;
 /** A Kubernetes Secret reaches all pods within this time. */
 export const ROTATION_MS = 120_000;
 /** A stall is remembered for this time, because it may come again, and an operator needs time to look. */

@@ -13,7 +13,7 @@ import type { AccessReport } from '../model/report.js';
 import type { ServerProcess } from '../components/server-process.js';
 import type { Schedule } from '../model/schedule.js';
 import type { Peers } from '../peers/peers.js';
-import { CHANGE_TIMEOUT_MS, NEWS_MS, TOMBSTONE_MS } from '../times.js';
+import { CHANGE_TIMEOUT_MS, PROPAGATION_MS, TOMBSTONE_MS } from '../times.js';
 import { ChangeQueue, orderingMember } from './change-queue.js';
 import { Commit } from './commit.js';
 import { ConfigFiles } from './config-files.js';
@@ -185,7 +185,7 @@ export class Administrator {
       hasAllChanges(quorum, heard) ||
       (status?.isMaster !== true && hasOpenMaster(heard.slice(1))) ||
       // A master that works without most members, as after `accept-loss`, goes on with the changes that the others have.
-      this.conditions.hasHeld('alone', works && isAlone && status?.isMaster === true, NEWS_MS);
+      this.conditions.hasHeld('alone', works && isAlone && status?.isMaster === true, PROPAGATION_MS);
     if (!isSure) return undefined;
     ledger.noteInformed();
     const lines = this.link?.files;

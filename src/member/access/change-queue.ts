@@ -5,7 +5,7 @@
 import type { Clock } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
-import { NEWS_MS } from '../times.js';
+import { TURN_EXPIRY_MS } from '../times.js';
 
 /** The member that orders the changes. In a cluster that is the master of the first shard whose master answers. */
 export function orderingMember({ shards }: GroupView): MemberName | undefined {
@@ -32,7 +32,7 @@ export class ChangeQueue {
     const nowMs = this.clock.monotonicMs();
     if (wantsTurn) askedAtMs.set(name, nowMs);
     else askedAtMs.delete(name);
-    for (const [other, atMs] of askedAtMs) if (nowMs - atMs > NEWS_MS) askedAtMs.delete(other);
+    for (const [other, atMs] of askedAtMs) if (nowMs - atMs > TURN_EXPIRY_MS) askedAtMs.delete(other);
     if (this.first !== first) this.onChange();
     return this.hasTurn(name);
   }

@@ -14,7 +14,7 @@ import { hasReached, type Deadlines } from '../model/schedule.js';
 import type { AccessSettings } from '../model/settings.js';
 import type { PasswordRecord } from '../model/shared-ledger.js';
 import { passwordHash, passwordToken } from '../model/users.js';
-import { NEWS_MS, RESTART_MS, ROTATION_MS } from '../times.js';
+import { PASSWORD_GRACE_MS, PROPAGATION_MS, ROTATION_MS } from '../times.js';
 import type { Ledger } from './ledger.js';
 
 /** The hash of no password. An empty list would let everybody in. */
@@ -86,7 +86,8 @@ export class Passwords {
     for (const [name, other] of this.others) {
       if (groupView.reportOf(name) !== undefined) continue;
       // The passwords of a silent member stay during its restart, unless the others have removed them.
-      if (hasReached(this.deadlines, (other.silentSinceMs ??= nowMs) + RESTART_MS)) this.others.delete(name);
+      if (hasReached(this.deadlines, (other.silentSinceMs ??= nowMs) + PASSWORD_GRACE_MS))
+        this.others.delete(name);
     }
     this.ledger?.notePasswords(this.newRecords(groupView, nowMs));
     const { all } = groupView;
@@ -121,7 +122,7 @@ export class Passwords {
       }
       if (!this.missedSinceMs.has(key)) this.missedSinceMs.set(key, nowMs);
       // The news of a new or returned password can arrive before the report of the member that has it.
-      return wasOwn || hasReached(this.deadlines, (this.missedSinceMs.get(key) ?? nowMs) + NEWS_MS);
+      return wasOwn || hasReached(this.deadlines, (this.missedSinceMs.get(key) ?? nowMs) + PROPAGATION_MS);
     };
     return [
       ...ownHashes

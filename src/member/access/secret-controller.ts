@@ -9,7 +9,7 @@ import type { Contacts } from '../model/contact.js';
 import { isLater, nextStep, renewed, stampOf, type Keyring } from '../model/keyring.js';
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Deadlines } from '../model/schedule.js';
-import { NEWS_MS, RESTART_MS } from '../times.js';
+import { PROPAGATION_MS, SECRET_STEP_TIMEOUT_MS } from '../times.js';
 
 export class SecretController {
   private readonly conditions: ConditionTimer<'majority'>;
@@ -73,7 +73,8 @@ export class SecretController {
     const answering = keyring.names.flatMap((name) => groupView.reportOf(name) ?? []);
     const count = answering.filter(({ access }) => access?.appliedKeyring === stamp).length;
     // A member that does not apply a step is left behind, and catches up later. Proxies that are no members must hear of a switch.
-    const waitMs = count < answering.length ? RESTART_MS : keyring.step === 'switched' ? NEWS_MS : 0;
+    const waitMs =
+      count < answering.length ? SECRET_STEP_TIMEOUT_MS : keyring.step === 'switched' ? PROPAGATION_MS : 0;
     return this.conditions.isDue(
       'majority',
       groupView.hasAskedAll && count >= majorityOf(keyring.names.length),

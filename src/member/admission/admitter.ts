@@ -20,7 +20,7 @@ import type { Deadlines } from '../model/schedule.js';
 import type { Machine, MemberSettings } from '../model/settings.js';
 import type { PeersOwner } from '../peers/peer-stream.js';
 import { Peers } from '../peers/peers.js';
-import { GONE_MS } from '../times.js';
+import { REPORT_EXPIRY_MS } from '../times.js';
 import { forgetOriginal, renamedGroup, renamingIn } from './separation.js';
 
 export interface AdmitterContext {
@@ -85,7 +85,8 @@ export class Admitter {
       return false;
     }
     if (this.objection?.kind !== 'copy') this.objection = found;
-    if (found?.kind === 'clone' && !this.conditions.hasHeld('clone', true, GONE_MS)) this.objection = null;
+    if (found?.kind === 'clone' && !this.conditions.hasHeld('clone', true, REPORT_EXPIRY_MS))
+      this.objection = null;
     else if (found?.kind === 'clone') this.mustBeReached = true;
     else this.conditions.hasHeld('clone', false, 0);
     if (found !== null || this.objection !== null) return false;
@@ -106,7 +107,7 @@ export class Admitter {
   /** Whether a member with parts may keep them. */
   keeps(groupView: GroupView): boolean {
     const found = objectionTo(this.factsIn(groupView));
-    const isClone = this.conditions.hasHeld('clone', found?.kind === 'clone', GONE_MS);
+    const isClone = this.conditions.hasHeld('clone', found?.kind === 'clone', REPORT_EXPIRY_MS);
     this.objection = found?.kind === 'clone' && !isClone ? null : found;
     this.mustBeReached = isClone;
     const { original } = this;

@@ -23,8 +23,8 @@ import {
   ELECTION_MS,
   FAILOVER_MARGIN_MS,
   LONGEST_WATCHDOG_PERIOD_MS,
+  MIN_CLUSTER_PING_MS,
   PING_MS_PER_NODE,
-  ROUND_MS,
 } from '../times.js';
 
 export const MASTER_NAME = 'mymaster';
@@ -73,7 +73,7 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole, loadsSn
 }
 
 function nodeDefaults({ downAfterMs, list }: MemberSettings): string[] {
-  const pingMs = Math.max(ROUND_MS, PING_MS_PER_NODE * list.names.length);
+  const pingMs = Math.max(MIN_CLUSTER_PING_MS, PING_MS_PER_NODE * list.names.length);
   return [
     // A shard without a master must not stop the others.
     'cluster-require-full-coverage no',

@@ -1,13 +1,13 @@
 /** Asks whether a server is the master at this moment. A durable master answers a read only while no other one can have been elected. */
 import type { ClientConnection } from '../../client/connection.js';
-import { ELECTION_MS } from '../times.js';
+import { LEAD_PROOF_TIMEOUT_MS } from '../times.js';
 
 export function askLeads(connection: ClientConnection, callback: (leads: boolean) => void): void {
   let hasRead = false;
-  connection.ask(['DBSIZE'], (_error, reply) => (hasRead = typeof reply === 'number'), ELECTION_MS);
+  connection.ask(['DBSIZE'], (_error, reply) => (hasRead = typeof reply === 'number'), LEAD_PROOF_TIMEOUT_MS);
   connection.ask(
     ['ROLE'],
     (_error, reply) => callback(hasRead && Array.isArray(reply) && reply[0] === 'master'),
-    ELECTION_MS,
+    LEAD_PROOF_TIMEOUT_MS,
   );
 }

@@ -19,7 +19,7 @@ import type { MemberSettings, RunningProcess } from '../model/settings.js';
 import {
   HEARTBEAT_MS,
   KILL_GRACE_MS,
-  LONGEST_PAUSE_MS,
+  STUCK_MASTER_TIMEOUT_MS,
   LONGEST_STALL_MS,
   REPLACED_STALL_MS,
   STALL_MEMORY_MS,
@@ -193,12 +193,12 @@ export class ServerWatch {
   }
 
   private killAtMs(blocksGroup: boolean): number {
-    const stuckAtMs = this.noticedAtMs + (blocksGroup ? LONGEST_PAUSE_MS : LONGEST_STALL_MS);
+    const stuckAtMs = this.noticedAtMs + (blocksGroup ? STUCK_MASTER_TIMEOUT_MS : LONGEST_STALL_MS);
     const replacedAtMs = this.replacedAtMs + REPLACED_STALL_MS;
     if (this.settings.busyTimeoutMs === undefined || this.pulse === null)
       return Math.min(replacedAtMs, stuckAtMs);
     // A master with a suspended script still answers its peers, so only its end starts the failover.
-    const overdueAtMs = Math.min(this.overdueAtMs + KILL_GRACE_MS, this.pulsedAtMs + LONGEST_PAUSE_MS);
+    const overdueAtMs = Math.min(this.overdueAtMs + KILL_GRACE_MS, this.pulsedAtMs + STUCK_MASTER_TIMEOUT_MS);
     return Math.min(replacedAtMs, blocksGroup ? overdueAtMs : Math.max(overdueAtMs, stuckAtMs));
   }
 

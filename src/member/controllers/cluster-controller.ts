@@ -14,7 +14,7 @@ import { serverLines } from '../components/configuration.js';
 import { ServerProcess } from '../components/server-process.js';
 import { startGroupProxy } from '../components/proxy.js';
 import type { OwnServer } from '../components/views.js';
-import { PEER_TIMEOUT_MS, RESTART_MS, RETRY_MS } from '../times.js';
+import { FAILBACK_DELAY_MS, PEER_TIMEOUT_MS, RETRY_MS } from '../times.js';
 import type { Condition, Controller, ControllerContext } from './controller.js';
 import { keepLogins } from './logins.js';
 
@@ -74,7 +74,7 @@ export class ClusterController implements Controller {
       this.meet(groupView, view.nodes);
       this.forgetGhosts(groupView, view);
       if (layout !== null && shard !== undefined) this.takePlace(groupView, layout, shard, view);
-      if (conditions.isDue('uneven', isUneven, RESTART_MS)) this.takeShardBack();
+      if (conditions.isDue('uneven', isUneven, FAILBACK_DELAY_MS)) this.takeShardBack();
     }
 
     const isSpare = shard === undefined;
@@ -178,9 +178,9 @@ export class ClusterController implements Controller {
     const { server, context } = this;
     const { folder } = context;
     const { own } = groupView;
-    // A replica tells its wish in the handshake, so this comes before it follows a master.
-    const wish = ['durable-wish', shard.members.join(), 'durable-wish-version', String(layout.version)];
-    server.ensure('wish', ['CONFIG', 'SET', ...wish]);
+    // A replica sends the desired membership in the handshake, so this comes before it follows a master.
+    const desired = ['durable-wish', shard.members.join(), 'durable-wish-version', String(layout.version)];
+    server.ensure('membership', ['CONFIG', 'SET', ...desired]);
     const index = layout.firstOwners.indexOf(own.id);
     if (!folder.state.wasPlaced && (isOwner(own) || own.server?.counts === true)) {
       folder.save({ wasPlaced: true, isFounding: false }, () => undefined);

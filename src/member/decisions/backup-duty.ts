@@ -5,7 +5,7 @@
  */
 import type { BackupReport } from '../../operations/monitoring/model/backup.js';
 import type { Report } from '../model/report.js';
-import { LONGEST_RETRY_MS, NEWS_MS } from '../times.js';
+import { LONGEST_RETRY_MS, PROPAGATION_MS } from '../times.js';
 
 type Reporter = Pick<Report, 'name' | 'phase' | 'group' | 'backup'>;
 
@@ -37,7 +37,7 @@ export function backupDuty(own: Reporter, others: readonly Reporter[]): BackupDu
   if (working.length > 0) return { kind: 'none' };
   const rank = able.filter(({ name, backup }) => name < own.name && backup.runsSinceMs === null).length;
   return running.length === 0
-    ? { kind: 'start', afterMs: rank * NEWS_MS }
+    ? { kind: 'start', afterMs: rank * PROPAGATION_MS }
     : { kind: 'relieve', afterMs: (rank + running.length) * LONGEST_RETRY_MS };
 }
 

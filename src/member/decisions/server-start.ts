@@ -6,7 +6,7 @@
  */
 import { dataMembers, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
-import { ELECTION_MS, NEWS_MS } from '../times.js';
+import { ELECTION_MS, PROPAGATION_MS } from '../times.js';
 import type { GroupView } from './group-view.js';
 
 export type ServerStart =
@@ -48,7 +48,7 @@ function emptyStart(groupView: GroupView, { hasFiles, waitedMs }: StartFacts): S
   const holders = groupView.others.filter(({ hasData }) => hasData);
   const unknownCount = dataMembers(list).length - holders.length - Number(hasFiles);
   // An empty server starts without a master too, because the election may need an answer from its address.
-  if (!hasFiles && waitedMs < NEWS_MS) return { kind: 'wait', note: null };
+  if (!hasFiles && waitedMs < PROPAGATION_MS) return { kind: 'wait', note: null };
   if (hasFiles || (holders.length > 0 && unknownCount <= group.size.acknowledgements))
     return {
       kind: 'start',

@@ -6,7 +6,7 @@
  */
 import { majorityOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
-import { HEARTBEAT_MS, LONGEST_PAUSE_MS, REMOVED_STOP_DELAY_MS, RESTART_MS } from '../times.js';
+import { HEARTBEAT_MS, REMOVED_STOP_DELAY_MS, ROLLOUT_GAP_MS, UNREADY_STOP_DELAY_MS } from '../times.js';
 import { isOwner } from './shard.js';
 
 export type StopTurn =
@@ -62,7 +62,7 @@ function turnAmongMates(own: Report, others: readonly Report[]): StopTurn {
   // Fewer than three can never spare a member.
   if (own.phase !== 'running' || names.length < 3 || endsWithAll) return { kind: 'stop', afterMs: 0 };
   // A member that is not ready, or alone, helps nobody. On a busy machine that may last only for a moment.
-  if (!own.isReady || answering.length === 0) return { kind: 'stop', afterMs: LONGEST_PAUSE_MS };
+  if (!own.isReady || answering.length === 0) return { kind: 'stop', afterMs: UNREADY_STOP_DELAY_MS };
 
   const stays = (name: MemberName): boolean =>
     running.some((other) => other.name === name && isSound(other) && other.isLeaving !== true);
@@ -81,7 +81,7 @@ function turnAmongMates(own: Report, others: readonly Report[]): StopTurn {
   // In a group that can shrink, the other requests of this rollout may still come.
   return {
     kind: 'stop',
-    afterMs: isRemoved ? REMOVED_STOP_DELAY_MS : names.length > 3 ? RESTART_MS : HEARTBEAT_MS,
+    afterMs: isRemoved ? REMOVED_STOP_DELAY_MS : names.length > 3 ? ROLLOUT_GAP_MS : HEARTBEAT_MS,
   };
 }
 

@@ -20,7 +20,13 @@ import { WEAKNESSES, type Fitness, type Report, type Weakness } from '../model/r
 import type { ServerProcess } from '../components/server-process.js';
 import type { Peers } from '../peers/peers.js';
 import { connectAs, type PortContext } from '../sentinel-port/context.js';
-import { COMMAND_TIMEOUT_MS, LOAD_CYCLE_MS, NEWS_MS, RESTART_MS, WEAK_MASTER_MS } from '../times.js';
+import {
+  COMMAND_TIMEOUT_MS,
+  LOAD_CYCLE_MS,
+  PREDECESSOR_STOP_MS,
+  WEAK_MASTER_MS,
+  WEAKNESS_NOTE_DELAY_MS,
+} from '../times.js';
 import { ClockController } from './clock-controller.js';
 import { DelayMeter } from './delay-meter.js';
 import { LinkMeter } from './link-meter.js';
@@ -128,10 +134,10 @@ export class FitnessController {
 
     const linkNotes = matesOf(groupView).flatMap((name) => {
       const note = links.noteOn(own.name, name);
-      return conditions.hasHeld(name, note !== null, NEWS_MS) && note !== null ? note : [];
+      return conditions.hasHeld(name, note !== null, WEAKNESS_NOTE_DELAY_MS) && note !== null ? note : [];
     });
     return WEAKNESSES.filter((each) => each !== 'link')
-      .filter((each) => conditions.hasHeld(each, weaknesses.includes(each), NEWS_MS))
+      .filter((each) => conditions.hasHeld(each, weaknesses.includes(each), WEAKNESS_NOTE_DELAY_MS))
       .filter((each) => isWorthNote(each, own, mates, isMaster))
       .map((each) => weaknessNote(own, each))
       .concat(linkNotes);
@@ -151,7 +157,7 @@ export class FitnessController {
   private acceptedWeaknesses(groupView: GroupView, weaknesses: readonly Weakness[]): readonly Weakness[] {
     const { server } = groupView.own;
     if (server === null) return [];
-    const isEstablished = this.conditions.hasHeld('leading', server.master === null, RESTART_MS);
+    const isEstablished = this.conditions.hasHeld('leading', server.master === null, PREDECESSOR_STOP_MS);
     if (server.master !== null) {
       const { master } = groupView.shard;
       if (master !== null) this.asReplica = { master, weaknesses };

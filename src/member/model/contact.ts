@@ -1,15 +1,15 @@
-/** The latest news of another member. */
+/** The latest state of another member. */
 import type { Keyring } from './keyring.js';
 import type { MemberName } from './member-list.js';
 import type { Report } from './report.js';
 import type { Routing } from './routing.js';
 
-export type Contact = News & {
-  /** The round in which the question was sent (`Peers.beginRound`). */
+export type Contact = ContactState & {
+  /** The round in which the request was sent (`Peers.beginRound`). */
   readonly round: number;
 };
 
-export type News =
+export type ContactState =
   | { readonly kind: 'untried' }
   | {
       readonly kind: 'answered';

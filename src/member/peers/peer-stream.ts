@@ -6,7 +6,7 @@ import { isSystemError, systemErrorText } from '../../base/platform/system-error
 import { ClientConnection, type AnswerCallback, type ClientPlatform } from '../../client/connection.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import type { Contact, News } from '../model/contact.js';
+import type { Contact, ContactState } from '../model/contact.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import {
@@ -253,7 +253,7 @@ export class PeerStream {
     if (this.stamp !== stamp || !isSameContact(former, contact)) this.owner.onChange();
   }
 
-  private outcomeOf(answer: PeerAnswer | Error): News {
+  private outcomeOf(answer: PeerAnswer | Error): ContactState {
     if (!isError(answer)) {
       const { report } = answer;
       // A name may be outdated, or a second name of a listed machine.

@@ -8,7 +8,7 @@ import type { Clock } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
-import { GONE_MS, WARNING_DELAY_MS, ROUND_MS } from '../times.js';
+import { REPORT_EXPIRY_MS, WARNING_DELAY_MS, ROUND_MS } from '../times.js';
 
 export class Visitors {
   private listeningSinceMs: number | null = null;
@@ -36,7 +36,7 @@ export class Visitors {
   objections(): Note[] | null {
     const nowMs = this.clock.monotonicMs();
     const { claim } = this;
-    if (claim === null || nowMs - claim.atMs > GONE_MS)
+    if (claim === null || nowMs - claim.atMs > REPORT_EXPIRY_MS)
       return nowMs - (this.listeningSinceMs ??= nowMs) < ROUND_MS ? [] : null;
     const text = `${claim.name} counts this member to its group, but this member lists only itself.`;
     return [{ kind: 'lists-differ', text, detail: 'Give it the same --members, or another port.' }];
@@ -46,7 +46,7 @@ export class Visitors {
     const nowMs = this.clock.monotonicMs();
     for (const [name, { lastMs }] of this.visits) {
       const isListed = all.some((other) => other.name !== name && other.list.names.includes(name));
-      if (isListed || nowMs - lastMs > GONE_MS) this.visits.delete(name);
+      if (isListed || nowMs - lastMs > REPORT_EXPIRY_MS) this.visits.delete(name);
     }
     return [...this.visits]
       .filter(([, { firstMs }]) => nowMs - firstMs >= WARNING_DELAY_MS)

@@ -10,7 +10,13 @@ import { addressOf } from '../model/member-list.js';
 import type { Trouble } from '../model/report.js';
 import type { Machine, MemberSettings } from '../model/settings.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { ELECTION_MS, LONGEST_RETRY_MS, NEWS_MS, READ_ERROR_MS, RETRY_MS } from '../times.js';
+import {
+  DISK_SWITCHOVER_RETRY_MS,
+  ELECTION_MS,
+  LONGEST_RETRY_MS,
+  READ_ERROR_MS,
+  RETRY_MS,
+} from '../times.js';
 import { DamagedFiles, type Damage } from './damaged-files.js';
 
 /** A volume that is away for a moment gives this error for sound files. */
@@ -186,7 +192,7 @@ export class Repair {
       : own;
     const successor = master === undefined ? null : successorOf(groupView, master);
     if (successor === null || this.nowMs < this.nextHandOverMs) return;
-    this.nextHandOverMs = this.nowMs + NEWS_MS;
+    this.nextHandOverMs = this.nowMs + DISK_SWITCHOVER_RETRY_MS;
     this.context.log.warning(`The disk of the master takes no writes, so ${successor.name} takes over.`);
     const { host, port } = addressOf(successor.name, 'server');
     server.order(

@@ -13,7 +13,7 @@ import type { InfoSection } from '../../engine/server/info.js';
 import { handicapOf } from '../decisions/fitness.js';
 import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
 import type { ServerView } from '../model/report.js';
-import { isLinkUp, type ShownGroup, type ShownInstance } from './shown-group.js';
+import type { ShownGroup, ShownInstance } from './shown-group.js';
 
 const DEFAULT_PRIORITY = 100;
 
@@ -85,7 +85,7 @@ function replicaFields(group: ShownGroup, { view, unlinkedSinceMs }: ShownInstan
 
 function durableFields({ groupView }: ShownGroup, view: ServerView): Fields {
   const asMaster = view.isLeading ? 'leading' : 'not-leading';
-  const asReplica = isLinkUp(view) ? 'following' : 'apart';
+  const asReplica = view.isLinkUp === true ? 'following' : 'apart';
   return [
     ['durable-state', view.master === null ? asMaster : asReplica],
     ['durable-term', view.term],

@@ -10,7 +10,7 @@ import { parseInfo, type InfoReport } from '../../sentinel/instances/info-report
 import { nameAt, type MemberName } from '../model/member-list.js';
 import type { KnownReplica, ServerView } from '../model/report.js';
 import { readInfo } from '../components/views.js';
-import { COMMAND_TIMEOUT_MS, HEARTBEAT_MS, URGENT_LOOK_MS } from '../times.js';
+import { COMMAND_TIMEOUT_MS, HEARTBEAT_MS, REPOINTED_PROBE_MS } from '../times.js';
 import type { PortContext } from './context.js';
 
 export class ExternalReplica {
@@ -126,7 +126,7 @@ export class ExternalReplica {
     if (this.info !== null) this.heardAtMs = nowMs;
     this.checkAlias();
     // A partial resynchronization takes milliseconds and a full one minutes, so the period grows after an order.
-    const periodMs = Math.min(Math.max(nowMs - this.orderedAtMs, URGENT_LOOK_MS), HEARTBEAT_MS);
+    const periodMs = Math.min(Math.max(nowMs - this.orderedAtMs, REPOINTED_PROBE_MS), HEARTBEAT_MS);
     this.timer = context.machine.platform.timers.after(periodMs, () => this.probe());
     if (this.state !== state) context.onChange();
   }

@@ -264,7 +264,8 @@ export class ShownGroup {
     const isMaster = view.master === null;
     instance.view = view;
     instance.id = view.runId ?? '';
-    instance.unlinkedSinceMs = isMaster || isLinkUp(view) ? null : (instance.unlinkedSinceMs ?? this.nowMs);
+    instance.unlinkedSinceMs =
+      isMaster || view.isLinkUp === true ? null : (instance.unlinkedSinceMs ?? this.nowMs);
     if (id !== '' && id !== instance.id) events.publish({ kind: 'rebooted', ...this.about(instance) });
     if (former === null || (former.master === null) === isMaster) return;
     instance.roleSinceMs = this.nowMs;
@@ -387,9 +388,4 @@ export class ShownGroup {
     this.failover = null;
     this.publishSwitch();
   }
-}
-
-/** Members of 0.3.0 tell only whether their copy counts. */
-export function isLinkUp(view: ServerView): boolean {
-  return view.isLinkUp ?? view.counts;
 }

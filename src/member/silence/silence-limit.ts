@@ -1,5 +1,5 @@
 /** For how long the master's machine may be silent. The limit follows the round trip, and the silences that have ended. Pure. */
-import { LEAST_SILENCE_MS, SILENCE_HALF_LIFE_MS, STALL_MEMORY_MS } from '../times.js';
+import { LEAST_SILENCE_MS, SILENCE_HALF_LIFE_MS, SILENCE_MEMORY_MS } from '../times.js';
 
 /** The question to a late machine needs the handshakes of TCP and TLS, and its answer. */
 const ROUND_TRIPS = 3;
@@ -41,6 +41,6 @@ export class SilenceLimit {
   /** It holds for a time, and then halves each minute. */
   private learnedMs(nowMs: number): number {
     const { ms, atMs } = this.learned;
-    return ms / 2 ** (Math.max(0, nowMs - atMs - STALL_MEMORY_MS) / SILENCE_HALF_LIFE_MS);
+    return ms / 2 ** (Math.max(0, nowMs - atMs - SILENCE_MEMORY_MS) / SILENCE_HALF_LIFE_MS);
   }
 }
