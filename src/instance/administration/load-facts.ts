@@ -16,6 +16,7 @@ export class LoadFacts {
     const { overload } = this.server.runQueue;
     this.sampleCpu();
     return {
+      idle: Number(this.server.cronTimer.isResting),
       used_cores: this.usedCores.toFixed(3),
       ...(overload && {
         overload_command: overload.command,

@@ -81,7 +81,6 @@ export class MemberView {
     const status = this.server.persistenceStatus;
     const info = new InfoWriter();
     info.field('run_id', this.server.runId);
-    info.field('idle', this.server.cronTimer.isResting);
     for (const [name, value] of Object.entries(this.discoveryFacts)) info.field(name, value);
     info.field('loading', status.loading?.isAsync === false);
     if (status.loading !== null) {

@@ -11,7 +11,8 @@ import { restorableSpans } from '../format/timeline.js';
 import type { Fork, Manifest, ShardState, Summary } from '../format/types.js';
 import { MID_RESTORE_TEXT, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
 import { replayTest } from '../restoring/stream-commands.js';
-import type { ServerState } from '../taking/server-state.js';
+import { isNode, mayBeReplaced, type ServerState } from '../taking/server-state.js';
+import { sourceError } from '../taking/servers.js';
 import { AccessLog } from './access-log.js';
 import { CheckpointLog } from './checkpoint-log.js';
 import type { FollowerContext } from './context.js';
@@ -123,6 +124,7 @@ export class Recorder {
     if (this.isFull) return;
     try {
       const states = await masters.read();
+      this.expectLeaders(states);
       const shards = shardStates(states, null) ?? shardStates(states, await masters.read());
       if (shards !== null) this.noteSlots(shards);
       await this.access.look(states);
@@ -137,6 +139,16 @@ export class Recorder {
       if (!(error instanceof BackupError)) throw error;
       notes.problem('masters', error.message);
     }
+  }
+
+  /** The stream ends too, because its heartbeats would make segments, and these keep a follower that reaches the successor on standby. @throws BackupError */
+  private expectLeaders(masters: readonly ServerState[]): void {
+    const doubtful = masters
+      .filter((each) => !isNode(each) || each.myself.slots.length > 0)
+      .find(mayBeReplaced);
+    if (doubtful === undefined) return;
+    this.streams.get(doubtful.replid)?.unlink();
+    throw sourceError(doubtful.address, 'it has lost its replicas, so another server may have later writes');
   }
 
   private noteSlots(shards: readonly ShardState[]): void {

@@ -55,6 +55,12 @@ export function hasLink({ info }: ServerState): boolean {
   return info.get('master_link_status') === 'up';
 }
 
+/** A durable master that has lost its replicas may have a successor with later writes. */
+export function mayBeReplaced({ isMaster, info }: ServerState): boolean {
+  const state = info.get('durable_state');
+  return isMaster && state !== undefined && (state !== 'leading' || info.get('durable_isolated') === '1');
+}
+
 function stateOf(address: HostAndPort, info: InfoFields): ServerState {
   if (modeOf({ info }) === 'sentinel')
     throw sourceError(address, 'it is a sentinel. Name it with --sentinel.');
