@@ -38,6 +38,11 @@ import {
 const NO_KEYRING = { secret: '', other: null };
 /** One of them survives the failure that causes a failover. */
 const SUBSCRIBED_MEMBERS = 2;
+const REFUSED_NOTE: Note = {
+  kind: 'problem',
+  text: 'The members refuse the password of this proxy.',
+  detail: 'Give it the present one, or it stops working after the next rotation of their secret.',
+};
 
 /** @param refusal why a member has turned this proxy away, if none has accepted it */
 type FirstAnswersCallback = (refusal: string | null) => void;
@@ -258,7 +263,11 @@ export class Front {
 
   private explainWait(contacts: Contacts): void {
     const awaited = this.keyring === null ? [...contacts] : [];
-    this.notes.replace(awaited.flatMap(([name, contact]) => this.noteOn(name, contact) ?? []));
+    const isRefused =
+      this.keyring !== null && [...contacts.values()].some(({ kind }) => kind === 'wrong-password');
+    this.notes.replace(
+      isRefused ? [REFUSED_NOTE] : awaited.flatMap(([name, contact]) => this.noteOn(name, contact) ?? []),
+    );
     if (this.keyring === null)
       this.proxy.explainWait(this.notes.texts.join(' ') || 'No member has answered yet.');
     if (awaited.some(([, { kind }]) => kind === 'untried')) return;

@@ -63,7 +63,7 @@ export interface ProxySettings extends ProxyBasics {
   /** The proxy asks no sentinel, because its owner calls `tellMaster`. */
   readonly isToldMaster?: boolean;
   /** The servers of a durable group that elects by itself. The proxy asks them when its owner fails to tell the master. */
-  readonly durableServers?: readonly HostAndPort[];
+  readonly durableServers?: () => readonly HostAndPort[];
 }
 
 /** A shorter lag cannot be measured by polls. */

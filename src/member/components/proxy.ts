@@ -1,4 +1,5 @@
 /** The proxy of a member. It runs in the member's own process. */
+import type { HostAndPort } from '../../client/address.js';
 import { shareOfGroup } from '../../instance/administration/guards.js';
 import type { ProxyError } from '../../proxy/errors.js';
 import { Proxy } from '../../proxy/proxy.js';
@@ -6,7 +7,7 @@ import { toLowerAscii } from '../../base/resp/ascii.js';
 import { listeningOnAll } from '../addresses/listening.js';
 import { Detours } from '../detours/detours.js';
 import { ServeError } from '../model/errors.js';
-import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
+import { addressOf, type MemberName } from '../model/member-list.js';
 import { UNLIMITED_PROCESS } from '../model/process-limits.js';
 import type { Routing } from '../model/routing.js';
 import type { AccessSettings, MemberSettings, ProxyMachine } from '../model/settings.js';
@@ -61,7 +62,10 @@ export function createGroupProxy(
   const { username } = users.loginOf('proxy');
   const password = (): string => users.loginOf('proxy').password;
   const names = list.names.toSorted((a, b) => Number(b === self) - Number(a === self));
-  const servers = dataMembers(list).map((name) => addressOf(name, 'server'));
+  const servers = (): HostAndPort[] =>
+    members()
+      .filter((name) => !list.witnesses.includes(name))
+      .map((name) => addressOf(name, 'server'));
   const detours = new Detours({
     platform: machine.platform,
     network: listeningOnAll(machine.network, { bindHost, otherBindHosts }),
@@ -75,7 +79,7 @@ export function createGroupProxy(
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
       isToldMaster: true,
-      durableServers: owner === 'front' && servers.length > 1 ? servers : [],
+      durableServers: owner === 'front' ? servers : undefined,
       name: MASTER_NAME,
       cluster: list.isCluster ? names.map((name) => addressOf(name, 'clients')) : undefined,
       host: bindHost,

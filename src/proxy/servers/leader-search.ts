@@ -39,7 +39,7 @@ interface Leader {
 }
 
 export class LeaderSearch {
-  private readonly listed: readonly Asked[];
+  private listed: readonly Asked[] = [];
   /** The master of a listed server, if it is a new member that this proxy's list lacks. */
   private unlisted: Asked | null = null;
   private leader: Leader | null = null;
@@ -53,12 +53,9 @@ export class LeaderSearch {
    */
   constructor(
     private readonly context: ProxyContext,
-    addresses: readonly HostAndPort[],
     private readonly onLeader: (address: HostAndPort, askedAtMs: number) => void,
     private readonly lateForMs: (address: HostAndPort) => number,
-  ) {
-    this.listed = addresses.map(notYetAsked);
-  }
+  ) {}
 
   /** Whether another server than this one is known to lead and to work. */
   contradicts(address: HostAndPort): boolean {
@@ -73,7 +70,10 @@ export class LeaderSearch {
   /** @param isBackup members still seem to push the master */
   start(isBackup: boolean): void {
     this.isBackup = isBackup;
-    if (this.servers.length === 0 || this.isRunning) return;
+    if (this.isRunning) return;
+    this.listed = this.context.settings.durableServers?.().map(notYetAsked) ?? [];
+    this.unlisted = null;
+    if (this.listed.length < 2) return;
     this.schedule();
     this.askAll();
   }

@@ -88,7 +88,6 @@ export class MasterRoute implements Route, ServerWatcher {
     this.toReachable = addressTranslation(context.settings.addressMap);
     this.search = new LeaderSearch(
       context,
-      context.settings.durableServers ?? [],
       (address, askedAtMs) => this.onLeader(address, askedAtMs),
       (address) =>
         this.server && sameAddress(this.server.address, address) ? this.server.lateForMs : -Infinity,

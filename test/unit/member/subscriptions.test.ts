@@ -1,6 +1,6 @@
 /** The streams from members to proxies and to each other. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { PASSWORD, type ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
+import { PASSWORD, ServedWorld } from '../../../src/apps/simulator/serve/served-world.js';
 import { ConnectionEnd } from '../../../src/base/platform/virtual/network/connection-end.js';
 import { ClientConnection } from '../../../src/client/connection.js';
 import type { Reply } from '../../../src/client/reply.js';
@@ -98,7 +98,7 @@ test('proxies follow a lost machine without a search, whichever members they hav
 
 test('a proxy finds the master while all member processes hang', () => {
   const world = formed(OPTIONS);
-  const front = world.startFront('front', OPTIONS);
+  const front = world.startFront('front', { members: ['a'] });
   const ask = connect(world, 'front');
   expect([ask('AUTH', PASSWORD), ask('INCR', 'n')]).toEqual(['OK', 1]);
   world.advance(3000);
@@ -116,4 +116,13 @@ test('a proxy outlasts the only member that it was given', () => {
   world.advance(3000);
   world.kill('a');
   expect(call(world, 'front', 'INCR', 'n')).toBe(2);
+});
+
+test('a proxy warns when the group gives up its password', () => {
+  const world = formed(THREE, new ServedWorld({}, 'warning'));
+  world.startFront('front', THREE);
+  expect(call(world, 'front', 'INCR', 'n')).toBe(1);
+  for (const host of THREE.members) world.machine(host).passwords = ['another'];
+  world.advance(6000);
+  expect(world.virtualWorld.process('front')!.output.join()).toContain('refuse the password of this proxy');
 });
