@@ -3,7 +3,7 @@
  * Redis's words. The caller ends the loading state. An incomplete end is truncated if `aof-load-truncated` allows that;
  * apart from this, files are not changed.
  */
-import { systemErrorText } from '../../../base/platform/system-errors.js';
+import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
 import type { Loading } from '../loading.js';
 import { LogFileLoad, type FileOutcome } from './log-file-load.js';
@@ -156,6 +156,8 @@ export class LogLoad {
     const isLast = this.files.slice(index + 1).every((later) => directory.sizeOf(later.name) === 0);
     // As in Redis, the next start would load the truncated file and the later ones. A durable group would rely on that dataset.
     if (!isLast && config.values['min-replicas-to-acknowledge'] > 0) return this.fail(NOT_LAST);
+    const objection = this.objectionToCut(this.files[index], torn.wholeBytes);
+    if (objection !== null) return this.fail(objection);
     this.wasTruncated = true;
     log.warning(`!!! Warning: short read while loading the AOF file ${name}!!!`);
     log.warning(`!!! Truncating the AOF ${name} at offset ${torn.wholeBytes} !!!`);
@@ -168,6 +170,17 @@ export class LogLoad {
       }
       this.fail(NOT_LAST);
     });
+  }
+
+  private objectionToCut(file: LogFile, validBytes: number): string | null {
+    const { server, directory, manifest } = this.parts;
+    if (!usesWatermark(server) || file === manifest.base) return null;
+    try {
+      return directory.watermark.objectionToCut(file, validBytes);
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      return systemErrorText(error);
+    }
   }
 
   private fail(problem: string): void {

@@ -22,6 +22,7 @@ export class WatermarkRecorder {
   /** Set by replication. Returns null unless this server leads a durable group. */
   readAcknowledged: () => AcknowledgedWrite | null = () => null;
   acknowledged: AcknowledgedWrite | null = null;
+  private base: Pick<Watermark, 'baseSequence' | 'baseBytes'> = { baseSequence: 0 };
   private increments: Watermark['increments'] = [];
   /** The increment that is being appended to. */
   private current: OpenIncrement | null = null;
@@ -45,6 +46,7 @@ export class WatermarkRecorder {
   onClosed(): void {
     this.current = null;
     this.increments = [];
+    this.base = { baseSequence: 0 };
     this.directory.watermark.close();
   }
 
@@ -57,6 +59,7 @@ export class WatermarkRecorder {
     const acknowledged = this.readAcknowledged() ?? this.acknowledged;
     const { syncedFileBytes, syncedPosition, lastCommandPosition } = log;
     this.isOutdated ||=
+      (this.directory.manifest.base?.sequence ?? 0) !== this.base.baseSequence ||
       acknowledged?.offset !== this.acknowledged?.offset ||
       Math.min(syncedPosition, lastCommandPosition) > this.recordedPosition;
     this.acknowledged = acknowledged;
@@ -77,7 +80,7 @@ export class WatermarkRecorder {
   /** @throws the system's error */
   private record(syncedFileBytes: number): void {
     const { directory, acknowledged, current } = this;
-    const { baseSequence, increments } = directory.manifest;
+    const { base, increments } = directory.manifest;
     this.increments = increments.map(({ name, sequence }) => {
       const sizeBytes = directory.sizeOf(name);
       const knownBytes = this.increments.find((each) => each.sequence === sequence)?.syncedBytes ?? 0;
@@ -87,7 +90,11 @@ export class WatermarkRecorder {
       else if (knownBytes > 0 && knownBytes < syncedFileBytes) this.probeForHole(current, name, knownBytes);
       return { sequence, syncedBytes: syncedFileBytes };
     });
-    directory.watermark.write({ baseSequence, increments: this.increments, acknowledged });
+    if (base?.sequence !== this.base.baseSequence) {
+      const baseBytes = base === null || base.name.endsWith('.rdb') ? null : directory.sizeOf(base.name);
+      this.base = { baseSequence: base?.sequence ?? 0, baseBytes: baseBytes ?? undefined };
+    }
+    directory.watermark.write({ increments: this.increments, acknowledged, ...this.base });
   }
 
   /** A write behind the end of a truncated file restores its size, and leaves zeros in the place of the earlier line end. */

@@ -11,12 +11,16 @@ import { count, parseJson, type Shaped } from '../../../base/platform/json-shape
 import type { Disk, FileHandle } from '../../../base/platform/platform.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { EMPTY_CHECKSUM, extendChecksum, formatChecksum } from './checksum.js';
-import { isEmptyManifest, type Manifest } from './manifest.js';
+import { isEmptyManifest, type LogFile, type Manifest } from './manifest.js';
+
+const LOST_WRITES = 'The AOF has lost synced writes';
 
 const watermarkShape = v.object({
   /** The identity of the directory. In a copy of a running server's files the watermark may be newer than the log. */
   directory: v.string(),
   baseSequence: count,
+  /** Only for a base of commands. A snapshot shows by itself whether it is complete. */
+  baseBytes: v.optional(count),
   increments: v.array(v.object({ sequence: count, syncedBytes: count })),
   /** The last write that this server has acknowledged as the master of a durable group. */
   acknowledged: v.nullable(v.object({ term: v.string(), offset: count })),
@@ -88,11 +92,24 @@ export class WatermarkFile {
   findLoss(manifest: Manifest): LostWrites | null {
     const watermark = this.read();
     if (watermark === null || isEmptyManifest(manifest)) return null;
-    const files = manifest.increments.map(({ name, sequence }) => {
-      const sizeBytes = this.disk.statusSync(`${dirname(this.path)}/${textFromBytes(name)}`)?.sizeBytes;
-      return { name, sequence, sizeBytes: sizeBytes ?? Infinity };
+    const sizeOf = (name: string): number =>
+      this.disk.statusSync(`${dirname(this.path)}/${textFromBytes(name)}`)?.sizeBytes ?? Infinity;
+    const loss = (detail: string, isGap: boolean): LostWrites => ({
+      text: `${LOST_WRITES}: ${detail}`,
+      isGap,
+      isAccepted: watermark.isLossAccepted === true,
     });
-    const isRewritten = manifest.baseSequence > watermark.baseSequence;
+    const files = manifest.increments.map(({ name, sequence }) => ({
+      name,
+      sequence,
+      sizeBytes: sizeOf(name),
+    }));
+    const { base } = manifest;
+    const { baseSequence, baseBytes = 0 } = watermark;
+    const isRewritten = manifest.baseSequence > baseSequence;
+    if (base === null && baseSequence > 0) return loss('the manifest lacks its base', true);
+    if (base?.sequence === baseSequence && sizeOf(base.name) < baseBytes)
+      return loss(`${base.name} has ${sizeOf(base.name)} of ${baseBytes} bytes`, true);
     for (const { sequence, syncedBytes } of watermark.increments) {
       const file = files.find((each) => each.sequence === sequence);
       if ((file?.sizeBytes ?? (isRewritten ? Infinity : 0)) >= syncedBytes) continue;
@@ -100,13 +117,20 @@ export class WatermarkFile {
         file === undefined
           ? `the manifest lacks increment ${sequence}`
           : `${file.name} has ${file.sizeBytes} of at least ${syncedBytes} bytes`;
-      return {
-        text: `The AOF has lost synced writes: ${detail}`,
-        isGap: files.some((later) => later.sequence > sequence && later.sizeBytes > 0),
-        isAccepted: watermark.isLossAccepted === true,
-      };
+      return loss(
+        detail,
+        files.some((later) => later.sequence > sequence && later.sizeBytes > 0),
+      );
     }
     return null;
+  }
+
+  /** Why an increment must not be cut to its valid bytes, as after a crash; null if the rest may never have been synced. @throws the system's error */
+  objectionToCut({ name, sequence }: LogFile, validBytes: number): string | null {
+    const watermark = this.read();
+    const syncedBytes = watermark?.increments.find((each) => each.sequence === sequence)?.syncedBytes ?? 0;
+    if (validBytes >= syncedBytes || watermark?.isLossAccepted === true) return null;
+    return `${LOST_WRITES}: only ${validBytes} of at least ${syncedBytes} bytes of the append only file ${name} are valid`;
   }
 
   private get directoryId(): string {

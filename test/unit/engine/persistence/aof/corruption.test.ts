@@ -74,6 +74,13 @@ test('no flipped bit changes what clients read', () => {
 test.each([
   ['a changed value', flip, 'Checksum mismatch', { fix: true }, '["1",null]'],
   ['a changed value', flip, 'Checksum mismatch', { acceptsEdits: true }, '["1","balance=9000"]'],
+  [
+    'a log of zeros',
+    (text: string) => '\0'.repeat(text.length),
+    'lost synced writes',
+    { fix: true },
+    '[null,null]',
+  ],
   ['an emptied log', () => '', 'lost synced writes', { fix: true }, '[null,null]'],
   [
     'a shortened value',
@@ -133,4 +140,15 @@ test('a log loads after --truncate-to-timestamp, after a torn write, and with a 
   single.edit(INCREMENT, (text) => `${text}*2\r\n$3\r\nDE`);
   single.edit(`${FILES}.watermark`, (text) => text.replace('"syncedBytes":', '"syncedBytes":9'));
   expect(single.restarted()).toBe(INTACT);
+});
+
+test.each([
+  ['manifest', (text: string) => text.replace(/^.*type b.*\n/m, '')],
+  ['2.base.aof', (text: string) => text.slice(0, text.lastIndexOf('*3'))],
+])('a base that is missing or cut at a command is refused: %s', (ending, change) => {
+  const single = new Single('aof-use-rdb-preamble no');
+  single.call('a', 'BGREWRITEAOF');
+  single.advance(2100);
+  single.edit(`${FILES}.${ending}`, change);
+  expect(single.restarted()).toContain('lost synced writes');
 });
