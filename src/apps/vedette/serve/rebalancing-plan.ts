@@ -1,6 +1,7 @@
 /** Decides from the members' reports whether slots may move, and to which masters. Pure. */
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { leavingShards } from '../../../member/decisions/layout.js';
+import { shardViewOf } from '../../../member/decisions/leadership.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { describeList, SHARD_SIZE, type MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
@@ -52,7 +53,12 @@ export function planOf(
   const weights: string[] = [];
   for (const shard of layout.shards) {
     const servers = shard.members.flatMap((member) => reportOf(member)?.server ?? []);
-    const masterId = servers.find(({ isLeading, counts }) => isLeading && counts)?.node?.id;
+    const { master, isWritable } = shardViewOf(
+      shard.members,
+      shard.members.flatMap((member) => reportOf(member) ?? []),
+      null,
+    );
+    const masterId = isWritable ? master?.server?.node?.id : undefined;
     const stays = !leaving.includes(shard);
     if (
       stays &&
