@@ -503,6 +503,7 @@ export class Member {
       ...condition.notes,
       ...this.fitness.reconcile(groupView, controller.server),
       ...this.relay.notes,
+      ...this.fitness.clock.notes,
       ...admitter.notes,
       ...disagreements(groupView),
       ...this.exchange.visitors.notes(groupView),
@@ -618,7 +619,7 @@ export class Member {
         passwordHashes: settings.isOpenToClients === true ? [] : passwords.acceptedHashes,
       }),
       answeredAtMs: (name) => this.peers.answeredAtMs(name),
-      mayStart: () => this.controller === null || this.repair.mayStart(),
+      mayStart: () => this.controller === null || (!this.fitness.clock.isWaiting && this.repair.mayStart()),
       onChange: this.schedule.onEvent,
       onFailure: (error) => this.stop(error),
     };

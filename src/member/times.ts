@@ -114,6 +114,9 @@ export const UNRELIABLE_MASTER_MS = 3000;
 export const TAKEOVER_STAGGER_MS = 250;
 /** The dataset's clock is corrected when at least two heartbeats of each member have asked for that. */
 export const CLOCK_CONFIRMATION_MS = 2500;
+/** At a cold start, members whose clocks differ by more than the first time wait for the absent ones, up to the second. */
+export const CLOCK_DISPUTE_MS = 15_000;
+export const CLOCK_DISPUTE_WAIT_MS = 30_000;
 /** A slower heartbeat says too little about the other clock. */
 export const CLOCK_SAMPLE_LIMIT_MS = 500;
 

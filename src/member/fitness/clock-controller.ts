@@ -4,13 +4,17 @@ import type { PartContext, ServerProcess } from '../components/server-process.js
 import { decideCorrection } from '../decisions/group-time.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
+import { majorityOf } from '../model/member-list.js';
+import { waiting, type Note } from '../model/note-kinds.js';
 import type { Peers } from '../peers/peers.js';
-import { CLOCK_CONFIRMATION_MS } from '../times.js';
+import { CLOCK_CONFIRMATION_MS, CLOCK_DISPUTE_MS, CLOCK_DISPUTE_WAIT_MS } from '../times.js';
 
 export class ClockController {
   /** The group's time minus this machine's; null while it is unknown. */
   correctionMs: number | null = null;
-  private readonly conditions: ConditionTimer<'differs'>;
+  /** No server starts and no time is chosen, because only a further clock can show which one is wrong. */
+  isWaiting = false;
+  private readonly conditions: ConditionTimer<'differs' | 'disputed'>;
   private groupView: GroupView | null = null;
   /** The last run of the server that has been sent a correction. */
   private toldRun = 0;
@@ -34,12 +38,39 @@ export class ClockController {
     const shown = server?.view?.info.get('clock_correction_ms');
     if (isNew) this.correctionMs = null;
     else if (shown !== undefined) this.correctionMs = shown === '' ? null : Number(shown);
+    const isDisputed = this.correctionMs === null && this.isDisputed(groupView);
+    this.isWaiting = !this.conditions.hasHeld('disputed', isDisputed, CLOCK_DISPUTE_WAIT_MS) && isDisputed;
+    if (this.isWaiting) return;
     const wantedMs = this.decide(groupView);
     // A delayed heartbeat looks like an offset until the next one. But a new server must not run on a wrong clock meanwhile.
     if (!this.conditions.isDue('differs', wantedMs !== this.correctionMs, isNew ? 0 : CLOCK_CONFIRMATION_MS))
       return;
     if (server === null) this.correctionMs = wantedMs;
     else if (server.isRunning) this.send(server, wantedMs);
+  }
+
+  get notes(): Note[] {
+    const text =
+      'The clocks of the running members disagree, and the others are awaited before keys may expire.';
+    return this.isWaiting ? [waiting(text, 'Start them, or correct the clocks.')] : [];
+  }
+
+  /** A group starts cold, cannot serve yet, and would have to guess its time. Keys that are written under a wrong guess expire early. */
+  private isDisputed(groupView: GroupView): boolean {
+    const { own, shard, list } = groupView;
+    const reports = shard.members.flatMap((name) => groupView.reportOf(name) ?? []);
+    const running = reports.filter(({ server }) => server !== null);
+    if (
+      list.witnesses.length > 0 ||
+      shard.members.every((name) => name === own.name || this.peers.clockOffsetMs(name) !== null) ||
+      running.length >= majorityOf(shard.members.length) ||
+      running.some(({ fitness }) => fitness?.clockCorrectionMs !== undefined)
+    )
+      return false;
+    // A member of 0.4.0 tells no clock. That of any other one follows its first report.
+    return reports
+      .filter((report) => report !== own && report.fitness?.links !== undefined)
+      .some(({ name }) => Math.abs(this.peers.clockOffsetMs(name) ?? Infinity) > CLOCK_DISPUTE_MS);
   }
 
   private decide(groupView: GroupView): number | null {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { stepClock } from '../../../src/apps/simulator/serve/gray-faults.js';
 import { DatasetClock } from '../../../src/engine/server/dataset-clock.js';
 import { decideCorrection } from '../../../src/member/decisions/group-time.js';
-import { call, formed, LIMIT_MS } from '../../support/served-calls.js';
+import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 test.each<[string, number, number[], number | null, number | null]>([
   ['clocks that nearly agree are not corrected', 3, [300, 400], null, 0],
@@ -48,4 +48,32 @@ test('a single member follows its clock, as Redis does', () => {
   expect(call(world, 'a', 'SET', 'lock', 'held', 'EX', '60')).toBe('OK');
   stepClock(world, 'a', 600_000);
   expect(call(world, 'a', 'EXISTS', 'lock')).toBe(0);
+});
+
+/** Restarts two members of a stopped group, one of them an hour behind. */
+function coldStart(order: string) {
+  const world = formed();
+  for (const host of THREE.members) world.kill(host);
+  for (const host of order) {
+    world.start(host, {
+      ...THREE,
+      clock: { wallClockOffsetMs: host === 'a' ? -3_600_000 : 0, clockRate: 1 },
+    });
+    world.advance(4000);
+  }
+  return world;
+}
+
+test.each(['ab', 'ba'])('a cold start of %s with disputed clocks waits for the third', (order) => {
+  const world = coldStart(order);
+  expect(world.masters).toEqual([]);
+  expect(world.notesOf('a').join()).toContain('clocks of the running members disagree');
+  world.start('c');
+  expect(call(world, 'a', 'SET', 'lock', 'held', 'EX', '600')).toBe('OK');
+  world.advance(10_000);
+  expect(call(world, 'a', 'TTL', 'lock')).toBeCloseTo(590, -1);
+});
+
+test('disputed clocks do not stop a majority for good', () => {
+  expect(call(coldStart('ab'), 'a', 'SET', 'key', '1')).toBe('OK');
 });
