@@ -136,6 +136,7 @@ export class Member {
       schedule,
       groupView: () => this.controller && this.groupView,
       addressOfNode: (id) => this.proxy?.addressOfNode(id),
+      onRequested: () => this.fitness.links.checkNewConnection(),
     });
     this.port = new PeerPort(
       platform.timers,

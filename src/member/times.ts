@@ -105,6 +105,8 @@ export const LINK_PADDING_INTERVAL_MS = 240;
 export const LINK_STALL_MS = 160;
 /** An unanswered probe is repeated on a new connection this often. */
 export const LINK_LATE_MS = 1000;
+/** While proxies ask for detours, a member tries a new connection to the master at most this often. */
+export const LINK_RECONNECT_MS = 5000;
 export const LINK_PROBE_TIMEOUT_MS = 5000;
 /** A link is judged by its probes of this period. */
 export const LINK_WINDOW_MS = 60_000;

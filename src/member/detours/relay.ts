@@ -16,6 +16,8 @@ interface RelayContext {
   /** Null while the member takes no part in a group. */
   groupView(): GroupView | null;
   addressOfNode(id: string): HostAndPort | undefined;
+  /** A proxy cannot reach a server. */
+  onRequested(): void;
 }
 
 export class Relay {
@@ -41,8 +43,12 @@ export class Relay {
     const { network, users, schedule } = this.context;
     const reconcileLater = (): void => schedule.wakeAt?.(schedule.monotonicMs() + DETOUR_NOTE_DELAY_MS);
     return new Tunnel(network, connection, {
-      admits: (password, server) =>
-        this.servers.some((each) => sameAddress(each, server)) && users.accepts('proxy', password),
+      admits: (password, server) => {
+        const isAdmitted =
+          this.servers.some((each) => sameAddress(each, server)) && users.accepts('proxy', password);
+        if (isAdmitted) this.context.onRequested();
+        return isAdmitted;
+      },
       onConnected: (server) => {
         this.open.set(connection, { server: formatAddress(server), sinceMs: schedule.monotonicMs() });
         reconcileLater();

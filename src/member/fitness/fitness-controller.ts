@@ -38,7 +38,7 @@ const REPETITION_FACTOR = 30;
 export class FitnessController {
   readonly clock: ClockController;
   private readonly meter: DelayMeter;
-  private readonly links: LinkMeter;
+  readonly links: LinkMeter;
   private readonly takeover: TakeoverController;
   private linkDelayMs = 0;
   private readonly conditions: ConditionTimer<

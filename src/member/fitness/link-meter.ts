@@ -60,6 +60,11 @@ export class LinkMeter {
     if (this.masterProbe?.isServerIdle === true) this.masterProbe.probe();
   }
 
+  /** A stateful firewall may pass the established connections to the master, and drop new ones. */
+  checkNewConnection(): void {
+    this.masterProbe?.reconnect();
+  }
+
   close(): void {
     for (const probe of this.probes.values()) probe.close();
     this.probes.clear();

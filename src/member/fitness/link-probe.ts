@@ -8,7 +8,13 @@ import type { ClientConnection } from '../../client/connection.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Platform, Timer } from '../../base/platform/platform.js';
 import type { LinkReport } from '../model/report.js';
-import { LINK_LATE_MS, LINK_PADDING_INTERVAL_MS, LINK_PROBE_TIMEOUT_MS, LINK_STALL_MS } from '../times.js';
+import {
+  LINK_LATE_MS,
+  LINK_PADDING_INTERVAL_MS,
+  LINK_PROBE_TIMEOUT_MS,
+  LINK_RECONNECT_MS,
+  LINK_STALL_MS,
+} from '../times.js';
 import { LinkHistory } from './link-history.js';
 
 export interface LinkProbeOwner {
@@ -38,6 +44,7 @@ export class LinkProbe {
   private wasConnected = false;
   private wasPadded = false;
   private paddedAtMs = -Infinity;
+  private reconnectedAtMs = -Infinity;
   private heardAtMs = -Infinity;
 
   constructor(
@@ -65,6 +72,14 @@ export class LinkProbe {
     this.wasPadded = isPadded;
     if (isPadded) this.paddedAtMs = this.sentAtMs;
     this.send(open ?? this.connect(), isPadded);
+  }
+
+  /** Sends a probe on a new connection, unless one is under way or was sent lately. */
+  reconnect(): void {
+    if (this.sentAtMs !== null || this.nowMs - this.reconnectedAtMs < LINK_RECONNECT_MS) return;
+    this.reconnectedAtMs = this.nowMs;
+    this.close();
+    this.probe();
   }
 
   /** The silence so far says nothing about this link. */

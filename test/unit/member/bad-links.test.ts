@@ -117,3 +117,16 @@ test("a tunnel needs the proxies' password, and leads only to a server of the gr
   expect(outcomeOf(tunnelHeader(password, { host: 'a', port: 26379 }))).toBe('closed');
   expect(outcomeOf(Buffer.alloc(1000, 'T'))).toBe('closed');
 });
+
+test('a master that accepts no new connection is replaced when a proxy needs one', () => {
+  const options = { ...THREE, ...DEFAULT_TIMES };
+  const world = formed(options);
+  world.advance(3000);
+  world.virtualWorld.network.impair([{ to: 'a', isOnlyForHandshakes: true }]);
+  world.startFront('front', options);
+  const beganMs = world.nowMs;
+  expect(call(world, 'front', 'INCR', 'n')).toBe(1);
+  expect(world.nowMs - beganMs).toBeLessThan(5000);
+  world.advance(10_000);
+  expect(world.masters).toEqual([expect.stringMatching(/b|c/)]);
+});

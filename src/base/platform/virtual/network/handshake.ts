@@ -61,7 +61,7 @@ export class Handshake {
       sourcePort: this.local.port,
       destinationPort: this.remote.port,
     };
-    if (network.links.isBlocked(flow.from, receiver) || network.impairments.drops(flow, 0))
+    if (network.links.isBlocked(flow.from, receiver) || network.impairments.drops(flow, 0, true))
       network.heldHandshakes.add(this);
     else if (network.impairments.drawRetransmissionsMs(flow, 0) > 0) this.travel(host, RETRY_MS);
     else if (listener === null || network.links.isRejected(this.initiator.party, receiver))

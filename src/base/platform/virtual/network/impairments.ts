@@ -13,6 +13,8 @@ export interface Impairment {
   readonly sourcePort?: number;
   readonly destinationPort?: number;
   readonly largerThanBytes?: number;
+  /** As a stateful firewall, it spares established connections. */
+  readonly isOnlyForHandshakes?: boolean;
   /** The probability that such a packet is lost. Without it all are, and their connection stalls until the impairment ends. */
   readonly loss?: number;
 }
@@ -30,8 +32,11 @@ export class Impairments {
 
   constructor(private readonly random: SeededRandom) {}
 
-  drops(flow: Flow, bytes: number): boolean {
-    for (const each of this.active) if (each.loss === undefined && matches(each, flow, bytes)) return true;
+  drops(flow: Flow, bytes: number, isHandshake = false): boolean {
+    for (const each of this.active) {
+      if (each.isOnlyForHandshakes === true && !isHandshake) continue;
+      if (each.loss === undefined && matches(each, flow, bytes)) return true;
+    }
     return false;
   }
 
