@@ -63,9 +63,11 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
       const group = new BareGroup();
       const { promised } = group.stateOf('a')!;
       expect(String(group.call('a', 'REPLCONF', 'GROUP-MEMBER', answers.replica))).toMatch(
-        /LOADING .*0.3.0 first/,
+        /LOADING .*one release at a time/,
       );
-      expect(String(group.call('a', 'REPLCONF', 'PREPARE', `99.${other.id}`))).toContain('0.3.0 first');
+      expect(String(group.call('a', 'REPLCONF', 'PREPARE', `99.${other.id}`))).toContain(
+        'one release at a time',
+      );
       expect(group.stateOf('a')!.promised).toEqual(promised);
       expect(group.call('a', 'INFO', 'replication')).toContain('durable_old_releases:');
     });

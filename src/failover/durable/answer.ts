@@ -116,6 +116,8 @@ export function formatAnswer(answer: GroupAnswer): string {
   return JSON.stringify({
     ...fields,
     promised: formatTerm(promised),
+    // 0.4.0 writes this field too. Without it, a server of 0.3.0 would reject each answer and give no reason.
+    formerId: answer.formerIds.at(0) ?? null,
     ...writtenPlace(history, record),
     record: record === null ? null : formatRecord(record),
     local: local === undefined ? undefined : formatAddress(local),

@@ -271,6 +271,7 @@ describe('the id of a server', () => {
     const second = restart(first, { isFileCopied: true });
     const third = restart(second, { isFileCopied: true });
     expect(JSON.parse(formatAnswer(third.machine.answer(third)))).toMatchObject({
+      formerId: second.machine.member.id,
       formerIds: [second.machine.member.id, first.machine.member.id],
     });
   });
