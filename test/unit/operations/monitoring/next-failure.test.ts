@@ -1,5 +1,6 @@
 /** The status promises no failure that a group would not survive, and gives no step that would harm it. */
 import { expect, test } from 'vitest';
+import { DISK_CHECK_MS, HEARTBEAT_MS } from '../../../../src/member/times.js';
 import { assess } from '../../../../src/operations/monitoring/model/assess.js';
 import type { Status } from '../../../../src/operations/monitoring/model/status.js';
 import type { Answer, Reading, Readings } from '../../../../src/operations/monitoring/reading/reading.js';
@@ -40,7 +41,7 @@ test.each([
     const world = formed(options);
     const victim = options.members.find((host) => !world.masters.includes(host))!;
     world.virtualWorld.host(victim).disk.faults.add({ operation: 'open', code: 'ENOENT', path: 'check.tmp' });
-    world.advance(2500);
+    world.advance(DISK_CHECK_MS + HEARTBEAT_MS + 500);
     expect((await statusAt(world, 'a')).causes).toMatchObject([
       { severity: 'at-risk', title: 'A member has lost its files' },
     ]);
