@@ -48,14 +48,14 @@ export function addAddressOptions(
   if (named === 'member')
     command.argument(
       '[member]',
-      'a member of `vedette serve`, as HOST, HOST:PORT or URL; or several, with commas (default: VEDETTE_MEMBERS)',
+      'a member of `vedette serve` as HOST, HOST:PORT or URL, or a comma-separated list (default: VEDETTE_MEMBERS)',
     );
   command
     .helpOption('--help', 'display help for command, as does -h alone')
     .addOption(new Option('-h [host]', `the host of a ${named}`).conflicts(TARGET_OPTIONS))
     .addOption(new Option('-p <port>', 'its port').argParser(portNumber).conflicts(TARGET_OPTIONS))
     .addOption(
-      new Option('-u <url>', 'its redis:// or rediss:// URL; any address may be one').conflicts([
+      new Option('-u <url>', 'its redis:// or rediss:// URL; any address can be a URL').conflicts([
         ...TARGET_OPTIONS,
         'h',
       ]),

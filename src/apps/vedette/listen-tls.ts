@@ -15,9 +15,9 @@ export interface ListenTlsFlags {
 
 export function addListenTlsOptions(command: Command): Command {
   return command
-    .option('--listen-cert <file>', 'clients must use TLS; the certificate that they are shown')
+    .option('--listen-cert <file>', 'require TLS from clients, and present this certificate')
     .option('--listen-key <file>', 'its private key')
-    .option('--listen-cacert <file>', 'clients must have a certificate of one of these authorities');
+    .option('--listen-cacert <file>', 'require a client certificate signed by one of these CAs');
 }
 
 /** Undefined without TLS. @throws TlsFileError */

@@ -25,10 +25,10 @@ export function addMonitoringCommands(
   const screenFor = ({ json }: PrintFlags): Screen => new Screen(terminal, platform, json ?? false);
 
   addTargetOptions(
-    program.command('status').description('tell whether a failover would work now, and what to mend'),
+    program.command('status').description('report whether a failover would work now, and what to fix'),
     platform,
   )
-    .option('--all', 'leave out no server, sentinel, verdict or command')
+    .option('--all', 'show every server, sentinel, verdict and command')
     .option('--json', 'print one JSON object')
     .addHelpText('after', '\nExit status: 0 healthy, 1 a failover would not work now, 2 down')
     .action(async (_member: unknown, flags: PrintFlags, command: Command) => {
@@ -43,11 +43,13 @@ export function addMonitoringCommands(
     });
 
   addTargetOptions(
-    program.command('load').description('show what takes the time and the memory, and the slow log'),
+    program
+      .command('load')
+      .description('show latency, memory use, the busiest commands and clients, and the slow log'),
     platform,
   )
-    .option('--largest-keys', 'also search the largest keys, at a replica')
-    .option('--all', 'shorten no table')
+    .option('--largest-keys', 'also scan a replica for the largest keys')
+    .option('--all', 'show all rows of each table')
     .option('--json', 'print one JSON object')
     .addHelpText('after', '\nExit status: 0 measured, 1 the search is incomplete, 2 no master answers')
     .action(async (_member: unknown, flags: PrintFlags & LoadFlags, command: Command) => {
@@ -65,12 +67,12 @@ export function addMonitoringCommands(
       onStatus(await history(await accessFrom(platform, flags, command), screenFor(flags)));
     });
 
-  const watchCommand = program.command('watch').description('serve a live page, metrics and health checks');
+  const watchCommand = program.command('watch').description('serve a dashboard, metrics and health checks');
   addListenTlsOptions(watchCommand);
   addSiteOptions(
     addTargetOptions(watchCommand, platform)
-      .option('--port <port>', 'the port for HTTP', portNumber, DEFAULT_PAGE_PORT)
-      .option('--show-keys', 'show keys and arguments to all who can open the page'),
+      .option('--port <port>', 'the HTTP port', portNumber, DEFAULT_PAGE_PORT)
+      .option('--show-keys', 'show keys and arguments to anyone who can open the dashboard'),
   ).action(async (_member: unknown, flags: TargetFlags & WatchFlags, command: Command) => {
     const { watch } = await import('./status/watch.js');
     onStatus(await watch(await accessFrom(platform, flags, command), screenFor(flags), flags));

@@ -43,8 +43,8 @@ Other executables, each with its own --help:
   vedette-server     a server: a master, a replica or a cluster node
   vedette-sentinel   a sentinel
   vedette-cli        a client like redis-cli; --cluster manages clusters
-  vedette-check-rdb  finds damage in a snapshot
-  vedette-check-aof  finds damage in an append-only log; --fix truncates it`;
+  vedette-check-rdb  checks an RDB file for corruption
+  vedette-check-aof  checks an AOF for corruption; --fix truncates it`;
 
 interface DiscoverFlags extends LoginFlags, TlsFlags {
   readonly sentinel?: readonly HostAndPort[];
@@ -67,7 +67,7 @@ export async function runVedette(
   const screenFor = (flags: { readonly json?: true }): Screen =>
     new Screen(terminal, platform, flags.json ?? false);
   const program = new Command('vedette')
-    .description('Redis-compatible high availability to try out, test against and run')
+    .description('A Redis-compatible high-availability server, and the tools to operate it')
     .version(VEDETTE_VERSION)
     .addHelpText('after', OTHER_EXECUTABLES)
     .exitOverride()
@@ -104,9 +104,9 @@ export async function runVedette(
     )
     .option('--key <key>', 'only the master of that key')
     .option('--name <name>', "the master's name", 'mymaster')
-    .option('--timeout <time>', 'time for each sentinel or node to reply', millisecondsFrom(1), 500)
-    .option('--watch', 'continue, and print each change')
-    .option('--json', 'print JSON, one object a line');
+    .option('--timeout <time>', 'reply timeout for each sentinel or node', millisecondsFrom(1), 500)
+    .option('--watch', 'keep running, and print each change')
+    .option('--json', 'print JSON, one object per line');
   addAddressOptions(discoverCommand, platform, 'sentinel');
   addTlsOptions(addLoginOptions(discoverCommand)).action(async (flags: DiscoverFlags, command: Command) => {
     const screen = screenFor(flags);

@@ -50,7 +50,7 @@ interface ProxyFlags extends LoginFlags, TlsFlags, SiteFlags {
 export function addProxyCommand(program: Command, platform: Platform): void {
   const command = program
     .command('proxy')
-    .description('offer one address that always reaches the master of a Sentinel group, or a whole cluster')
+    .description('run a proxy that follows the master of a Sentinel group, or routes to a whole cluster')
     .option('--sentinel <host:port>', 'a sentinel to ask; may be repeated', addressesWithPort(SENTINEL_PORT))
     .addOption(
       new Option('--cluster <host:port>', 'a node of a cluster to ask; may be repeated')
@@ -58,7 +58,10 @@ export function addProxyCommand(program: Command, platform: Platform): void {
         .conflicts(['sentinel', 'name', 'replicaPort', 'maxReplicaLag']),
     )
     .addOption(
-      new Option('--split-commands <yes|no>', 'in a cluster, split MGET, MSET, DEL and their like by slot')
+      new Option(
+        '--split-commands <yes|no>',
+        'in a cluster, split MGET, MSET, DEL and similar commands by slot',
+      )
         .choices(['yes', 'no'])
         .default('yes')
         .conflicts('sentinel'),
@@ -69,7 +72,7 @@ export function addProxyCommand(program: Command, platform: Platform): void {
     .option('--replica-port <port>', 'a second port, for reads from replicas', portNumber)
     .option(
       '--max-replica-lag <time>',
-      'how far a replica may be behind to get reads',
+      'the maximum lag of a replica that serves reads',
       millisecondsFrom(LEAST_REPLICA_LAG_MS),
       DEFAULTS.maxReplicaLagMs,
     )
@@ -79,31 +82,33 @@ export function addProxyCommand(program: Command, platform: Platform): void {
       millisecondsFrom(1),
       DEFAULTS.maxWaitMs,
     )
-    .option('--max-client-bytes <size>', 'commands that are kept for one client (default: 32mb)', memorySize)
+    .option('--max-client-bytes <size>', 'the command buffer limit per client (default: 32mb)', memorySize)
     .option(
       '--max-total-bytes <size>',
       'memory for the commands and replies of all clients (default: 512mb)',
       memorySize,
     )
-    .option('--max-clients <count>', 'clients at a time', countFrom(1), DEFAULTS.maxClients)
+    .option(
+      '--max-clients <count>',
+      'the maximum number of connected clients',
+      countFrom(1),
+      DEFAULTS.maxClients,
+    )
     .option(
       '--shutdown-timeout <time>',
-      'time for commands in flight after SIGTERM',
+      'the grace period for in-flight commands after SIGTERM',
       millisecondsFrom(0),
       DEFAULTS.shutdownTimeoutMs,
     )
     .addOption(
-      new Option(
-        '--protected-mode <yes|no>',
-        'refuse clients of other machines while the server needs no password',
-      )
+      new Option('--protected-mode <yes|no>', 'refuse remote clients while the server has no password')
         .choices(['yes', 'no'])
         .default('yes'),
     )
     .addOption(
       new Option(
         '--close-subscribers <yes|no>',
-        'close a subscriber that may have missed messages, also without durable servers',
+        'disconnect a subscriber that may have missed messages, even if the servers are not durable',
       )
         .choices(['yes', 'no'])
         .default('no'),
@@ -114,7 +119,7 @@ export function addProxyCommand(program: Command, platform: Platform): void {
     .addOption(new Option('--log-format <format>').choices(['redis', 'json']).default('redis'));
   addLoginOptions(addAddressOptions(command, platform, 'sentinel'));
   addSiteOptions(
-    command.option('--metrics-port <port>', 'serve /live, /ready and /metrics by HTTP', portNumber),
+    command.option('--metrics-port <port>', 'serve /live, /ready and /metrics over HTTP', portNumber),
   );
   addListenTlsOptions(addTlsOptions(command)).action((flags: ProxyFlags) => run(platform, flags, command));
 }

@@ -24,10 +24,13 @@ export interface SiteFlags extends ListenTlsFlags {
 
 export function addSiteOptions(command: Command): Command {
   return command
-    .option('--http-bind <address>', 'listen for HTTP there and not on 127.0.0.1; needs a password')
-    .option('--http-password <password>', 'the password that requests need; better in VEDETTE_HTTP_PASSWORD')
+    .option(
+      '--http-bind <address>',
+      'listen for HTTP on this address instead of 127.0.0.1; requires a password',
+    )
+    .option('--http-password <password>', 'the password for HTTP requests; prefer VEDETTE_HTTP_PASSWORD')
     .option('--http-password-file <file>', 'a file with that password, or VEDETTE_HTTP_PASSWORD_FILE')
-    .option('--http-host <name...>', 'further host names that requests may have');
+    .option('--http-host <name...>', 'additional host names to accept in the Host header');
 }
 
 /** @throws PasswordFileError; TlsFileError; LabError PORT_IN_USE */

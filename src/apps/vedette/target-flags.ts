@@ -47,8 +47,8 @@ export function addTargetOptions(command: Command, platform: Platform): Command 
         .argParser(addressesWithPort(SERVER_PORT))
         .conflicts(['sentinel', 'name']),
     )
-    .option('--name <name>', 'only this master of the sentinels')
-    .option('--timeout <time>', 'time for each member to reply', millisecondsFrom(1), DEFAULT_TIMEOUT_MS);
+    .option('--name <name>', 'only the master with this name')
+    .option('--timeout <time>', 'reply timeout for each member', millisecondsFrom(1), DEFAULT_TIMEOUT_MS);
   return addTlsOptions(addLoginOptions(command));
 }
 

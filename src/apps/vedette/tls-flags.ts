@@ -18,12 +18,12 @@ export interface TlsFlags {
 export function addTlsOptions(command: Command): Command {
   return command
     .option('--tls', 'connect with TLS; VEDETTE_CLIENT_CACERT stands for --tls --cacert')
-    .option('--cacert <file>', 'certificates of the authorities to trust')
-    .option('--cacertdir <directory>', 'a directory of such files')
-    .option('--cert <file>', 'certificate of this client')
+    .option('--cacert <file>', 'the CA certificates to trust')
+    .option('--cacertdir <directory>', 'a directory of CA certificates')
+    .option('--cert <file>', 'the client certificate')
     .option('--cert-key <file>', 'its private key')
-    .option('--sni <name>', 'name that the servers are told')
-    .option('--insecure', 'accept every certificate');
+    .option('--sni <name>', 'the server name to send (SNI)')
+    .option('--insecure', 'do not verify server certificates');
 }
 
 /** Completes the flags of a command that has these options. */

@@ -28,14 +28,22 @@ export function addBackupCommand(
   const backupCommand = program
     .command('backup')
     .description('back up a server, a group or a cluster, once or continuously')
-    .requiredOption('--to <place>', 'a folder or s3://bucket/prefix')
+    .requiredOption('--to <location>', 'the backup location: a directory or s3://bucket/prefix')
     .addOption(publicKeysOption('--encrypt-to'))
-    .option('--follow', 'go on, and archive every write')
-    .option('--keep <duration>', 'delete what older moments need; 7d with --follow', parseDuration)
-    .option('--snapshot-every <duration>', 'the time between snapshots of --follow; 6h', parseDuration)
-    .option('--buffer-mb <number>', 'memory for writes while the storage fails', countFrom(1), 128)
+    .option('--follow', 'keep running, and archive every write')
+    .option(
+      '--keep <duration>',
+      'the retention period; older backups are deleted (default with --follow: 7d)',
+      parseDuration,
+    )
+    .option(
+      '--snapshot-every <duration>',
+      'the interval between snapshots with --follow (default: 6h)',
+      parseDuration,
+    )
+    .option('--buffer-mb <number>', 'memory for buffering writes during a storage outage', countFrom(1), 128)
     .option('--client-name <name>', 'the name of its connections in CLIENT LIST')
-    .option('--json', 'print JSON, one object a line');
+    .option('--json', 'print JSON, one object per line');
   addServerOptions(backupCommand, platform).action(
     async (_member: unknown, flags: BackupFlags, command: Command) => {
       if (flags.snapshotEvery !== undefined && flags.follow === undefined)

@@ -36,9 +36,9 @@ export function addRestoreCommands(
 ): void {
   program
     .command('backups')
-    .description('list the moments that a place can restore')
-    .argument('<place>', 'a folder or s3://bucket/prefix')
-    .option('--verify', 'read and load everything')
+    .description('list the restore points in a backup location')
+    .argument('<location>', 'the backup location: a directory or s3://bucket/prefix')
+    .option('--verify', 'verify the backups by reading and loading them')
     .addOption(identityOption())
     .option('--json', 'print one JSON object')
     .action(async (place: string, flags: ListingFlags) => {
@@ -49,17 +49,17 @@ export function addRestoreCommands(
 
   const restoreCommand = program
     .command('restore')
-    .description('bring a backup into running servers, or into a file')
+    .description('restore a backup into running servers, or into a file')
     .requiredOption(
-      '--from <place>',
-      'a folder, s3://bucket/prefix, an RDB file, or - for standard input; may be repeated with files',
+      '--from <location>',
+      'a directory, s3://bucket/prefix, an RDB file, or - for standard input; may be repeated with files',
       (text, earlier: readonly string[] = []) => [...earlier, text],
     )
-    .option('--until <time>', 'the moment to go back to; else the newest one', (text) =>
+    .option('--until <time>', 'the point in time to restore (default: the latest)', (text) =>
       parseMoment(text, platform.clock),
     )
     .addOption(identityOption())
-    .option('--match <pattern>', 'only the keys of this pattern')
+    .option('--match <pattern>', 'restore only the keys that match this pattern')
     .option('--replace', "delete the target's data first")
     .addOption(
       new Option('--replace-users', "replace a group's own users and settings").conflicts([
@@ -68,8 +68,8 @@ export function addRestoreCommands(
         'dataOnly',
       ]),
     )
-    .option('--data-only', 'restore no users and settings')
-    .option('--allow-incomplete', 'take data that were backed up during an incomplete restore')
+    .option('--data-only', 'do not restore users and settings')
+    .option('--allow-incomplete', 'accept a backup that was taken during an incomplete restore')
     .option('--dry-run', 'check everything and change nothing')
     .option('--json', 'print one JSON object')
     .addOption(

@@ -24,15 +24,15 @@ export interface CompareFlags {
 
 const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
   kill: 'the master is killed, and started again after the failover',
-  pause: 'the master is frozen, and continues after the failover',
-  restart: 'the master is killed and started again at once, without data',
+  pause: 'the master is frozen, and resumed after the failover',
+  restart: 'the master is killed and restarted immediately, without data',
   'partition-master': 'the master and half of the clients are cut off from the rest',
   'partition-client': 'half of the clients cannot reach the master',
   jitter: 'packets are delayed at random, by less than the timeout',
   flap: 'the master is cut off repeatedly, for less than the timeout',
   'replica-kill': 'a replica is killed',
   'sentinel-kill': 'a sentinel and the master are killed together',
-  manual: 'an operator orders a failover',
+  manual: 'an operator requests a failover',
 };
 
 export function compareOptions(
@@ -48,7 +48,7 @@ export function compareOptions(
       millisecondsFrom(1),
       1000,
     )
-    .option('--rate <ops>', 'operations per second, at fixed times', countFrom(1), 500)
+    .option('--rate <ops>', 'operations per second, on a fixed schedule', countFrom(1), 500)
     .option('--clients <count>', 'clients that share these operations', countFrom(2), 10)
     .option(
       '--engine <names>',
@@ -58,19 +58,19 @@ export function compareOptions(
     )
     .option(
       '--election-delay <names>',
-      "of Vedette's cluster: standard, fast, or standard,fast (default: both; with --durable standard)",
+      "the election delay of Vedette's cluster: standard, fast, or standard,fast (default: both; standard with --durable)",
       electionDelayNames,
     )
     .option('--durable', 'compare plain and durable mode: lost writes, stale reads, and the cost')
-    .option('--fast', 'also try Vedette with down-when-refused, as in `vedette up --fast`')
-    .option('--proxy', 'also try clients that know only a proxy; count commands that ran twice')
+    .option('--fast', 'also measure Vedette with down-when-refused, as in `vedette up --fast`')
+    .option('--proxy', 'also measure clients behind a proxy, and count commands that ran twice')
     .option('--tls', 'use TLS for all connections')
     .option(
       '--stock-bin <directory>',
-      'directory of the programs of Redis or Valkey, if not on the path; may be repeated',
+      'directory of the Redis or Valkey executables, if not on the PATH; may be repeated',
       (directory, earlier: readonly string[] = []) => [...earlier, directory],
     )
-    .option('--out <file>', 'write a report, one HTML file')
+    .option('--out <file>', 'write the report as a single HTML file')
     .option('--json <file>', 'write the results as JSON')
     .option('--from <file>', 'run no trials; report results that --json wrote')
     .addHelpText('after', faultsHelp());

@@ -28,7 +28,7 @@ export const FAULT_TITLES: Readonly<Record<Fault, string>> = {
   flap: 'a master is cut off again and again',
   'replica-kill': 'a replica is killed',
   'sentinel-kill': 'a sentinel and the master are killed',
-  manual: 'an operator orders a failover',
+  manual: 'an operator requests a failover',
 };
 
 /** Follows the description of the load. */

@@ -35,13 +35,10 @@ export interface MigrateFlags extends LoginFlags, TlsFlags {
   readonly yes?: true;
 }
 
-const WRITERS_STOPPED = [
-  '--writers-stopped',
-  'no client writes to the source any more, so it needs no fence',
-] as const;
+const WRITERS_STOPPED = ['--writers-stopped', 'all writers are stopped, so do not fence the source'] as const;
 const IGNORE_UNREACHABLE = [
   '--ignore-unreachable',
-  'servers of the source that do not answer are stopped for good',
+  'treat unreachable source servers as permanently stopped',
 ] as const;
 
 export function addMigrateCommands(
@@ -52,7 +49,7 @@ export function addMigrateCommands(
 ): void {
   const migrate = program
     .command('migrate')
-    .description('move the data of a running Redis, Valkey or Vedette into an empty group')
+    .description('migrate a running Redis, Valkey or Vedette into an empty group')
     .addHelpText(
       'after',
       '\nExit status: 0 success, 1 failure, 2 blockers or differences, 3 a server is unavailable.',
@@ -62,17 +59,17 @@ export function addMigrateCommands(
     if (step !== 'abort') addSourceOptions(command);
     command.requiredOption(
       '--to <address>',
-      'the target: a member, as HOST, HOST:PORT or URL; or several, with commas',
+      'the target: a member as HOST, HOST:PORT or URL, or a comma-separated list',
     );
     return addTlsOptions(addLoginOptions(command))
-      .option('--timeout <time>', 'time for each server to reply', millisecondsFrom(1), 3000)
+      .option('--timeout <time>', 'reply timeout for each server', millisecondsFrom(1), 3000)
       .option(
         '--wait <time>',
         'time to wait for a failover, or for the target to catch up',
         millisecondsFrom(1),
         15_000,
       )
-      .option('--json', 'print JSON, one object a line; the last one is the result')
+      .option('--json', 'print JSON, one object per line; the last one is the result')
       .action(async () => {
         useDefaultAuthority(command, platform);
         const { runStep } = await import('./steps.js');
@@ -85,7 +82,7 @@ export function addMigrateCommands(
     countFrom(0),
     100_000,
   );
-  add('follow', 'copy the data, and apply further writes until the cutover');
+  add('follow', 'copy the data, then replicate new writes until the cutover');
   add('copy', 'copy by SCAN and DUMP and then verify, for a source that refuses PSYNC').requiredOption(
     ...WRITERS_STOPPED,
   );
@@ -119,12 +116,12 @@ function addSourceOptions(command: Command): void {
     .option('--name <name>', "the master's name, if the source's sentinels monitor several")
     .option('--source-user <name>', 'user at the source')
     .option('--source-password-file <file>', 'its password, or VEDETTE_SOURCE_PASSWORD')
-    .option('--source-sentinel-user <name>', "user at the source's sentinels, if it is another one")
+    .option('--source-sentinel-user <name>', "user at the source's sentinels, if different")
     .option('--source-sentinel-password-file <file>', 'its password, or VEDETTE_SOURCE_SENTINEL_PASSWORD')
     .option('--source-tls', 'connect to the source with TLS, as with a rediss:// URL')
     .option('--source-cacert <file>', 'CA certificates for the source (default: --cacert)')
     .option('--source-cert <file>', 'client certificate for the source')
     .option('--source-cert-key <file>', 'its private key')
     .option('--source-sni <name>', 'server name to send to the source')
-    .option('--source-insecure', 'accept every certificate of the source');
+    .option('--source-insecure', "do not verify the source's certificate");
 }

@@ -35,7 +35,7 @@ export function addGroupCommands(
   terminal: Terminal,
   onStatus: (status: number) => void,
 ): void {
-  const group = program.command('group').description('give an order to a group of `vedette serve`');
+  const group = program.command('group').description('administer a `vedette serve` group');
   const screen = new Screen(terminal, platform, false);
   const add = (
     name: string,
@@ -54,7 +54,7 @@ export function addGroupCommands(
 
   add(
     'take-over',
-    'end --replicate-from: the source refuses writes, and the group forms from its data',
+    'cut over from --replicate-from: fence the source, and form the group from its data',
     async (connect, flags) => {
       const { takeOver } = await import('./orders.js');
       const { access, member } = await connect();
@@ -64,30 +64,33 @@ export function addGroupCommands(
       });
     },
   )
-    .option('--writers-stopped', 'leave the source as it is, because no client writes to it any more')
-    .option('--dry-run', 'only tell which users and settings come along, and which do not');
+    .option('--writers-stopped', 'all writers are stopped, so do not fence the source')
+    .option('--dry-run', 'only report which users and settings would be copied, and which would not');
+
+  add('changes', 'list or revert runtime changes to users and settings', async (connect, flags) => {
+    const { changes } = await import('./access-orders.js');
+    const { access, member } = await connect();
+    await changes(access, screen, member, flags);
+  })
+    .option('--revert <directive>', 'reset this directive to its value in --config')
+    .option(
+      '--revert-user <name>',
+      'reset this user to its definition in --config, or delete it if it has none',
+    );
 
   add(
-    'changes',
-    'list the users and settings that commands have changed, or take a change back',
-    async (connect, flags) => {
-      const { changes } = await import('./access-orders.js');
+    'rotate-secret',
+    'rotate the secret that members use to authenticate to each other',
+    async (connect) => {
+      const { rotateSecret } = await import('./access-orders.js');
       const { access, member } = await connect();
-      await changes(access, screen, member, flags);
+      await rotateSecret(access, screen, member);
     },
-  )
-    .option('--revert <directive>', 'give this directive the value of --config again')
-    .option('--revert-user <name>', 'make this user that of --config again, or delete it if it is not there');
-
-  add('rotate-secret', 'change the secret with which the members log in to each other', async (connect) => {
-    const { rotateSecret } = await import('./access-orders.js');
-    const { access, member } = await connect();
-    await rotateSecret(access, screen, member);
-  });
+  );
 
   add(
     'accept-loss',
-    "go on with this member's data, although the last writes may be missing",
+    "force the group to continue with this member's data, which may lack the last writes",
     async (connect, _flags, command) => {
       if (membersOf(command).length > 1)
         command.error('error: name the one member whose data are to be kept');
@@ -99,7 +102,7 @@ export function addGroupCommands(
 
   add(
     'verify',
-    'compare the data of all members, and name the keys that differ',
+    'compare the data of all members, and list the keys that differ',
     async (connect, flags) => {
       const { verify } = await import('../verify/verify.js');
       const { access, member } = await connect();
@@ -120,19 +123,27 @@ export function addGroupCommands(
       '\nExit status: 0 all members agree, 1 the data differ or the command failed, 2 not all members answered',
     );
 
-  add('resync', "replace this member's data with those of the others", async (connect, flags, command) => {
-    if (membersOf(command).length > 1)
-      command.error('error: name the one member whose data are to be replaced');
-    const { resync } = await import('../verify/resync.js');
-    const { access, member } = await connect();
-    onStatus(await resync(access, screen, member, orderWords(platform, flags)));
-  });
+  add(
+    'resync',
+    "discard this member's data, and resynchronize it from the group",
+    async (connect, flags, command) => {
+      if (membersOf(command).length > 1)
+        command.error('error: name the one member whose data are to be replaced');
+      const { resync } = await import('../verify/resync.js');
+      const { access, member } = await connect();
+      onStatus(await resync(access, screen, member, orderWords(platform, flags)));
+    },
+  );
 
-  add('separate', 'make members with copied folders a group of their own', async (connect) => {
-    const { separate } = await import('./orders.js');
-    const { access, member } = await connect();
-    await separate(access, screen, member);
-  });
+  add(
+    'separate',
+    'turn members started from copied data directories into a separate group',
+    async (connect) => {
+      const { separate } = await import('./orders.js');
+      const { access, member } = await connect();
+      await separate(access, screen, member);
+    },
+  );
 
   add(
     'rebalance',
@@ -152,24 +163,21 @@ export function addGroupCommands(
       onStatus(await rebalance(access, terminal, member, flags));
     },
   )
-    .option(
-      '--members <names>',
-      'the list that the members are going to get (default: that of this member)',
-      (text) =>
-        givenAddresses(text)
-          .map(({ address }) => address)
-          .join(','),
+    .option('--members <names>', "the desired member list (default: this member's list)", (text) =>
+      givenAddresses(text)
+        .map(({ address }) => address)
+        .join(','),
     )
     .addOption(
       new Option(
-        '--only <moment>',
-        'for a rollout of that list: before it, only empty the shards that leave; after it, wait for the list first',
+        '--only <phase>',
+        'one phase of rolling out that list: "before" only drains the departing shards; "after" first waits for the new list',
       ).choices(['before', 'after']),
     )
     .addOption(
       new Option(
         '--former-members-file <file>',
-        'with --only before: ask no member if this file is missing, or if all in its list stay',
+        'with --only before: do nothing if this file is missing, or if all members listed in it stay',
       ).env('VEDETTE_FORMER_MEMBERS_FILE'),
     );
 }

@@ -75,7 +75,7 @@ export function addServeCommand(
 ): void {
   const command = program
     .command('serve')
-    .description('run one member of a group that forms and keeps itself; the same line on each machine')
+    .description('run a member of a self-managing group; use the same command on each machine')
     .addHelpText('after', EXAMPLE);
   const { environment } = platform.processes;
   const add = (option: Option): void => {
@@ -88,7 +88,7 @@ export function addServeCommand(
   for (const [heading, options] of Object.entries(optionGroups()))
     for (const option of options) add(option.helpGroup(heading));
   command.addOption(
-    new Option('-a, --password <password>', 'the password of clients; better in VEDETTE_PASSWORD').helpGroup(
+    new Option('-a, --password <password>', 'the client password; prefer VEDETTE_PASSWORD').helpGroup(
       ACCESS_GROUP,
     ),
   );
@@ -112,13 +112,16 @@ function optionGroups(): Record<string, Option[]> {
     'Group:': [
       new Option(
         '--members <names>',
-        'all members, as HOST or HOST:PORT with commas (default: one on loopback)',
+        'comma-separated list of all members, as HOST or HOST:PORT (default: one on loopback)',
       ),
-      new Option('--witness <names>', 'members that vote, and have no data'),
-      new Option('--self <name>', 'this member in the list (default: by host name or address)'),
+      new Option('--witness <names>', 'members that vote but store no data'),
+      new Option(
+        '--self <name>',
+        "this member's entry in the list (default: detected by host name or address)",
+      ),
       new Option(
         '--down-after <time>',
-        'the time after which a silent master is replaced (default: 3s for a frozen server, and from 400ms for a silent machine)',
+        'the timeout after which an unresponsive master is replaced (default: 3s for a frozen server, 400ms or more for an unreachable machine)',
       ).argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS)),
       new Option(
         '--busy-timeout <time>',
@@ -126,24 +129,27 @@ function optionGroups(): Record<string, Option[]> {
       ).argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS)),
       new Option(
         '--stop-wait <duration>',
-        'at SIGTERM, go on for at most this time while the group needs this member, or 0 (default: 25s, and only for a member that is starting)',
+        'after SIGTERM, keep serving for up to this time while the group needs this member; 0 disables the wait (default: 25s, and only while another member is starting)',
       ).argParser((text) => (/^0s?$/.test(text) ? 0 : parseDuration(text))),
     ],
     'Addresses:': [
-      new Option('--bind <address>', 'the addresses to listen on, with commas (default: those of its name)'),
-      new Option('-p, --port <port>', 'the port for clients of members without one')
+      new Option(
+        '--bind <address>',
+        "comma-separated addresses to listen on (default: those of the member's name)",
+      ),
+      new Option('-p, --port <port>', 'the client port of members that are listed without a port')
         .argParser(portNumber)
         .default(CLIENT_PORT),
     ],
     'Clients:': [
-      new Option('--proxy-only', "be no member, but the group's proxy on the machine of an application"),
+      new Option('--proxy-only', "run only a proxy for the group, as an application's sidecar"),
       new Option('--socket <path>', 'with --proxy-only, listen on a Unix socket too'),
       new Option('--replica-port <port>', 'with --proxy-only, a port for reads from replicas').argParser(
         portNumber,
       ),
       new Option(
         '--max-replica-lag <time>',
-        `how far a replica may be behind to get reads (default: ${DEFAULTS.maxReplicaLagMs / 1000}s)`,
+        `the maximum lag of a replica that serves reads (default: ${DEFAULTS.maxReplicaLagMs / 1000}s)`,
       ).argParser(millisecondsFrom(LEAST_REPLICA_LAG_MS)),
       new Option(
         '--max-wait <time>',
@@ -155,47 +161,56 @@ function optionGroups(): Record<string, Option[]> {
       ).argParser(memorySize),
       new Option(
         '--refuse-when-cut-off',
-        'a member that is cut off from the others ends connections, and refuses new ones',
+        'close and refuse client connections while this member is cut off from the others',
       ),
     ],
     'Data:': [
-      new Option('--dir <folder>', "this member's data and state").default('vedette-data'),
+      new Option('--dir <directory>', "this member's data directory").default('vedette-data'),
       new Option(
         '--maxmemory <size>',
-        'the limit for data, such as 2gb, or 0 for none (default: about half of the memory)',
+        'the memory limit for data, such as 2gb, or 0 for none (default: about half of the memory)',
       ).argParser(memoryLimit),
-      new Option('--config <file>', 'further directives of redis.conf'),
-      new Option('--backup <place>', 'archive every write in a shared folder or in s3://bucket/prefix'),
+      new Option('--config <file>', 'a file of additional directives, in redis.conf format'),
+      new Option('--backup <location>', 'archive every write to a shared directory or s3://bucket/prefix'),
       publicKeysOption('--backup-encrypt-to'),
-      new Option('--backup-keep <duration>', 'how long moments stay restorable (default: 7d)').argParser(
+      new Option('--backup-keep <duration>', 'the retention period for backups (default: 7d)').argParser(
         parseDuration,
       ),
     ],
     [ACCESS_GROUP]: [
-      new Option('--password-file <file>', 'the password of clients; further lines are further passwords'),
+      new Option('--password-file <file>', 'a file of client passwords, one per line'),
       new Option(
         '--clients-without-password',
-        'let clients in without a login; members, orders and the page still need the password',
+        'accept unauthenticated clients; members, admin commands and the dashboard still need the password',
       ),
-      new Option('--discovery-without-password', 'let Sentinel clients find the master without a login'),
-      new Option('--external-replica-password <text>', 'the login for repointing replicas outside the group'),
+      new Option(
+        '--discovery-without-password',
+        'let Sentinel clients find the master without authenticating',
+      ),
+      new Option(
+        '--external-replica-password <text>',
+        'the password for repointing replicas outside the group',
+      ),
       new Option('--external-replica-user <name>', 'its user (default: default)'),
       new Option('--cert <file>', "use TLS for all connections, with this member's certificate"),
       new Option('--cert-key <file>', 'its private key'),
-      new Option('--cacert <file>', "the authority of the members' certificates"),
+      new Option('--cacert <file>', "the CA that signs the members' certificates"),
     ],
     'Shards and placement:': [
-      new Option('--cluster', 'make shards of three, for clients of Redis Cluster'),
+      new Option('--cluster', 'run as a Redis Cluster, with three members per shard'),
       new Option('--members-file <file>', 'replaces --members in a cluster; a change needs no restart'),
-      new Option('--shard <label>', 'make a shard only with members that have the same label'),
-      new Option('--zone <name>', "this member's zone; the copies of a shard lie in different ones"),
+      new Option('--shard <label>', 'form a shard only with members that have the same label'),
+      new Option('--zone <name>', "this member's zone; the members of a shard are placed in different zones"),
       new Option(
         '--machine <name>',
-        "the machine of this member's container, for status and as a missing zone",
+        "the host of this member's container, for status and as the default zone",
       ),
     ],
-    'Moving in from a running server:': [
-      new Option('--replicate-from <host:port>', 'follow this server or URL until `vedette group take-over`'),
+    'Migrating from a running server:': [
+      new Option(
+        '--replicate-from <host:port>',
+        'replicate from this server or URL until `vedette group take-over`',
+      ),
       new Option('--source-user <name>', 'the user at that server'),
       new Option('--source-password-file <file>', 'its password, or VEDETTE_SOURCE_PASSWORD'),
       new Option('--source-tls', 'that server uses TLS'),

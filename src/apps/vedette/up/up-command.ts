@@ -43,7 +43,7 @@ interface UpServeFlags extends Pick<UpFlags, 'port' | 'dir' | 'json' | 'exec' | 
   readonly downAfter?: number;
 }
 
-const DIR_HELP = 'keep configuration, logs and data there, and continue with them next time';
+const DIR_HELP = 'keep configuration, logs and data in this directory, and reuse them on the next run';
 const PROXY_PORT_HELP = "the proxy's port; implies --proxy (default: the one below --port, or a free one)";
 
 /** The topology to start: its description, and the function that starts it. */
@@ -65,7 +65,7 @@ export function addUpCommands(
     upCommand
       .command('sentinel')
       .description('a master, replicas and sentinels that fail over')
-      .option('--replicas <count>', 'replicas beside the master', countFrom(0), 2)
+      .option('--replicas <count>', 'the number of replicas', countFrom(0), 2)
       .option('--sentinels <count>', 'sentinels', countFrom(1), 3)
       .option('--port <port>', "the master's port; the replicas follow", portNumber, DEFAULT_MASTER_PORT)
       .option(
@@ -81,7 +81,7 @@ export function addUpCommands(
       )
       .option('--proxy', 'also start a proxy: one address that always reaches the master')
       .option('--proxy-port <port>', PROXY_PORT_HELP, portNumber)
-      .option('--demo', '--proxy with a running counter; also --fast and --durable where they are possible'),
+      .option('--demo', '--proxy with a running counter, plus --fast and --durable where supported'),
   ).action(async (typed: Typed<UpSentinelFlags>, command: Command) => {
     const flags = { ...typed, engine: engineOf(platform, typed) };
     const makePlan = (directory: KeptDirectory | null): Plan =>
@@ -125,7 +125,7 @@ function addUpServe(
   outputOptions(
     upCommand
       .command('serve')
-      .description('three members of `vedette serve`, with a running counter and the live page')
+      .description('three members of `vedette serve`, with a running counter and the dashboard')
       .option(
         '--port <port>',
         "the first member's port; the others follow, and a proxy is one below",
@@ -134,11 +134,11 @@ function addUpServe(
       )
       .option(
         '--down-after <time>',
-        'the time after which a silent master is replaced (default: as `vedette serve`)',
+        'the timeout after which an unresponsive master is replaced (default: as `vedette serve`)',
         millisecondsFrom(LEAST_DOWN_AFTER_MS),
       )
       .option('--dir <directory>', DIR_HELP)
-      .option('--watch-port <port>', 'the port of the page (default: a free one)', portNumber),
+      .option('--watch-port <port>', "the dashboard's port (default: a free one)", portNumber),
   ).action(async (flags: UpServeFlags) => {
     const { demonstrateServe } = await import('./up-serve.js');
     const settings = { port: flags.port, downAfterMs: flags.downAfter, directory: flags.dir };
@@ -173,15 +173,15 @@ function commonOptions(command: Command): Command {
     .addOption(
       new Option(
         '--stock-bin <directory>',
-        'directory of the programs of Redis or Valkey, if not on the path',
+        'directory of the Redis or Valkey executables, if not on the PATH',
       ).implies({ engine: 'stock' }),
     )
     .option('--durable', 'no failover loses an acknowledged write; needs two replicas for each master')
-    .option('--fast', 'replace a killed master at once instead of after the timeout')
-    .option('--tls', 'encrypt all connections, with certificates made for this topology')
-    .option('--watch', 'serve a live page with buttons for faults, metrics and health checks')
+    .option('--fast', 'replace a killed master immediately instead of after the timeout')
+    .option('--tls', 'encrypt all connections, with certificates generated for this topology')
+    .option('--watch', 'serve a dashboard with fault injection, metrics and health checks')
     .addOption(
-      new Option('--watch-port <port>', 'the port of that page (default: 8379, or a free one)')
+      new Option('--watch-port <port>', "the dashboard's port (default: 8379, or a free one)")
         .argParser(portNumber)
         .implies({ watch: true }),
     );
@@ -190,7 +190,7 @@ function commonOptions(command: Command): Command {
 
 function outputOptions(command: Command): Command {
   return command
-    .option('--exec <command>', 'run a shell command against it and end with its status')
+    .option('--exec <command>', 'run a shell command against the topology, and exit with its status')
     .option('--json', 'one JSON object per event')
     .option('--verbose', 'print every event, not only the main steps');
 }
