@@ -16,6 +16,7 @@ import { LIST } from '../../data/value-types/list/type.js';
 import { SET } from '../../data/value-types/set/type.js';
 import type { SortedSet } from '../../data/value-types/sorted-set/sorted-set.js';
 import { SORTED_SET } from '../../data/value-types/sorted-set/type.js';
+import { STREAM } from '../../data/value-types/stream/type.js';
 import { handleOf, type ValueType } from '../../data/value-types/value-type.js';
 
 /** Commands without their key, in the order in which they must run. */
@@ -68,6 +69,20 @@ const RULES = new Map<string, Rule<Entry>>(
 export function reversalOf(name: string, request: Request, position: number, entry: Entry): Reversal | null {
   if (entry.large === null || entry.size <= MOST_ELEMENTS) return null;
   return RULES.get(name)?.(entry, request, position) ?? null;
+}
+
+/** Whether a write changes a large stream at most by one new entry, as XADD and XTRIM do while `MAXLEN` removes nothing. */
+export function onlyAppends(name: string, request: Request, entry: Entry): boolean {
+  const isAdd = name === 'xadd';
+  if ((!isAdd && name !== 'xtrim') || entry.type !== STREAM.code || entry.large === null) return false;
+  const { cursor, size } = handleOf(entry, STREAM);
+  if (!cursor.first()) return false;
+  if (!request.isWord(2, 'maxlen')) return isAdd && request.is(2, '*');
+  const isApproximate = request.is(3, '~');
+  const next = isApproximate || request.is(3, '=') ? 5 : 4;
+  if (isAdd ? next >= request.count || !request.is(next, '*') : next !== request.count) return false;
+  const fewestRemoved = isApproximate ? cursor.nodeEntries : 1;
+  return size + Number(isAdd) - fewestRemoved < request.safeInteger(next - 1);
 }
 
 function forType<Handle>(type: ValueType<Handle>, rule: Rule<Handle>): Rule<Entry> {

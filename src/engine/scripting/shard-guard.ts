@@ -11,6 +11,7 @@
  */
 import type { Entry } from '../../data/keyspace/entry.js';
 import type { DetachedValue } from '../../data/keyspace/value.js';
+import { StreamEnd } from '../../data/value-types/stream/stream-end.js';
 import {
   ALL_SHARD_NAMES,
   allShardCallError,
@@ -25,7 +26,7 @@ import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
 import type { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
 import type { SlotRules, SlotState } from '../server/dispatch/slot-rules.js';
-import { reversalOf, type Reversal } from './reversals.js';
+import { onlyAppends, reversalOf, type Reversal } from './reversals.js';
 
 /** A whole line of comment, a call with the literal name of a command for one shard, and the members of the API that call nothing. */
 const HARMLESS = new RegExp(
@@ -71,6 +72,8 @@ export class ShardGuard {
   private originals: BytesMap<Original> | null = null;
   /** In the order of the writes. Those of a key precede its copy. */
   private reversals: { readonly key: string; readonly reversal: Reversal }[] = [];
+  /** The ends of large streams before the script's first append. They are older than the copies of their keys. */
+  private streamEnds: BytesMap<StreamEnd> | null = null;
   private reversingCommands = 0;
   private hasLastingEffects = false;
   private readonly slot: number;
@@ -92,7 +95,7 @@ export class ShardGuard {
   release(): void {
     if (this.originals === null) return;
     for (const { value } of this.originals.values()) value?.free();
-    this.originals = null;
+    this.originals = this.streamEnds = null;
     this.reversals = [];
   }
 
@@ -149,6 +152,10 @@ export class ShardGuard {
 
   private end(error: string): string {
     const changed = new BytesMap<true>();
+    for (const key of this.streamEnds?.keys() ?? []) {
+      if (this.originals?.has(key) === false)
+        this.originals.set(key, originalOf(this.caller.database.get(key)));
+    }
     for (const [key, original] of this.originals ?? [])
       if (!this.restore(key, original)) changed.set(key, true);
     for (const { key, reversal } of this.reversals.toReversed()) {
@@ -179,6 +186,11 @@ export class ShardGuard {
       if (originals.has(key)) continue;
       const entry = this.caller.database.get(key);
       const exists = entry !== undefined && !entry.isExpired;
+      if (exists && onlyAppends(command.fullName, request, entry)) {
+        const ends = (this.streamEnds ??= new BytesMap());
+        if (!ends.has(key)) ends.set(key, new StreamEnd(entry));
+        continue;
+      }
       const reversal =
         exists && this.mayReverse(entry) ? reversalOf(command.fullName, request, positions[i], entry) : null;
       if (reversal !== null) {
@@ -186,12 +198,7 @@ export class ShardGuard {
         this.reversingCommands += reversal.length;
         continue;
       }
-      originals.set(
-        key,
-        exists
-          ? { value: entry.freeze(), sizeBytes: entry.sizeBytes, expiresAtMs: entry.expiresAtMs }
-          : MISSING,
-      );
+      originals.set(key, originalOf(entry));
     }
   }
 
@@ -207,9 +214,10 @@ export class ShardGuard {
   private restore(key: string, { value, sizeBytes, expiresAtMs }: Original): boolean {
     if (value === null) return this.undoer.repair(['DEL', key]);
     const { server } = this.caller;
-    const payload = server.memory.process.take(COPIES_IN_RESTORE * sizeBytes)
-      ? server.payloadOf(value)
-      : null;
+    if (!server.memory.process.take(COPIES_IN_RESTORE * sizeBytes)) return false;
+    const truncated = this.streamEnds?.get(key)?.truncatedCopyOf(value);
+    const payload = server.payloadOf(truncated ?? value);
+    truncated?.free();
     return (
       payload !== null &&
       payload.length <= LONGEST_STRING_BYTES &&
@@ -223,6 +231,11 @@ export class ShardGuard {
       ])
     );
   }
+}
+
+function originalOf(entry: Entry | undefined): Original {
+  if (entry === undefined || entry.isExpired) return MISSING;
+  return { value: entry.freeze(), sizeBytes: entry.sizeBytes, expiresAtMs: entry.expiresAtMs };
 }
 
 /** False only if the source shows the name of each command that it calls, and none is for all shards. */
