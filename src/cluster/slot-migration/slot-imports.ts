@@ -28,6 +28,8 @@ interface SlotImport {
   preparedMs: number;
   /** The replicas should have the stream up to here before this node takes the slots. */
   offset: number;
+  /** Set once this node has exceeded `maxmemory` during the import. */
+  shortage: string | null;
 }
 
 export class SlotImports {
@@ -42,6 +44,7 @@ export class SlotImports {
     private readonly grantedEpoch: () => Epoch | null,
   ) {
     this.foreignKeys = new ForeignKeys(parts);
+    parts.server.memory.abortImports = () => this.noteShortage();
     parts.server.clientCloseListeners.push((client) => {
       const closed = client.isImportingSlots ? this.of(client) : undefined;
       if (closed !== undefined) this.abort(closed, 'the connection to the source was lost');
@@ -100,6 +103,7 @@ export class SlotImports {
       state: 'receiving-snapshot',
       preparedMs: 0,
       offset: 0,
+      shortage: null,
     });
     log.notice(`Receiving slots ${entry.ranges} from ${sourceId}.`);
   }
@@ -151,8 +155,21 @@ export class SlotImports {
   check(): void {
     if (this.imports.size === 0) return;
     // Several masters can grant their slots at the same time.
-    for (const each of [...this.imports.values()])
-      if (each.state === 'failover-granted') this.checkGranted(each);
+    for (const each of [...this.imports.values()]) {
+      if (each.shortage !== null) this.refuse(each, each.shortage);
+      else if (each.state === 'failover-granted') this.checkGranted(each);
+    }
+  }
+
+  /** Returns whether an import is running. It ends with the turn, because one of its own commands may be about to run. */
+  private noteShortage(): boolean {
+    let isImporting = false;
+    for (const each of this.imports.values()) {
+      if (each.state === 'success') continue;
+      each.shortage ??= this.parts.server.memory.shortageForMove();
+      isImporting = true;
+    }
+    return isImporting;
   }
 
   private checkGranted(taking: SlotImport): void {
@@ -264,8 +281,10 @@ export class SlotImports {
   }
 
   /** Why the import cannot go on; null: it can. */
-  private problemOf({ client, errorsBefore, dataset }: SlotImport): string | null {
+  private problemOf({ client, errorsBefore, dataset, shortage }: SlotImport): string | null {
     const { reply } = client;
+    const { memory } = this.parts.server;
+    if (shortage !== null || !memory.isWithinLimit()) return shortage ?? memory.shortageForMove();
     if (reply.errorCount !== errorsBefore) return `a command was refused: ${reply.lastError}`;
     const isSame = this.parts.server.keyspace.databases[0].table === dataset;
     return isSame ? null : 'the dataset was emptied or replaced';

@@ -160,10 +160,10 @@ function restore(
   if (config.values['sanitize-dump-payload'] !== 'no') server.statistics.dumpPayloadSanitizations++;
   const entry = database.at(request, 1).forWrite();
   const { exists } = entry;
-  reply.ok();
   const atMs = timeToLive === 0 ? null : withinInt64(timeToLive + (options.isAbsolute ? 0 : keyspace.nowMs));
   // A replica keeps expired keys until its master deletes them.
   if (atMs !== null && atMs <= keyspace.nowMs && keyspace.expiryMode === 'delete') {
+    reply.ok();
     decoded.content.free();
     if (!exists) return;
     entry.remove();
@@ -171,6 +171,12 @@ function restore(
     dispatcher.propagateAs(client, 2)?.text(word).copy(request, 1);
     return entry.changed(DELETED);
   }
+  const refusal = refusalOfMove(client, request, decoded.content.sizeBytes);
+  if (refusal !== null) {
+    decoded.content.free();
+    return reply.error(refusal);
+  }
+  reply.ok();
   entry.renew(decoded.content, atMs);
   entry.access = markFor(options, config.values['maxmemory-policy'], keyspace.accessMark, keyspace.nowMs);
   entry.changed(RESTORED);
@@ -181,6 +187,12 @@ function restore(
     atMs !== null && !options.isAbsolute,
     persistence.snapshots.classicVersion,
   );
+}
+
+/** Under `vedette serve` a slot that moves key by key evicts nothing. Other clusters evict, as Redis does. */
+function refusalOfMove({ server, isTrusted }: Client, request: Request, sizeBytes: number): string | null {
+  const isChecked = server.administration !== null && !isTrusted && request.isWord(0, 'restore-asking');
+  return isChecked ? server.memory.refusalOfMovedKey(sizeBytes) : null;
 }
 
 /** Parses the options of RESTORE. Returns the text of the error if they are invalid or the key exists. */

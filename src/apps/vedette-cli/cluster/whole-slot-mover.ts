@@ -2,7 +2,7 @@
  * Moves slots as a whole with CLUSTER MIGRATESLOTS, between nodes that can do so. Other slots, and those that a node
  * refuses to move like that, are left to the caller, who moves them key by key.
  */
-import { ReplyError, type Reply } from '../../../client/reply.js';
+import { ReplyError } from '../../../client/reply.js';
 import { parseProgress } from '../../../cluster/slot-migration/progress-text.js';
 import { pushAll } from '../../../base/platform/arrays.js';
 import { delay } from '../../../base/platform/delay.js';
@@ -11,6 +11,7 @@ import type { SlotMove } from './key-transfer.js';
 import type { MoveProgress } from './move-progress.js';
 import type { ClusterNode } from './node.js';
 import type { ClusterSession } from './session.js';
+import { lacksMemory, parseSlotExports, type SlotExportEntry } from './slot-exports.js';
 import { SlotSet } from './slot-set.js';
 
 const POLL_INTERVAL_MS = 50;
@@ -90,7 +91,8 @@ async function moveParcel(
       throw new ClusterManagerError(`*** ${source.address} does not know the migration any more`);
     const { state, message } = found;
     if (state === 'success') break;
-    if (state === 'failed' && REFUSED.test(message)) return false;
+    // Key by key, a full target would evict keys.
+    if (state === 'failed' && REFUSED.test(message) && !lacksMemory(found)) return false;
     if (state === 'failed' || state === 'cancelled')
       throw new ClusterManagerError(`*** ${source.address} did not move its slots: ${message}`);
     const sent = parseProgress(message);
@@ -116,27 +118,6 @@ async function countKeys(source: ClusterNode, moves: readonly SlotMove[]): Promi
   return counts;
 }
 
-interface Migration {
-  readonly name: string;
-  readonly ranges: string;
-  readonly state: string;
-  readonly message: string;
-}
-
-/** The migrations away from a node. */
-async function migrationsOf(node: ClusterNode): Promise<readonly Migration[]> {
-  const reply: Reply = await node.call('CLUSTER', 'GETSLOTMIGRATIONS');
-  return (Array.isArray(reply) ? reply : []).flatMap((fields) => {
-    if (!Array.isArray(fields)) return [];
-    const valueOf = (name: string): string => String(fields[fields.indexOf(name) + 1]);
-    if (valueOf('operation') !== 'EXPORT') return [];
-    return [
-      {
-        name: valueOf('name'),
-        ranges: valueOf('slot_ranges'),
-        state: valueOf('state'),
-        message: valueOf('message'),
-      },
-    ];
-  });
+async function migrationsOf(node: ClusterNode): Promise<readonly SlotExportEntry[]> {
+  return parseSlotExports(await node.call('CLUSTER', 'GETSLOTMIGRATIONS'));
 }

@@ -30,12 +30,16 @@ const MOST_GROWTH_PER_TAKEN_BYTE = 128;
 const UNNOTED_BYTES = 4 * 1024 * 1024;
 /** Pause between two rounds of an eviction that needs several. */
 const EVICTION_PAUSE_MS = 1;
+/** Keys that move one by one cannot be dropped again, so they leave room for the buffers of the move. */
+const SHARE_FOR_MOVED_KEYS = 0.95;
 
 export class MemoryUsage implements Gate {
   readonly rank = GateRank.OutOfMemory;
   readonly startupBytes = STARTUP_BYTES;
   peakBytes = STARTUP_BYTES;
   readonly process: ProcessMemory;
+  /** Called instead of an eviction. Returns true if an import of slots is being aborted, which frees its memory. */
+  abortImports: (() => boolean) | null = null;
   private readonly eviction: Eviction;
   private isEvictionScheduled = false;
   /** The value of `takenBytes` below which `maxmemory` cannot have been reached, so commands need not add up the count. */
@@ -150,10 +154,29 @@ export class MemoryUsage implements Gate {
     return usedBytes <= maxmemory || usedBytes - this.notCountedBytes <= maxmemory;
   }
 
+  /** The error for a slot move that needs more than `maxmemory`. */
+  shortageForMove(addedBytes = 0): string {
+    const neededBytes = this.read() - this.notCountedBytes + addedBytes;
+    const { maxmemory } = this.server.config.values;
+    return `OOM not enough memory for the moved keys: ${neededBytes} bytes needed so far, and 'maxmemory' is ${maxmemory}`;
+  }
+
+  /** The error for a key of MIGRATE that could cause an eviction; null if it fits. */
+  refusalOfMovedKey(sizeBytes: number): string | null {
+    const limitBytes = this.server.config.values.maxmemory * SHARE_FOR_MOVED_KEYS;
+    const fits = limitBytes === 0 || this.read() - this.notCountedBytes + sizeBytes <= limitBytes;
+    return fits ? null : this.shortageForMove(sizeBytes);
+  }
+
   /** Evicts keys if memory is short. False if the limit is exceeded and there is nothing to evict. */
   private makeRoom(): boolean {
     const { server } = this;
     if (this.isWithinLimit() || !this.mayEvict()) return true;
+    // Keys of slots that this node does not own go first, so that a slot move neither evicts keys nor refuses writes.
+    if (this.abortImports?.() === true || server.slotDeletion.isActive) {
+      this.scheduleEviction();
+      return true;
+    }
     const result = this.eviction.makeRoom(() => this.isWithinLimit());
     if (result === 'more') this.scheduleEviction();
     return result !== 'stuck' || server.config.values.maxmemory === 0;

@@ -33,6 +33,10 @@ export class SlotDeletion {
     if (this.timer === null) this.slice();
   }
 
+  get isActive(): boolean {
+    return this.pending.size > 0;
+  }
+
   /** Whether a slot still has keys to delete. */
   isPending(slot: number): boolean {
     return this.pending.has(slot);
