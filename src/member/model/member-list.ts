@@ -9,6 +9,10 @@ export type MemberName = string & { readonly brand: 'MemberName' };
 export const CLIENT_PORT = 6379;
 export const SHARD_SIZE = 3;
 const LEAST_CLUSTER_SIZE = 3 * SHARD_SIZE;
+export const MAX_SHARDS = 256;
+/** The gaps let ten members on one host have neighbouring ports. */
+export const SHARD_BUS_OFFSET = 10;
+const SHARD_PORT_STEP = 2 * SHARD_BUS_OFFSET;
 
 /** The distances are large, so that members on one machine can have neighbouring ports. */
 const PORT_OFFSETS = {
@@ -29,12 +33,31 @@ export interface MemberList {
   /** All members in the operator's order, the witnesses included. */
   readonly names: readonly MemberName[];
   readonly witnesses: readonly MemberName[];
+  /** The servers are nodes of a cluster: with `--cluster`, and with `--shards`. */
   readonly isCluster: boolean;
+  /** `--shards`: each member runs a server for each of its shards. After the formation the layout has the count. */
+  readonly shardCount?: number;
 }
 
 export function addressOf(name: MemberName, kind: PortKind): HostAndPort {
   const { host, port } = parseAddress(name) ?? { host: name, port: CLIENT_PORT };
   return { host, port: port + PORT_OFFSETS[kind] };
+}
+
+export function isSharded({ shardCount }: MemberList): boolean {
+  return shardCount !== undefined;
+}
+
+/** A shard's server is named by its own address, like the node of a `--cluster` member. @param shard its number, from 1 */
+export function serverName(member: MemberName, shard: number): MemberName {
+  const { host, port } = addressOf(member, 'server');
+  return formatAddress({ host, port: port + SHARD_PORT_STEP * (shard - 1) }) as MemberName;
+}
+
+/** The ports of a shard's server: for clients and replicas, and for the cluster bus. */
+export function shardPorts(member: MemberName, shard: number): [server: number, bus: number] {
+  const port = addressOf(member, 'server').port + SHARD_PORT_STEP * (shard - 1);
+  return [port, port + SHARD_BUS_OFFSET];
 }
 
 /** The member that has this address. */
@@ -76,27 +99,37 @@ export function checkedList(
   members: readonly MemberName[],
   witnesses: readonly MemberName[],
   isCluster: boolean,
+  shardCount?: number,
 ): MemberList {
   const names = [...members, ...witnesses.filter((name) => !members.includes(name))];
-  const list = { names, witnesses, isCluster };
-  const problem = problemOf(list);
+  const list =
+    shardCount === undefined
+      ? { names, witnesses, isCluster }
+      : { names, witnesses, isCluster: true, shardCount };
+  const problem = problemOfList(list);
   if (problem !== null) throw new ServeError('BAD_LIST', problem);
   return list;
 }
 
-function problemOf(list: MemberList): string | null {
-  const { names, witnesses, isCluster } = list;
+export function problemOfList(list: MemberList): string | null {
+  const { names, witnesses, isCluster, shardCount } = list;
   const twice = names.find((name, index) => names.indexOf(name) !== index);
   if (twice !== undefined) return `the list of members has ${twice} twice`;
   if (dataMembers(list).length === 0) return 'the list has no member but witnesses';
-  if (isCluster && witnesses.length > 0) return 'a cluster has no witnesses';
-  if (isCluster && names.length < LEAST_CLUSTER_SIZE)
+  if (isCluster && witnesses.length > 0)
+    return `a ${isSharded(list) ? 'sharded group' : 'cluster'} has no witnesses`;
+  if (shardCount !== undefined && (shardCount < 1 || shardCount > MAX_SHARDS))
+    return `the number of shards must be from 1 to ${MAX_SHARDS}`;
+  if (isSharded(list) && names.length < SHARD_SIZE)
+    return `--shards needs ${SHARD_SIZE} members or more; the list has ${names.length}`;
+  if (isCluster && !isSharded(list) && names.length < LEAST_CLUSTER_SIZE)
     return `a cluster needs ${LEAST_CLUSTER_SIZE} members or more, for three shards of three; the list has ${names.length}`;
   const owners = new Map<string, MemberName>();
   for (const name of names) {
-    // A member works without the port `proxy`.
-    for (const kind of (Object.keys(PORT_OFFSETS) as PortKind[]).filter((each) => each !== 'proxy')) {
-      const address = formatAddress(addressOf(name, kind));
+    if (shardCount !== undefined && !isMemberName(serverName(name, shardCount)))
+      return `the servers of ${name} would need ports above ${HIGHEST_MEMBER_PORT}; choose a lower port`;
+    for (const port of requiredPorts(name, shardCount)) {
+      const address = formatAddress({ host: addressOf(name, 'clients').host, port });
       const other = owners.get(address);
       if (other !== undefined)
         return `${other} and ${name} would both use ${address}; choose neighbouring ports`;
@@ -104,6 +137,16 @@ function problemOf(list: MemberList): string | null {
     }
   }
   return null;
+}
+
+/** A member works without the port `proxy`. */
+function requiredPorts(name: MemberName, shardCount: number | undefined): number[] {
+  const portsOf = (kinds: readonly PortKind[]): number[] => kinds.map((kind) => addressOf(name, kind).port);
+  return portsOf(['clients', 'http', 'peers']).concat(
+    shardCount === undefined
+      ? portsOf(['server', 'sentinel'])
+      : Array.from({ length: shardCount }, (_, index) => shardPorts(name, index + 1)).flat(),
+  );
 }
 
 export function dataMembers({ names, witnesses }: MemberList): MemberName[] {
@@ -120,10 +163,11 @@ export function votingMembers(list: MemberList): MemberName[] {
   return list.names.filter((name) => !list.witnesses.includes(name) || name === votingWitness(list)).sort();
 }
 
-/** The same text for lists that differ only in their order. */
+/** The same text for lists that differ only in their order, or in their number of shards. */
 export function describeList(list: MemberList): string {
   const witnesses = list.witnesses.toSorted().map((name) => ` --witness ${name}`);
-  return `--members ${dataMembers(list).sort().join(',')}${witnesses.join('')}${list.isCluster ? ' --cluster' : ''}`;
+  const mode = isSharded(list) ? ' --shards N' : list.isCluster ? ' --cluster' : '';
+  return `--members ${dataMembers(list).sort().join(',')}${witnesses.join('')}${mode}`;
 }
 
 export function majorityOf(count: number): number {

@@ -51,6 +51,8 @@ export interface Note {
   /** The other member that is missing or awaited, and why it gives no report. */
   readonly absent?: { readonly name: MemberName; readonly reason: string; readonly refuses?: Refusal };
   readonly loss?: Loss;
+  /** With `--shards`: the name of the shard that it is about. */
+  readonly shard?: string;
   /** The member does not start its server for this reason. */
   readonly holdsServerBack?: boolean;
 }
@@ -74,6 +76,7 @@ export const noteShape: Shape<Note> = v.object({
     }),
   ),
   holdsServerBack: v.optional(v.boolean()),
+  shard: v.optional(v.string()),
   loss: v.optional(
     v.object({
       empty: names,

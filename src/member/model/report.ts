@@ -7,8 +7,11 @@ import type { BackupReport } from '../../operations/monitoring/model/backup.js';
 import { OVERLOAD_CAUSES, type OverloadReport } from '../../operations/monitoring/model/overload.js';
 import { STALL_OUTCOMES, type StallReport } from '../../operations/monitoring/model/stall.js';
 import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
+import { layoutShape, layoutVoteShape, shardIdFields, type Layout, type LayoutVote, type ShardId } from './layout.js';
 import { memberName, type MemberList, type MemberName } from './member-list.js';
 import { noteShape, type Note } from './note-kinds.js';
+
+export type { Layout, Shard } from './layout.js';
 
 /** The numbers that follow from the list of members. They change only when that is safe (decisions/group-size.ts). */
 export interface GroupSize {
@@ -16,19 +19,6 @@ export interface GroupSize {
   readonly acknowledgements: number;
   /** The majority of the list. 0.4.0 accepts no report without it. */
   readonly quorum: number;
-}
-
-export interface Shard {
-  /** The first one is the preferred master. */
-  readonly members: readonly MemberName[];
-}
-
-/** The shards of a cluster. The greatest version wins. */
-export interface Layout {
-  readonly version: number;
-  readonly shards: readonly Shard[];
-  /** The ids of the members that take the slots at the formation, in the order of the slots. */
-  readonly firstOwners: readonly string[];
 }
 
 /** The facts that all members of a group share. */
@@ -245,6 +235,20 @@ export interface Report {
   readonly slowLogSerial?: number;
   /** Absent in 0.3.0. */
   readonly fitness?: Fitness;
+  /** Only with `--shards`, and then {@link server} is null. See server-reports.ts. */
+  readonly servers?: readonly ShardServerReport[];
+  readonly layoutVote?: LayoutVote;
+}
+
+/** The fields of a report that exist once for each server. */
+export type ServerReport = Pick<
+  Report,
+  'server' | 'hasData' | 'isReady' | 'trouble' | 'hasFailingDisk' | 'isFsyncOverdue' | 'hasDamagedFiles' | 'typedNotes' | 'silenceLimitMs' | 'stall' | 'overload' | 'busyHeartbeat' | 'quarantine' | 'fitness'
+>;
+
+/** The names in it are those of servers (`serverName`). */
+export interface ShardServerReport extends ServerReport, Pick<AccessReport, 'appliedLedger' | 'isInDoubt'> {
+  readonly shard: ShardId;
 }
 
 const names = v.array(memberName);
@@ -254,13 +258,7 @@ export const groupShape: Shape<Group> = v.object({
   id: hex,
   founder: memberName,
   size: v.object({ acknowledgements: count, quorum: count }),
-  layout: v.nullable(
-    v.object({
-      version: count,
-      shards: v.array(v.object({ members: names })),
-      firstOwners: v.array(hex),
-    }),
-  ),
+  layout: v.nullable(layoutShape),
 });
 
 const waitShape: Shape<ServerWait> = v.object({
@@ -329,15 +327,12 @@ const accessShape: Shape<AccessReport> = v.object({
   isOpenToClients: v.optional(v.boolean()),
 });
 
-export const reportShape: Shape<Report> = v.object({
-  name: memberName,
-  id: hex,
-  runId: hex,
-  list: v.object({ names: names, witnesses: names, isCluster: v.boolean() }),
-  agreedNames: v.optional(names),
-  formerName: v.optional(memberName),
-  addresses: v.optional(v.array(v.tuple([v.string(), v.array(v.string())]))),
-  reachedRuns: v.optional(v.array(v.object({ name: memberName, runId: hex }))),
+const serverFields = {
+  hasData: v.boolean(),
+  isReady: v.boolean(),
+  typedNotes: v.optional(v.array(noteShape)),
+  silenceLimitMs: v.optional(count),
+  fitness: v.optional(fitnessShape),
   trouble: v.optional(
     v.object({
       title: v.string(),
@@ -349,18 +344,6 @@ export const reportShape: Shape<Report> = v.object({
   hasFailingDisk: v.optional(v.boolean()),
   isFsyncOverdue: v.optional(v.boolean()),
   hasDamagedFiles: v.optional(v.boolean()),
-  zone: v.string(),
-  machine: v.optional(v.string()),
-  shardLabel: v.string(),
-  group: v.nullable(groupShape),
-  roster: v.nullable(hex),
-  hasData: v.boolean(),
-  onlyJob: v.optional(v.picklist(['copy', 'witness'])),
-  hasSource: v.boolean(),
-  passwordHashes: v.array(hex),
-  phase: v.picklist(['running', 'retired', 'stopping']),
-  isReady: v.boolean(),
-  isLeaving: v.optional(v.boolean()),
   server: v.nullable(
     v.object({
       master: v.nullable(memberName),
@@ -388,6 +371,32 @@ export const reportShape: Shape<Report> = v.object({
       node: v.nullable(v.object({ id: hex, slots: count })),
     }),
   ),
+  stall: v.optional(stallShape),
+  // A later release may have more causes.
+  overload: v.fallback(v.optional(overloadShape), undefined),
+  busyHeartbeat: v.optional(count),
+  quarantine: v.optional(v.array(quarantinedCallShape)),
+  };
+
+export const reportShape: Shape<Report> = v.object({
+  name: memberName,
+  id: hex,
+  runId: hex,
+  list: v.object({ names: names, witnesses: names, isCluster: v.boolean(), shardCount: v.optional(count) }),
+  agreedNames: v.optional(names),
+  formerName: v.optional(memberName),
+  addresses: v.optional(v.array(v.tuple([v.string(), v.array(v.string())]))),
+  reachedRuns: v.optional(v.array(v.object({ name: memberName, runId: hex }))),
+  zone: v.string(),
+  machine: v.optional(v.string()),
+  shardLabel: v.string(),
+  group: v.nullable(groupShape),
+  roster: v.nullable(hex),
+  onlyJob: v.optional(v.picklist(['copy', 'witness'])),
+  hasSource: v.boolean(),
+  passwordHashes: v.array(hex),
+  phase: v.picklist(['running', 'retired', 'stopping']),
+  isLeaving: v.optional(v.boolean()),
   sentinel: v.nullable(
     v.object({
       master: memberName,
@@ -402,19 +411,16 @@ export const reportShape: Shape<Report> = v.object({
     }),
   ),
   notes: v.array(v.string()),
-  typedNotes: v.optional(v.array(noteShape)),
   access: v.optional(accessShape),
   changedSettings: v.optional(v.array(v.string())),
   hasObserverUser: v.optional(v.boolean()),
-  silenceLimitMs: v.optional(count),
   backup: v.optional(backupShape),
-  stall: v.optional(stallShape),
-  // A later release may have more causes.
-  overload: v.fallback(v.optional(overloadShape), undefined),
-  busyHeartbeat: v.optional(count),
-  quarantine: v.optional(v.array(quarantinedCallShape)),
   slowLogSerial: v.optional(count),
-  fitness: v.optional(fitnessShape),
+  ...serverFields,
+  servers: v.optional(
+    v.array(v.object({ shard: v.object(shardIdFields), appliedLedger: v.nullable(hex), isInDoubt: v.boolean(), ...serverFields })),
+  ),
+  layoutVote: v.optional(layoutVoteShape),
 });
 
 export function noteOf({ text, command, isRepairable }: Trouble): Note {

@@ -48,6 +48,8 @@ const ORDERS = [
   'list-changes',
   'revert',
   'prove-lead',
+  'change-layout',
+  'finish-layout',
 ] as const;
 export type Order = (typeof ORDERS)[number];
 
@@ -69,7 +71,7 @@ export interface PeerRequest {
   readonly order: Order | null;
   /** The sender has the last report of this connection. While only the offset changes, the answer has that in its place. */
   readonly hasReport?: boolean;
-  /** The user or directive of the order `revert`. */
+  /** The user or directive of `revert`, the `LayoutRequest` of `change-layout`, or the server that `prove-lead` or `accept-loss` is for. */
   readonly subject?: string;
   /** The sender's own keyring and ledger. The answer has the receiver's if they differ. */
   readonly keyring?: Pick<Keyring, 'origin' | 'serial'> & { readonly stamp: string };

@@ -1,0 +1,144 @@
+/** The stored layout of a cluster: which members run which shard. Pure. */
+import * as v from 'valibot';
+import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
+import { MAX_SHARDS, memberName, type MemberName } from './member-list.js';
+
+export interface Shard {
+  /** The first one is the preferred master. */
+  readonly members: readonly MemberName[];
+}
+
+/** The shards of a cluster. The greatest version wins. */
+export interface Layout {
+  readonly version: number;
+  readonly shards: readonly Shard[];
+  /** The ids of the members, or with `--shards` of the servers, that take the slots at the formation, in the order of the slots. */
+  readonly firstOwners: readonly string[];
+}
+
+export interface ShardId {
+  /** From 1. It gives the shard its name, its ports and its directory. */
+  readonly number: number;
+  /** The layout version that added the shard. A later shard may have the number of a removed one. */
+  readonly since: number;
+}
+
+export interface NamedShard extends Shard, ShardId {
+  /** The desired members. They replace the present ones, one at a time. */
+  readonly target: readonly MemberName[];
+  /** A replaced member. Its server runs until the successor is in sync and has its vote. */
+  readonly leaving?: MemberName;
+  /** The shard is removed as soon as it has no slots. */
+  readonly isDraining?: boolean;
+  /** Each of its servers may use `maxmemory` divided by this. */
+  readonly memoryDivisor: number;
+}
+
+/** The layout of `--shards`. A majority of the machines has agreed to each version. */
+export interface ShardedLayout extends Layout {
+  /** In the order of their numbers. */
+  readonly shards: readonly NamedShard[];
+  /** The members over which the shards are placed. */
+  readonly machines: readonly MemberName[];
+  /** From `change-layout` to `finish-layout`. Meanwhile no memory limit shrinks, and no master moves for an even spread. */
+  readonly isChanging: boolean;
+}
+
+/** The subject of the admin command `change-layout`, as JSON. */
+export interface LayoutRequest {
+  /** Default: the shards that are not draining. */
+  readonly shardCount?: number;
+  /** Default: the present {@link ShardedLayout.machines}. */
+  readonly machines?: readonly MemberName[];
+}
+
+export interface Ballot {
+  readonly round: number;
+  readonly proposer: MemberName;
+}
+
+/** A member's stored vote on one version of the layout (decisions/layout-consensus.ts). */
+export interface LayoutVote {
+  readonly version: number;
+  readonly promised: Ballot;
+  readonly accepted?: { readonly ballot: Ballot; readonly layout: ShardedLayout };
+}
+
+/** Null unless the group runs with `--shards`. */
+export function shardedLayoutOf(group: { readonly layout: Layout | null } | null): ShardedLayout | null {
+  const layout = group?.layout ?? null;
+  return layout !== null && 'machines' in layout ? (layout as ShardedLayout) : null;
+}
+
+export function shardName({ number }: Pick<ShardId, 'number'>): string {
+  return `shard-${number}`;
+}
+
+export function isSameShard(a: ShardId, b: ShardId): boolean {
+  return a.number === b.number && a.since === b.since;
+}
+
+/** The members that run a server of the shard. */
+export function hostsOf({ members, leaving }: Pick<NamedShard, 'members' | 'leaving'>): readonly MemberName[] {
+  return leaving === undefined ? members : [...members, leaving];
+}
+
+/** Whether no replica of the shard has yet to move. */
+export function isPlaced({ members, target, leaving }: NamedShard): boolean {
+  return leaving === undefined && members.join() === target.join();
+}
+
+/** The most servers on one machine. All shards get the same limit, because they get the same number of slots. */
+export function memoryDivisorOf(placement: readonly (readonly MemberName[])[]): number {
+  const counts = new Map<MemberName, number>();
+  for (const name of placement.flat()) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return [...counts.values()].reduce((most, each) => Math.max(most, each), 1);
+}
+
+const names = v.array(memberName);
+const shardNumber = v.pipe(count, v.minValue(1), v.maxValue(MAX_SHARDS));
+export const shardIdFields = { number: shardNumber, since: count };
+
+const shardedLayoutShape: Shape<ShardedLayout> = v.object({
+  version: count,
+  firstOwners: v.array(hex),
+  shards: v.pipe(
+    v.array(
+      v.object({
+        ...shardIdFields,
+        members: names,
+        target: names,
+        leaving: v.optional(memberName),
+        isDraining: v.optional(v.boolean()),
+        memoryDivisor: shardNumber,
+      }),
+    ),
+    v.minLength(1),
+  ),
+  machines: names,
+  isChanging: v.boolean(),
+});
+
+export const layoutShape: Shape<Layout> = v.union([
+  shardedLayoutShape,
+  v.object({
+    version: count,
+    shards: v.array(v.object({ members: names })),
+    firstOwners: v.array(hex),
+    // A corrupt layout of `--shards` must not pass for one of `--cluster`.
+    machines: v.optional(v.never()),
+  }),
+]);
+
+export const layoutRequestShape: Shape<LayoutRequest> = v.object({
+  shardCount: v.optional(count),
+  machines: v.optional(names),
+});
+
+const ballotShape = v.object({ round: count, proposer: memberName });
+
+export const layoutVoteShape: Shape<LayoutVote> = v.object({
+  version: count,
+  promised: ballotShape,
+  accepted: v.optional(v.object({ ballot: ballotShape, layout: shardedLayoutShape })),
+});
