@@ -10,17 +10,17 @@ import { givenAddresses } from '../given-address.js';
 import { Screen } from '../screen.js';
 import { addTlsOptions, type TlsFlags } from '../tls-flags.js';
 import type { MemberAccess } from './member-access.js';
-import type { Moment } from './rebalancing-plan.js';
+import { countFrom } from '../option-values.js';
+import type { ReshardFlags } from '../reshard/reshard.js';
 import { orderWords } from '../target-flags.js';
 
-interface GroupFlags extends LoginFlags, TlsFlags {
+const DRY_RUN_HELP = 'only show the moves, and check that the data would fit in memory';
+
+interface GroupFlags extends LoginFlags, TlsFlags, ReshardFlags {
   readonly writersStopped?: true;
   readonly json?: true;
-  readonly dryRun?: true;
   readonly revert?: string;
   readonly revertUser?: string;
-  readonly members?: string;
-  readonly only?: Moment;
   readonly formerMembersFile?: string;
 }
 
@@ -145,33 +145,29 @@ export function addGroupCommands(
     },
   );
 
-  add(
-    'rebalance',
-    'move slots to the new shards of a cluster, and away from those that leave',
-    async (connect, flags) => {
-      const { rebalance, removesMembers } = await import('./rebalance.js');
-      const { only, members, formerMembersFile: file } = flags;
-      // Before the first installation not even the password exists.
-      if (
-        only === 'before' &&
-        members !== undefined &&
-        file !== undefined &&
-        !removesMembers(platform.disk, file, members)
-      )
-        return screen.line('No member leaves, so no slot has to move.');
-      const { access, member } = await connect();
-      onStatus(await rebalance(access, terminal, member, flags));
-    },
-  )
-    .option('--members <names>', "the desired member list (default: this member's list)", (text) =>
-      givenAddresses(text)
-        .map(({ address }) => address)
-        .join(','),
-    )
+  const runReshard = async (connect: () => Promise<Recipient>, flags: GroupFlags): Promise<void> => {
+    const { reshard, removesMembers } = await import('../reshard/reshard.js');
+    const { only, members, formerMembersFile: file } = flags;
+    // Before the first installation not even the password exists.
+    if (only === 'before' && members !== undefined && file !== undefined && !removesMembers(platform.disk, file, members))
+      return screen.line('No member leaves, so no slot has to move.');
+    const { access, member } = await connect();
+    await reshard(access, terminal, member, flags);
+  };
+
+  add('reshard', 'change the number of shards while clients keep working', runReshard)
+    .requiredOption('--shards <count>', 'the new number of shards', countFrom(1))
+    .option('--dry-run', DRY_RUN_HELP)
+    .option('--members <names>', 'the members that are to run the shards (default: those that do now)', memberList)
+    .addOption(new Option('--only <phase>', 'first wait until all those members have that list').choices(['after']));
+
+  add('rebalance', 'spread the data over added members, and drain those that leave', runReshard)
+    .option('--dry-run', DRY_RUN_HELP)
+    .option('--members <names>', "the desired member list (default: this member's list)", memberList)
     .addOption(
       new Option(
         '--only <phase>',
-        'one phase of rolling out that list: "before" only drains the departing shards; "after" first waits for the new list',
+        'one phase of rolling out that list: "before" only drains the departing members; "after" first waits for the new list',
       ).choices(['before', 'after']),
     )
     .addOption(
@@ -180,6 +176,10 @@ export function addGroupCommands(
         'with --only before: do nothing if this file is missing, or if all members listed in it stay',
       ).env('VEDETTE_FORMER_MEMBERS_FILE'),
     );
+}
+
+function memberList(text: string): string {
+  return givenAddresses(text).map(({ address }) => address).join(',');
 }
 
 /** The first member that answers. If none does, the order goes to the first name, and fails or waits with its own reason. */

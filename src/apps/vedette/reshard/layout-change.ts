@@ -1,0 +1,151 @@
+/**
+ * Changes the layout of a group with `--shards`. The members start, move and remove servers, and this command moves the slots.
+ * Each step is idempotent, so a second run continues an interrupted one.
+ */
+import { fieldsOf } from '../../../client/reply.js';
+import { zonesIn } from '../../../member/decisions/layout.js';
+import { requestedLayout } from '../../../member/decisions/sharded-layout.js';
+import { ServeError } from '../../../member/model/errors.js';
+import { hostsOf, isPlaced, isSameShard, memoryDivisorOf, shardName, type NamedShard, type ShardedLayout } from '../../../member/model/layout.js';
+import { checkedList, shortName, type MemberName } from '../../../member/model/member-list.js';
+import type { Report } from '../../../member/model/report.js';
+import { projectionOf } from '../../../member/model/server-reports.js';
+import { counted, enumerated } from '../../../operations/monitoring/format.js';
+import { describeMove, DRY_RUN_RESULT, NO_SLOT_MOVES, type ReshardContext, type ReshardRequest } from './context.js';
+import { goalsOfShards } from './goals.js';
+import { COPY_LIMIT_MS, NotYet, retry } from './retry.js';
+import type { ShardGoal, ShardState } from './shard-masters.js';
+import { planMoves, shortagesAfter, type Move, type ShardLoad } from './slot-plan.js';
+import { SlotReconciler } from './slot-reconciler.js';
+
+interface Observation {
+  readonly reports: readonly Report[];
+  readonly layout: ShardedLayout;
+}
+
+export class LayoutChange {
+  private readonly reconciler: SlotReconciler;
+  /** The layout that this command has requested, once the members have committed it. */
+  private committed: ShardedLayout | null = null;
+
+  constructor(
+    private readonly context: ReshardContext,
+    private readonly request: ReshardRequest,
+  ) {
+    this.reconciler = new SlotReconciler(context, () => this.readGoals());
+  }
+
+  /** @throws ServeError */
+  async run(): Promise<void> {
+    const { context, request } = this;
+    const { reports, layout } = await retry(context, () => this.observe());
+    const machines = this.machinesFor({ reports, layout });
+    const isLeaving = (name: MemberName): boolean => !machines.includes(name);
+    if (request.phase === 'before' && !layout.shards.some((shard) => [...hostsOf(shard), ...shard.target].some(isLeaving)))
+      return context.print('No server has to move.');
+    const { shardCount = remainingIn(layout).length } = request;
+    checkedList(machines, [], true, shardCount);
+    const desired = requestedLayout(layout, { shardCount, machines }, zonesIn(reports));
+    const moves = await retry(context, () => this.checkedMoves(desired));
+    for (const shard of desired.shards) describeChanges(shard, layout).forEach((line) => context.print(line));
+    for (const move of moves) context.print(describeMove(move, request));
+    if (moves.length === 0) context.print(NO_SLOT_MOVES);
+    if (request.isDryRun) return context.print(DRY_RUN_RESULT);
+
+    const subject = JSON.stringify({ shardCount, machines });
+    this.committed = await retry(context, async () => layoutIn([await context.commit('change-layout', subject)]));
+    await retry(context, () => this.expectAll((shard) => shard.isDraining === true || isPlaced(shard), 'moving to other machines'), COPY_LIMIT_MS);
+    await this.reconciler.run();
+    await retry(context, () => this.expectAll(({ isDraining }) => isDraining !== true, 'being removed'));
+    await retry(context, async () => {
+      // This lowers the memory limits, and clients have written since the first check.
+      await this.checkedMoves((await this.observe()).layout);
+      await context.commit('finish-layout');
+    });
+    context.print(`The group has ${counted(shardCount, 'shard')} on ${counted(machines.length, 'machine')}.`);
+  }
+
+  private machinesFor({ reports: [{ list }], layout }: Observation): readonly MemberName[] {
+    const { members, phase, shardCount } = this.request;
+    // A machine that was drained stays empty when only the number of shards changes.
+    if (members === undefined) return shardCount === undefined ? list.names : layout.machines;
+    if (phase === 'before') return members.filter((name) => list.names.includes(name));
+    const unknown = members.find((name) => !list.names.includes(name));
+    if (unknown === undefined) return members;
+    throw new ServeError('REFUSED', `${unknown} is not a member. Add it to the list of each member first.`);
+  }
+
+  /** @throws NotYet, ServeError */
+  private async observe(): Promise<Observation> {
+    const reports = await this.context.readReports();
+    const layout = layoutIn(reports);
+    const { committed } = this;
+    if (committed !== null && layout.version < committed.version)
+      throw new NotYet('the members that answer do not have the new layout');
+    if (committed !== null && outlineOf(layout) !== outlineOf(committed))
+      throw new ServeError('REFUSED', 'stopped, because the layout was changed again meanwhile');
+    return { reports, layout };
+  }
+
+  private async readGoals(): Promise<ShardGoal[]> {
+    const { reports, layout } = await this.observe();
+    return goalsOfShards(reports, layout.shards, this.committed === null);
+  }
+
+  /** @throws NotYet, ServeError if the data would not fit in that layout */
+  private async checkedMoves(desired: ShardedLayout): Promise<Move[]> {
+    const divisor = memoryDivisorOf(remainingIn(desired).map(({ target }) => target));
+    const limitBytes = Math.ceil((await this.smallestBudgetBytes()) / divisor);
+    const shards = await this.reconciler.readFitting((present) => {
+      const loads = loadsIn(desired, present);
+      return shortagesAfter(loads, planMoves(loads), limitBytes);
+    });
+    return planMoves(loadsIn(desired, shards));
+  }
+
+  /** `maxmemory` is the budget of a machine. */
+  private async smallestBudgetBytes(): Promise<number> {
+    const replies = await Promise.all(
+      (await this.readGoals()).map((goal) => this.context.masters.call(goal, ['CONFIG', 'GET', 'maxmemory'])),
+    );
+    return replies.reduce<number>((least, reply) => Math.min(least, Number(fieldsOf(reply)?.get('maxmemory')) || Infinity), Infinity);
+  }
+
+  private async expectAll(isDone: (shard: NamedShard) => boolean, activity: string): Promise<void> {
+    const late = (await this.observe()).layout.shards.filter((shard) => !isDone(shard));
+    if (late.length > 0) throw new NotYet(`the servers of ${enumerated(late.map(shardName))} are ${activity}`);
+  }
+}
+
+function layoutIn(reports: readonly Report[]): ShardedLayout {
+  const layout = projectionOf(reports)?.layout;
+  if (layout === undefined) throw new NotYet('the group has not formed yet');
+  return layout;
+}
+
+function remainingIn({ shards }: ShardedLayout): NamedShard[] {
+  return shards.filter(({ isDraining }) => isDraining !== true);
+}
+
+function outlineOf(layout: ShardedLayout): string {
+  return `${remainingIn(layout).length} ${layout.machines.toSorted().join()}`;
+}
+
+/** Shards that do not run yet are empty. */
+function loadsIn({ shards }: ShardedLayout, present: readonly ShardState[]): ShardLoad[] {
+  return shards.map((shard) => {
+    const name = shardName(shard);
+    const load = present.find((each) => each.name === name) ?? { ...present[0], slotBytes: new Map() };
+    return { ...load, name, isDraining: shard.isDraining === true };
+  });
+}
+
+function describeChanges(shard: NamedShard, before: ShardedLayout): string[] {
+  const [name, { members, target }] = [shardName(shard), shard];
+  const without = (names: readonly MemberName[], others: readonly MemberName[]): string =>
+    enumerated(names.filter((each) => !others.includes(each)).map(shortName));
+  if (shard.isDraining === true) return [`${name}: remove`];
+  if (!before.shards.some((each) => isSameShard(each, shard))) return [`${name}: add on ${without(target, [])}`];
+  const added = without(target, members);
+  return added === '' ? [] : [`${name}: move from ${without(members, target)} to ${added}`];
+}

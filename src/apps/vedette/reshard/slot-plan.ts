@@ -1,0 +1,97 @@
+/** Plans the slot moves that give each remaining shard an equal share, and checks that the data fit. Pure. */
+import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
+
+/** A failover repeats the batch in transit, and both shards hold its keys meanwhile. */
+const BATCH_SLOTS = 1024;
+const BATCH_BYTES = 128 * 1024 * 1024;
+/** The default threshold of `--cluster rebalance`. */
+const TOLERATED_SHARE = 0.02;
+
+export interface ShardLoad {
+  readonly name: string;
+  readonly isDraining: boolean;
+  /** The estimated memory of each slot that it owns, in ascending order of the slots. */
+  readonly slotBytes: ReadonlyMap<number, number>;
+  /** The memory that its master needs without keys. */
+  readonly baseBytes: number;
+  /** Infinity without `maxmemory`. */
+  readonly limitBytes: number;
+}
+
+export interface Move<Shard extends ShardLoad = ShardLoad> {
+  readonly source: Shard;
+  readonly target: Shard;
+  readonly slots: readonly number[];
+}
+
+export interface Shortage {
+  readonly name: string;
+  readonly neededBytes: number;
+  readonly limitBytes: number;
+}
+
+/** Moves as few slots as possible. No shard both gives and takes. @param shards own each slot once */
+export function planMoves<Shard extends ShardLoad>(shards: readonly Shard[]): Move<Shard>[] {
+  const remaining = shards.filter(({ isDraining }) => !isDraining);
+  const bySize = remaining.toSorted((a, b) => b.slotBytes.size - a.slotBytes.size);
+  const shareOf = (shard: Shard): number =>
+    shard.isDraining ? 0 : Math.ceil((SLOT_COUNT - bySize.indexOf(shard)) / remaining.length);
+  const gaps = remaining.map((target) => ({ target, count: shareOf(target) - target.slotBytes.size }));
+  return shards.flatMap((source) => {
+    // Giving from the top keeps the ranges of both shards contiguous over several batches.
+    const surplus = [...source.slotBytes.keys()].slice(shareOf(source)).reverse();
+    return gaps.flatMap((gap) => {
+      const slots = surplus.splice(0, Math.max(0, gap.count));
+      gap.count -= slots.length;
+      return slots.length === 0 ? [] : { source, target: gap.target, slots };
+    });
+  });
+}
+
+export function isNearlyEven(shards: readonly ShardLoad[]): boolean {
+  const share = SLOT_COUNT / shards.filter(({ isDraining }) => !isDraining).length;
+  return shards.every(({ isDraining, slotBytes: { size } }) =>
+    isDraining ? size === 0 : Math.abs(size - share) <= TOLERATED_SHARE * share,
+  );
+}
+
+/** The beginnings of the moves that can run side by side. Each shard takes part in one at most. */
+export function nextBatches<Shard extends ShardLoad>(moves: readonly Move<Shard>[]): Move<Shard>[] {
+  const busy = new Set<Shard>();
+  return moves.flatMap(({ source, target, slots }) => {
+    if (busy.has(source) || busy.has(target)) return [];
+    busy.add(source).add(target);
+    let count = 0;
+    for (let bytes = 0; count < Math.min(slots.length, BATCH_SLOTS) && bytes < BATCH_BYTES; count++)
+      bytes += source.slotBytes.get(slots[count]) ?? 0;
+    return { source, target, slots: slots.slice(0, count) };
+  });
+}
+
+export function bytesOf({ source, slots }: Move): number {
+  return slots.reduce((sum, slot) => sum + (source.slotBytes.get(slot) ?? 0), 0);
+}
+
+export function slotCountOf(moves: readonly Move[]): number {
+  return moves.reduce((sum, { slots }) => sum + slots.length, 0);
+}
+
+/**
+ * The shards that would exceed their limit after the moves. A full shard that gains no slots and keeps its limit is not among them.
+ * @param finalLimitBytes the limit of all shards afterwards, if the layout changes it
+ */
+export function shortagesAfter(
+  shards: readonly ShardLoad[],
+  moves: readonly Move[],
+  finalLimitBytes?: number,
+): Shortage[] {
+  return shards.flatMap((shard) => {
+    const total = (end: 'source' | 'target'): number =>
+      moves.reduce((sum, move) => sum + (move[end] === shard ? bytesOf(move) : 0), 0);
+    const limitBytes = finalLimitBytes ?? shard.limitBytes;
+    const usedBytes = [...shard.slotBytes.values()].reduce((sum, bytes) => sum + bytes, shard.baseBytes);
+    const neededBytes = usedBytes + total('target') - total('source');
+    const isAffected = !shard.isDraining && (total('target') > 0 || limitBytes < shard.limitBytes);
+    return isAffected && neededBytes > limitBytes ? { name: shard.name, neededBytes, limitBytes } : [];
+  });
+}
