@@ -166,7 +166,7 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     const { results, said } = await compareOnce('flap', 'stock', '--down-after', '500');
     for (const { trials, mode } of results.columns) {
       const verdict =
-        trials[0]!.promotions > 0 ? 'failed over without need' : '(?:did not fail|tried to fail) over';
+        trials[0]!.promotions > 0 ? 'failed over unnecessarily' : '(?:did not fail|tried to fail) over';
       expect(said).toMatch(new RegExp(`${mode} stock ${verdict}`, 'i'));
     }
   });
@@ -235,7 +235,7 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     [['--election-delay', 'fast', '--engine', 'stock'], /no fast election/],
     [['--election-delay', 'standard,fast', '--durable'], /Choose standard or fast/],
     [['--fast', '--engine', 'stock'], /no down-when-refused/],
-    [['--clients', '1'], /from 2 on/],
+    [['--clients', '1'], /at least 2/],
     [['--from', '/nonexistent.json'], /no file/],
     [['--out', '/nonexistent/report.html'], /cannot be written/],
   ])('refuses %j', async (flags, text) => {

@@ -61,12 +61,12 @@ test(
     const afterCommand = async (): Promise<string> => {
       await client.strlen(KEY);
       return (
-        await Promise.all(['Waits', 'Commands', 'Clients'].map((name) => card(name).textContent()))
+        await Promise.all(['Latency', 'Commands', 'Clients'].map((name) => card(name).textContent()))
       ).join();
     };
     await expect
       .poll(afterCommand, { timeout: 60_000, interval: 200 })
-      .toMatch(/Half within.*STRLEN.*<b>shop<\/b> at 127/);
+      .toMatch(/50% within.*STRLEN.*<b>shop<\/b> at 127/);
     expect(await page.locator('img, td b').count()).toBe(0);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(400);
     expect(errors).toEqual([]);

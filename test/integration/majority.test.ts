@@ -110,7 +110,7 @@ describe.skipIf(process.platform !== 'linux')('a majority', { timeout: 600_000 }
           (await group.members.run('status', group.members.nameOf(1))).output.replaceAll(/\s+/g, ' '),
         PATIENTLY,
       )
-      .toContain('Only the copy of');
+      .toContain('has the current data');
     await group.members.stop(1);
     group.start(2);
     await group.untilInfo(2, `may be only at ${group.members.hostOf(1)}`);

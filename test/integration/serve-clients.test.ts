@@ -38,7 +38,7 @@ test(
     await expect(client.eval('while true do end', 0)).rejects.toThrow(/killed by user/);
 
     await expect(client.call('DEBUG', 'SEGFAULT')).rejects.toThrow(/^UNCONFIRMED /);
-    await expect.poll(() => member.log, PATIENTLY).toContain(`The server has ended while it ran ${origin}`);
+    await expect.poll(() => member.log, PATIENTLY).toContain(`The server exited while running ${origin}`);
     expect(await client.get('key')).toBe('kept');
 
     client.disconnect();

@@ -110,7 +110,7 @@ test('options that contradict the topology in the directory are refused', async 
   const port = await freeFirstPort(2, 20_000);
   await up('sentinel', 'true', ...SMALLEST, '--port', String(port));
   await expect(up('sentinel', 'true', '--replicas', '2')).rejects.toThrow(
-    /holds a master, 1 replica, 1 sentinel with --replicas 1\.\nLeave these options out/,
+    /holds a master, 1 replica, 1 sentinel with --replicas 1\.\nOmit these options/,
   );
   await expect(up('sentinel', 'true', '--port', '7000')).rejects.toThrow(`with --port ${port}.`);
   // Options with the same numbers are accepted.

@@ -164,7 +164,7 @@ describe('vedette up sentinel', () => {
   test.each([
     [['up', 'sentinel', '--port', '99999'], /65535/],
     [['up', 'sentinel', '--replicas', 'x'], /number/],
-    [['up', 'sentinel', '--engine', 'keydb'], /vedette or stock/],
+    [['up', 'sentinel', '--engine', 'keydb'], /vedette, redis, valkey, or stock/],
     [['discover'], /--sentinel or --cluster/],
     [['discover', '--cluster', 'a:b:c'], /host:port/],
     [['discover', '--cluster', 'a', '--slot', '16384'], /16384 slots/],

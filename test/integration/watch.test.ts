@@ -120,7 +120,7 @@ test('the buttons freeze, restart and cut off, and a node that is cut off begins
     expect(await press('cut', first)).toBe(200);
     await expect
       .poll(async () => (await vedette('status', '--cluster', first)).output, WAIT)
-      .toContain('holds');
+      .toContain('considers');
     await expect.poll(rowOf(first), WAIT).toMatchObject({ state: 'suspected' });
     await expect.poll(open, WAIT).toEqual([first]);
     expect(await press('heal', first)).toBe(200);

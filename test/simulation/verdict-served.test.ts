@@ -47,7 +47,7 @@ test('the status says why a member does not start its server', async () => {
   world.advance(10_000);
   const reasons = (await statusAt(world, 'a')).causes.map(({ reason }) => reason).join('\n');
   expect(reasons).toContain('was the master, and waits for most members to confirm that.');
-  expect(reasons).not.toContain('restarts a part');
+  expect(reasons).not.toContain('restarts a component');
 });
 
 test('a user without any password is no risk', async () => {

@@ -139,7 +139,7 @@ function hostOf(programName: string, args: readonly string[]): HostProcess {
     startInBackground: (_directory, _input, callback) =>
       callback({
         kind: 'failed',
-        report: 'It runs within another process: daemonize is not possible.\n',
+        report: 'An embedded server cannot daemonize.\n',
         exitCode: 1,
       }),
   };

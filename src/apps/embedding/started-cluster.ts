@@ -120,7 +120,7 @@ export class StartedCluster extends StartedTopology {
     const states = await Promise.all(nodes.map((node) => clusterInfo(node, 'cluster_state')));
     for (const [index, view] of views.entries()) {
       const { name } = nodes[index]!;
-      if (states[index] !== 'ok') return `${name} finds the cluster's state ${states[index]}`;
+      if (states[index] !== 'ok') return `${name} reports the cluster state ${states[index]}`;
       if (agreedConfiguration(view) !== agreedConfiguration(views[0]!)) {
         return `${name} and ${nodes[0]!.name} do not agree about the configuration`;
       }
@@ -150,7 +150,7 @@ export class StartedCluster extends StartedTopology {
     const working = states.filter((state) => state === 'ok').length;
     return working > states.length / 2
       ? null
-      : `${working} of ${states.length} nodes find that the cluster works`;
+      : `${working} of ${states.length} nodes report a working cluster`;
   }
 
   private forgetOwners(): void {

@@ -67,7 +67,7 @@ export class StartedSentinelTopology extends StartedTopology {
       found = await this.namedMaster();
       if (found === null) return 'most sentinels do not agree about the master';
       const { master, epoch } = found;
-      if (master === before.master && epoch === before.epoch) return `the master is ${master.name} still`;
+      if (master === before.master && epoch === before.epoch) return `the master is still ${master.name}`;
       if (master.state !== 'running') return `the master ${master.name} is ${master.state}`;
       const [role] = listOf(await master.call('ROLE'));
       return role === 'master' ? acknowledgingProblem(master) : `${master.name} is ${String(role)}`;

@@ -93,7 +93,7 @@ export class StartedServer extends StartedTopology {
     const { server } = this.inner;
     if (server.state !== 'running') return `${server.name} is ${server.state}`;
     const role = await server.call('ROLE');
-    if (!Array.isArray(role)) return `${server.name} does not tell its role`;
+    if (!Array.isArray(role)) return `${server.name} does not report its role`;
     return role[0] === 'master' || role[3] === 'connected' ? null : `${server.name} is not in sync`;
   }
 }

@@ -11,8 +11,8 @@ export const ACKNOWLEDGEMENTS = 'min-replicas-to-acknowledge';
 export function acknowledgementsFor(serverCount: number): number {
   if (serverCount >= 2) return Math.floor(serverCount / 2);
   throw new RangeError(
-    'A durable master needs replicas, because it acknowledges a write only when a replica has it too: ' +
-      'two replicas for each master, so that one server may be lost',
+    'A durable master needs replicas, because it acknowledges a write only when a replica has it too. ' +
+      'Use two replicas for each master to tolerate the loss of one server',
   );
 }
 
@@ -32,7 +32,7 @@ export async function membershipProblem(servers: readonly Member[]): Promise<str
       return `${server.name} is not a member of its durable group yet`;
     }
     if ((await server.info('durable_members_changing', 'replication')) === '1') {
-      return `${server.name} sees a change of members that is not complete`;
+      return `${server.name} sees an incomplete membership change`;
     }
   }
   return null;

@@ -87,7 +87,7 @@ export function readKeptCluster(disk: ReadableDisk, directory: string): KeptClus
       .replace(/^vars .*$/m, '');
     const view = parseClusterNodes(text);
     const itself = view.find(({ flags }) => flags.has('myself'));
-    if (itself === undefined) throw new LabError('BAD_DIRECTORY', `${path} does not tell whose it is`);
+    if (itself === undefined) throw new LabError('BAD_DIRECTORY', `${path} does not identify its node`);
     return { node, view, itself };
   });
   const shards = views

@@ -264,7 +264,7 @@ export class Member extends EventEmitter<MemberEvents> {
   private notStarted(): LabError {
     const said = `${this.output}\n${this.readLog()}`.trim().slice(-KEPT_OUTPUT_LENGTH);
     const program = this.options.command?.[0] ?? nameOfEngine(this.engine);
-    return new LabError('NOT_STARTED', `${this.name} (${program}) ended at once:\n${said}`);
+    return new LabError('NOT_STARTED', `${this.name} (${program}) exited immediately:\n${said}`);
   }
 
   private keepOutput(text: string): void {

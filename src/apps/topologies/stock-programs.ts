@@ -45,7 +45,7 @@ export function findStockEngine(
   const programs = prefixes.map((prefix) => `${prefix}-server`).join(' or ');
   throw new LabError(
     'NOT_STARTED',
-    `There is no ${programs} on the path. Name its directory with --stock-bin`,
+    `There is no ${programs} on the PATH. Specify its directory with --stock-bin`,
   );
 }
 

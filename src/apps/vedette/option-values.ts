@@ -19,7 +19,7 @@ export type EngineName = (typeof ENGINE_NAMES)[number];
 export function countFrom(least: number): (text: string) => number {
   return (text) => {
     const count = /^[0-9]{1,9}$/.test(text) ? Number(text) : NaN;
-    if (!(count >= least)) throw new InvalidArgumentError(`It must be a number from ${least} on.`);
+    if (!(count >= least)) throw new InvalidArgumentError(`It must be a number of at least ${least}.`);
     return count;
   };
 }
@@ -56,7 +56,9 @@ export function portNumber(text: string): number {
 export function engineName(text: string): EngineName {
   const name = ENGINE_NAMES.find((known) => known === text);
   if (name === undefined)
-    throw new InvalidArgumentError('It is vedette or stock, or redis or valkey to choose one.');
+    throw new InvalidArgumentError(
+      'It must be vedette, redis, valkey, or stock for whichever of the two is installed.',
+    );
   return name;
 }
 

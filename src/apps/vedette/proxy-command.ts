@@ -146,7 +146,7 @@ async function run(platform: Platform, flags: ProxyFlags, command: Command): Pro
       isStopping = true;
       proxy.stop(() => resolve(null));
     };
-    onAskedToEnd(platform, end, () => log.notice('Received SIGHUP: going on'));
+    onAskedToEnd(platform, end, () => log.notice('Received SIGHUP: ignored'));
     proxy.start((startError) => {
       if (startError !== null) resolve(startError);
     });

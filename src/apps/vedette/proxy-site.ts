@@ -25,23 +25,24 @@ export function proxyMetrics({ counters, master, waits }: Proxy): HttpResponse |
   const add = (name: string, value: number, help: string): void =>
     scrape.add(`vedette_proxy_${name}`, help, value);
   add('has_master', master === null ? 0 : 1, 'Whether the proxy has a master.');
-  add('connected_clients', counters.clients, 'Clients that are connected.');
-  add('connections_received_total', counters.connections, 'Clients that were accepted.');
-  add('commands_total', counters.commands, 'Commands from clients.');
-  add('failovers_total', counters.failovers, 'Changes of the master.');
-  add('pauses_total', counters.pauses, 'Times without a master.');
-  add('paused_seconds_total', counters.pausedMs / 1000, 'The time without a master.');
+  add('connected_clients', counters.clients, 'Connected clients.');
+  add('connections_received_total', counters.connections, 'Accepted client connections.');
+  add('commands_total', counters.commands, 'Commands received from clients.');
+  add('failovers_total', counters.failovers, 'Master changes.');
+  add('pauses_total', counters.pauses, 'Periods without a master.');
+  add('paused_seconds_total', counters.pausedMs / 1000, 'Total time without a master.');
   add('unknown_outcomes_total', counters.unknownOutcomes, 'Commands whose outcome is unknown.');
-  add('expired_commands_total', counters.expiredCommands, 'Commands that have waited too long.');
-  add('lost_writes_total', counters.lostWrites, 'Answered writes that the next master lacks.');
+  add('expired_commands_total', counters.expiredCommands, 'Commands that timed out waiting for a master.');
+  add('lost_writes_total', counters.lostWrites, 'Acknowledged writes that the next master lacks.');
   add('reply_mismatches_total', counters.replyMismatches, 'Replies that did not match their command.');
   let count = 0;
   const limits = [...WAIT_LIMITS_MS.map((ms) => String(ms / 1000)), '+Inf'];
   const points = limits.map((limit, index) => [limit, (count += waits.counts[index])] as const);
-  scrape.addDistribution(
-    'vedette_proxy_wait_seconds',
-    'The time from a command to its reply, without blocking commands.',
-    { type: 'histogram', points, sum: waits.totalMs / 1000, count },
-  );
+  scrape.addDistribution('vedette_proxy_wait_seconds', 'Command latency, excluding blocking commands.', {
+    type: 'histogram',
+    points,
+    sum: waits.totalMs / 1000,
+    count,
+  });
   return scrape.response();
 }

@@ -16,7 +16,7 @@ export function publicKeysIn(platform: Platform, text: string): string[] {
         'KEY',
         'A backup takes public keys, and got a private one. `age-keygen -y FILE` prints its public key.',
       );
-    if (!PUBLIC_KEY.test(key)) throw new BackupError('KEY', `${name} is no public key of age.`);
+    if (!PUBLIC_KEY.test(key)) throw new BackupError('KEY', `${name} is not an age public key.`);
     return key;
   };
   const keys = text

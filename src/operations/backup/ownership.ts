@@ -70,8 +70,8 @@ export async function claimPlace(
   if (recipients !== undefined && place.encryptor === undefined)
     throw new BackupError(
       'KEY',
-      `${place.description} is encrypted for ${recipients.join(', ')}. ` +
-        'Name public keys with --encrypt-to, at members with --backup-encrypt-to, or take a new place for plain backups.',
+      `${place.description} is encrypted for ${recipients.join(', ')}. Pass public keys with ` +
+        '--encrypt-to (--backup-encrypt-to for members), or use a new location for unencrypted backups.',
     );
   const states = await masters.read();
   const own = originOf(masters, states, '', null);
@@ -83,7 +83,7 @@ export async function claimPlace(
   if (newestMs !== null && machine.clock.nowMs() - newestMs <= FOLLOWER_PAUSE_MS) {
     await delay(machine.timers, FOLLOWER_PAUSE_MS, signal);
     if ((newestForeignMs(await readCatalog(place), await masters.read()) ?? 0) > newestMs)
-      refuse('its follower runs');
+      refuse('its continuous backup is running');
   }
 
   const byId = known.findLast(({ ids }) => overlap(ids, own.ids));
@@ -111,15 +111,16 @@ export async function claimPlace(
   if (system !== undefined || last === undefined)
     return { system: system ?? machine.random.hex(16), warning: null };
   const warning =
-    `The earlier backups in ${place.description} are from ${last.masters.join(', ')}, and nothing shows that this is the same system. ` +
-    'The last of them stays, and the others expire by their own --keep';
+    `The earlier backups in ${place.description} are from ${last.masters.join(', ')}, and nothing ` +
+    'shows that this is the same deployment. The last of them is kept, and the others expire by their ' +
+    'own --keep';
   return { system: machine.random.hex(16), warning };
 }
 
 export function foreignPlace(place: Place, owner: string): BackupError {
   return new BackupError(
     'FOREIGN',
-    `${place.description} has the backups of another system: ${owner}. Each system needs its own place.`,
+    `${place.description} holds the backups of another deployment: ${owner}. Use a separate location for each deployment.`,
   );
 }
 

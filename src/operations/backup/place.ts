@@ -24,11 +24,11 @@ export function openPlace(platform: StoragePlatform, text: string, ending?: Abor
     if (text === '-')
       throw new BackupError(
         'PLACE',
-        'A place is a folder or s3://BUCKET/PREFIX, and no pipe. `vedette-cli --rdb -` writes one snapshot to standard output.',
+        'A backup location is a directory or s3://BUCKET/PREFIX, not a pipe. `vedette-cli --rdb -` writes one snapshot to standard output.',
       );
     // A tool that joins paths makes `s3:/` of `s3://`.
     if (text === '' || /^(s3:|[a-z][a-z0-9+.-]*:\/\/)/i.test(text))
-      throw new BackupError('PLACE', 'A place is a folder or s3://BUCKET/PREFIX.');
+      throw new BackupError('PLACE', 'A backup location is a directory or s3://BUCKET/PREFIX.');
     return placeIn(platform.storage.folder(text), platform.hash);
   };
   return Promise.resolve().then(open).catch(explain);

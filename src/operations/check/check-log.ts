@@ -110,7 +110,7 @@ export class LogCheck {
     if (this.options.acceptsEdits !== true) {
       if (loss.isGap) this.fail('Later files depend on these writes. Restore them, or use --accept-edits.');
       if (!this.options.fix)
-        this.fail('AOF is not valid. Use the --fix option to go on without these writes.');
+        this.fail('AOF is not valid. Use the --fix option to continue without these writes.');
       if (!(await this.console.confirm('Continue? [y/N]: '))) this.fail('Aborting...');
     }
     this.acceptLength(path);

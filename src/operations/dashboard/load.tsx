@@ -40,7 +40,7 @@ export function LoadCards({ children }: { children: ComponentChildren }) {
         if (!document.hidden) setLoad(await fetchJson<Load>('load.json', 'GET'));
         setProblem('');
       } catch (error) {
-        setProblem(`These figures are old: ${(error as Error).message}`);
+        setProblem(`These figures are stale: ${(error as Error).message}`);
       }
       timer = window.setTimeout(() => void refresh(), INTERVAL_MS);
     };
@@ -50,7 +50,7 @@ export function LoadCards({ children }: { children: ComponentChildren }) {
   const search = (): void =>
     void fetchJson<LargestKeys>('largest-keys', 'POST').then(
       (largestKeys) => setLoad((latest) => latest && { ...latest, largestKeys }),
-      (error: Error) => setProblem(`The search has not begun: ${error.message}`),
+      (error: Error) => setProblem(`The search could not start: ${error.message}`),
     );
   return (
     <>
@@ -119,7 +119,10 @@ export function Card({
 function WaitCard({ waits }: { waits: Waits }) {
   const most = waits.buckets.reduce((largest, { commands }) => Math.max(largest, commands), 1);
   return (
-    <Card title="Waits" hint={`of clients at ${waits.proxies} ${waits.proxies === 1 ? 'proxy' : 'proxies'}`}>
+    <Card
+      title="Latency"
+      hint={`of clients at ${waits.proxies} ${waits.proxies === 1 ? 'proxy' : 'proxies'}`}
+    >
       <p>{waitText(waits)}</p>
       <div class="histogram" aria-hidden="true">
         {waits.buckets.map(({ upToMs, commands }, index) => (
@@ -166,12 +169,12 @@ function KeyCard({ load: { largestKeys, showsKeys }, search }: { load: Load; sea
             Search
           </button>{' '}
           {largestKeys === null
-            ? 'It runs in small slices, at a replica if there is one.'
+            ? 'It scans incrementally, on a replica if there is one.'
             : searchText(largestKeys)}
         </p>
       ) : (
         <p class="quiet">
-          This page shows no keys. Use <code>vedette load --largest-keys</code>, or{' '}
+          This dashboard does not show keys. Use <code>vedette load --largest-keys</code>, or{' '}
           <code>vedette watch --show-keys</code>.
         </p>
       )}

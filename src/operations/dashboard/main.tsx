@@ -39,7 +39,7 @@ function Page() {
       document.title = `${LABELS[latest.health]} · Vedette`;
     });
     events.onopen = () => setProblem('');
-    events.onerror = () => setProblem('The connection to vedette is lost. This page shows an old state.');
+    events.onerror = () => setProblem('Disconnected from vedette. The dashboard shows the last known state.');
     return () => events.close();
   }, []);
   const act = (action: string, member = ''): void =>
@@ -101,7 +101,10 @@ function Page() {
         <div>{lab !== null && <Load lab={lab} act={act} />}</div>
       </main>
       <LoadCards>
-        <Card title="Commands a second" hint={served === undefined ? 'at the masters' : 'from applications'}>
+        <Card
+          title="Commands per second"
+          hint={served === undefined ? 'at the masters' : 'from applications'}
+        >
           <Rates lines={[{ label: 'commands', color: '#2f81d6', points: commands }]} />
         </Card>
       </LoadCards>

@@ -52,7 +52,7 @@ export function Rates({ lines }: { lines: readonly Line[] }) {
       <canvas
         ref={canvas}
         role="img"
-        aria-label={`${lines.map(({ label }) => label).join(' and ')} a second`}
+        aria-label={`${lines.map(({ label }) => label).join(' and ')} per second`}
       />
     </div>
   );
@@ -66,7 +66,7 @@ export function Load({ lab: { isLoaded, samples, pauses, proxy }, act }: { lab: 
   });
   return (
     <>
-      <h2>Writes of a small load{proxy !== null && ' through the proxy'}</h2>
+      <h2>Test writes{proxy !== null && ' through the proxy'}</h2>
       <div class="card">
         <button onClick={() => act(isLoaded ? 'stop-load' : 'start-load')}>
           {isLoaded ? 'Stop the load' : 'Start the load'}
@@ -77,7 +77,7 @@ export function Load({ lab: { isLoaded, samples, pauses, proxy }, act }: { lab: 
             Pause of <b>{formatDuration(ms)}</b> at {TIME.format(startMs)}:{' '}
             {Object.entries(errors)
               .map(([code, count]) => `${count} × ${code}`)
-              .join(', ') || 'the writes waited, and there was no error'}
+              .join(', ') || 'writes were delayed, without errors'}
           </p>
         ))}
       </div>

@@ -41,7 +41,7 @@ test('a site is lost, and an application logs in at the new one', { timeout: 400
     group.start(number, OLD, '--backup', place, '--backup-encrypt-to', join(project.directory, 'backup.pub'));
   await group.untilReady(...OLD);
   await vi.waitUntil(
-    () => [...group.members.values()].some(({ log }) => log.includes('is restorable')),
+    () => [...group.members.values()].some(({ log }) => log.includes('restore is available')),
     patience,
   );
   expect(await follow('drill before')).toBe('OK\nOK\nOK\n');

@@ -197,8 +197,8 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
     const flipped = Buffer.from(bytes);
     flipped[bytes.lastIndexOf('value:') + 2] ^= 1;
     const files: [Buffer | null, RegExp][] = [
-      [flipped, /is damaged: RDB CRC error/],
-      [bytes.subarray(0, bytes.length - 3000), /is damaged: Unexpected end/],
+      [flipped, /is corrupt: RDB CRC error/],
+      [bytes.subarray(0, bytes.length - 3000), /is corrupt: Unexpected end/],
       [Buffer.from('This is a text file.'), /cannot be read: Wrong signature/],
       [null, /bad-3\.rdb/],
     ];
@@ -218,7 +218,7 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
     const interrupting = restoreWith(file, target, () => Promise.reject(new Error('interrupted')));
     await expect(interrupting).rejects.toThrow('interrupted');
     expect(await target.call('EXISTS', 'vedette:restore')).toBe(1);
-    expect((await restore(await saved(source), target)).errors).toContain('With --replace');
+    expect((await restore(await saved(source), target)).errors).toContain('Add --replace');
     expect((await restore(file, target)).output).toContain('interrupted');
     expect(differences(await dataOf([target]), wanted)).toEqual([]);
   });
@@ -298,7 +298,7 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
       /"queue" of database 0 is in both[^]*unchanged/,
     );
     writeFileSync(packed, readFileSync(packed).subarray(0, -9));
-    expect((await restore(packed, target, '--replace')).errors).toMatch(/piped\.gz is damaged[^]*unchanged/);
+    expect((await restore(packed, target, '--replace')).errors).toMatch(/piped\.gz is corrupt[^]*unchanged/);
     expect((await restore(file, target, '--match', 'a', '--match', 'b')).errors).toContain(
       '--match takes one value',
     );
@@ -312,7 +312,7 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
       vedette(['restore', '--from', from, flag, nameOf(cluster.nodes[1]), '--replace'], {
         VEDETTE_PASSWORD: 'secret',
       });
-    expect((await into(file, '--server')).errors).toContain('Name it with --cluster');
+    expect((await into(file, '--server')).errors).toContain('Specify it with --cluster');
     expect(await into(file, '--cluster')).toMatchObject({ status: 0, errors: '' });
     const other = await start();
     await sendAll(other, 'SELECT 3', 'SET a 1');
@@ -362,7 +362,7 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
       { source: dying, untilMs: null, pattern: null, replaces: false, isDryRun: false },
       { onProgress: () => undefined, onWarning: (text) => warnings.push(text) },
     ).run();
-    expect(warnings[0]).toContain('The restore begins again');
+    expect(warnings[0]).toContain('Restarting the restore');
     for (const server of group.servers.filter((other) => other !== first))
       await expect.poll(() => digest(server), PATIENCE).toEqual(await digest(source));
   });
@@ -459,7 +459,7 @@ test('a mistaken place or file is refused with a hint', async () => {
   mkdirSync(folder);
   writeFileSync(join(folder, 'manifest.json'), '{}');
   const refusal = (text: string) => ({ status: 1, errors: expect.stringContaining(text) });
-  expect(await restore(folder, server)).toMatchObject(refusal('is one backup of a place'));
+  expect(await restore(folder, server)).toMatchObject(refusal('is a single backup inside a backup location'));
   expect(await vedette(['restore', '--from', folder, '--to-file', '-'])).toMatchObject(
     refusal('needs a file'),
   );

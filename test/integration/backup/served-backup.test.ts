@@ -41,12 +41,12 @@ test('one member follows, and another one goes on when it is killed', { timeout:
   }
   expect((await group.run('group', 'rotate-secret', group.nameOf(1))).status).toBe(0);
   await untilCurrent(3, Date.now() + 1000);
-  const victim = ALL.find((number) => group.members.get(number)?.log.includes('is restorable')) ?? 0;
+  const victim = ALL.find((number) => group.members.get(number)?.log.includes('restore is available')) ?? 0;
   const survivor = victim === 3 ? 2 : 3;
   await group.stop(victim, 'SIGKILL');
   await untilCurrent(survivor, Date.now() + 3000);
 
   expect(await page(survivor, '/metrics')).toMatch(/^vedette_backup_age_seconds \d/m);
   const { output } = await group.run('status', group.nameOf(survivor));
-  expect(output.replace(/\s+/g, ' ')).toContain(`Backup: The newest restorable moment in ${place} is`);
+  expect(output.replace(/\s+/g, ' ')).toContain(`Backup: The latest restore point in ${place} is`);
 });

@@ -325,7 +325,7 @@ test.each(CURRENT_ORACLES)(
       writeFileSync(path, readFileSync(path, 'latin1').replace('database', 'databasE'), 'latin1');
     const faults: [() => void, RegExp][] =
       oracle === 'redis8'
-        ? [[() => files('.segment').forEach(damage), /segment is damaged/]]
+        ? [[() => files('.segment').forEach(damage), /segment is corrupt/]]
         : [
             [() => files('.rdb').forEach((path) => rmSync(path)), /\.rdb is missing/],
             [() => writeFileSync(join(copy, 'archive.json'), '{}'), /archive\.json is no archive/],

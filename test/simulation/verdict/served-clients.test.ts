@@ -70,7 +70,7 @@ const MISTAKES: Record<string, { directives?: string[]; make: (group: Group) => 
   'the master is full of clients': {
     directives: ['maxclients 30'],
     make: (group) => fill(group, group.world.masters[0]),
-    cause: /it has maxclients of them/,
+    cause: /it has reached maxclients/,
   },
   'a replica is full of clients': {
     directives: ['maxclients 30'],

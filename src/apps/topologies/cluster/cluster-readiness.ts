@@ -24,7 +24,7 @@ export async function clusterProblem(
   }
   for (const node of nodes) {
     const state = await clusterInfo(node, 'cluster_state');
-    if (state !== 'ok') return `${node.name} finds the cluster's state ${state}`;
+    if (state !== 'ok') return `${node.name} reports the cluster state ${state}`;
   }
   return shardsProblem(nodes, views[0]!);
 }

@@ -25,7 +25,7 @@ import type { Screen } from '../screen.js';
 import type { ListingFlags } from './restore-commands.js';
 
 const GAP_REASONS: Readonly<Record<Gap['kind'], string>> = {
-  untimed: 'the times of its writes are not known',
+  untimed: 'its writes have no timestamps',
   missing: 'its writes are not archived',
 };
 
@@ -51,7 +51,7 @@ export async function backups(
     screen.footer('');
   }
   const problems = [...new Set([...overview.problems, ...verification.problems])];
-  if (overview.windows.length === 0) problems.push(`${place.description} has no whole backup.`);
+  if (overview.windows.length === 0) problems.push(`${place.description} has no complete backup.`);
   const ok = problems.length === 0;
   if (screen.isJson)
     screen.json({
@@ -69,7 +69,7 @@ export async function backups(
       `Verified ${counted(snapshotCount, 'snapshot')} and ${counted(segmentCount, 'segment')} of the stream.`,
     );
     if (verification.lacksKeys)
-      screen.line('Of the encrypted data only the checksums were compared. --identity loads them too.');
+      screen.line('Only the checksums of the encrypted data were verified. Add --identity to load it too.');
   }
   for (const problem of problems) screen.error(`vedette: ${problem}`);
   return ok ? 0 : 1;
@@ -113,7 +113,7 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
     ...manifests.map((manifest) => ({ atMs: manifest.atMs, text: backupText(manifest) })),
     ...windows
       .filter(({ fromMs, toMs }) => fromMs < toMs)
-      .map(({ fromMs, toMs }) => ({ atMs: fromMs, text: `every moment until ${formatMoment(toMs)}` })),
+      .map(({ fromMs, toMs }) => ({ atMs: fromMs, text: `continuous until ${formatMoment(toMs)}` })),
     // The time between two single backups is no gap of a stream.
     ...gaps
       .filter(
@@ -127,7 +127,7 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
     screen.line(`  ${formatMoment(atMs)}  ${text}`);
   const newest = windows.at(-1);
   if (newest !== undefined)
-    screen.line(`The newest moment is ${formatDuration(Math.max(0, nowMs - newest.toMs))} old.`);
+    screen.line(`The latest restore point is ${formatDuration(Math.max(0, nowMs - newest.toMs))} old.`);
 }
 
 function gapText({ fromMs, toMs, kind }: Gap): string {
@@ -142,7 +142,7 @@ function markText({ command, database, beforeMs }: Flush): string {
 function restoreText({ isEnd, beforeMs }: Restore): string {
   if (isEnd) return 'the restore is complete';
   const before = beforeMs === null ? '' : `; before it: --until ${formatMoment(beforeMs)}`;
-  return `a restore begins, and the moments until its end are incomplete${before}`;
+  return `a restore begins; restore points are incomplete until it ends${before}`;
 }
 
 function jsonOf({ windows, gaps, marks, restores, snapshots, manifests, streamBytes }: Overview) {

@@ -9,13 +9,13 @@ export function eventText(event: FollowerEvent): string {
     case 'snapshot':
       return `Stored a snapshot of ${event.server} (${formatBytes(event.sizeBytes)})`;
     case 'restorable':
-      return `Every moment from ${new Date(event.fromMs).toISOString()} on is restorable`;
+      return `Point-in-time restore is available from ${new Date(event.fromMs).toISOString()}`;
     case 'gap':
       return `The stream of ${event.server} cannot be continued, so the archive has a gap until the next snapshot`;
     case 'deleted':
       return `Deleted ${counted(event.snapshots, 'snapshot')} and ${counted(event.segments, 'segment')} that have expired`;
     case 'standby':
-      return 'Another process follows these servers. This one takes over when it stops';
+      return 'Another process is backing up these servers. This one takes over when it stops';
     case 'problem':
       return event.text;
   }

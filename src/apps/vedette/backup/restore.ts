@@ -68,7 +68,7 @@ export async function restore(
     for (const name of result.contents.skippedModules)
       observer.onWarning(`The data that the module ${name} keeps outside of keys are not restored.`);
     if (result.contents.hasMarker)
-      observer.onWarning('These data were backed up during an incomplete restore, so keys may be missing.');
+      observer.onWarning('This backup was taken during an incomplete restore, so keys may be missing.');
     print(screen, result, request.isDryRun, platform.clock.monotonicMs() - startMs);
     printAccess(screen, result.access);
     return 0;
@@ -105,19 +105,19 @@ async function sourceAt(
   if (encrypted !== undefined)
     throw new RestoreError(
       'SOURCE',
-      `${encrypted} is encrypted. Give --from its place, or send the output of \`age -d -i KEYS\` to --from -.`,
+      `${encrypted} is encrypted. Pass its backup location to --from, or pipe the output of \`age -d -i KEYS\` to --from -.`,
     );
   if (place === undefined) return plainFiles(withStorage(platform), from, pattern);
   if (from.length > 1)
     throw new RestoreError(
       'SOURCE',
-      `only RDB files can be merged, and ${withoutPasswords(place)} is a place. Write its data into a file with --to-file.`,
+      `only RDB files can be merged, and ${withoutPasswords(place)} is a backup location. Export it to a file with --to-file.`,
     );
   const has = (name: string): boolean => disk.statusSync(`${place}/${name}`) !== null;
   if (!place.includes('://') && has('manifest.json') && !has(ARCHIVE_NAME))
     throw new RestoreError(
       'SOURCE',
-      `${place} is one backup of a place. Give --from the folder that has ${ARCHIVE_NAME}, and --until the ID of the backup.`,
+      `${place} is a single backup inside a backup location. Pass the directory that contains ${ARCHIVE_NAME} to --from, and the ID of the backup to --until.`,
     );
   const storing = withStorage(platform);
   return archiveSource(
@@ -167,11 +167,11 @@ function print(screen: Screen, result: RestoreResult, isDryRun: boolean, duratio
   screen.line(
     `${isDryRun ? 'Would restore' : 'Restored'} ${counted(keys, 'key')} (${formatBytes(sizeBytes)})${duration}`,
   );
-  if (time !== null) screen.field('moment', time);
+  if (time !== null) screen.field('as of', time);
   screen.field('into', listed(targets, 6));
   if (databases.some((index) => index > 0)) screen.field('databases', databases.join(', '));
   if (libraries > 0) screen.field('functions', libraries === 1 ? '1 library' : `${libraries} libraries`);
-  if (expiredKeys > 0) screen.field('left out', `${counted(expiredKeys, 'key')} whose time has passed`);
+  if (expiredKeys > 0) screen.field('skipped', `${counted(expiredKeys, 'key')} already expired`);
   if (replacedKeys > 0)
     screen.field(isDryRun ? 'deletes' : 'deleted', `${counted(replacedKeys, 'key')} of the target`);
   if (result.isRepeated) screen.field('repeats', 'a restore that was interrupted');

@@ -47,7 +47,7 @@ type Span = readonly [fromMs: number, toMs: number, why: string];
 const EARLY_DETECTION: Span = [
   0,
   20,
-  'down-when-refused: two refused connections, and the replicas are asked',
+  'down-when-refused: two refused connections, confirmed by the replicas',
 ];
 
 export function budgetOf(column: Column, fault: Fault, downAfterMs: number): BudgetStep[] {
@@ -81,19 +81,19 @@ function sentinelSteps(engine: 'vedette' | 'stock', downAfterMs: number): readon
   if (engine === 'vedette') {
     const pingGapMs = Math.min(Math.round(downAfterMs / 10), 100);
     return [
-      [downAfterMs, downAfterMs + pingGapMs, 'down-after; for a frozen master up to the ping gap more'],
-      [0, 10, 'sentinels ask each other at once'],
-      [0, 60, 'they stand about 10 ms apart; epoch and vote are on disk first'],
-      [0, 60, 'replicas are asked for INFO for at most 50 ms; then one order'],
-      [0, 20, 'told by pub/sub; clients verify the role'],
+      [downAfterMs, downAfterMs + pingGapMs, 'down-after; up to one ping interval more for a frozen master'],
+      [0, 10, 'sentinels query each other immediately'],
+      [0, 60, 'candidates start about 10 ms apart; epoch and vote are persisted first'],
+      [0, 60, "up to 50 ms for the replicas' INFO, then one command"],
+      [0, 20, 'announced by pub/sub; clients verify the role'],
     ];
   }
   return [
     [downAfterMs, downAfterMs + 1100, 'down-after; up to 1 s since the last ping, a tick of 100 ms'],
     [0, 1100, 'others are asked once a second'],
-    [0, 200, 'a tick to stand, a tick to count the votes'],
-    [0, 1300, 'one step a tick; INFO once a second shows the new role'],
-    [0, 100, 'told by pub/sub'],
+    [0, 200, 'one tick to request votes, one to count them'],
+    [0, 1300, 'one step per tick; INFO, polled every second, shows the new role'],
+    [0, 100, 'announced by pub/sub'],
   ];
 }
 
@@ -108,7 +108,7 @@ function valkeyElection(nodeTimeoutMs: number): Span {
   return [
     0,
     2 * delayMs + 200,
-    `Valkey: at once if the replicas agree on the best one, else within ${2 * delayMs} ms; two ticks`,
+    `Valkey: immediately if the replicas agree on the best one, else within ${2 * delayMs} ms; two ticks`,
   ];
 }
 
@@ -118,12 +118,12 @@ function clusterSteps({ engine, electionDelay }: Column, nodeTimeoutMs: number):
   if (engine.name === 'vedette') {
     return [
       [nodeTimeoutMs, nodeTimeoutMs + half, 'node timeout; for a frozen master up to half of it more'],
-      [0, 20, 'a suspicion is told to the masters at once'],
+      [0, 20, 'a suspicion is sent to the masters immediately'],
       electionDelay === 'fast'
-        ? [0, 20, 'cluster-election-delay fast: the best placed replica asks at once']
+        ? [0, 20, 'cluster-election-delay fast: the best replica requests votes immediately']
         : [500, 1000, delay],
-      [0, 30, 'votes, on disk first'],
-      [0, 50, 'MOVED, or the table of slots'],
+      [0, 30, 'votes, persisted first'],
+      [0, 50, 'MOVED, or a refresh of the slot map'],
     ];
   }
   return [
@@ -136,7 +136,7 @@ function clusterSteps({ engine, electionDelay }: Column, nodeTimeoutMs: number):
     electsAtOnce(engine.product)
       ? valkeyElection(nodeTimeoutMs)
       : [500, 1200, `${delay}; a tick before and after`],
-    [0, 50, 'votes, on disk first'],
-    [0, 50, 'MOVED, or the table of slots'],
+    [0, 50, 'votes, persisted first'],
+    [0, 50, 'MOVED, or a refresh of the slot map'],
   ];
 }

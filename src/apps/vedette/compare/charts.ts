@@ -64,7 +64,7 @@ function timeline(columns: readonly ColumnResults[]): ReportChart {
   }));
   const whole = rows.map(({ trial }): [number, number] | null => trial && [0, trial.repairAtMs]);
   datasets.push({
-    label: 'the fault lasts',
+    label: 'duration of the fault',
     data: whole,
     backgroundColor: QUIET,
     grouped: false,

@@ -89,9 +89,10 @@ function announce(screen: Screen, settings: CompareSettings, expectedMs: readonl
   for (const line of wrapText(`Fault: ${FAULT_TEXTS[fault]}`)) screen.line(bold(line));
   paragraph(
     screen,
-    `${trials === 1 ? 'One trial' : `${trials} trials`} of each, about ${formatEstimate(sum(expectedMs))} in all; ` +
-      `Ctrl-C ends it early and reports the trials that are done. ${rate} operations a second by ${clients} ` +
-      `clients; down-after-milliseconds and cluster-node-timeout ${downAfterMs}.${hasTls ? TLS_REMARK : ''}`,
+    `${trials === 1 ? 'One trial' : `${trials} trials`} of each, about ` +
+      `${formatEstimate(sum(expectedMs))} in total; Ctrl-C stops early and reports the completed trials. ` +
+      `${rate} operations per second from ${clients} clients; down-after-milliseconds and ` +
+      `cluster-node-timeout ${downAfterMs}.${hasTls ? TLS_REMARK : ''}`,
   );
   for (const column of columnsOf(settings)) {
     const name = nameOf(column);

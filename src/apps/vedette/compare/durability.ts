@@ -50,9 +50,10 @@ export function costsOf(results: CompareResults): string[] {
         `${latencyOf(durable, percentile)} ms instead of ${latencyOf(plain, percentile)} (p${percentile})`,
     );
     return [
-      `${capitalised(kindOf(durable))} without a fault: durable mode acknowledged ${Math.round(after)} writes a second at full speed ` +
-        `instead of ${Math.round(before)} (${difference > 0 ? '+' : ''}${difference} %); the latency at ` +
-        `${results.settings.rate} operations a second was ${latencies.join(' and ')}.`,
+      `${capitalised(kindOf(durable))} without a fault: durable mode acknowledged ${Math.round(after)} ` +
+        `writes per second at full speed instead of ${Math.round(before)} ` +
+        `(${difference > 0 ? '+' : ''}${difference} %); the latency at ${results.settings.rate} ` +
+        `operations per second was ${latencies.join(' and ')}.`,
     ];
   });
 }

@@ -61,7 +61,7 @@ function timesOf(results: CompareResults): string {
 function fastestOf(results: CompareResults): string {
   const contenders = contendersOf(results);
   const [first, second] = contenders;
-  if (first === undefined || first.medianMs === Infinity) return 'Writing never became possible again.';
+  if (first === undefined || first.medianMs === Infinity) return 'Writes never resumed.';
   const times = contenders.map(({ name, medianMs }) => `${name} ${formatSeconds(medianMs)}`);
   const figures = `without writes: ${times.join(', ')} (${mediansOf(contenders)})`;
   if (second === undefined) return `Time ${figures}.`;
@@ -108,7 +108,7 @@ function drawbackOf(column: ColumnResults, { settings }: CompareResults): string
   const needless = expectsNewMaster(settings.fault, column) ? 0 : needlessFailoverTrials(column);
   const drawbacks = [
     ...(lost === 0 ? [] : [`lost ${lost} acknowledged writes`]),
-    ...(needless === 0 ? [] : [`failed over without need in ${trialsOf(needless, column)}`]),
+    ...(needless === 0 ? [] : [`failed over unnecessarily in ${trialsOf(needless, column)}`]),
   ];
   return drawbacks.length === 0 ? '' : ` But it ${drawbacks.join(' and ')}.`;
 }
@@ -158,7 +158,7 @@ function staleReadsAndSpeedOf(column: ColumnResults): Card['remarks'] {
     { text: stale === 0 ? 'no stale read' : counted(stale, 'stale read'), isBad: stale > 0 },
     ...(speed === null
       ? []
-      : [{ text: `${Math.round(speed)} writes a second without a fault`, isBad: false }]),
+      : [{ text: `${Math.round(speed)} writes per second without a fault`, isBad: false }]),
   ];
 }
 
@@ -166,7 +166,7 @@ function needlessFailoversOf(column: ColumnResults): Card['remarks'][number] {
   const needless = needlessFailoverTrials(column);
   return needless === 0
     ? { text: 'no failover', isBad: false }
-    : { text: `failed over without need in ${trialsOf(needless, column)}`, isBad: true };
+    : { text: `failed over unnecessarily in ${trialsOf(needless, column)}`, isBad: true };
 }
 
 function needlessFailoverTrials({ trials }: ColumnResults): number {
@@ -178,7 +178,7 @@ function trialsOf(count: number, { trials }: ColumnResults): string {
 }
 
 function formatSeconds(ms: number): string {
-  return ms === Infinity ? 'for ever' : `${(ms / 1000).toFixed(2)}\u00a0s`;
+  return ms === Infinity ? 'forever' : `${(ms / 1000).toFixed(2)}\u00a0s`;
 }
 
 function hundredths(ms: number): number {

@@ -67,16 +67,16 @@ or delay links, all connections between members pass through relays, in all colu
 events that sentinels publish, and from the logs and replies of cluster nodes. Suspicions in a cluster are found by a
 request every 20 ms.</p>`;
 
-const DURABILITY_METHOD = `<p>In durable mode a master replies when enough replicas have what the reply tells of. Both modes
+const DURABILITY_METHOD = `<p>In durable mode a master replies once enough replicas have every write that the reply depends on. Both modes
 have the same number of servers. Before each trial the same clients write at full speed for a second: each sends the next
-write as soon as it has a reply, with ten under way.</p>`;
+write as soon as it has a reply, with ten in flight.</p>`;
 
 function describeRun(results: CompareResults): string {
   const { settings } = results;
   return (
     `The fault: ${FAULT_TEXTS[settings.fault]}. ${capitalised(countOfTrials(results))}, in turn; ` +
-    `${settings.rate} operations a second by ${settings.clients} clients; ` +
-    `down-after-milliseconds and cluster-node-timeout ${settings.downAfterMs}.${settings.tls ? TLS_REMARK : ''}`
+    `${settings.rate} operations per second from ${settings.clients} clients; down-after-milliseconds ` +
+    `and cluster-node-timeout ${settings.downAfterMs}.${settings.tls ? TLS_REMARK : ''}`
   );
 }
 

@@ -25,7 +25,7 @@ export const FAULT_TITLES: Readonly<Record<Fault, string>> = {
   'partition-master': 'a master is cut off',
   'partition-client': 'clients are cut off from the master',
   jitter: 'packets are delayed at random',
-  flap: 'a master is cut off again and again',
+  flap: 'a master is cut off repeatedly',
   'replica-kill': 'a replica is killed',
   'sentinel-kill': 'a sentinel and the master are killed',
   manual: 'an operator requests a failover',
@@ -38,7 +38,7 @@ export const TLS_REMARK = ' All connections use TLS.';
 export const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
   kill: 'the master is killed (SIGKILL) and started again after the failover',
   pause: 'the master is frozen (SIGSTOP) and continues after the failover',
-  restart: 'the master is killed and started again at once, with nothing on disk',
+  restart: 'the master is killed and restarted immediately, with nothing on disk',
   'partition-master':
     'the master is cut off from all other members, together with half of the clients, until after the failover',
   'partition-client': 'half of the clients cannot reach the master; the members reach each other',
@@ -46,7 +46,7 @@ export const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
   flap: 'the master is cut off five times, for 0.6 of the timeout each',
   'replica-kill': 'a replica is killed',
   'sentinel-kill': 'a sentinel and the master are killed at the same time',
-  manual: 'an operator orders a failover (SENTINEL FAILOVER, CLUSTER FAILOVER)',
+  manual: 'an operator requests a failover (SENTINEL FAILOVER, CLUSTER FAILOVER)',
 };
 
 export function summarise(results: CompareResults): string[] {
@@ -120,9 +120,9 @@ function needlessFailoversOf(column: ColumnResults): string[] {
   const window = spreadOf(column, ({ windowMs }) => windowMs);
   const pause =
     window === null
-      ? 'writes were not possible again'
+      ? 'writes never resumed'
       : `the longest time without an acknowledged write was ${formatMs(window.median)} ms (worst ${formatMs(window.worst)})`;
-  if (promotions > 0) return [`${name} failed over without need ${times(promotions)}; ${pause}.`];
+  if (promotions > 0) return [`${name} failed over unnecessarily ${times(promotions)}; ${pause}.`];
   if (attempts > 0) return [`${name} tried to fail over ${times(attempts)}, without a promotion; ${pause}.`];
   return [`${name} did not fail over, as expected; ${pause}.`];
 }

@@ -18,7 +18,7 @@ import {
 import { PHASES, type ColumnResults, type CompareResults, type Phase } from './results.js';
 import type { TableRow } from './text-layout.js';
 
-export const TABLE_CAPTION = 'Milliseconds, median (worst) of the trials; sums where something is counted.';
+export const TABLE_CAPTION = 'Times in milliseconds: median (worst) of the trials. Counts are totals.';
 
 /** The labels are short, because they share a line of 80 characters with four columns of figures. */
 const PHASE_LABELS: Readonly<Record<Phase, string>> = {
@@ -29,7 +29,7 @@ const PHASE_LABELS: Readonly<Record<Phase, string>> = {
   vote: 'first vote',
   elected: 'elected',
   promoted: 'promoted',
-  announced: 'clients told',
+  announced: 'clients notified',
   'first-write': 'first write again',
   'clients-moved': 'all clients moved',
   rejoined: 'old master back',

@@ -23,7 +23,7 @@ export async function history({ machine, target }: Access, screen: Screen): Prom
       .filter((_, index) => !hasTold[index])
       .map(({ options, reading }) => ({
         address: options.address,
-        reason: reading?.problem?.text ?? 'it tells none',
+        reason: reading?.problem?.text ?? 'it reports none',
       }));
     const failovers = chronicle.failovers(readings);
     const named = namerOf(readings);
@@ -48,7 +48,7 @@ export async function history({ machine, target }: Access, screen: Screen): Prom
       screen.line();
     }
     if (failovers.length === 0 && hasTold.includes(true))
-      screen.line('No failover since the members have started.');
+      screen.line('No failover since the members started.');
     if (missing.length > 0) {
       const members = listed(missing.map(({ address, reason }) => `${address} (${reason})`));
       screen.line(

@@ -48,7 +48,7 @@ export async function load(
     const hasMaster = figures.memory.length > 0;
     const notes = hasMaster
       ? figures.notes
-      : [...figures.notes, 'No master answers. `vedette status` tells why.'];
+      : [...figures.notes, 'No master answers. Run `vedette status` for the cause.'];
     const result = { ...figures, largestKeys, notes };
     if (screen.isJson) screen.json(result);
     else printLoad(screen, result, flags.all ?? false);
@@ -76,12 +76,12 @@ export function printLoad(screen: Screen, figures: Load, showsAll: boolean): voi
     else printTable(screen, table, showsAll);
   };
   screen.line(`The load over ${formatDuration(periodMs)}. BUSY is the share of one server's time.`);
-  if (waits !== null) screen.field('waits', waitText(waits));
+  if (waits !== null) screen.field('latency', waitText(waits));
   for (const each of memory)
     screen.field('memory', `${memoryText(each)} at ${each.server}.`, evictionText(each));
   for (const note of notes) screen.field('note', screen.colors.yellow(note));
   print(commandTable(figures), 'No commands were seen.');
-  print(clientTable(figures), 'No clients were seen at work.');
+  print(clientTable(figures), 'No active clients were seen.');
   print(slowTable(figures), 'No slow commands are known.');
   if (largestKeys === null) return;
   print(keyTable(largestKeys), 'No keys were found.');

@@ -18,7 +18,7 @@ export async function status(access: Access, screen: Screen, showsAll: boolean):
     else screen.json(access.reports === undefined ? model : { ...model, notes });
   } else if (absence !== undefined && model.members.length === 0) {
     screen.line(`DOWN  ${absence[0].toUpperCase()}${absence.slice(1)}.`);
-    screen.line('Start the members with `vedette serve`. If other members run, name one of them.');
+    screen.line('Start the members with `vedette serve`. If other members are running, specify one of them.');
   } else {
     printStatus(screen, model, utcOffsetOf(access), showsAll);
   }

@@ -25,8 +25,9 @@ export function requireMatchingOptions(
   const flags = others.map(([option, count]) => `${flagOf(command, option)} ${count}`).join(' and ');
   throw new LabError(
     'OTHER_TOPOLOGY',
-    `${directory}\nholds ${summary} with ${flags}.\n` +
-      'Leave these options out to go on with it, or choose another directory.',
+    `${directory}\n` +
+      `holds ${summary} with ${flags}.\n` +
+      'Omit these options to reuse it, or choose another directory.',
   );
 }
 

@@ -54,8 +54,9 @@ export async function outgoingPortsWarning(
   const better = exposed.length === 0 ? null : await firstUsable(platform, others);
   if (better === null) return null;
   return wrap(
-    `Warning: the system gives ports from ${range.first} to ${range.last} to outgoing connections, so ` +
-      `${exposed.join(', ')} may be in use at another start. Choose others, for example with ${better.options}`,
+    `Warning: the system assigns ports from ${range.first} to ${range.last} to outgoing connections, ` +
+      `so ${exposed.join(', ')} may be in use at the next start. Choose others, for example with ` +
+      `${better.options}`,
   );
 }
 

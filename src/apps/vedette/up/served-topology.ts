@@ -97,7 +97,7 @@ export class ServedTopology extends Topology {
       await waitUntil(platform, leftMs(), async () => {
         if (member.state === 'down') {
           const lines = member.readLog().trim().split('\n').slice(-SHOWN_LOG_LINES);
-          throw new LabError('NOT_STARTED', `${member.name} has ended:\n${lines.join('\n')}`);
+          throw new LabError('NOT_STARTED', `${member.name} exited:\n${lines.join('\n')}`);
         }
         const { isReady, notes } = await access.ask(names[index]);
         return isReady ? null : `${member.name}. ${notes.join(' ')}`;

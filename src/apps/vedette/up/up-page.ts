@@ -96,7 +96,7 @@ class Buttons extends EventEmitter<{ change: [] }> implements Lab {
   private async startLoad(): Promise<void> {
     if (this.load !== null) return;
     if (this.monitor.status.health === 'down')
-      throw new LabError('NOT_READY', 'The load needs all masters to begin.');
+      throw new LabError('NOT_READY', 'The load cannot start until all masters are up.');
     const load = (this.load = new SmallLoad(this.access, this.shown.proxy));
     try {
       await load.start(() => this.emit('change'));

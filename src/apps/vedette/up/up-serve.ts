@@ -99,7 +99,7 @@ class ServeDemonstration implements Demonstration {
   introduce(screen: Screen): void {
     const { names, directory } = this.topology;
     screen.field('members', names.join(' '));
-    screen.field('proxy', formatAddress(this.proxy.address), '(a further address, which no fault hits)');
+    screen.field('proxy', formatAddress(this.proxy.address), '(a separate proxy, unaffected by faults)');
     screen.field('files', directory);
     screen.line();
     screen.indented(`${typedCommand(this.platform, 'vedette-cli')} -p ${this.proxy.address.port}`);
@@ -115,7 +115,9 @@ class ServeDemonstration implements Demonstration {
   }
 
   explainRestart({ name }: Member): Promise<string> {
-    return Promise.resolve(`${name} catches up. s tells when the group can lose another member.`);
+    return Promise.resolve(
+      `${name} is catching up. Press s to see when the group can tolerate another failure.`,
+    );
   }
 
   private get sentinels(): string[] {

@@ -18,7 +18,7 @@ const HEADLINES = {
 const KINDS = {
   missing: 'is missing',
   extra: 'is extra',
-  different: 'has another value or expiry time',
+  different: 'has a different value or expiry time',
 } as const;
 const PERCENT_PER_LINE = 20;
 

@@ -71,7 +71,7 @@ export class Follower {
           await this.attempt('upkeep', async () =>
             withdraw(place, await readCatalog(place), claim.system, this.writer),
           );
-        throw foreignPlace(place, 'its follower runs');
+        throw foreignPlace(place, 'its continuous backup is running');
       }
     }
     return isStored;

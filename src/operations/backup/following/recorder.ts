@@ -153,7 +153,8 @@ export class Recorder {
 
   private noteSlots(shards: readonly ShardState[]): void {
     const text = unownedSlotsText(shards.flatMap(({ slots, arriving }) => [slots, arriving?.slots ?? []]));
-    if (text !== null && !this.hasUnownedSlots) this.context.notes.warn(`From now on each moment ${text}`);
+    if (text !== null && !this.hasUnownedSlots)
+      this.context.notes.warn(`From now on each restore point ${text}`);
     this.hasUnownedSlots = text !== null;
   }
 

@@ -79,7 +79,7 @@ export async function deleteExpired(
   let refusal: string | null = null;
   const refuse = (error: unknown): false => {
     if (!hasCode(error, 'PLACE')) throw error;
-    refusal ??= `What has expired cannot be deleted, and stays: ${error.message}`;
+    refusal ??= `Expired backups cannot be deleted, and are kept: ${error.message}`;
     return false;
   };
   const remove = async (name: string): Promise<boolean> => {

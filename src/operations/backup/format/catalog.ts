@@ -89,7 +89,7 @@ export async function openArchive(
     const owner = name === null ? `a ${kind}` : `the group ${name}`;
     throw new BackupError(
       'FOREIGN',
-      `${place.description} has the backups of ${owner}. Each system needs its own place.`,
+      `${place.description} holds the backups of ${owner}. Use a separate location for each deployment.`,
     );
   }
   return found;

@@ -53,7 +53,7 @@ export async function readDocument<Kind extends DocumentKind>(
     throw damaged(name, 'it is not JSON');
   }
   if (!v.is(versioned, parsed) || parsed.format !== `vedette-backup-${kind}`)
-    throw new BackupError('FOREIGN', `${name} is no ${kind} of a backup of Vedette.`);
+    throw new BackupError('FOREIGN', `${name} is not a Vedette backup ${kind}.`);
   if (parsed.version > ENCRYPTED_VERSION)
     throw new BackupError(
       'VERSION',
@@ -69,7 +69,7 @@ export async function readDocument<Kind extends DocumentKind>(
 }
 
 export function damaged(name: string, reason: string): BackupError {
-  return new BackupError('DAMAGED', `${name} is damaged: ${reason}.`);
+  return new BackupError('DAMAGED', `${name} is corrupt: ${reason}.`);
 }
 
 function checksumOf(hash: Hashing, fields: object): string {

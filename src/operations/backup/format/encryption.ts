@@ -19,7 +19,8 @@ export function canRead({ decryptor }: Place, { recipients }: Encrypted): boolea
 export function expectKey(place: Place, name: string, data: Encrypted): void {
   if (canRead(place, data)) return;
   const given = place.decryptor?.publicKeys.join(', ');
-  const way = given === undefined ? 'Name its file with --identity' : `--identity has only that of ${given}`;
+  const way =
+    given === undefined ? 'Pass the key file with --identity' : `--identity has only that of ${given}`;
   throw new BackupError(
     'KEY',
     `${name} is encrypted, and needs the private key of ${data.recipients?.join(' or ')}. ${way}.`,

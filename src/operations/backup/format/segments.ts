@@ -59,10 +59,10 @@ export async function readSegment(place: Place, archive: string | null, name: st
       return { ...piece, segment: name, start };
     });
     if (end > bytes.length && (await readWhole(place, name, { start: end - 1, length: 1 })).length === 0)
-      throw damaged(name, 'it is cut off');
+      throw damaged(name, 'it is truncated');
     return { ...header, name, pieces };
   }
-  throw damaged(name, 'its header has no end');
+  throw damaged(name, 'its header is unterminated');
 }
 
 /** Reads and checks the bytes of a piece. @throws BackupError */
@@ -74,7 +74,7 @@ export async function readPiece(place: Place, piece: StoredPiece): Promise<Buffe
 export async function readStoredPiece(place: Place, piece: StoredPiece): Promise<Buffer> {
   const length = storedBytes(piece);
   const bytes = await readWhole(place, piece.segment, { start: piece.start, length });
-  if (bytes.length < length) throw damaged(piece.segment, 'it is cut off');
+  if (bytes.length < length) throw damaged(piece.segment, 'it is truncated');
   if (sha256Of(place.hash, bytes) !== piece.sha256) throw damaged(piece.segment, 'its checksum is wrong');
   return bytes;
 }

@@ -52,10 +52,10 @@ export async function overviewOf(place: Place, catalog: Catalog): Promise<Overvi
   const unreachableMs = unreachableUntilMs(catalog, timeline.windows);
   if (unreachableMs !== null)
     problems.push(
-      `The stream goes on until ${formatMoment(unreachableMs)}, but a snapshot or a part of the stream before it is missing.`,
+      `The stream continues until ${formatMoment(unreachableMs)}, but a snapshot or a part of the stream before it is missing.`,
     );
   const restores = restoresOf(catalog);
-  if (endsMidRestore(catalog)) problems.push(`The newest moment ${MID_RESTORE_TEXT}.`);
+  if (endsMidRestore(catalog)) problems.push(`The latest restore point ${MID_RESTORE_TEXT}.`);
   const ranges = joinRanges(catalog.summaries.flatMap((summary) => summary.ranges));
   return {
     ...timeline,

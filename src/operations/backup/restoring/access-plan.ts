@@ -74,7 +74,7 @@ export function unasked(
   target: GroupAccess,
   replacesData: boolean,
 ): AccessReport {
-  const way = 'With --replace-users they are restored';
+  const way = 'Add --replace-users to restore them';
   const changes = all.filter(({ origin }) => origin !== 'target');
   if (target.hasChanges)
     return { made: [], left: [{ changes, reason: `the group has changes of its own. ${way}` }] };

@@ -33,7 +33,7 @@ export async function wantedAccess(
     )
       throw error;
     observer.onWarning(
-      `${error.message} So ${SUBJECT} of this moment are not restored. Each snapshot has those of its own time.`,
+      `${error.message} So ${SUBJECT} of this restore point are not restored. Each snapshot has those of its own time.`,
     );
     return null;
   }
@@ -57,7 +57,7 @@ export class AccessRestore {
     const isAsked = request.access === 'replace';
     const target = (await link.info(REVISION_SECTION)).has(REVISION_SECTION)
       ? await readGroupAccess(servers, hash, address).catch(unavailable)
-      : 'the target is no group of `vedette serve` that takes them';
+      : 'the target is not a `vedette serve` group that accepts them';
     if (typeof target === 'string') {
       const users = backup.users.filter(({ name, isFromFile }) => name === 'default' && isFromFile);
       this.report = {

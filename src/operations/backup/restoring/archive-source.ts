@@ -52,9 +52,9 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
       // The last backup never expires.
       mayExpire = catalog.manifests.some(({ atMs }) => atMs > plan.atMs);
       if (isHolding) await holds.take(plan.parts.map(({ snapshot }) => snapshot.id));
-      for (const { error } of catalog.problems) warn(`${error.message} This moment does not need it.`);
+      for (const { error } of catalog.problems) warn(`${error.message} This restore point does not need it.`);
       if (plan.parts.some(({ lostBytes }) => lostBytes > 0))
-        warn('A failover has lost the last writes before this moment. They are not restored.');
+        warn('A failover lost the last writes before this restore point. They are not restored.');
       const change = sourceChanges(catalog).findLast(({ atMs }) => atMs <= plan.atMs);
       if (change !== undefined)
         warn(
@@ -68,7 +68,7 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
           `The backup of ${formatMoment(empty.atMs)} is ${emptyText(empty)}, and the one before it is not.`,
         );
       const unowned = unownedSlotsText(plan.parts.map(({ slots, snapshot }) => slots ?? snapshot.slots));
-      if (unowned !== null) warn(`This moment ${unowned}.`);
+      if (unowned !== null) warn(`This restore point ${unowned}.`);
       const parts = plan.parts.map((part) => partOf(platform, place, part, plan.atMs, warn));
       // Only the files of a whole backup of a cluster have slots. A stream may delete the marker of other files.
       const isMidRestore = plan.parts.some(
@@ -115,13 +115,16 @@ function checkMoment(catalog: Catalog, { atMs, gap }: RestorePlan, untilMs: numb
   const unreachableMs = unreachableUntilMs(catalog, windows);
   if (gap === null && unreachableMs !== null)
     refuse(
-      `the stream goes on until ${formatMoment(unreachableMs)}, but a snapshot or a part of the stream before it is missing.`,
+      `the stream continues until ${formatMoment(unreachableMs)}, but a snapshot or a part of the stream before it is missing.`,
     );
   if (untilMs === null) return;
   const wanted = formatMoment(untilMs);
   if (windows.some(({ fromMs, toMs }) => fromMs === atMs && toMs === atMs))
     return warn(`The last backup before ${wanted} is that of ${formatMoment(atMs)}.`);
-  refuse(`${wanted} is ${gap === null ? 'after the newest moment' : 'in a gap'} of the backups.`, gap?.toMs);
+  refuse(
+    `${wanted} is ${gap === null ? 'after the latest restore point' : 'in a gap'} of the backups.`,
+    gap?.toMs,
+  );
 }
 
 /** A part with a stream is replayed at its first reading, and stays in memory. */

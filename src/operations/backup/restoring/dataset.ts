@@ -99,7 +99,7 @@ export async function walk(
     } catch (error) {
       if (!(error instanceof RdbError)) throw error;
       const verdict =
-        error.code === 'signature' || error.code === 'unsupported' ? 'cannot be read' : 'is damaged';
+        error.code === 'signature' || error.code === 'unsupported' ? 'cannot be read' : 'is corrupt';
       throw new RestoreError('SOURCE', `${part.name} ${verdict}: ${error.message}`);
     }
     await visitor.afterChunk?.();

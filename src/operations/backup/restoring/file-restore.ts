@@ -32,7 +32,7 @@ export async function restoreToFile(
   // The rename would replace a pipe or a device, and its reader would get nothing.
   if (status?.isFile === false) throw new RestoreError('REFUSED', `${path} is not a regular file.`);
   if (!request.replaces && status !== null)
-    throw new RestoreError('NOT_EMPTY', `${path} exists. With --replace it is overwritten.`);
+    throw new RestoreError('NOT_EMPTY', `${path} exists. Add --replace to overwrite it.`);
   const dataset = await request.source.open(request.untilMs);
   // The file keeps expired keys. The server that loads it decides by its own clock.
   const selection = { pattern: request.pattern, nowMs: -Infinity };

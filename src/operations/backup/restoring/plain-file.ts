@@ -24,7 +24,7 @@ export function plainFiles(
     name: names.sort().join('\n'),
     async open(untilMs) {
       if (untilMs !== null)
-        throw new RestoreError('SOURCE', `${paths[0]} holds one moment only. Leave out --until.`);
+        throw new RestoreError('SOURCE', `${paths[0]} holds a single point in time. Omit --until.`);
       const parts: FilePart[] = [];
       for (const path of paths) parts.push(await partOf(platform, path));
       if (parts.length > 1) await refuseRepetitions(parts, pattern);
@@ -42,7 +42,7 @@ async function partOf({ disk, storage }: StoragePlatform, path: string): Promise
   const name = path === '-' ? 'The standard input' : path;
   const explain = (error: unknown): never => {
     const isCompression = isError(error) && 'code' in error && String(error.code).startsWith('Z_');
-    if (isCompression) throw new RestoreError('SOURCE', `${name} is damaged: ${error.message} (gzip)`);
+    if (isCompression) throw new RestoreError('SOURCE', `${name} is corrupt: ${error.message} (gzip)`);
     throw isSystemError(error) ? new RestoreError('SOURCE', `${name}: ${systemErrorText(error)}`) : error;
   };
   // A restore reads its source twice, and a pipe can be read only once.

@@ -92,7 +92,7 @@ export class ReplayedServer {
         this.foreign = new ForeignValues(this.uniqueText);
         return await this.load(read);
       }
-      const verdict = error.code === 'unsupported' ? 'cannot be loaded for a replay' : 'is damaged';
+      const verdict = error.code === 'unsupported' ? 'cannot be loaded for a replay' : 'is corrupt';
       throw new RestoreError('SOURCE', `${this.name} ${verdict}: ${error.message}`);
     }
     this.snapshotVersion = Number(parseMagic(magic));

@@ -152,7 +152,7 @@ export class ServerRestore {
     return await source.open(timeMs).catch((error: unknown) => {
       if (!hasCode(error, 'NO_MOMENT')) throw error;
       this.observer.onWarning(
-        'The moment of the interrupted restore has expired. This restore takes the newest one.',
+        'The restore point of the interrupted restore has expired. Restoring the latest one instead.',
       );
       return source.open(null);
     });
@@ -202,7 +202,7 @@ export class ServerRestore {
           if (this.hasWritten && isFault(error)) this.isMarked = await this.markAgain(finder, marker.text);
           throw error;
         }
-        this.observer.onWarning(`${error.message}. The restore begins again.`);
+        this.observer.onWarning(`${error.message}. Restarting the restore.`);
       } finally {
         masters.close();
       }
@@ -351,7 +351,7 @@ function refuseData({ keys, libraries }: PresentData, pattern: string | null): v
   if (keys === 0 && libraries === 0) return;
   const data =
     keys === 0 ? 'functions' : `${counted(keys, 'key')}${pattern === null ? '' : ' of this pattern'}`;
-  throw new RestoreError('NOT_EMPTY', `the target has ${data}. With --replace they are deleted first.`);
+  throw new RestoreError('NOT_EMPTY', `the target has ${data}. Add --replace to delete them first.`);
 }
 
 async function infoNumber(link: TargetLink, section: string, field: string): Promise<number> {

@@ -145,8 +145,9 @@ export async function checkDataset(
   if (!contents.hasMarker || request.allowsIncomplete === true) return contents;
   throw new RestoreError(
     'SOURCE',
-    `these data were backed up during an incomplete restore (the key ${MARKER_KEY} marks it), so keys may be missing. ` +
-      'Choose a moment before or after that restore; vedette backups lists them. With --allow-incomplete they are restored as they are.',
+    `this backup was taken during an incomplete restore (the key ${MARKER_KEY} marks it), so keys may ` +
+      'be missing. Choose a point in time before or after that restore; vedette backups lists them. Add ' +
+      '--allow-incomplete to restore it anyway.',
   );
 }
 
@@ -182,7 +183,7 @@ async function checkLength(link: TargetLink, bytes: number): Promise<void> {
     await link
       .ask(['PING', 'x'.repeat(bytes), ''])
       .then(() => link.call('PING'))
-      .catch(() => refuse(`${link.name} does not take so long a word`));
+      .catch(() => refuse(`${link.name} does not accept an argument of that size`));
     return;
   }
 }

@@ -72,7 +72,7 @@ export async function beginDownload(
       const taken = waiting;
       waiting = [];
       stall = servers.platform.timers.after(STALL_LIMIT_MS, () =>
-        finish(new BackupError('PLACE', `The storage took no bytes for ${STALL_LIMIT_MS / 1000} s.`)),
+        finish(new BackupError('PLACE', `The storage accepted no data for ${STALL_LIMIT_MS / 1000} s.`)),
       );
       yield taken.length === 1 ? taken[0].bytes : Buffer.concat(taken.map((chunk) => chunk.bytes));
       stall.cancel();
@@ -82,5 +82,7 @@ export async function beginDownload(
 
   while (position === null && end === null) await changed();
   if (position !== null) return { position, bytes: bytes(), close };
-  throw end === 'complete' ? sourceError(server.address, 'it names no position for its snapshot') : end;
+  throw end === 'complete'
+    ? sourceError(server.address, 'it reports no replication offset for its snapshot')
+    : end;
 }

@@ -69,10 +69,13 @@ class NamedServer {
   async read(): Promise<ServerState[]> {
     const named = await readServer(this.servers, this.address);
     if (modeOf(named) === 'cluster')
-      throw sourceError(this.address, 'it is a node of a cluster. Name it with --cluster.');
+      throw sourceError(this.address, 'it is a cluster node. Specify it with --cluster.');
     if (named.isMaster) return [named];
     if (!hasLink(named))
-      throw sourceError(this.address, 'it is a replica without a link to its master, so its data may be old');
+      throw sourceError(
+        this.address,
+        'it is a replica without a link to its master, so its data may be stale',
+      );
     // A link that hangs is up for a minute. If the master has fallen silent here, only fresh bytes show that the link works.
     const mayStandIn = !this.hasReachedMaster || Number(named.info.get('master_last_io_seconds_ago')) <= 1;
     if (mayStandIn && this.clock.monotonicMs() < this.masterUnreachableUntilMs) return [named];
@@ -85,7 +88,7 @@ class NamedServer {
       this.hasReachedMaster = true;
       return [{ ...master, replicas: [this.address] }];
     }
-    if (!mayStandIn) throw sourceError(this.address, 'its master does not answer, so its data may be old');
+    if (!mayStandIn) throw sourceError(this.address, 'its master does not answer, so its data may be stale');
     // The master's address may work only in its own network. Then the replica's link has to suffice.
     this.masterUnreachableUntilMs = this.clock.monotonicMs() + UNREACHABLE_FOR_MS;
     return [named];
@@ -127,7 +130,7 @@ function groupMaster(servers: Servers, source: Source, name: string): Pick<Maste
     try {
       const { address } = discovery.master ?? (await discovery.resolve().catch(lastMaster));
       const master = await readServer(servers, address);
-      if (!master.isMaster) throw sourceError(address, 'it is no master any more');
+      if (!master.isMaster) throw sourceError(address, 'it is no longer a master');
       return [master];
     } catch (error) {
       throw error instanceof DiscoveryError ? new BackupError('SOURCE', error.message) : error;

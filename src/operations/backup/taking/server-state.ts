@@ -38,7 +38,7 @@ export async function readNode(servers: Servers, address: HostAndPort): Promise<
   const [info, lines] = Array.isArray(replies) ? replies : [];
   const nodes = parseClusterNodes(String(lines));
   const myself = nodes.find(({ flags }) => flags.has('myself'));
-  if (myself === undefined) throw sourceError(address, 'it is no node of a cluster');
+  if (myself === undefined) throw sourceError(address, 'it is not a cluster node');
   return { ...stateOf(address, infoFields(info)), myself, nodes };
 }
 
@@ -63,10 +63,10 @@ export function mayBeReplaced({ isMaster, info }: ServerState): boolean {
 
 function stateOf(address: HostAndPort, info: InfoFields): ServerState {
   if (modeOf({ info }) === 'sentinel')
-    throw sourceError(address, 'it is a sentinel. Name it with --sentinel.');
+    throw sourceError(address, 'it is a sentinel. Specify it with --sentinel.');
   const [replid, offset] = [info.get('master_replid'), Number(info.get('master_repl_offset'))];
   if (replid === undefined || !Number.isSafeInteger(offset))
-    throw sourceError(address, 'its INFO has no replication');
+    throw sourceError(address, 'its INFO has no replication section');
   const forkOffset = Number(info.get('second_repl_offset')) - 1;
   const replicas = [...info].flatMap(([name, value]) => {
     const fields = fieldsOfValue(/^slave\d+$/.test(name) ? value : '');

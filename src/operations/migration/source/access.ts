@@ -82,7 +82,8 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
     if (name === 'default') pushAll(remarks, remarksOnDefault(rules, passwordHashes));
     else if (!name.startsWith(OWN_USER_PREFIX))
       assignments.push([subjectOf('user', name), [...channels, ...rules]]);
-    else if (!isGroup) remarks.push(`The user ${name} stays behind, because the members use such names.`);
+    else if (!isGroup)
+      remarks.push(`The user ${name} is not copied, because its name is reserved for the members.`);
   }
   return { assignments, remarks };
 }
@@ -102,7 +103,7 @@ function remarksOnDefault(rules: readonly string[], passwordHashes: readonly str
     ...(hasOtherLogin && rules.includes('on')
       ? ["Clients of the user default need the group's password, which is not that of the source."]
       : []),
-    ...(isLimited ? ['The user default has all rights in the group, and fewer at the source.'] : []),
+    ...(isLimited ? ['The user default has all permissions in the group, but fewer at the source.'] : []),
   ];
 }
 

@@ -56,7 +56,7 @@ export async function planAccess(
       .map((subject) => [subject, wanted.get(subject) ?? null]),
     remarks: [
       ...new Set(shards.flatMap(({ remarks }) => remarks)),
-      ...kept.map((subject) => `The ${subject} of the source stays behind, because the target has its own.`),
+      ...kept.map((subject) => `The ${subject} of the source is not copied, because the target has its own.`),
     ].map((text) => textFromBytes(text)),
   };
 }
@@ -75,7 +75,7 @@ export async function copyAccess(context: MigrationContext, state: TargetState):
     for (const change of changes) {
       const [reply] = await context.target.servers.pipeline(address, [commandFor(change)]);
       if (!(reply instanceof ReplyError)) continue;
-      const text = textFromBytes(`The ${change[0]} of the source stays behind: ${reply.message}`);
+      const text = textFromBytes(`The ${change[0]} of the source is not copied: ${reply.message}`);
       if (reply.code !== 'ERR' && reply.code !== 'NOPERM') unavailable(text);
       context.onEvent({ event: 'warning', text });
     }

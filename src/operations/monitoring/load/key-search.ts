@@ -75,7 +75,7 @@ export class KeySearch {
       } catch (error) {
         if (!isError(error)) throw error;
         const server = nameOfServer(this.status, probe.options.address);
-        this.problems.push(`The search at ${server} has ended early: ${printable(reasonOf(error))}`);
+        this.problems.push(`The search at ${server} stopped early: ${printable(reasonOf(error))}`);
       } finally {
         connection.close();
       }

@@ -84,7 +84,7 @@ export class LoadReader {
     const servers = (await Promise.all(answers)).flat();
     this.samples.push({ atMs, servers, waits: members?.waits ?? [] });
     const untold = servers.filter(({ clients }) => clients === null).map(({ name }) => name);
-    if (silent.length > 0) notes.push(`No figures come from ${enumerated(silent)}.`);
+    if (silent.length > 0) notes.push(`No statistics from ${enumerated(silent)}.`);
     if (untold.length > 0)
       notes.push(
         `The clients of ${enumerated(untold)} are missing: they need Vedette's CLIENT LIST SOURCES.`,

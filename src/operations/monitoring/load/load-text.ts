@@ -103,7 +103,7 @@ export function evictionText({ keys, policy, limitBytes, evictedKeys, evictionsP
   const count = `${formatCount(keys)} ${keys === 1 ? 'key' : 'keys'}.`;
   if (limitBytes === null) return count;
   if (policy === 'noeviction') return `${count} None are evicted: at the limit writes fail.`;
-  return `${count} Evicted by ${policy}: ${formatCount(evictionsPerSecond)} a second, ${formatCount(evictedKeys)} in all.`;
+  return `${count} Evicted by ${policy}: ${formatCount(evictionsPerSecond)} per second, ${formatCount(evictedKeys)} in total.`;
 }
 
 export function waitText(waits: Waits): string {
@@ -116,7 +116,7 @@ export function waitText(waits: Waits): string {
       waits.buckets.findIndex(({ commands }) => (seen += commands) >= total * share),
     );
   });
-  return `Half ${half}, 99% ${most}, ${all.startsWith('over') ? 'some' : 'all'} ${all}.`;
+  return `50% ${half}, 99% ${most}, ${all.startsWith('over') ? 'some' : 'all'} ${all}.`;
 }
 
 export function bucketText({ buckets }: Waits, index: number): string {

@@ -106,7 +106,7 @@ function summaryOf(health: Health, groups: readonly GroupStatus[], findings: rea
         return `A failover would not work now for ${masters}.`;
       return verdicts.some(({ risks }) => risks.length > 0)
         ? `A failover is not safe now for ${masters}.`
-        : `It could not be checked whether a failover would work for ${masters}.`;
+        : `Could not check whether a failover would work for ${masters}.`;
     }
     case 'down':
       return affected.length === 0

@@ -26,6 +26,6 @@ export function backupStatus(reports: readonly BackupReport[], nowMs: number): B
 
 export function backupText({ place, ageMs }: BackupStatus): string {
   return ageMs === null
-    ? `No moment is restorable from ${place} yet.`
-    : `The newest restorable moment in ${place} is ${formatDuration(ageMs)} old.`;
+    ? `There is no restore point in ${place} yet.`
+    : `The latest restore point in ${place} is ${formatDuration(ageMs)} old.`;
 }

@@ -86,7 +86,7 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
 /** Null if the node would take part in a failover. A node that cannot save its file ends at the first change of it. */
 export function whyNodeIsAbsent(node: Peer): string | null {
   if (!node.isAlive) return 'is down';
-  if (node.isSuspected) return 'is not reached by the others';
+  if (node.isSuspected) return 'is unreachable from the others';
   return fileProblem(node);
 }
 

@@ -156,16 +156,16 @@ function withDisagreements(nodes: readonly Node[], ranges: ReadonlyMap<string, r
   const differenceOf = ({ myself, owners, suspects }: ClusterView): string | null => {
     if (myself.slots.length > 0 && !ranges.has(myself.id))
       return 'claims slots that another master has taken';
-    if (owners !== usualOwners) return 'knows other owners of the slots';
+    if (owners !== usualOwners) return 'reports different slot owners';
     const wronged = suspects
       .flatMap(({ id }) => byId.get(id) ?? [])
       .filter((node) => node.answer && !node.isSuspected);
     return wronged.length === 0
       ? null
-      : `holds ${listed(
+      : `considers ${listed(
           wronged.map(({ address }) => address),
           1,
-        )} to be down`;
+        )} down`;
   };
   return nodes.map((node) =>
     node.answer?.cluster ? { ...node, disagreement: differenceOf(node.answer.cluster) } : node,

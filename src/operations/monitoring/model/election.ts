@@ -114,7 +114,7 @@ export function missingConsent(
   const isAsked = master.answer !== null && master.isSuspected && fileProblem(master) === null;
   const copies = numberIn(master.info, 'durable_copies') ?? numberIn(candidate.info, 'durable_copies');
   if ((numberIn(candidate.info, 'durable_witnesses') ?? 0) > 0 && !isAsked) {
-    if (copies === 1) return 'only the master has a copy that counts';
+    if (copies === 1) return 'no replica is in sync with the master';
     // A stale copy has a stale record. It learns that from the witness, which this program does not ask.
     const refusal = candidate.info.get('durable_refusal') ?? '';
     if (master.answer === null && refusal !== '') return refusal;

@@ -7,7 +7,7 @@ const FAILED: Check = {
   subject: 'file',
   name: '',
   code: 'unwritable',
-  reason: 'its member cannot write its folder',
+  reason: 'its member cannot write to its data directory',
 };
 
 /** Adds a failed check of the files to the parts of each member whose disk fails. Without such a member it returns its argument. */

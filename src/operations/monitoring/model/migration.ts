@@ -10,7 +10,7 @@ export function migrationStatus({ served }: Readings, groups: readonly Group[]):
       phase: 'replicating',
       source: null,
       failure: null,
-      text: 'The group is formed at the take-over, and serves no clients until then.',
+      text: 'The group forms at the cutover, and serves no clients until then.',
     };
   const infos = groups.map(({ master }) => master.info);
   const [phase, source, failure] = ['phase', 'source', 'failure'].map(

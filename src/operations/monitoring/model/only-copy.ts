@@ -2,7 +2,7 @@
 import type { Fields } from '../reading/member-text.js';
 
 export const ONLY_COPY_RISK = 'If it fails, the group waits until it is back.';
-export const OUTDATED_ADVICE = 'If you have later ones, restart it with those.';
+export const OUTDATED_ADVICE = 'If you have newer ones, restart it with those.';
 
 /** @param info that of a leading master */
 export function isOnlyCopy(info: Fields | undefined): boolean {
@@ -10,9 +10,9 @@ export function isOnlyCopy(info: Fields | undefined): boolean {
 }
 
 export function onlyCopyTitle(name: string): string {
-  return `Only the copy of ${name} counts`;
+  return `Only ${name} has the current data`;
 }
 
 export function outdatedTitle(name: string): string {
-  return `The files of ${name} are old or cut`;
+  return `The files of ${name} are outdated or truncated`;
 }

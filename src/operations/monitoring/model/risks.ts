@@ -27,7 +27,7 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
     yield {
       code: 'no-successor',
       title: 'The sentinels would lose the successor',
-      text: `most sentinels do not reach ${winner.address} or cannot log in there, and would hold the new master to be down`,
+      text: `most sentinels cannot reach ${winner.address} or authenticate there, and would consider the new master down`,
       members: [winner],
       mend: (shell) => group.voters.map((sentinel) => shell.at(sentinel, 'SENTINEL', 'REPLICAS', group.name)),
       causedBy: [blame(winner)],
@@ -124,7 +124,7 @@ function* risksAt(
   yield {
     code: 'passwords-differ',
     title: 'Clients could not log in at the successor',
-    text: `${winner.address} refuses the login of the user ${listed(users)} with the password that the master takes`,
+    text: `${winner.address} refuses the login of the user ${listed(users)} with the password that the master accepts`,
     members,
     mend: (shell) =>
       users.map((user) =>
@@ -148,7 +148,7 @@ function lossAt({ address, answer, info, facts, isLinked }: Candidate, master: S
     const isEmpty = answer !== null && keyCount(info, 'keys') === 0;
     return isEmpty
       ? `${address} has none of the data, so all data would be lost`
-      : `${address} has not synchronised with the master, so its data may be old or foreign`;
+      : `${address} has not synchronized with the master, so its data may be stale or unrelated`;
   }
   // All links break with the master.
   if (isLinked !== false || !master.isAlive || info.get('empty_master') === 'refused') return null;
@@ -203,7 +203,11 @@ export function* doubtsAboutSuccessor(election: Election, { replicas }: Group): 
   const dependsOnSettings =
     info.has('min_slaves_good_slaves') || info.get('rdb_last_bgsave_status') === 'err';
   if (answer === null || (answer.settings.size === 0 && dependsOnSettings))
-    yield { text: `whether ${address} would take writes as the master`, members: [winner], isDecisive: true };
+    yield {
+      text: `whether ${address} would accept writes as the master`,
+      members: [winner],
+      isDecisive: true,
+    };
   else if (!answer.checks.rights?.users && answer.settings.size === 0)
     yield {
       text: `whether ${address} has the passwords of the master`,

@@ -213,7 +213,7 @@ function groupOf(
     voters,
     outage: isAgreedDown ? 'the sentinels agree that it is down' : null,
     suspicion: isLoginRefused
-      ? 'it refuses the PING of the sentinels, so they hold it to be down'
+      ? 'it refuses the PING of the sentinels, so they consider it down'
       : 'most voters do not reach it',
     takesMs: downAfterMs + failoverMs,
     takesAfterExitMs: failoverMs + (noticing.length >= (numberIn(fields, 'quorum') ?? 1) ? 0 : downAfterMs),

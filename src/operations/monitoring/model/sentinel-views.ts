@@ -10,7 +10,7 @@ const OVERDUE_PING_MS = 3000;
 const TWO_PINGS_MS = 2000;
 
 /** The disagreement of a sentinel with a master that answers. */
-export const SUSPECTS_MASTER = 'holds the master to be down';
+export const SUSPECTS_MASTER = 'considers the master down';
 
 export function viewOf({ answer }: Peer, name: string): SentinelView | undefined {
   return answer?.masters.find((view) => view.name === name);

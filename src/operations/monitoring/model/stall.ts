@@ -21,6 +21,6 @@ export function describeStall({ command, client, outcome }: StallReport): string
     case 'killed':
       return `was stuck in ${what}, and was restarted`;
     case 'crashed':
-      return `has ended while it ran ${what}`;
+      return `exited while running ${what}`;
   }
 }

@@ -143,12 +143,12 @@ function textOf(facts: Omit<Verdict, 'text'>, group: Group, tellsLoss: boolean, 
   if (successor === null) {
     sentences.push(`${result}: ${obstacle}.`);
   } else if (outage !== null && (!master.isAlive || master.isSuspected)) {
-    sentences.push(`${who} is to take over.`);
+    sentences.push(`${who} is expected to take over.`);
   } else {
     const later =
       takesIfBusyMs === undefined ? '' : `, ${formatDuration(takesIfBusyMs)} if only its server hangs`;
     const sooner =
-      takesAfterExitMs < takesMs ? `, or ${formatDuration(takesAfterExitMs)} if only its process ends` : '';
+      takesAfterExitMs < takesMs ? `, or ${formatDuration(takesAfterExitMs)} if only its process exits` : '';
     sentences.push(
       `${outage === null ? '' : 'If it died, '}${who} would take over in about ${formatDuration(takesMs)}${later}${sooner}.`,
     );
@@ -157,7 +157,7 @@ function textOf(facts: Omit<Verdict, 'text'>, group: Group, tellsLoss: boolean, 
     if (tellsLoss) sentences.push(facts.loss!);
   }
   if (risks.length > 0) sentences.push(`But ${risks[0]}.`);
-  if (unchecked.length > 0) sentences.push(`It could not be checked ${unchecked.join(', and ')}.`);
+  if (unchecked.length > 0) sentences.push(`Could not check ${unchecked.join(', and ')}.`);
   return sentences.join(' ');
 }
 

@@ -6,7 +6,7 @@ import type { Doubt } from './election.js';
 import { electsByItself, numberSetting, settingOf, type Group, type Server } from './topology.js';
 
 const TOO_FEW_REPLICAS = 'it has too few replicas to accept writes';
-const DISK_FAILS = 'it refuses writes, because its disk fails';
+const DISK_FAILS = 'it refuses writes, because its disk is failing';
 const OUT_OF_MEMORY = 'it refuses writes, because it is out of memory (OOM)';
 /** An idle server uses this much, so less is no cause. */
 const LEAST_HOG_BYTES = 1024 * 1024;
@@ -16,7 +16,7 @@ const CAUSES: ReadonlyMap<string, string> = new Map([
   ['NOREPLICAS', TOO_FEW_REPLICAS],
   ['NOTLEADING', TOO_FEW_REPLICAS],
   ['CLUSTERDOWN', 'it replies CLUSTERDOWN'],
-  ['TIMEOUT', 'it holds writes back, as it does after CLIENT PAUSE'],
+  ['TIMEOUT', 'its writes are paused, as after CLIENT PAUSE'],
 ]);
 
 /** Why the master does not take writes now. */
@@ -43,7 +43,7 @@ export function outageOf({ master, replicas, outage, suspicion }: Group): string
       : (CAUSES.get(write.code) ?? `it replies "${write.text}"`);
   if (write === null && isFull(master) && !canEvict(master)) return memoryOutage(master);
   if (write === null && answer?.checks.rights?.hasWriter === false) return 'none of its users may write';
-  if (!takesClients(master)) return 'it takes no more clients, because it has maxclients of them';
+  if (!takesClients(master)) return 'it refuses new clients, because it has reached maxclients';
   if (!needsVoters) return null;
   return master.isSuspected ? suspicion : outage;
 }
@@ -77,7 +77,7 @@ export function doubtAboutWrites(master: Server): Doubt | null {
     info.has('min_slaves_good_slaves') || info.get('rdb_last_bgsave_status') === 'err';
   if (answer !== null && (answer.write !== null || answer.settings.size > 0 || !dependsOnSettings))
     return null;
-  return { text: `whether ${master.address} takes writes`, members: [master], isDecisive: true };
+  return { text: `whether ${master.address} accepts writes`, members: [master], isDecisive: true };
 }
 
 /** A reason against writes, with the setting that removes it. */
@@ -101,9 +101,9 @@ export function unfitnessOf(replica: Server, master: Server, followers: number):
       'min-replicas-to-write',
       followers,
     ]);
-  if (hasFailedDisk(replica)) return refusal('its disk fails');
+  if (hasFailedDisk(replica)) return refusal('its disk is failing');
   if (replica.answer?.checks.rights?.hasWriter === false) return refusal('none of its users may write');
-  if (!takesClients(replica)) return refusal('it has maxclients clients');
+  if (!takesClients(replica)) return refusal('it has reached maxclients');
   const [limit, usual] = [replica, master].map(({ info }) => numberIn(info, 'maxmemory') ?? 0);
   // A replica ignores its limit. With the master's limit it is a little above it whenever the master evicts.
   if (!isFull(replica) || (canEvict(replica) && usual !== 0 && limit >= usual)) return null;

@@ -180,7 +180,7 @@ function problemOf(error: Error, sinceMs: number, timeoutMs: number, wasConnecte
   const replyCode = error instanceof ReplyError ? error.code : text.split(' ')[0];
   if (DENIALS.has(replyCode)) return { kind: 'denied', text, sinceMs };
   if (FULL.test(text))
-    return { kind: 'full', text: 'it takes no more clients, because it has maxclients of them', sinceMs };
+    return { kind: 'full', text: 'it refuses new clients, because it has reached maxclients', sinceMs };
   if (replyCode === 'BUSY') return { kind: 'busy', text: 'it is busy with a script or function', sinceMs };
   if (error instanceof ReplyError) return { kind: 'unexpected', text, sinceMs };
   if (!(error instanceof ClientError)) {

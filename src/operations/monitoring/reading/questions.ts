@@ -74,7 +74,7 @@ export async function askMember(
   const info = fieldsOfLines(textOf(infoText));
   if (kind === 'server') return { id: info.get('run_id') ?? '', info, settings, masters: [], cluster: null };
   if (info.get('cluster_enabled') !== '1')
-    throw new ClientError('BAD_ANSWER', 'it is no node of a cluster; for sentinels use --sentinel');
+    throw new ClientError('BAD_ANSWER', 'it is not a cluster node; for sentinels use --sentinel');
   for (const [name, value] of fieldsOfLines(textOf(clusterText))) info.set(name, value);
   const isUnchanged = VIEW_FIELDS.every((name) => info.get(name) === earlier?.info.get(name));
   const cluster =
@@ -126,7 +126,7 @@ async function askSentinel(ask: Ask): Promise<Facts> {
   if (!info.has('sentinel_masters'))
     throw new ClientError(
       'BAD_ANSWER',
-      'it is no sentinel; those usually have port 26379, and a cluster needs --cluster',
+      'it is not a sentinel; sentinels usually listen on port 26379, and a cluster needs --cluster',
     );
   if (list instanceof ReplyError) throw list;
   const masters = await Promise.all(elementsOf(list).map((master) => askAboutMaster(ask, master)));
@@ -169,6 +169,6 @@ export function elementsOf(reply: Reply): readonly Reply[] {
 
 function textOf(reply: Reply): string {
   if (reply instanceof ReplyError) throw reply;
-  if (typeof reply !== 'string') throw new ClientError('BAD_ANSWER', 'its reply is no text');
+  if (typeof reply !== 'string') throw new ClientError('BAD_ANSWER', 'its reply is not a string');
   return reply;
 }

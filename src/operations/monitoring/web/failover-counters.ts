@@ -21,13 +21,13 @@ export class FailoverCounters {
   });
   private readonly refusals = new Counter({
     name: 'vedette_failover_refusals_total',
-    help: 'Failovers not begun, given up, or refused by the replica.',
+    help: 'Failovers that were not started, were aborted, or were refused by the replica.',
     labelNames: ['kind'],
     registers: [],
   });
   private readonly times = new Histogram({
     name: 'vedette_failover_phase_seconds',
-    help: 'The time of each phase of a failover.',
+    help: 'The duration of each failover phase.',
     labelNames: ['phase'],
     buckets: BUCKETS_SECONDS,
     registers: [],

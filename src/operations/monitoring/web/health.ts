@@ -23,16 +23,16 @@ export function healthOf(
   if (!(limit >= 0) || lag === '') return [400, 'The lag is a size such as 1mb, or a time such as 5s.'];
   const member = status.members.find((each) => each.address === address);
   const group = status.groups.find(({ name }) => name === member?.group);
-  if (member === undefined || group === undefined) return [503, 'It is no server of a group.'];
+  if (member === undefined || group === undefined) return [503, 'It is not a server of any group.'];
   if (member.state !== 'up') return [503, `It is ${member.state}.`];
   if (check === 'master') {
     if (group.master !== address) return [503, `The master is ${group.master}.`];
     return group.verdict.outage === null
       ? [200, 'It is the master.']
-      : [503, `It takes no writes: ${group.verdict.outage}.`];
+      : [503, `It accepts no writes: ${group.verdict.outage}.`];
   }
   if (member.role !== 'replica' || member.disagreement !== null)
-    return [503, 'It is no replica of the master.'];
+    return [503, 'It is not a replica of the master.'];
   const behind = (isTime ? member.lagSeconds : member.lagBytes) ?? Infinity;
   return behind <= limit
     ? [200, 'It is a replica.']

@@ -152,7 +152,7 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
     ['healthy', 'at-risk', 'down'].indexOf(status.health),
   );
   for (const { name, verdict, voters, consistency } of status.groups) {
-    scrape.add('vedette_master_up', 'The master takes writes.', verdict.outage === null, { name });
+    scrape.add('vedette_master_up', 'The master accepts writes.', verdict.outage === null, { name });
     scrape.add('vedette_survives_one_failure', 'A failover would work now.', verdict.health === 'healthy', {
       name,
     });
@@ -171,7 +171,7 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
   }
   if (status.backup !== undefined) {
     const ageSeconds = (status.backup.ageMs ?? Infinity) / 1000;
-    scrape.add('vedette_backup_age_seconds', 'The age of the newest restorable moment.', ageSeconds);
+    scrape.add('vedette_backup_age_seconds', 'The age of the latest restore point.', ageSeconds);
   }
   for (const code of FINDING_CODES) {
     scrape.add(
@@ -184,19 +184,24 @@ export function scrapeTopology(status: Status, readings: Readings): Scrape {
   for (const { name: addr, state, addresses } of status.served ?? []) {
     const answers = addresses.every((address) => readings.byAddress.get(address)?.answer);
     const works = state === 'overloaded' || (answers && !FAULTS.includes(state));
-    scrape.add('vedette_member_up', 'The member answers with all its parts, and its files work.', works, {
-      addr,
-    });
+    scrape.add(
+      'vedette_member_up',
+      'All components of the member respond, and its files are usable.',
+      works,
+      {
+        addr,
+      },
+    );
   }
   for (const [addr, { cause, command, client }] of readings.overloads ?? []) {
     // With its port each connection would make a new series.
     const labels = { addr, cause, command, client: client.replace(/:[0-9]+( .*)?$/, '') };
-    scrape.add('vedette_overloaded', 'The clients of the server wait, mostly for this command.', 1, labels);
+    scrape.add('vedette_overloaded', 'The server is overloaded, mostly by this command.', 1, labels);
   }
   for (const { address: addr, lagBytes } of status.members) {
     const answer = readings.byAddress.get(addr)?.answer ?? null;
     scrape.add('redis_up', 'The member answers.', answer !== null, { addr });
-    scrape.add('vedette_replica_lag_bytes', 'The bytes of the stream that a replica lacks.', lagBytes, {
+    scrape.add('vedette_replica_lag_bytes', 'The replication lag in bytes.', lagBytes, {
       addr,
     });
     if (answer !== null) scrapeMember(scrape, addr, answer, readings.timeMs);
@@ -243,7 +248,7 @@ function scrapeMember(scrape: Scrape, addr: string, { info, masters }: Answer, n
   for (const { use, leftMs } of certificateEnds(info, nowMs)) {
     scrape.add(
       'vedette_certificate_expires_in_seconds',
-      'The time until a certificate ends.',
+      'The time until a certificate expires.',
       leftMs / 1000,
       { addr, use },
     );

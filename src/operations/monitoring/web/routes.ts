@@ -46,11 +46,11 @@ export function routesOf(
     if (method === 'POST' && path === '/largest-keys') {
       const search = load.searchKeys();
       return search === null
-        ? respond(403, 'This page shows no keys. See --show-keys.\n')
+        ? respond(403, 'This dashboard does not show keys. See --show-keys.\n')
         : respond(202, JSON.stringify(search.result), 'application/json');
     }
     // HAProxy checks with OPTIONS.
-    if (!['GET', 'HEAD', 'OPTIONS'].includes(method)) return respond(405, 'This page only reads.\n');
+    if (!['GET', 'HEAD', 'OPTIONS'].includes(method)) return respond(405, 'This dashboard is read-only.\n');
     if (path.startsWith('/health/')) {
       const [status, reason] = healthOf(monitor.status, path.slice('/health/'.length), query);
       return respond(status, `${reason}\n`);

@@ -68,7 +68,7 @@ function refusalOf(
   const origin = request.header('origin');
   const isForeign = origin !== undefined && origin.replace(/^https?:\/\//, '') !== authority;
   if (isForeign || !['same-origin', 'none'].includes(request.header('sec-fetch-site') ?? 'none')) {
-    return respond(403, 'Requests from other sites are refused. Enter the address in the browser.\n');
+    return respond(403, 'Cross-site requests are refused. Enter the address in the browser.\n');
   }
   const accepted = passwordHashes();
   if (accepted.length === 0) return null;

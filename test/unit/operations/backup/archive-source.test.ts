@@ -151,15 +151,15 @@ describe('the replay of a stream', () => {
 
 describe('an archive with a fault', () => {
   const faults: [string, (snapshot: string, segment: string) => void, RegExp][] = [
-    ['a damaged snapshot', (snapshot) => flipByte(snapshot, -10), /0\.rdb is damaged/],
+    ['a damaged snapshot', (snapshot) => flipByte(snapshot, -10), /0\.rdb is corrupt/],
     ['a missing snapshot', (snapshot) => rmSync(snapshot), /0\.rdb is missing/],
     [
       'the snapshot of other data',
       (snapshot) => writeFileSync(snapshot, snapshotOf({ a: '7' })),
-      /0\.rdb is damaged/,
+      /0\.rdb is corrupt/,
     ],
-    ['damaged writes', (_, segment) => flipByte(segment, -3), /segment is damaged/],
-    ['a damaged header', (_, segment) => flipByte(segment, 100), /segment is damaged/],
+    ['damaged writes', (_, segment) => flipByte(segment, -3), /segment is corrupt/],
+    ['a damaged header', (_, segment) => flipByte(segment, 100), /segment is corrupt/],
     ['a missing segment', (_, segment) => rmSync(segment), /a part of the stream before it is missing/],
   ];
   it.each(faults)(
@@ -200,7 +200,7 @@ describe('an archive with a fault', () => {
   it('does not take an older backup silently for a newer one that is cut off', async () => {
     await addSnapshot(0, snapshotOf({ a: '1' }));
     cutOff(await addSnapshot(5, snapshotOf({ a: '2' })));
-    await expect(restored(null)).rejects.toThrow(/damaged.*you can choose 2020-01-01T00:00:00/);
+    await expect(restored(null)).rejects.toThrow(/corrupt.*you can choose 2020-01-01T00:00:00/);
   });
 
   it('lists no moment that needs a segment that is cut off', async () => {
@@ -233,7 +233,7 @@ describe('a time that is not restorable', () => {
       /in a gap.*00:00:01\.000Z, or .*00:00:08\.000Z after the gap/,
     );
     await expect(restored(at(-1))).rejects.toThrow('nothing before');
-    await expect(restored(at(10))).rejects.toThrow('after the newest moment');
+    await expect(restored(at(10))).rejects.toThrow('after the latest restore point');
     expect(await restored(null)).toEqual(['0 a=6']);
   });
 
@@ -266,5 +266,5 @@ it('a key of a moving slot counts once, from the earlier part, in chunks of any 
 });
 
 it('standard output is no place', async () => {
-  await expect(openPlace(withStorage(platform), '-')).rejects.toThrow('no pipe');
+  await expect(openPlace(withStorage(platform), '-')).rejects.toThrow('not a pipe');
 });

@@ -367,7 +367,7 @@ describe('after the loss of objects', () => {
   it('another kind of system does not get the place', async () => {
     await lose(/^archive/);
     await expect(openArchive(machine, place, { kind: 'cluster', name: null })).rejects.toThrow(
-      'its own place',
+      'a separate location',
     );
   });
 

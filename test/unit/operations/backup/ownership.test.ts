@@ -102,7 +102,9 @@ describe('a place', () => {
     world.kill('a');
     await backUp(second);
     expect(await backUp(second)).toEqual([1, 1, 2]);
-    expect(backups.warnings).toEqual([expect.stringContaining('nothing shows that this is the same system')]);
+    expect(backups.warnings).toEqual([
+      expect.stringContaining('nothing shows that this is the same deployment'),
+    ]);
     await backups.pass(20_000);
     expect(await backUp(second)).toEqual([1, 2]);
 

@@ -28,7 +28,7 @@ describe('vedette serve', () => {
     expect(printed(status).replaceAll(/vedette \d\S+/g, 'vedette')).toBe(
       [
         'AT RISK: a is down since 00:01.',
-        '  The group serves, but no other member may fail.',
+        '  The group is available, but cannot tolerate another failure.',
         '',
         'MEMBER  ROLE     STATE  LAG  VERSION',
         'a       replica  down',
@@ -63,7 +63,7 @@ describe('vedette serve', () => {
     world.advance(10_000);
     const text = flat(await statusAt(world, 'a'));
     expect(text).toContain('Start d too.');
-    expect(text).toMatch(/If b, c and d are lost for ever.*start them with empty folders/);
+    expect(text).toMatch(/If b, c and d are permanently lost.*start them with empty data directories/);
   });
 
   test('at a new member does not take the one that it replaces for hanging', async () => {
@@ -140,7 +140,7 @@ describe('vedette serve', () => {
     for (const host of [stale, 'c']) world.start(host, THREE);
     world.advance(6000);
     for (const host of [stale, 'c'])
-      expect(flat(await statusAt(world, host))).toContain('The group takes no writes.');
+      expect(flat(await statusAt(world, host))).toContain('The group accepts no writes.');
   });
 
   test('offers no stale copy while the last master may come back', async () => {
@@ -176,9 +176,9 @@ describe('vedette serve', () => {
       world.advance(15_000);
       const status = await statusAt(world, 'a');
       expect(flat(status)).toMatch(
-        /^AT RISK: c has another list of members\..*restart c with --members a,b,c\./,
+        /^AT RISK: c has a different member list\..*restart c with --members a,b,c\./,
       );
-      expect(status.causes.map(({ title }) => title)).toEqual(['c has another list of members']);
+      expect(status.causes.map(({ title }) => title)).toEqual(['c has a different member list']);
       expect(flat(await statusAt(world, 'c'))).toContain('restart c with --members a,b,c.');
     },
   );

@@ -11,7 +11,7 @@ import { call, formed, THREE } from '../../../support/served-calls.js';
 
 const SYNCED = { ...THREE, directives: ['appendfsync always'] };
 const WITNESS = { members: ['a', 'b'], witnesses: ['c'] };
-const SERVES = 'The group serves, but no other member may fail.';
+const SERVES = 'The group is available, but cannot tolerate another failure.';
 
 const STEPS: Record<string, (world: ServedWorld, host: string) => unknown> = {
   kill: (world, host) => world.kill(host),
@@ -25,14 +25,14 @@ const STEPS: Record<string, (world: ServedWorld, host: string) => unknown> = {
 };
 
 test.each([
-  ['write b', THREE, 'healthy', 'any one member may fail'],
+  ['write b', THREE, 'healthy', 'can tolerate the loss of any one member'],
   ['kill abc, start bc', THREE, 'at-risk', SERVES],
   ['unplug abc, start bc', SYNCED, 'at-risk', SERVES],
   ['kill c, write a, unplug a, start a', THREE, 'at-risk', SERVES],
   ['kill c, write a, unplug ab, start ab', THREE, 'at-risk', SERVES],
   ['unplug ab, start b', THREE, 'down', 'the last writes may be only at a.'],
   ['kill c, wipe a, start a', THREE, 'down', '$ vedette group accept-loss b'],
-  ['kill a', WITNESS, 'at-risk', 'Only the copy of b counts.'],
+  ['kill a', WITNESS, 'at-risk', 'Only b has the current data.'],
   ['kill c', WITNESS, 'at-risk', SERVES],
   ['kill b, write a, kill a, start b', WITNESS, 'down', 'the last writes may be only at a.'],
 ])('after "%s" the group %j is %s', async (steps, options, health, sentence) => {

@@ -108,7 +108,7 @@ test('a trial that is older than a member does not ask for rights', async () => 
       );
     return { checks: { ...checks, own } };
   });
-  expect(assessed(readings).causes).toMatchObject([{ codes: ['unchecked'], advice: ['Ask again.'] }]);
+  expect(assessed(readings).causes).toMatchObject([{ codes: ['unchecked'], advice: ['Check again.'] }]);
 });
 
 test('an election that waits for a slow disk is no reason to give up writes', async () => {
@@ -118,7 +118,7 @@ test('an election that waits for a slow disk is no reason to give up writes', as
   world.advance(20_000);
   const text = flat(await statusAt(world, 'c'));
   expect(text).toContain('The group waits for a slow or failing disk at b.');
-  expect(text).not.toMatch(/may lack|empty folder|accept-loss/);
+  expect(text).not.toMatch(/may lack|empty (folder|data directory)|accept-loss/);
 });
 
 test('a group whose master has a hanging disk is at risk', async () => {
@@ -128,7 +128,7 @@ test('a group whose master has a hanging disk is at risk', async () => {
   world.advance(20_000);
   expect(await statusAt(world, 'b')).toMatchObject({
     health: 'at-risk',
-    outlook: 'The group serves, but a further failure may stop it.',
+    outlook: 'The group is available, but may not survive another failure.',
   });
 });
 
@@ -139,7 +139,7 @@ test('a certificate near its end needs no restart of a member', async () => {
     withAnswers(readings, ({ info }) => ({ info: new Map(info).set('certificate0', line) })),
   );
   expect(status.causes).toMatchObject([
-    { advice: ['The members read the file of --cert again, and need no restart.'], commands: [] },
+    { advice: ['The members reload the file of --cert without a restart.'], commands: [] },
   ]);
 });
 

@@ -8,7 +8,7 @@ import { readingsAt, statusAt } from '../../../simulation/verdict/served-experim
 import { call, connect, formed, restart, THREE, untilReady } from '../../../support/served-calls.js';
 
 const SETTLING_MS = 5000;
-const OTHER_LIST = 'c has another list of members';
+const OTHER_LIST = 'c has a different member list';
 const FULL_DISK = 'A member has a full or failing disk';
 
 function withList(members: readonly string[]): (world: ServedWorld) => void {
@@ -52,7 +52,7 @@ test.each([
     expect(served?.map(({ name }) => name)).toEqual(THREE.members);
     expect(served?.[2]?.state === 'disk fails').toBe(fault === 'a full disk');
     expect(JSON.stringify(causes[1])).toContain(step);
-    expect(JSON.stringify(causes)).not.toMatch(/accept-loss|empty folder/);
+    expect(JSON.stringify(causes)).not.toMatch(/accept-loss|empty (folder|data directory)/);
   }
 });
 
@@ -65,7 +65,7 @@ test('each of two deaths has its own time', async () => {
 });
 
 test.each([
-  ['secret', 'c has lost its data', 'needs no step'],
+  ['secret', 'c has lost its data', 'resynchronizes automatically'],
   ['wrong', 'c is down', 'Give it the password of the others'],
 ])('a dead member and a new disk with the password "%s" are two causes', async (password, title, step) => {
   const world = after(
@@ -148,7 +148,7 @@ test('a replica outside the list is no member, and changes no finding about the 
   expect(served?.map(({ name }) => name)).toEqual(THREE.members);
   expect(causes.map(({ title }) => title)).toEqual([
     'c is down',
-    'A server outside the list copies the data',
+    'A server outside the member list is replicating the data',
     'The members cannot repoint an external replica',
   ]);
 });
@@ -166,7 +166,7 @@ test.each([false, true])(
     const { causes } = await statusAt(world, 'g');
     expect(causes).toHaveLength(1);
     expect(JSON.stringify(causes)).toContain('Too few masters are left to elect');
-    expect(JSON.stringify(causes)).not.toMatch(/may lack|empty folder|Restart \w+:0/);
+    expect(JSON.stringify(causes)).not.toMatch(/may lack|empty (folder|data directory)|Restart \w+:0/);
     const [, host] = /^vedette group accept-loss (\w)$/.exec(causes[0].commands[0])!;
     expect(world.order(host, 'accept-loss')).toBeNull();
     for (const each of lost) world.start(each);
@@ -224,7 +224,7 @@ test('a group that waits does not ask for a witness that it has removed', async 
     for (const host of 'wab') world.kill(host);
   });
   const { causes } = await statusAt(world, 'c');
-  expect(JSON.stringify(causes)).toContain('If a and b are lost for ever');
+  expect(JSON.stringify(causes)).toContain('If a and b are permanently lost');
 });
 
 test('a member that dies while the list grows is named as down', async () => {

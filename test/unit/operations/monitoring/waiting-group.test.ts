@@ -50,7 +50,9 @@ test('no server still names a reason when the missing member is back', () => {
 
 test('the advice to start the missing member empty names its price', async () => {
   const { causes } = await statusAt(afterTwoPowerFailures(), 'c');
-  expect(JSON.stringify(causes)).toMatch(/start it with an empty folder.*That may give the last writes up/);
+  expect(JSON.stringify(causes)).toMatch(
+    /start it with an empty data directory.*The last writes may be lost/,
+  );
 });
 
 test('a group whose replicas have the priority 0 names that, and no lost writes', async () => {
@@ -67,7 +69,7 @@ test('a group whose replicas have the priority 0 names that, and no lost writes'
   const causes = JSON.stringify((await statusAt(world, 'b')).causes);
   expect(causes).toContain('b (priority 0), c (priority 0)');
   expect(causes).toContain('`replica-priority` is 0 at b, c');
-  expect(causes).not.toMatch(/may lack|empty folder/);
+  expect(causes).not.toMatch(/may lack|empty (folder|data directory)/);
   setPriority('c', '100');
   expect(call(world, 'b', 'INCR', 'n')).toBe(2);
 });
@@ -105,7 +107,7 @@ test('the master says that only its copy counts before its member does', async (
   world.kill('a');
   world.until(() => world.masters.includes('b'), LIMIT_MS);
   world.advance(5000);
-  expect(await earlyCauses(world, 'b')).toContain('Only the copy of b counts.');
+  expect(await earlyCauses(world, 'b')).toContain('Only b has the current data.');
 });
 
 test('the only copy serves although the other copy does not reach its server, and the stale one is not ready', async () => {
@@ -118,7 +120,7 @@ test('the only copy serves although the other copy does not reach its server, an
   const { health, causes, served } = await statusAt(world, 'c');
   expect(health).toBe('at-risk');
   expect(served![0]).toMatchObject({ role: 'master', state: 'up' });
-  expect(JSON.stringify(causes)).toContain('Only the copy of a counts');
+  expect(JSON.stringify(causes)).toContain('Only a has the current data');
 });
 
 test('no step gives up writes if the remaining servers only fail to reach each other', async () => {
@@ -128,7 +130,7 @@ test('no step gives up writes if the remaining servers only fail to reach each o
   world.advance(10_000);
   const causes = JSON.stringify((await statusAt(world, 'b')).causes);
   expect(causes).toContain('b gets no vote from c');
-  expect(causes).not.toMatch(/empty folder|accept-loss/);
+  expect(causes).not.toMatch(/empty (folder|data directory)|accept-loss/);
 });
 
 test('no firewall is blamed for the server of an empty member that waits', async () => {

@@ -16,7 +16,7 @@ interface Absence {
 }
 
 export const REPLACE = advice('If a machine is lost, replace it (docs/operating.md has the steps).');
-const REPAIR_NAME_SERVER = advice('Repair the name server, or ask from another machine.');
+const REPAIR_NAME_SERVER = advice('Fix DNS, or run this command on another machine.');
 /** Each of these tells more about a member that seems to be down. */
 const BETTER_CODES = ['member-trouble', 'left-over-sentinels', 'unreachable-address'];
 /** The others have last heard of members that fail together within this time. */
@@ -26,12 +26,12 @@ const TOGETHER_ON_HOST_MS = 60_000;
 
 const REFUSALS = {
   'wrong-password': {
-    reason: 'Its process runs, but has another password than the group.',
+    reason: "Its process is running, but its password differs from the group's.",
     steps: [advice('Give it the password of the others.')],
   },
   'other-group': {
-    reason: 'Its process runs, but its folder belongs to another group.',
-    steps: [advice('Start it with its own folder, or with an empty one.')],
+    reason: 'Its process is running, but its data directory belongs to another group.',
+    steps: [advice('Start it with its own data directory, or with an empty one.')],
   },
 };
 
@@ -125,8 +125,8 @@ function absentParts(
     state === 'stopping'
       ? 'The member is stopping.'
       : state === 'idle'
-        ? 'The member runs, but takes no part in the group. Its log tells why.'
-        : 'A member restarts a part that has ended or hangs. If this lasts, its log tells why.';
+        ? 'The member is running, but is not participating in the group. See its log for the cause.'
+        : 'A member restarts a component that has exited or hangs. If this persists, see its log.';
   return kinds.map((kind) => {
     const own = dead.filter((part) => served.kindOf(part) === kind);
     const addresses = own.map(({ address }) => address);
@@ -138,8 +138,8 @@ function absentParts(
 function reasonFor({ problem }: Pick<Peer, 'problem'>): string {
   const cause = `The cause: ${problem?.text ?? 'no answer'}.`;
   if (problem?.kind !== 'silent') return cause;
-  if (problem.isUnresolved === true) return `${cause} The process may work all the same.`;
+  if (problem.isUnresolved === true) return `${cause} The process may still be working.`;
   return problem.isReached === true
-    ? `${cause} Connections are accepted, so the process hangs or a slow command keeps it busy. Wait, or end it.`
+    ? `${cause} Connections are accepted, so the process hangs or a slow command keeps it busy. Wait, or kill it.`
     : `${cause} The process hangs, or the machine is down or cut off.`;
 }

@@ -21,16 +21,16 @@ export function brokenLinksIn({ roster, all }: ServedMembers): Draft | null {
   const title =
     isolated.length === 1
       ? `${isolated[0]} is cut off from ${enumerated(names.filter((name) => name !== isolated[0]))}`
-      : `The network between ${enumerated(names)} fails`;
+      : `The network between ${enumerated(names)} is failing`;
   const [{ from, to, reason }] = links;
   return {
     ...draftOfNote({
       title,
-      reason: `They run, but ${from} does not reach ${to}: ${reason}.`,
+      reason: `They are running, but ${from} cannot reach ${to}: ${reason}.`,
       command: null,
     }),
     members: names,
-    commands: [advice('Check the network, the firewalls, and the addresses to which their names lead.')],
+    commands: [advice('Check the network, the firewalls, and the addresses that their names resolve to.')],
   };
 }
 
@@ -50,7 +50,7 @@ export function brokenVotesIn({ groups }: Scene, served: ServedMembers): Draft |
       return {
         ...draftOfNote({
           title: `${candidate.address} gets no vote from ${silent.address}`,
-          reason: `Both run, but ${refusal?.reason ?? silent.reason}.`,
+          reason: `Both are running, but ${refusal?.reason ?? silent.reason}.`,
           command: null,
         }),
         members: [candidate, silent].map(({ address }) => served.nameOf(address)),

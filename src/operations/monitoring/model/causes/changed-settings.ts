@@ -22,7 +22,7 @@ export function withChangedSettings(
       ...root,
       reason: `${root.reason} CONFIG SET or an edited --config has changed ${name}${value === undefined ? '' : ` to ${value}`} for the whole group.`,
       commands: [
-        advice('Give it another value with CONFIG SET, or take the change back:'),
+        advice('Set another value with CONFIG SET, or revert the change:'),
         ...root.commands.filter((step) => !sets(step, name)),
         ...stepsOf({ command }),
       ],

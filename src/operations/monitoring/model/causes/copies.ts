@@ -17,8 +17,8 @@ export function withCopies(drafts: readonly Draft[], { groups }: Scene): Draft[]
     severity: 'advice',
     title: `A replica is ${info.get('master_sync_in_progress') === '1' ? 'copying the' : 'loading its'} data`,
     members: [address],
-    reason: 'It does not count until that has ended.',
-    commands: [advice('Wait, and ask again. If it begins again and again, its log tells why.')],
+    reason: 'It is not in sync until that finishes.',
+    commands: [advice('Wait, and check again. If it keeps starting over, see its log for the cause.')],
   }));
   return [...copies, ...drafts.filter((draft) => !replicas.some(({ address }) => isLinkOf(address, draft)))];
 }

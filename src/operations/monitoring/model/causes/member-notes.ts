@@ -61,8 +61,8 @@ function onlyCopiesIn({ groups }: Scene, served: ServedMembers): MemberNote[] {
 
 function outsidersIn({ topology: { outsiders = [], ports = [] } }: Scene): Draft[] {
   const members = outsiders.filter(({ isAlive }) => isAlive).map(({ address }) => address);
-  const title = 'A server outside the list copies the data';
-  const reason = 'It does not count as a copy, and cannot become the master.';
+  const title = 'A server outside the member list is replicating the data';
+  const reason = 'It does not count toward the write quorum, and cannot become the master.';
   const stale = outsiders
     .filter(({ answer }) => answer?.info.get('master_link_status') === 'down')
     .map(({ address }) => address);
@@ -79,8 +79,9 @@ function outsidersIn({ topology: { outsiders = [], ports = [] } }: Scene): Draft
   const unmanaged = {
     title: 'The members cannot repoint an external replica',
     reason:
-      'It runs, but refuses them or is out of their reach, so it serves stale data after a failover. If it has a password, give ' +
-      'that to each member with --external-replica-password. Otherwise it needs "protected-mode no".',
+      'It is running, but refuses them or is unreachable, so it serves stale data after a failover. If ' +
+      'it has a password, give that to each member with --external-replica-password. Otherwise it ' +
+      'needs "protected-mode no".',
     command: null,
   };
   return [
@@ -127,7 +128,7 @@ function withLoads(causes: readonly Draft[], scene: Scene, served: ServedMembers
     if (loading.length === 0 || group.verdict.outage === null) continue;
     const members = loading.map(({ address }) => address);
     const title = `The data are being loaded at ${enumerated(members)}`;
-    const reason = 'The others may lack the last writes. Wait until the load has ended, and ask again.';
+    const reason = 'The others may lack the last writes. Wait for loading to finish, and check again.';
     const cause = { ...draftOfNote({ title, reason, command: null }), members };
     const effects = effectsAt(namesIn(group, scene, served), OF_SILENT_SERVER, drafts, served);
     drafts = replacing([...drafts, cause], cause, effects);

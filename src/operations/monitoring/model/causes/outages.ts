@@ -102,7 +102,7 @@ function withLoss(causes: readonly Draft[], loss: ShardLoss, served: ServedMembe
       ? []
       : [
           advice(
-            `Start ${enumerated(unknown)} too. The group has that vote, although this list of members lacks it.`,
+            `Start ${enumerated(unknown)} too. It is still a voter, although it is missing from this member list.`,
           ),
         ]),
     ...(mayGiveUp ? lastResortOf(loss, served, unknown) : []),
@@ -143,16 +143,18 @@ function lastResortOf(loss: ShardLoss, served: ServedMembers, unknown: readonly 
   );
   const names = [...absent.map(({ name }) => name), ...unknown];
   const [verb, fresh] =
-    names.length === 1 ? ['is', 'it with an empty folder'] : ['are', 'them with empty folders'];
-  const start = `${loss.reason} If ${enumerated(names)} ${verb} lost for ever,`.trimStart();
+    names.length === 1
+      ? ['is', 'it with an empty data directory']
+      : ['are', 'them with empty data directories'];
+  const start = `${loss.reason} If ${enumerated(names)} ${verb} permanently lost,`.trimStart();
   // When no other copy is left to wait for, the servers go on by themselves.
-  const price = loss.best === null ? '' : ' That may give the last writes up.';
+  const price = loss.best === null ? '' : ' The last writes may be lost.';
   // A forced master takes no writes before most members run.
   const lacksMajority = !loss.lacksMasters && 2 * absent.length >= new Set(loss.mates).size;
   const first = lacksMajority ? ` start ${fresh}, and` : '';
   return isRash || loss.command === null || loss.best === null
-    ? [advice(`${start} start ${fresh}, and ask again (docs/troubleshooting.md has the steps).${price}`)]
-    : [advice(`${start}${first} go on with the data of ${loss.best}:`), ...stepsOf(loss)];
+    ? [advice(`${start} start ${fresh}, and check again (docs/troubleshooting.md has the steps).${price}`)]
+    : [advice(`${start}${first} continue with the data of ${loss.best}:`), ...stepsOf(loss)];
 }
 
 function tooFewCopies({ text, command, lacksMasters }: LostCopies): Draft {
@@ -165,12 +167,12 @@ function tooFewCopies({ text, command, lacksMasters }: LostCopies): Draft {
 
 function unlistedVoters(names: readonly string[]): Draft {
   const title = `The group waits for ${enumerated(names)}`;
-  return draftOfNote({ title, reason: 'The change of the list was not complete.', command: null });
+  return draftOfNote({ title, reason: 'A membership change is incomplete.', command: null });
 }
 
 function withoutData(names: readonly string[]): Draft {
   const title = `${enumerated(names)} ${names.length === 1 ? 'has lost its' : 'have lost their'} data`;
-  const reason = 'Such a member counts again when enough of the others work, and needs no step of its own.';
+  const reason = 'Such a member resynchronizes automatically once enough of the others are running.';
   return { ...draftOfNote({ title, reason, command: null }), members: names };
 }
 

@@ -6,7 +6,7 @@ import type { Cause, Health } from '../status.js';
 export function outlookOf(scene: Scene, health: Health, causes: readonly Cause[]): string {
   const readings = [...scene.readings.byAddress.values()];
   if (readings.length > 0 && readings.every(({ problem }) => problem?.isUnresolved === true))
-    return 'Without a name server this machine cannot check whether clients are served.';
+    return 'DNS is unavailable, so this machine cannot check whether clients are served.';
   const sentence = health === 'down' ? outage(scene) : service(scene, causes);
   return scene.served?.named(sentence) ?? sentence;
 }
@@ -16,7 +16,7 @@ function outage({ groups, readings, topology }: Scene): string {
   const isCluster = readings.mode === 'cluster';
   if (stopped.length === 0) {
     return topology.uncovered.length > 0
-      ? 'Some slots take no writes.'
+      ? 'Some slots accept no writes.'
       : `Clients find no ${isCluster ? 'node' : 'master'}.`;
   }
   if (
@@ -34,38 +34,41 @@ function outage({ groups, readings, topology }: Scene): string {
   });
   const until = successors.length === stopped.length ? ` until ${enumerated(successors)} has taken over` : '';
   if (stopped.length === groups.length && (isCluster || groups.length === 1))
-    return `The ${isCluster ? 'cluster' : 'group'} takes no writes${until}.`;
+    return `The ${isCluster ? 'cluster' : 'group'} accepts no writes${until}.`;
   return `No writes are possible for ${namesOf(stopped, isCluster)}${until}.`;
 }
 
 function service({ groups, readings, served }: Scene, causes: readonly Cause[]): string {
   const isCluster = readings.mode === 'cluster';
   const isOne = !isCluster && groups.length === 1;
-  const serves = isCluster ? 'The cluster serves' : isOne ? 'The group serves' : 'All masters serve';
+  const serves = isCluster
+    ? 'The cluster is available'
+    : isOne
+      ? 'The group is available'
+      : 'All masters are available';
   const endangered = groups.filter(({ verdict }) => verdict.health !== 'healthy');
   if (endangered.length === 0) {
     if (causes.some(({ codes }) => codes.includes('data-differ')))
       return `${serves}, but a failover can change the data.`;
     if (served === null) return `${serves}, and a failover would work now.`;
     if (served.hanging.length > 1)
-      return 'The servers work, but it could not be checked whether clients reach them.';
-    if (served.hanging.length > 0) return `${serves} at its other members.`;
+      return 'The servers are running, but it is unknown whether clients can reach them.';
+    if (served.hanging.length > 0) return `${serves} through its other members.`;
     if (causes.some(({ codes }) => codes.includes('machine-fault')))
       return `${serves}, but a network link or a clock needs repair.`;
     if (causes.some(({ codes, severity }) => codes.includes('member-trouble') && severity === 'at-risk'))
-      return `${serves}, but a further failure may stop it.`;
-    return `${serves}, and ${served.absent.length > 0 ? 'one more member' : 'any one member'} may fail.`;
+      return `${serves}, but may not survive another failure.`;
+    return `${serves}, and can tolerate the loss of ${served.absent.length > 0 ? 'one more member' : 'any one member'}.`;
   }
   const where = isOne ? '' : ` for ${namesOf(endangered, isCluster)}`;
   const isBlocked = endangered.some(({ verdict }) => verdict.obstacle !== null);
   const isUnsafe = endangered.some(({ verdict }) => verdict.risks.length > 0);
-  if (!isBlocked && !isUnsafe)
-    return `${serves}, but it could not be checked whether a failover would work${where}.`;
+  if (!isBlocked && !isUnsafe) return `${serves}, but it is unknown whether a failover would work${where}.`;
   const hasFailed =
     causes.some(({ isAbsence, codes }) => isAbsence || codes.includes('member-trouble')) ||
     endangered.some(({ replicas }) => blameFaulty(replicas).length > 0);
   if (served !== null && isOne && (hasFailed || isBlocked))
-    return `${serves}, but ${hasFailed ? 'no other member may fail' : 'its master must not fail'}.`;
+    return `${serves}, but ${hasFailed ? 'cannot tolerate another failure' : 'cannot tolerate the loss of its master'}.`;
   return `${serves}, but a failover ${isBlocked ? 'would not work' : 'is not safe'} now${where}.`;
 }
 

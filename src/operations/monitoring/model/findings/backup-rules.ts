@@ -14,7 +14,7 @@ const oldBackup: Rule = function* ({ readings }) {
     severity: 'advice',
     title: 'The backup lacks the latest writes',
     members: [],
-    reason: backup.problem ?? 'It may be taking a snapshot. The logs of the members tell more.',
+    reason: backup.problem ?? "It may be taking a snapshot. See the members' logs for details.",
     commands: [],
   };
 };

@@ -21,7 +21,7 @@ function* endingCertificates({ readings, topology, shell }: Scene): Iterable<Obs
         title:
           leftMs > 0 ? `A certificate expires in ${formatDuration(leftMs)}` : 'A certificate has expired',
         members: [member.address],
-        reason: `New connections fail without a valid ${directive}, also those of a failover. Renew the file.`,
+        reason: `New connections fail without a valid ${directive}, including those of a failover. Renew the file.`,
         commands: [
           isSentinel && !shell.isServed ? shell.at(member, 'INFO', 'tls') : shell.renew(member, directive),
         ],
@@ -43,7 +43,7 @@ function* refusedTlsFiles({ topology }: Scene): Iterable<Observation> {
       severity: 'advice',
       title: 'Changed TLS files cannot be used',
       members: [address],
-      reason: `The former ones stay in use, but only until a restart. ${refusal}`,
+      reason: `The previous files stay in use, but only until a restart. ${refusal}`,
       commands: [advice('Correct the files before anything restarts.')],
     };
   }

@@ -51,7 +51,12 @@ function raiseMemory(master: Server, limitBytes: number, shell: Shell): Step[] {
   const megabytes = Math.ceil((neededBytes * MEMORY_GROWTH) / 2 ** 20) + SPARE_MEGABYTES;
   return [
     advice('Delete keys, or let a cache evict them with CONFIG SET maxmemory-policy allkeys-lru.'),
-    ...shell.setNow(master, 'maxmemory', `${megabytes}mb`, 'If the machines have room, raise the limit'),
+    ...shell.setNow(
+      master,
+      'maxmemory',
+      `${megabytes}mb`,
+      'If the machines have enough memory, raise the limit',
+    ),
   ];
 }
 
@@ -90,7 +95,7 @@ function* stalledCommands({ readings }: Scene): Iterable<Observation> {
       title: 'A command has stalled a server',
       members: [address],
       reason: printable(
-        `The server ${describeStall(stall)}. That began ${age} ago.${outlook} Correct that client, or give it less work in one command.`,
+        `The server ${describeStall(stall)}. That began ${age} ago.${outlook} Fix that client, or split the work into smaller commands.`,
       ),
       commands: [],
     };
@@ -120,11 +125,11 @@ function* fullMembers({ topology, shell }: Scene): Iterable<Observation> {
     if (!isOverloaded(member) || member.problem?.kind === 'busy') continue;
     const victims = shell.isServed
       ? 'The members still reach it.'
-      : 'Replicas and sentinels cannot connect again either.';
+      : 'Replicas and sentinels cannot reconnect either.';
     yield {
       code: 'too-many-clients',
       severity: 'advice',
-      title: servers.has(member) ? 'A server takes no more clients' : 'A sentinel takes no more clients',
+      title: servers.has(member) ? 'A server refuses new clients' : 'A sentinel refuses new clients',
       members: [member.address],
       reason: `It has reached maxclients or ulimit -n. ${victims} Stop the application that leaks connections, or raise the limit.`,
       commands: servers.has(member) ? [shell.set(member, 'maxclients', MORE)] : [],

@@ -15,7 +15,7 @@ export const differentFiles: Rule = function* ({ readings }) {
     yield {
       code: 'settings-differ',
       severity: 'advice',
-      title: 'The files of --config differ',
+      title: 'The --config files differ',
       members: [],
       reason: `They disagree on ${listed(differing, 6)}, so a failover can change that. There is one file at ${camps.join('; another at ')}. Make the files equal, and restart the members whose file has changed.${flag}`,
       commands: [],
@@ -38,7 +38,7 @@ export const differentFiles: Rule = function* ({ readings }) {
       severity: 'advice',
       title: 'A member has an old password',
       members: [],
-      reason: `${name} has a password that the group has given up, so clients cannot use it. Give that member the present one.`,
+      reason: `${name} has a password that the group has retired, so clients cannot use it. Give that member the current one.`,
       commands: [],
     };
   }

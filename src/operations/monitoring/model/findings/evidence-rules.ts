@@ -49,23 +49,23 @@ function* unchecked({ groups, shell }: Scene): Iterable<Observation> {
     const problem = members.find((member) => member.answer === null)?.problem;
     const cause =
       problem?.kind === 'denied'
-        ? 'The login of this program is refused.'
+        ? "This tool's credentials are rejected."
         : problem
-          ? `This program gets no answer (${problem.text}).`
-          : 'The user of this program lacks rights, or the commands are renamed.';
+          ? `This tool gets no answer (${problem.text}).`
+          : "This tool's user lacks permissions, or the commands are renamed.";
     yield {
       code: 'unchecked',
       severity: 'at-risk',
-      title: `It could not be checked ${text}`,
+      title: `Could not check ${text}`,
       members: addressesOf(members),
       reason: isOutdated ? 'The group has changed during the check.' : cause,
       commands: isOutdated
-        ? [advice('Ask again.')]
+        ? [advice('Check again.')]
         : members.map((member) =>
             member.answer === null
               ? shell.at(member, 'PING')
               : shell.inWords(
-                  `Give that user the rights ${RIGHTS_OF_THIS_PROGRAM.join(' ')}.`,
+                  `Grant that user the permissions ${RIGHTS_OF_THIS_PROGRAM.join(' ')}.`,
                   shell.at(member, 'ACL', 'SETUSER', 'YOUR_USER', RIGHTS_OF_THIS_PROGRAM),
                 ),
           ),
@@ -90,7 +90,7 @@ function mendOrder({ code }: CheckResult, sentinel: Peer, name: string, replica:
   if (code === 'denied')
     return [
       shell.inWords(
-        `At ${replica.address}, give the user of the sentinels the rights ${RIGHTS_OF_SENTINELS.join(' ')}.`,
+        `At ${replica.address}, grant the sentinels' user the permissions ${RIGHTS_OF_SENTINELS.join(' ')}.`,
         shell.change(replica, 'ACL', 'SETUSER', 'SENTINEL_USER', RIGHTS_OF_SENTINELS),
       ),
     ];
@@ -122,7 +122,7 @@ function* refusedOrders({ readings, groups, shell }: Scene): Iterable<Observatio
         yield {
           code: 'order-refused',
           severity: 'advice',
-          title: 'A replica would refuse the order of a sentinel',
+          title: "A replica would reject a sentinel's commands",
           members: [replica.address],
           reason: `The cause: ${check.reason}. It can neither be promoted nor follow a new master.`,
           commands: mendOrder(check, sentinel, name, replica, shell),

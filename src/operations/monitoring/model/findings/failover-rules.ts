@@ -68,7 +68,7 @@ function* masterDown(scene: Scene): Iterable<Observation> {
     yield {
       code: 'master-down',
       severity: 'down',
-      title: 'A master takes no writes',
+      title: 'A master accepts no writes',
       members: [master.address],
       reason: `The cause: ${verdict.outage}.`,
       commands:
@@ -132,7 +132,7 @@ function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation>
     if (replicaObstacle === null) continue;
     const common = { severity: 'at-risk', members: [master.address] } as const;
     if (replicas.length === 0) {
-      const reason = 'Nothing can take over, and the data exist only once.';
+      const reason = 'No server can take over, and there is only one copy of the data.';
       yield {
         ...common,
         code: 'no-replica',
@@ -215,7 +215,7 @@ function* openSlots({ topology, shell }: Scene): Iterable<Observation> {
     severity: 'advice',
     title: `Open slots: ${listed([...new Set(open.map(({ slot }) => String(slot)))])}`,
     members: open.map(({ address }) => address),
-    reason: 'A move of keys has begun and has not ended. If no move is running, complete it.',
+    reason: 'A slot migration is unfinished. If none is running, complete it.',
     commands: [shell.manager('fix', open[0].address)],
   };
 }

@@ -50,7 +50,7 @@ const differentClocks: Rule = function* ({ readings, topology }) {
     title: 'Clocks differ by more than a second',
     members: [fastest.address, slowest.address],
     reason:
-      'After a failover keys may expire too early or too late. Synchronise the clocks, for example with NTP.',
+      'After a failover keys may expire too early or too late. Synchronize the clocks, for example with NTP.',
     commands: [],
   };
 };

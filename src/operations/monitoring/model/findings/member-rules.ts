@@ -58,7 +58,7 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
       yield {
         ...common,
         code: 'no-access',
-        title: 'Members refuse this program',
+        title: "Members reject this tool's credentials",
         reason: `They reply "${problem.text}" Give the password with ${option}.${isOdd ? ' If theirs differs from the others, set it.' : ''}`,
         commands: isOdd ? [correction] : [],
       };
@@ -75,13 +75,13 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
       yield {
         ...common,
         code: 'stalled-command',
-        title: 'A member answers late',
+        title: 'A member responds slowly',
         reason: `It accepts connections, but gives ${problem.text}. Slow commands keep it busy, or its machine is overloaded.`,
         commands: isSentinel ? [] : [shell.at(member, 'SLOWLOG', 'GET')],
       };
     } else if (isAlive ? problem !== null || isSuspected : isLinkedUnder(member, groups)) {
       const from =
-        problem === null ? 'Most voters do not reach it' : `This program does not reach it (${problem.text})`;
+        problem === null ? 'Most voters do not reach it' : `This tool cannot reach it (${problem.text})`;
       const remedy =
         isLoopback(member.address) &&
         groups.some(
@@ -96,7 +96,7 @@ function* absentMembers({ readings, topology, groups, shell }: Scene): Iterable<
         ...common,
         code: 'unreachable-address',
         title: 'An announced address cannot be reached',
-        reason: `${from}, although it runs. ${remedy}`,
+        reason: `${from}, although it is running. ${remedy}`,
         commands: [shell.announce(member, announce)],
       };
     } else if (!isAlive && !told.has(member.id || member.address)) {
@@ -168,7 +168,7 @@ function* hangingMembers({ served, readings }: Scene): Iterable<Observation> {
           'A process that hangs serves no client, and does not restart its server.',
         commands: [
           ...otherWay,
-          advice(`Restart the member ${names} if that port is open, with SIGKILL if it does not end.`),
+          advice(`Restart the member ${names} if that port is open, with SIGKILL if it does not exit.`),
         ],
       }
     : {
@@ -178,7 +178,7 @@ function* hangingMembers({ served, readings }: Scene): Iterable<Observation> {
         commands: [
           ...otherWay,
           advice(
-            'Ask again with a longer --timeout. Restart only a member that serves no client, and one at a time.',
+            'Retry with a longer --timeout. Restart only a member that serves no client, and one at a time.',
           ),
         ],
       };
@@ -196,7 +196,7 @@ function* otherLists({ served }: Scene): Iterable<Observation> {
   yield {
     code: 'settings-differ',
     severity: 'at-risk',
-    title: `${names} ${lists.members.length === 1 ? 'has' : 'have'} another list of members`,
+    title: `${names} ${lists.members.length === 1 ? 'has' : 'have'} a different member list`,
     members: lists.members,
     reason: `${lists.text} The others have ${lists.usual}.`,
     commands: [
@@ -243,7 +243,7 @@ function* disagreements({ readings, topology, groups, shell }: Scene): Iterable<
     severity: 'advice',
     title: 'Members disagree',
     members: [member.address],
-    reason: `In contrast to the others: ${member.disagreement}. After a failover this ends within seconds.`,
+    reason: `Unlike the others: ${member.disagreement}. After a failover this resolves within seconds.`,
     commands: [command],
     causedBy: blameFaulty([member]),
   });
@@ -291,7 +291,7 @@ function* brokenReplication({ groups, shell }: Scene): Iterable<Observation> {
         severity: 'advice',
         title: 'A replica has no link to its master',
         members: [replica.address],
-        reason: `It gets no new writes. ${cause === undefined ? 'Its log or that of the master tells the cause.' : `The cause: ${cause}`}`,
+        reason: `It gets no new writes. ${cause === undefined ? "See its log or the master's for the cause." : `The cause: ${cause}`}`,
         commands: [shell.at(replica, 'INFO', 'replication')],
         causedBy: [{ address: replica.address, codes: ['passwords-differ'], setting: 'masterauth' }],
       };
@@ -308,7 +308,7 @@ function* oldReleases({ topology, served }: Scene): Iterable<Observation> {
   yield {
     code: 'broken-replication',
     severity: 'at-risk',
-    title: 'A durable server has too old a release',
+    title: 'A durable server runs a release that is too old',
     members: [...new Set(refused)],
     reason: `It ${OLD_RELEASE}.`,
     commands: [],

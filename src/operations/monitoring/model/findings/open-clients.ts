@@ -19,7 +19,7 @@ export const openClients: Rule = function* ({ readings }) {
     : {
         code: 'passwords-differ',
         severity: 'at-risk',
-        title: 'Only some members let clients in without a password',
+        title: 'Only some members accept clients without a password',
         members: [],
         reason: `--clients-without-password is missing at ${listed(closed, 6)}, so a failover can lock clients out or let them in. Give it to all members or to none.`,
         commands: [],

@@ -121,7 +121,7 @@ function* noPersistence({ groups, shell }: Scene): Iterable<Observation> {
     yield {
       code: 'no-persistence',
       severity: 'advice',
-      title: 'A master has neither persistence nor a guard',
+      title: 'A master has neither persistence nor protection against an empty restart',
       members: [master.address],
       reason: 'If it restarts before a failover, it comes back empty and its replicas copy that.',
       commands: canGuard
@@ -155,7 +155,7 @@ function* smallBacklog({ groups, shell }: Scene): Iterable<Observation> {
       severity: 'advice',
       title: 'The backlog is too small',
       members: addressesOf(small),
-      reason: `${need} A replica that was away for a moment must then copy all data.`,
+      reason: `${need} Even a briefly disconnected replica then needs a full resynchronization.`,
       commands: small.map((server) => shell.set(server, 'repl-backlog-size', `${megabytes}mb`)),
     };
   }

@@ -59,7 +59,9 @@ export class Shell {
   /** Corrects the address that a member announces. @param words the command, which ends with the directive */
   announce({ address, problem }: Peer, words: readonly string[]): Step {
     if (this.isServed)
-      return advice(`The name of ${address} in --members must lead to its machine, with all its ports open.`);
+      return advice(
+        `The name of ${address} in --members must resolve to its machine, with all its ports open.`,
+      );
     const { host, port } = problem === null ? partsOf(address) : { host: 'ITS_HOST', port: 'ITS_PORT' };
     return advice(
       `If ${address} is wrong, set ${words.at(-1)} there.`,
@@ -70,7 +72,7 @@ export class Shell {
   /** Sends a command that changes a member. `vedette serve` would undo it, and mends its parts when it starts. */
   change(member: Peer, ...words: Words): Step {
     return this.isServed
-      ? advice(`Restart the member ${member.address}, which then sets its parts up again.`)
+      ? advice(`Restart the member ${member.address}, which then reconfigures its components.`)
       : this.at(member, ...words);
   }
 
@@ -98,7 +100,7 @@ export class Shell {
 
   /** For a setting that must change at once. Under `vedette serve` the master changes it for the whole group. */
   setNow(master: Peer, name: string, value: string | number, purpose: string): Step[] {
-    const text = `${purpose}${this.isServed ? '. This holds at once, for all members' : ''}:`;
+    const text = `${purpose}${this.isServed ? '. This applies immediately to all members' : ''}:`;
     return [
       { kind: 'advice', text, line: null, setting: name },
       this.at(master, 'CONFIG', 'SET', name, value),
@@ -109,7 +111,7 @@ export class Shell {
   renew(server: Peer, directive: string): Step {
     if (this.served === undefined) return this.set(server, directive, NEW_CERTIFICATE);
     const flag = directive === 'tls-ca-cert-file' ? '--cacert' : '--cert';
-    return advice(`The members read the file of ${flag} again, and need no restart.`);
+    return advice(`The members reload the file of ${flag} without a restart.`);
   }
 
   /** A command of the cluster manager. */
@@ -129,7 +131,7 @@ export class Shell {
   addVoter(voters: readonly Peer[]): Step {
     if (this.isServed) return ADD_MEMBER;
     if (this.mode === 'sentinel')
-      return advice('Start a further sentinel on another host.', 'vedette-sentinel NEW_FILE');
+      return advice('Start an additional sentinel on another host.', 'vedette-sentinel NEW_FILE');
     const { address } = voters.find(({ answer }) => answer !== null) ?? voters[0];
     const rebalance = this.manager('rebalance', address, '--cluster-use-empty-masters');
     return advice(

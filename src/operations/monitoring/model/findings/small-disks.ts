@@ -14,9 +14,9 @@ export const smallDisks: Rule = function* ({ groups }) {
       yield {
         code: 'small-disk',
         severity: 'advice',
-        title: 'A disk has too little room for a rewrite or a copy',
+        title: 'A disk has too little space for an AOF rewrite or a full resynchronization',
         members: [address],
-        reason: `It has ${formatBytes(freeBytes)} free, and may need ${formatBytes(neededBytes)}. A server with a full disk takes no writes.`,
+        reason: `It has ${formatBytes(freeBytes)} free, and may need ${formatBytes(neededBytes)}. A server with a full disk accepts no writes.`,
         commands: [advice('Enlarge that disk, or remove other files from it.')],
       };
     }

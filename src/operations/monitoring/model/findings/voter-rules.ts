@@ -54,7 +54,7 @@ interface Absence {
 function absentSentinels({ name, master, voters, votes }: Scene['groups'][number], scene: Scene): Absence {
   const { shell } = scene;
   const whyAbsent = (voter: Peer): string | null =>
-    whyNoVote(voter, name) ?? (voter.isSuspected ? 'is not reached by the others' : null);
+    whyNoVote(voter, name) ?? (voter.isSuspected ? 'is unreachable from the others' : null);
   const absent = voters.filter((voter) => whyAbsent(voter) !== null);
   const { host, port } = partsOf(master.address);
   const quorum = majorityOf(votes.known);
@@ -125,7 +125,7 @@ function* leftOverSentinels({ groups, shell }: Scene): Iterable<Observation> {
     yield {
       code: 'left-over-sentinels',
       severity: 'advice',
-      title: 'Left-over sentinels',
+      title: 'Stale sentinels',
       members: addressesOf(leftOver),
       reason:
         'They do not vote, but a failover needs a majority of all known sentinels. If they are gone for good, ' +

@@ -54,8 +54,8 @@ describe('vedette compare --durable', () => {
 
   test('says what the mode costs without a fault', () => {
     expect(costsOf(results)[0]).toBe(
-      'Sentinel without a fault: durable mode acknowledged 14000 writes a second at full speed instead of 21000 (-33 %); ' +
-        'the latency at 100 operations a second was 1.0 ms instead of 1.0 (p50) and 1.0 ms instead of 1.0 (p99).',
+      'Sentinel without a fault: durable mode acknowledged 14000 writes per second at full speed instead of 21000 (-33 %); ' +
+        'the latency at 100 operations per second was 1.0 ms instead of 1.0 (p50) and 1.0 ms instead of 1.0 (p99).',
     );
     expect(summarise(results)).toEqual(expect.arrayContaining(costsOf(results)));
     expect(costsOf(exampleResults())).toEqual([]);
@@ -77,7 +77,7 @@ describe('vedette compare --durable', () => {
     expect(cardsOf(results)[1]!.remarks).toEqual([
       { text: 'no acknowledged write lost', isBad: false },
       { text: 'no stale read', isBad: false },
-      { text: '14000 writes a second without a fault', isBad: false },
+      { text: '14000 writes per second without a fault', isBad: false },
     ]);
     expect(parseResults(JSON.stringify(results))).toEqual(results);
   });

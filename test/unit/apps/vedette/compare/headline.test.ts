@@ -66,10 +66,10 @@ describe('the headline', () => {
 
   test('treats a trial without recovery as the longest one', () => {
     expect(headline(resultsWith([null, null, 1000], [1700, 1750, 1800]))).toMatch(
-      /^No clear winner: .* Cluster 1\.75 s, Sentinel for ever/,
+      /^No clear winner: .* Cluster 1\.75 s, Sentinel forever/,
     );
     expect(headline(resultsWith([null, null, null], [1700, 1750, 1800]))).toMatch(/^Cluster won\. /);
-    expect(headline(resultsWith([null], [null]))).toBe('Writing never became possible again.');
+    expect(headline(resultsWith([null], [null]))).toBe('Writes never resumed.');
   });
 
   test('names the disadvantages of the winner', () => {
@@ -96,7 +96,7 @@ test('a card reports needless failovers', () => {
   const vain = columnOf('sentinel', [analyse(observationOf('sentinel'))], 'flap');
   const steady = columnOf('cluster', [analyse(observationOf('cluster', { events: [] }))], 'flap');
   expect(cardsOf(resultsOf([vain, steady], 'flap')).map(({ remarks }) => remarks.at(-1))).toEqual([
-    { text: 'failed over without need in 1 of 1 trials', isBad: true },
+    { text: 'failed over unnecessarily in 1 of 1 trials', isBad: true },
     { text: 'no failover', isBad: false },
   ]);
 });

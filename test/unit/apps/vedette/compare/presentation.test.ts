@@ -166,7 +166,7 @@ describe('the summary', () => {
     const vain = columnOf('sentinel', [analyse(observationOf('sentinel'))], 'flap');
     const steady = columnOf('cluster', [analyse(observationOf('cluster', { events: [] }))], 'flap');
     const [first, second] = summarise(resultsOf([vain, steady], 'flap'));
-    expect(first).toContain('Sentinel vedette failed over without need once');
+    expect(first).toContain('Sentinel vedette failed over unnecessarily once');
     expect(second).toContain('Cluster vedette did not fail over, as expected');
   });
 
